@@ -80,7 +80,8 @@ static bool knows_all(const struct cluster *cluster)
 	for (size_t i = 0; i < members->count; i++)
 		if (!is_complete(&cluster->locks, &members->members[i]))
 			return false;
-	return leaver_ms == 0 || now_ms >= leaver_ms + (LOCKS_LEASE_AT_LEADER - LEASE_AT_LEADER) * election_ms;
+	return !cluster->locks.floor.has_refused &&
+	       (leaver_ms == 0 || now_ms >= leaver_ms + (LOCKS_LEASE_AT_LEADER - LEASE_AT_LEADER) * election_ms);
 }
 
 /* ---- Raising and clearing the floor ---- */

@@ -70,9 +70,8 @@ static bool may_take(const struct lock_session *session, const struct lock_item 
 {
 	if (!lock_table_matches(item, row) || (claims_grant(row) && !item->held))
 		return false;
-	if (item->member == session->member || row->kind == LOCK_RESUMES)
-		return true;
-	return row->kind != LOCK_HAS && (!item->moved || item->session == NULL);
+	return item->member == session->member ||
+	       (row->kind != LOCK_HAS && (item->former_member != session->member || item->former_id != row->id));
 }
 
 static void attach(struct cluster *cluster, struct lock_session *session, struct lock_item *item,
@@ -80,13 +79,15 @@ static void attach(struct cluster *cluster, struct lock_session *session, struct
 {
 	struct locking *locks = &cluster->locks;
 	const bool moves = item->member != 0 && item->member != session->member;
-	if (moves)
+	if (moves) {
 		lock_table_tell(cluster, item, LOCK_LOST);
+		item->former_member = item->member;
+		item->former_id = item->id;
+	}
 	/* Other members may have claims with its old grant, which would outlast its unlock. */
 	if (item->held && (moves || row->kind == LOCK_RESUMES))
 		lock_floor_revoke(cluster);
 	lock_table_attach(item, session);
-	item->moved = item->moved || moves;
 	item->member = session->member;
 	item->id = row->id;
 	item->waits = row->kind == LOCK_WANTS;
@@ -130,6 +131,7 @@ static void take_row(struct cluster *cluster, struct lock_session *session, cons
 		return;
 	if (item == NULL) {
 		item = create(cluster, session, row, &refusal);
+		locks->floor.has_refused = locks->floor.has_refused || (item == NULL && claims_grant(row));
 	} else if (!may_take(session, item, row)) {
 		if (item->session == session) /* the member has only one claim for a token */
 			revoke_item(cluster, item);

@@ -164,7 +164,7 @@ int lock_op(struct service *service, struct service_lock *caller)
 			claim->row.grant = before->row.grant;
 		before->replaced = member->look_due = true;
 	}
-	claim->row.id = ++member->last_id;
+	claim->row.id = member->last_id = request_number(cluster);
 	claim->caller = caller;
 	caller->inner = claim;
 	TAILQ_INSERT_TAIL(&member->all, claim, link);
@@ -190,8 +190,9 @@ static void look_at(struct cluster *cluster, struct lock_claim *claim)
 	const bool granted = claim->row.grant != 0, due = cluster_now(cluster) >= claim->due_ms;
 	if (claim->replaced) {
 		drop(member, claim, -ENOLCK);
-	} else if (cluster_detached(cluster)) {
-		drop(member, claim, granted ? -ENOLCK : refused);
+	} else if (cluster_detached(cluster) && granted && caller != NULL) {
+		release(cluster, claim, true);
+		tell_over(caller, -ENOLCK);
 	} else if (refused == -EIDRM || (refused != 0 && caller != NULL) || (due && !granted)) {
 		release(cluster, claim, refused == -ESHUTDOWN);
 		tell_over(caller, refused != 0 ? refused : -EHOSTUNREACH);

@@ -33,7 +33,7 @@ struct lock_item {
 	struct lock_session *session; /* NULL: it is an orphan, whose process has ended */
 	uint64_t due_ms;              /* when an orphan ends */
 	uint64_t member, id;
-	bool moved; /* it has come from another member */
+	uint64_t former_member, former_id; /* of the claim at another member that had it last */
 };
 
 /* ---- lock_table.c ---- */

@@ -87,6 +87,7 @@ struct lock_table {
 
 struct lock_floor {
 	bool grace;
+	bool has_refused;  /* to adopt a lock. Its holder may not hear of that before its lease is over */
 	uint64_t since_ms; /* when the term began */
 	uint64_t used_ms;  /* when the table last had an item */
 	uint64_t grant;    /* the entry that holders get as their grant; 0: the leader is not ready yet */

@@ -17,7 +17,7 @@ endforeach
 
 # Several members, with the links between them in the test's hands.
 several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_fixture.c', 'several_look.c', 'many.c', 'harm.c', 'queue/jobs.c',
-  'keys/keyed.c',
+  'keys/keyed.c', 'locks/locked.c',
   include_directories: root, dependencies: cluster_host_dep)
 small_rounds_dep = declare_dependency(link_whole: static_library('small_rounds', '../../cluster/keys/newest.c',
   include_directories: root, c_args: '-DCLOG_SIMULATED'))
@@ -34,7 +34,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
-    'keys/races': [], 'logs/places': [], 'durability': [], 'outage': []}
+    'keys/races': [], 'locks/locks': [], 'locks/lock_leases': [], 'logs/places': [], 'durability': [], 'outage': []}
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/locks/lock_rows.h"
 #include "cluster/queue/updates.h"
 #include "cluster/transport/wire.h"
 
@@ -57,6 +58,26 @@ static void try_updates(const void *data, size_t size)
 	updates_finish(&updates);
 }
 
+/* The same as rows about locks. */
+static void try_lock_rows(const void *data, size_t size)
+{
+	struct lock_head head;
+	struct lock_rows rows = {0};
+	struct lock_row row;
+	const int rc = lock_rows_open(data, size, &head);
+	assert(rc == 0 || rc == -EBADMSG);
+	if (rc != 0)
+		return;
+	for (size_t position = 0; lock_rows_next(data, size, &position, &row);) {
+		assert(memchr(row.holder.name, '\0', sizeof row.holder.name) != NULL);
+		lock_rows_add(&rows, &row);
+	}
+	const size_t again = lock_rows_close(&rows, &head);
+	assert(lock_rows_open(rows.bytes.data, again, &head) == 0);
+	assert(again < size || (again == size && memcmp(rows.bytes.data, data, size) == 0));
+	lock_rows_finish(&rows);
+}
+
 static int take(void *arg, const void *header, size_t header_size, const void *data, size_t data_size)
 {
 	unsigned char head[WIRE_HEAD_SIZE_MAX], more[WIRE_HEAD_SIZE_MAX];
@@ -67,6 +88,7 @@ static int take(void *arg, const void *header, size_t header_size, const void *d
 		sum = (unsigned char)(sum + ((const unsigned char *)data)[i]);
 	try_hello(header, header_size);
 	try_updates(data, data_size);
+	try_lock_rows(data, data_size);
 	int rc = wire_decode_message(header, header_size, &message);
 	assert(rc == 0 || rc == -EBADMSG);
 	if (rc == 0) {
