@@ -35,7 +35,8 @@ class Case:
     shell: str = "bash"
     output: str = None  # given for a case that ext4 cannot run; its records then determine the files
     like: str = None  # the example under which the page lists its difference, if that is not its own script
-    cut: bool = False  # the member of `keys` is cut off from the first pause to the second
+    # The member of `keys` has these options, and is cut off from the first pause to the second.
+    cut: tuple = None
 
     def __str__(self):
         return f"{self.shell}: {self.script}"

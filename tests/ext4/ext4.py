@@ -1,6 +1,6 @@
 """keys/ behaves like a folder of ext4, except as docs/reference/programs.md says.
 
-    ext4.py CLOGD [Plain | Renamed | HandOver | Remote | CutOff]
+    ext4.py CLOGD [Plain | Renamed | HandOver | Remote | CutOff | Stale]
 
 Each case (cases.py) runs in a folder of ext4, and in keys/ of a compacted log of its own. Status, output, names and
 contents must be the same, and the log must have exactly the records that the case expects. A difference fails unless
@@ -97,14 +97,11 @@ class Comparison:
     variant = "unit" if unit_user.WANTED else "plain"
     renamed = ()
 
-    def add_member(self, number, *more):
-        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", *more)
-
     def mounts(self):
         return self.members[1].mount, self.members[0].mount
 
     def takes(self, case):
-        return not case.cut
+        return case.cut is None
 
     def at_pause(self, number):
         """All scripts that still run have paused for this time, counted from 0."""
@@ -172,7 +169,7 @@ class Comparison:
                        f"{text(expected[aspect])[:600]}" for aspect, text in show.items()) or None
 
     def test_keys_differ_from_ext4_only_as_listed(self):
-        self.run_program([cluster.clog(), "--server", f"{self.net}.1:8400", "cluster", "raise"])
+        self.shell("echo 5 > mnt/status/level")
         self.make_scratch()
         self.programs = Programs(self.scratch + "/bin", self.renamed)
         cases, listed = [case for case in CASES if self.takes(case) and CHOSEN in str(case)], differences()
@@ -229,6 +226,9 @@ class Remote(Comparison, cluster.ClusterTest):
     def takes(self, case):
         return super().takes(case) and case.shell.endswith("bash")
 
+    def add_member(self, number, *more):
+        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", *more)
+
     def mounts(self):
         far = self.member.folder + "/far"
         with open(self.member.said_path, "ab") as said:
@@ -241,10 +241,15 @@ class CutOff(Comparison, apart.ApartTest):
     """The member of `keys` loses the two others, and finds them again."""
 
     count = 3
+    certificates = True
     election_ms = None
+    options = ()
 
     def takes(self, case):
-        return case.cut
+        return case.cut == self.options
+
+    def add_member(self, number, *more):
+        return super().add_member(number, *self.options, *more)
 
     def at_once(self, runs):
         return max(len(runs), 1)  # they wait for timeouts
@@ -259,6 +264,10 @@ class CutOff(Comparison, apart.ApartTest):
             away.mend()
             self.wait_for_voters(self.count)
             self.wait_for_equal_logs()
+
+
+class Stale(CutOff):
+    options = ("--stale-keys",)
 
 
 if __name__ == "__main__":

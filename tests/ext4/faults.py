@@ -7,6 +7,9 @@ EXPIRE = "until grep -q ^State:.S /proc/$PPID/status; do :; done; kill -ALRM $PP
 # dd has opened keys/b with O_EXCL and written to it, and goes on until descriptor 3 is closed.
 CREATING = "mkfifo in; dd if=in of=keys/b conv=excl bs=64k & exec 3> in; cat big >&3"
 CREATE = "await dd of=other/b conv=excl <<< new"
+CHANGES = ("echo > keys/a", "echo >> keys/b", "rm -f keys/a", "mv keys/a keys/b", "flock keys/a true")
+NGINX = """echo "pid pid; events {} include $PWD/keys/*.conf;" > conf; echo '# site' > keys/b.conf
+try() { nginx -p . -e errors -c conf -qT 2> /dev/null | grep site || echo refused; }; try; pause; try; pause; try"""
 
 
 def killed(command):
@@ -14,8 +17,12 @@ def killed(command):
               output="failed\nold\nold\n")
 
 
-def cut(script, output, records=()):
-    case(script, list(records), output=output, cut=True)
+def cut(script, output, records=(), options=()):
+    case(script, list(records), output=output, cut=options)
+
+
+def stale(script, output, records=()):
+    cut(script, output, records, ("--stale-keys",))
 
 
 case("sh -c 'echo half; kill $$' > keys/a & wait")
@@ -30,13 +37,16 @@ case(f"exec 2> /dev/null; {CREATING}; pause; kill $!; wait; {CREATE}", [("b", NE
 
 # An outage does not look like an empty folder, and nothing succeeds without effect.
 cut("cat keys/a; pause; ls keys; stat -c %s keys/a; pause", "old\na\n4\n")
-for command in "cat keys/a", "stat keys/b", "echo > keys/a", "rm -f keys/a", "mv keys/a keys/b", "flock keys/a true":
-    cut(f"pause; {{ {command}; }} 2>&1 | grep -o 'No route to host'; pause; cat keys/a", "No route to host\nold\n")
+for command in "cat keys/a", "stat keys/b", *CHANGES:
+    cut(f"pause; {{ {command}; }} 2>&1 | grep -om 1 'No route'; pause; cat keys/a", "No route\nold\n")
 cut("exec 3< keys/a; pause; echo new > other/a; cat <&3; pause; cat keys/a", "old\nnew\n", [("a", NEW)])
-cut("echo 'pid pid; events {} include keys/*.conf;' > conf; echo '# site' > keys/b.conf; "
-    "try() { nginx -p . -e errors -c conf -qt 2> /dev/null && echo accepted || echo refused; }; "
-    "try; pause; try; pause; try",
-    "accepted\nrefused\naccepted\n", [("b.conf", b"# site\n")])
+cut(NGINX, "# site\nrefused\n# site\n", [("b.conf", b"# site\n")])
+
+# With --stale-keys it can still be read, but not changed or locked.
+stale("pause; echo new > other/a; ls keys; cat keys/a; pause; cat keys/a", "a\nold\nnew\n", [("a", NEW)])
+stale(NGINX, "# site\n" * 3, [("b.conf", b"# site\n")])
+for command in CHANGES:
+    stale(f"pause; {{ {command}; }} 2> /dev/null || echo failed; pause", "failed\n")
 
 # The lock of a member that is cut off passes to a waiter. Its old holder can no longer change the key.
 cut("exec 9< keys/a; flock 9; pause; flock other/a tee other/a <<< new; pause; "

@@ -28,14 +28,14 @@ seen("{ cat text; pause; cat text; } >> keys/a")
 seen("(echo one; cat text; pause; echo two) > keys/a")
 seen("for i in 1 2 3; do echo $i; env echo $i; done > keys/a")
 seen("{ echo one; ls missing; pause; echo two; } > keys/a 2>&1")
-seen("{ echo one; echo two | cat; pause; cat text | cat; echo three; } > keys/a")
+seen("{ echo one; echo two | cat; pause; cat text | cat; echo three; } > keys/a", like=INNER)
 seen("{ cat text & wait; echo two; } > keys/a")
 seen("$SH -c 'echo one; cat pause; echo two' > keys/a")
-seen("mkfifo go; { (read -r x < go; echo late) & echo early; } > keys/a; pause; echo > go; wait",
-     [("a", b"early\n"), ("a", b"early\nlate\n")])
+in_shells("mkfifo go; { (read -r x < go; echo late) & echo early; } > keys/a; pause; echo > go; wait",
+          [("a", b"early\n"), ("a", b"early\nlate\n")])
 
 # A program that a signal ends is not always a writer that was killed.
-seen("{ echo one; yes 2> /dev/null | head -n 2; } > keys/a")
+seen("{ echo one; yes 2> /dev/null | head -n 2; } > keys/a", like=INNER)
 seen("{ echo one; timeout 0.01 cat stuck || echo two; } > keys/a")
 
 # Inner redirections
