@@ -75,7 +75,7 @@ void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t 
 		acknowledgement_answer(fs, req, size, file);
 		break;
 	case NODE_RECORD:
-		records_read(fs, req, node, size, position);
+		records_read(fs, req, node, size, position, file);
 		break;
 	case NODE_CLAIM:
 		reply_data(req, NULL, 0);

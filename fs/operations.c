@@ -3,6 +3,7 @@
  * Nothing here is left out for the default to answer that would say ENOSYS, where the kernel takes that as said for all
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no POSIX locks (the kernel's own, of this machine). */
+#include "fs/files/mapped.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
@@ -105,7 +106,7 @@ static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
 	/* Only the kernel's own questions, as before a read from its cache, come with the open file. */
-	if (file != NULL && node_kind(node) == NODE_PART && !settle_shows_end(fs_of(req), node)) {
+	if (file != NULL && node_kind(node) == NODE_PART) {
 		if (opener_allowed(req, node, file))
 			parts_attr_for_read(fs_of(req), req, node);
 		return;
@@ -390,6 +391,7 @@ static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 	locks_release(fs_of(req), node, file);
 	if (node_kind(node) == NODE_STREAM)
 		stream_inode_close(fs_of(req), node, file->fh);
+	mapped_close(fs_of(req), node);
 	if (handle != NULL && draft_is(node_kind(node)))
 		draft_end(fs_of(req), req, file, DRAFT_RELEASED);
 	else if (handle != NULL && node_kind(node) == NODE_LINES)

@@ -72,6 +72,7 @@ struct handle;
 struct inotify;
 struct job_slot;
 struct keys;
+struct mapped;
 struct locks;
 struct parts_table;
 struct pending;
@@ -161,6 +162,7 @@ struct fs {
 
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */
+	struct mapped *mapped;      /* NULL until a file is noted there */
 	struct inotify *inotify;    /* NULL: watchers get no events */
 	struct keys *keys;          /* of keys/ */
 	struct locks *locks;        /* of locks/ */
@@ -447,7 +449,7 @@ int member_by_name(struct fs *fs, const char *name, struct service_member *membe
 /* Fills in what follows from the id and the service's state alone: all but a file's size, its times and its links. */
 void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struct stat *attr);
 /* Makes who may append the owner of append, lines and keys, in their own eyes: the kernel lets nobody else set a file's mode
- * and times, which cp -p does after it has appended. Also gives a stream the inode number that this caller sees. */
+ * and times, which cp -p does after it has appended. */
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr);
 /* The number of the node that a kind is reached by now: the leader's id, a new count... Not for a stream. */
 uint64_t tree_number(struct fs *fs, enum node_kind kind);

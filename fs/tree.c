@@ -157,8 +157,6 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr)
 {
 	const enum node_kind kind = node_kind(node);
-	if (kind == NODE_STREAM)
-		attr->st_ino = stream_inode(fs, req, node);
 	if (kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM && kind != NODE_KEYS && kind != NODE_KEY)
 		return;
 	const struct auth_principal caller = access_caller(req);
@@ -247,6 +245,8 @@ void tree_entry(struct fs *fs, fuse_req_t req, uint64_t node)
 	const int rc = attributes(fs, node, &attr);
 	if (rc == 0)
 		tree_own(fs, req, node, &attr);
+	if (rc == 0 && node_kind(node) == NODE_STREAM)
+		stream_inode_show(fs, req, node, true, &attr);
 	if (rc == 0)
 		reply_entry(req, node, &attr);
 	else
@@ -283,6 +283,8 @@ void tree_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 	int rc = attributes(fs, node, &attr);
 	if (rc == 0)
 		tree_own(fs, req, node, &attr);
+	if (rc == 0 && node_kind(node) == NODE_STREAM)
+		stream_inode_show(fs, req, node, false, &attr);
 	if (rc == 0)
 		reply_attr(req, node, &attr);
 	else

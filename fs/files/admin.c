@@ -4,6 +4,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/mapped.h"
 #include "fs/files/readers.h"
 #include "service/text/retention.h"
 #include "service/gate/gate.h"
@@ -290,6 +291,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 		reply_error(write->req, -ENOMEM);
 		return;
 	}
+	mapped_look(fs, UINT64_MAX); /* the command may trim */
 	name_node(fs, write->node, admin->file);
 	admin->command.command.log = node_log(&fs->keep, write->node);
 	bool text = take_text(data, size, admin->text);

@@ -94,7 +94,8 @@ void records_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file
 /* Answer for the extended attributes of a record: what the log knows of it, and those of xattr.h. */
 void records_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 void records_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
-void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
+void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                  const struct fuse_file_info *file);
 
 /* ---- stream.c ---- */
 
@@ -110,7 +111,10 @@ struct stream_ahead {
 
 /* Drops what was read ahead and has not been asked for in time; with UINT64_MAX all. Returns whether some is left. */
 bool stream_expire(struct fs *fs, uint64_t now_ms);
-void stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+/* With file->keep_cache the kernel caches it. Returns as reply_open. */
+bool stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+/* Whether a read fills the kernel's cache. */
+bool stream_is_paged(const struct fuse_file_info *file);
 void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                  const struct fuse_file_info *file);
 

@@ -1,5 +1,7 @@
 #include "fs/files/parts.h"
 
+#include "fs/files/mapped.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -326,6 +328,12 @@ bool parts_begin_waiter(struct parts_query *query, struct fs *fs, uint32_t log, 
 
 /* ---- Files ---- */
 
+/* Whether another part follows the one with these attributes. */
+static bool is_finished(const struct parts_query *query, uint64_t node, const struct stat *attr)
+{
+	return node_log_number(&query->fs->keep, node) + (uint64_t)attr->st_size < query->log.stream_end;
+}
+
 /* Gives the attributes of a part. False as of parts_border. */
 static bool describe(const struct parts_query *query, uint64_t node, struct stat *attr)
 {
@@ -342,6 +350,7 @@ static bool describe(const struct parts_query *query, uint64_t node, struct stat
 	tree_attr_begin(query->fs, node, end.time_ns != 0 ? end.time_ns : state.start_ns, attr);
 	attr->st_size = (off_t)(end.position - begin);
 	attr->st_blocks = (attr->st_size + 511) / 512;
+	mapped_note_size(query->fs, node, is_finished(query, node, attr) ? (uint64_t)attr->st_size : 0);
 	return true;
 }
 
@@ -403,7 +412,7 @@ static void stat_part(struct fs *fs, fuse_req_t req, const struct settle *settle
 	struct parts_query query;
 	struct stat attr;
 	if (parts_begin(&query, fs, req, settle) && describe(&query, settle->node, &attr))
-		reply_attr_for(req, settle->node, &attr, settle->file.keep_cache ? PARTS_TRUST_S : 0);
+		reply_attr(req, settle->node, &attr);
 }
 
 void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node)
@@ -411,34 +420,79 @@ void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 	stat_part(fs, req, &(struct settle){.again = stat_part, .node = node});
 }
 
-void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node)
-{
-	stat_part(fs, req, &(struct settle){.again = stat_part, .node = node, .file.keep_cache = 1});
-}
-
-void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
-{
-	struct service_log log;
-	if (logs_of(fs, node, &log) != 0 || node_log_number(&fs->keep, node) < log.stream_begin)
-		reply_error(req, -ESTALE);
-	else
-		stream_open(fs, req, node, file);
-}
-
-static void read_part(struct fs *fs, fuse_req_t req, const struct settle *settle)
+static void stat_for_read(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	struct parts_query query;
 	struct stat attr;
 	if (!parts_begin(&query, fs, req, settle) || !describe(&query, settle->node, &attr))
 		return;
-	const size_t left = settle->position < attr.st_size ? (size_t)(attr.st_size - settle->position) : 0;
+	mapped_note_reader(fs, req, settle->node);
+	if (is_finished(&query, settle->node, &attr))
+		reply_attr_for(req, settle->node, &attr, PARTS_TRUST_S);
+	else
+		tree_attr(fs, req, settle->node); /* which refreshes */
+}
+
+void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	stat_for_read(fs, req, &(struct settle){.again = stat_for_read, .node = node});
+}
+
+static void open_part(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	struct fuse_file_info file = settle->file;
+	struct parts_query query;
+	struct stat attr;
+	if (!parts_begin(&query, fs, req, settle) || !describe(&query, settle->node, &attr))
+		return;
+	file.keep_cache = is_finished(&query, settle->node, &attr);
+	mapped_open(fs, req, settle->node);
+	mapped_note_size(fs, settle->node, file.keep_cache ? (uint64_t)attr.st_size : 0);
+	if (!stream_open(fs, req, settle->node, &file))
+		mapped_close(fs, settle->node);
+}
+
+void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	open_part(fs, req, &(struct settle){.again = open_part, .node = node, .file = *file});
+}
+
+/* Gives the size that reads of a part stop at. False as of parts_border.
+ *
+ * A part that a trim has cut is stale, but a mapping needs the pages that are left. The kernel asks for none past the
+ * size that it knows, and the part has ended no later than what is now the first one by size. */
+static bool find_size(const struct parts_query *query, const struct settle *settle, off_t *size)
+{
+	const uint64_t begin = node_log_number(&query->fs->keep, settle->node);
+	const bool is_left = stream_is_paged(&settle->file) && begin < query->log.stream_begin &&
+	                     begin + (uint64_t)settle->position >= query->log.stream_begin;
+	struct parts_border end;
+	struct stat attr;
+	if (is_left ? !parts_border(query, query->first + 1, &end) : !describe(query, settle->node, &attr))
+		return false;
+	*size = is_left ? (off_t)(end.position - begin) : attr.st_size;
+	return true;
+}
+
+static void read_part(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	struct parts_query query;
+	off_t size;
+	if (!parts_begin(&query, fs, req, settle) || !find_size(&query, settle, &size))
+		return;
+	const size_t left = settle->position < size ? (size_t)(size - settle->position) : 0;
 	stream_read(fs, req, settle->node, MIN(settle->size, left), settle->position, &settle->file);
 }
 
 void parts_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                 const struct fuse_file_info *file)
 {
-	read_part(
-		fs, req,
-		&(struct settle){.again = read_part, .node = node, .size = size, .position = position, .file = *file});
+	const struct settle settle = {
+		.again = read_part, .node = node, .size = size, .position = position, .file = *file};
+	if (stream_is_paged(file)) {
+		mapped_read(fs, req, &settle);
+		return;
+	}
+	mapped_note_reader(fs, req, node);
+	read_part(fs, req, &settle);
 }

@@ -5,8 +5,9 @@
  * The service is asked once where each part begins. A request that has to wait for that is then served again from its
  * start.
  *
- * A full part never changes, so the kernel keeps its pages from one opening to the next. It asks for the attributes
- * before it serves them, at most once in PARTS_TRUST_S. An open file then learns of a trim. */
+ * A part is finished once another follows it. Then it never changes, so the kernel keeps its pages from one opening to
+ * the next. read(2) asks for the attributes before it takes them, at most once in PARTS_TRUST_S, and so learns of a
+ * trim. A mapping does not ask, and outlasts the trim (mapped.h). */
 #ifndef CLOG_FS_FILES_PARTS_H
 #define CLOG_FS_FILES_PARTS_H
 
@@ -52,7 +53,7 @@ bool parts_next(const struct parts_query *query, uint64_t position, struct parts
 void parts_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-/* Answers the question for attributes that comes with a read of a full part. */
+/* Answers the question for attributes that comes with a read(2) or an lseek(2). */
 void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node);
 void parts_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                 const struct fuse_file_info *file);

@@ -2,6 +2,7 @@
 #include "fs/private.h"
 
 #include "base/parse/parse.h"
+#include "fs/files/mapped.h"
 #include "fs/files/xattr.h"
 
 #include <errno.h>
@@ -28,6 +29,7 @@ struct record_request {
 	char xattr[XATTR_NAME_MAX + 1]; /* its name; of XATTR without the prefix */
 	size_t size;                    /* of READ; else the room for an extended attribute or their list */
 	off_t position;
+	bool paged; /* stream_is_paged */
 };
 
 static void answer_xattr(const struct record_request *request)
@@ -74,6 +76,8 @@ static void answer(struct record_request *request, int status)
 		return;
 	}
 	if (request->purpose == READ) {
+		if (request->paged && request->size < record->size)
+			mapped_keep_record(request->fs, node, request->read.data, record->size);
 		reply_piece(request->req, request->read.data, record->size, request->size, request->position);
 		return;
 	}
@@ -167,13 +171,20 @@ void records_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file
 	file->fh = access_pack(access_caller(req));
 	file->keep_cache = 1;
 	file->noflush = 1;
-	reply_open(req, file);
+	mapped_open(fs, req, node);
+	if (!reply_open(req, file))
+		mapped_close(fs, node);
 }
 
-void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position)
+void records_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                  const struct fuse_file_info *file)
 {
+	const bool paged = stream_is_paged(file);
+	if (paged && mapped_answer(fs, req, node, size, position))
+		return;
 	ask(fs, req,
-	    &(struct record_request){.purpose = READ, .read = read_of(fs, node), .size = size, .position = position});
+	    &(struct record_request){
+		    .purpose = READ, .read = read_of(fs, node), .size = size, .position = position, .paged = paged});
 }
 
 void records_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)

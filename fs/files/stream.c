@@ -240,14 +240,21 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 		step(request);
 }
 
-void stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+bool stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	file->fh = stream_inode_open(fs, req, node);
-	file->keep_cache = node_kind(node) == NODE_PART && !settle_shows_end(fs, node);
 	file->direct_io = !file->keep_cache; /* the file grows, and position 0 is another one after a trim */
 	file->noflush = 1;
-	if (!reply_open(req, file))
+	const bool opened = reply_open(req, file);
+	if (!opened)
 		stream_inode_close(fs, node, file->fh);
+	return opened;
+}
+
+bool stream_is_paged(const struct fuse_file_info *file)
+{
+	/* The kernel names a lock owner only where it reads for a process directly. */
+	return file->lock_owner == 0;
 }
 
 void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
@@ -258,6 +265,8 @@ void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_
 		reply_error(req, -EIDRM);
 		return;
 	}
+	if (position >= 0)
+		stream_inode_read(fs, &log, node, (uint64_t)position, size, file);
 	const uint64_t base = node_log_number(&fs->keep, node);
 	uint64_t length = log.stream_end > base ? log.stream_end - base : 0;
 	/* Past the end that is known the service says when it knows more. */
@@ -271,7 +280,6 @@ void stream_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_
 		reply_error(req, -ESHUTDOWN);
 		return;
 	}
-	/* The kernel names a lock owner only where it reads for a process directly. */
 	begin(fs, req, &log, base + (uint64_t)position,
-	      (uint32_t)MIN(MIN(size, SERVICE_READ_SIZE_MAX), length - (uint64_t)position), file->lock_owner == 0);
+	      (uint32_t)MIN(MIN(size, SERVICE_READ_SIZE_MAX), length - (uint64_t)position), stream_is_paged(file));
 }

@@ -39,23 +39,98 @@ void stream_inode_start(struct fs *fs)
 		fs->keep.files[number] = (struct keep_file){.dirty = KEEP_STREAM, .value = fs->streams_since};
 }
 
+/* Whether the caller's process has opened the entry, in the node's log. */
+static bool is_of(const struct fs *fs, const struct keep_file *entry, fuse_req_t req, pid_t pid, uint64_t node)
+{
+	/* Processes outside our PID namespace all have the id 0. Only their users tell them apart. */
+	return entry->stream.pid == (uint32_t)pid && node_log(&fs->keep, entry->node) == node_log(&fs->keep, node) &&
+	       (pid != 0 || access_unpack(entry->opener).uid == fuse_req_ctx(req)->uid);
+}
+
+/* The file whose number the process keeps, or NULL. */
+static const struct keep_stream *find_followed(const struct fs *fs, fuse_req_t req, pid_t pid, uint64_t node)
+{
+	const struct keep_stream *reading = NULL;
+	for (uint32_t index = 0; index < fs->stream_count; index++) {
+		const struct keep_file *const entry = entry_at(fs, index);
+		if (entry->stream.use == STREAM_FOLLOWED && is_of(fs, entry, req, pid, node))
+			return &entry->stream;
+		if (entry->stream.use == STREAM_READING && is_of(fs, entry, req, pid, node))
+			reading = &entry->stream;
+	}
+	return reading;
+}
+
 uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	const struct keep *const keep = &fs->keep;
 	if (node_is_since(node) || (fs->stream_count == 0 && fs->streams_since == 0))
 		return node_log_ino(keep, node);
-	const uint32_t log = node_log(keep, node);
-	const pid_t pid = process_of(fuse_req_ctx(req)->pid);
-	for (uint32_t index = 0; index < fs->stream_count; index++) {
-		const struct keep_file *const entry = entry_at(fs, index);
-		/* Processes outside our PID namespace all have the id 0. Only their users tell them apart. */
-		if (entry->stream.pid == (uint32_t)pid && node_log(keep, entry->node) == log &&
-		    (pid != 0 || access_unpack(entry->opener).uid == fuse_req_ctx(req)->uid))
-			return entry->stream.inode;
-	}
+	const struct keep_stream *const followed = find_followed(fs, req, process_of(fuse_req_ctx(req)->pid), node);
+	if (followed != NULL)
+		return followed->inode;
 	/* It may have opened the stream under a version that noted nothing, and showed one number for good. */
 	const uint64_t started = fs->streams_since != 0 ? process_facts(fuse_req_ctx(req)->pid)->start_ticks : 0;
-	return node_log_ino(keep, started != 0 && started <= fs->streams_since ? node_in(log, NODE_STREAM, 0) : node);
+	const bool older = started != 0 && started <= fs->streams_since;
+	return node_log_ino(keep, older ? node_in(node_log(keep, node), NODE_STREAM, 0) : node);
+}
+
+/* The kernel asks for fstat(2) as it does for stat(2). But a call by path looks the name up first, and nearly every
+ * program calls fstat once after an open. So each lookup and each open accounts for one question. */
+static void note_question(struct keep_file *entry, uint64_t node, bool announces)
+{
+	struct keep_stream *const stream = &entry->stream;
+	if (announces)
+		stream->announced += stream->announced < UINT32_MAX;
+	else if (stream->announced > 0)
+		stream->announced--;
+	else if (entry->node == node && stream->use != STREAM_REPLACED)
+		stream->use = STREAM_FOLLOWED;
+}
+
+static void note_questions(struct fs *fs, fuse_req_t req, pid_t pid, uint64_t node, bool announces)
+{
+	for (uint32_t index = 0; index < fs->stream_count; index++)
+		if (is_of(fs, entry_at(fs, index), req, pid, node))
+			note_question(entry_at(fs, index), node, announces);
+}
+
+void stream_inode_show(struct fs *fs, fuse_req_t req, uint64_t node, bool lookup, struct stat *attr)
+{
+	if (node_is_since(node))
+		return;
+	const pid_t pid = fs->stream_count > 0 ? process_of(fuse_req_ctx(req)->pid) : 0;
+	note_questions(fs, req, pid, node, lookup);
+	attr->st_ino = stream_inode(fs, req, node);
+	for (uint32_t index = 0; index < fs->stream_count; index++) {
+		struct keep_file *const entry = entry_at(fs, index);
+		if (!is_of(fs, entry, req, pid, node))
+			continue;
+		if (entry->node == node)
+			entry->stream.size = (uint64_t)attr->st_size;
+		else if (entry->stream.inode != attr->st_ino &&
+		         node_log_number(&fs->keep, entry->node) < node_log_number(&fs->keep, node))
+			entry->stream.use = STREAM_REPLACED;
+	}
+}
+
+void stream_inode_read(struct fs *fs, const struct service_log *log, uint64_t node, uint64_t position, size_t size,
+                       const struct fuse_file_info *file)
+{
+	const uint32_t index = node_kind(node) == NODE_STREAM ? find(fs, node, file->fh) : fs->stream_count;
+	if (index == fs->stream_count)
+		return;
+	struct keep_stream *const stream = &entry_at(fs, index)->stream;
+	const uint64_t base = node_log_number(&fs->keep, node), end = position + size;
+	const bool direct = !stream_is_paged(file);
+	const bool continues = stream->read_end == 0 || (stream->use == STREAM_READING && position == stream->read_end);
+	if (stream->use == STREAM_REPLACED || base + position < log->stream_begin)
+		stream->use = STREAM_REPLACED;
+	else if (stream->use == STREAM_FOLLOWED || (direct && base + end > log->stream_end))
+		stream->use = STREAM_FOLLOWED;
+	else
+		stream->use = direct && continues && end != stream->size ? STREAM_READING : STREAM_HELD;
+	stream->read_end = end;
 }
 
 uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node)
@@ -63,17 +138,25 @@ uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node)
 	struct auth_principal opener = access_caller(req);
 	const uint64_t plain = access_pack(opener);
 	uint32_t number;
-	if (node_kind(node) != NODE_STREAM || node_is_since(node) || fs->stream_count == STREAM_OPENS_MAX ||
-	    keep_take(&fs->keep, &number) != 0)
+	if (node_kind(node) != NODE_STREAM || node_is_since(node))
+		return plain;
+	const pid_t pid = process_of(fuse_req_ctx(req)->pid);
+	note_questions(fs, req, pid, node, true);
+	if (fs->stream_count == STREAM_OPENS_MAX || keep_take(&fs->keep, &number) != 0)
 		return plain;
 	if (find(fs, node, plain) < fs->stream_count)
 		opener.gid = TAG + number;
+	/* A follower may go on with the new file, and close the old one. */
+	const struct keep_stream *const followed = find_followed(fs, req, pid, node);
+	const bool follows = followed != NULL && followed->use == STREAM_FOLLOWED;
 	fs->keep.files[number] = (struct keep_file){.dirty = KEEP_STREAM,
 	                                            .node = node,
 	                                            .opener = plain,
 	                                            .stream = {.handle = access_pack(opener),
 	                                                       .inode = stream_inode(fs, req, node),
-	                                                       .pid = (uint32_t)process_of(fuse_req_ctx(req)->pid)}};
+	                                                       .pid = (uint32_t)pid,
+	                                                       .use = follows ? STREAM_FOLLOWED : STREAM_HELD,
+	                                                       .announced = 1}};
 	fs->streams[fs->stream_count++] = number;
 	return access_pack(opener);
 }

@@ -3,7 +3,11 @@
  * A trim moves byte 0 of stream. A program that resumes at a saved position must notice that, and all that it compares
  * is the inode number. But `tail -F` and running log shippers compare it too, and would read everything again after
  * each trim although their open file has not moved. So the number depends on where the stream begins (node_log_ino),
- * except that a process which has the stream open goes on seeing the number that it opened.
+ * except that a process which follows an open stream goes on seeing the number that it opened.
+ *
+ * A server that caches open files must not be taken for a follower: it would go on serving the old file. It may ask
+ * nothing but stat(2) by path, since sendfile(2) reads the kernel's cache. So a file counts as followed only once its
+ * use shows that (enum stream_use).
  *
  * A release does not name its process, so each open file needs a handle of its own. Yet version 0.3.0 must be able to
  * take the mount back, and reads a stream's handle as its opener (access_pack). So the handle stays that, unless the
@@ -13,11 +17,30 @@
 
 #include "fs/private.h"
 
+/* What the use of an open stream has shown. Other versions use these numbers. */
+enum stream_use {
+	/* Each read(2) has continued the last one, and none has ended at the size that the process was told: it may be
+	 * a follower that has not caught up yet. Also a file that 0.4.0 has opened. It keeps the number. */
+	STREAM_READING,
+	/* It was not read, or in another way. */
+	STREAM_HELD,
+	/* The process has looked for more: it has read past the end, or repeated fstat(2). It keeps the number. */
+	STREAM_FOLLOWED,
+	/* The process has seen a newer number, or has read trimmed bytes. That is final. */
+	STREAM_REPLACED,
+};
+
 /* Takes up what the previous process has kept. Before any request is served. */
 void stream_inode_start(struct fs *fs);
 
 /* The st_ino of a stream's node for the caller of a request. */
 uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node);
+
+/* Sets st_ino in the answer to a lookup, or else to a question for attributes, and notes the request. */
+void stream_inode_show(struct fs *fs, fuse_req_t req, uint64_t node, bool lookup, struct stat *attr);
+/* Notes a read of size bytes from a position in the file. Does nothing for a part or a file in since/. */
+void stream_inode_read(struct fs *fs, const struct service_log *log, uint64_t node, uint64_t position, size_t size,
+                       const struct fuse_file_info *file);
 
 /* Notes that the caller opens the node, and returns the handle for the kernel. Nothing is noted of a part or a file in
  * since/, nor past STREAM_OPENS_MAX: then the process sees the number change. */

@@ -100,6 +100,10 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	tree_attr_begin(inotify->fs, job->node, log.time_ns, &attr);
 	attr.st_size = end > begin ? (off_t)(end - begin) : 0;
 	attr.st_blocks = (attr.st_size + 511) / 512;
+	/* Another size or time would take the pages from a program that has mapped the part. The kernel ignores
+	 * attributes that have expired while it waited for them. */
+	if (job->message.call == TOUCHER_DELETE)
+		watched_in_kernel(inotify->fs, job->node);
 	reply(req, job->node, &attr);
 }
 

@@ -54,7 +54,7 @@ static bool is_right(const struct keep_head *head)
 static bool is_free(const struct keep_file *file)
 {
 	return file->type == 0 && file->dirty != KEEP_WATCHED && file->dirty != KEEP_ENTRIES &&
-	       file->dirty != KEEP_STREAM &&
+	       file->dirty != KEEP_STREAM && file->dirty != KEEP_MAPPED &&
 	       file->dirty != KEEP_KEYS && file->dirty != KEEP_VISITS &&
 	       file->dirty != KEEP_LOCK && file->dirty != KEEP_LOCK_KEY;
 }

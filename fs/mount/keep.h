@@ -33,6 +33,8 @@ struct clog_error;
 #define KEEP_KEYS 0x6b657973u
 /* Likewise: its rest belongs to keys/visits.c. */
 #define KEEP_VISITS 0x76697369u
+/* Likewise: its rest is the table of files/mapped.c. */
+#define KEEP_MAPPED 0x6d617070U
 /* Likewise: it is a lock, or a piece of a lock's key (locks/flock_keep.c). */
 #define KEEP_LOCK 0x6c6f636bu
 #define KEEP_LOCK_KEY 0x6c6b6579u
@@ -85,7 +87,13 @@ struct keep_stream {
 	uint64_t handle; /* as the kernel knows it */
 	uint64_t inode;  /* that its process sees */
 	uint32_t pid;
+	/* 0.4.0 leaves the rest 0. */
+	uint32_t use;       /* enum stream_use */
+	uint64_t read_end;  /* position where the last read has ended; 0: there was none */
+	uint64_t size;      /* that its process was told last */
+	uint32_t announced; /* questions for attributes that lookups and opens of its process account for */
 };
+_Static_assert(sizeof(struct keep_stream) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
 
 enum keep_lock_state {
 	KEEP_LOCK_OVER, /* it was still awaited, or its file was closed: the next process ends it */

@@ -7,6 +7,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/mapped.h"
 #include "fs/files/parts.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
@@ -120,12 +121,13 @@ static void look(uv_timer_t *timer)
 	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
 	const bool awaits_jobs = job_expire(fs, uv_now(timer->loop));
 	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
+	const bool awaits_copies = mapped_look(fs, uv_now(timer->loop));
 	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
 	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
 	const bool has_locks = locks_look(fs, uv_now(timer->loop));
 	const bool owes_wakeup = write_look(fs);
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
-	    !has_locks && !owes_wakeup && TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL &&
+	    !has_locks && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL &&
 	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
@@ -144,6 +146,7 @@ static void release(struct fs *fs)
 	keys_table_destroy(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
+	mapped_finish(fs);
 	stream_expire(fs, UINT64_MAX);
 	free(fs->job_slots);
 	free(fs->request.mem);
@@ -160,6 +163,7 @@ static void leave(struct fs *fs)
 	void (*done)(void *arg, const struct fs_left *left) = fs->done_leaving;
 	void *arg = fs->done_arg;
 	struct fs_left left;
+	mapped_save(fs);
 	const int rc = connection_save(fs, &left);
 	observe_event(rc == 0 ? OBSERVE_INFO : OBSERVE_WARNING, "mount_left", OBSERVE_TEXT("folder", fs->folder.path),
 	              OBSERVE_TEXT("state", rc == 0 ? "whole" : strerror(-rc)));
@@ -284,6 +288,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	uv_timer_init(loop, &fs->timer);
 	answers_open(fs);
 	stream_inode_start(fs);
+	mapped_start(fs);
 	inotify_start(fs, options->inotify && !options->read_only);
 	submit_set_timeout(fs, options->append_timeout_ms);
 	fs->split_long_lines = options->split_long_lines;

@@ -21,6 +21,7 @@ timeouts = {
   'mount_jobs': 120,
   'mount_keys': 180,
   'key_requests': 120,
+  'mount_mapped': 120,
   'mount_parts': 120,
   'mount_pending': 180,
   'stream_inode': 120,

@@ -1,5 +1,7 @@
-"""The inode number of stream: it changes with a trim, except for a process that has the stream open."""
+"""The inode number of stream: it changes with a trim, except for a process that follows an open stream."""
 
+import errno
+import http.client
 import os
 import resource
 import subprocess
@@ -10,10 +12,18 @@ import member
 import users
 from cluster import clog
 from keeper import KeptMember
-from users import write
+from member import read
+from users import outcome, write
 from wait import until
 
 OPENS_MAX = 4096
+NGINX = """user root; daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
+http {{
+  access_log off; open_file_cache max=100 inactive=1h; open_file_cache_valid 0; {options}
+  client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
+  server {{ listen 127.0.0.1:{port}; root {log}; }}
+}}
+"""
 
 
 @member.default_only
@@ -41,7 +51,10 @@ class StreamInode(member.MemberTest):
         return int(self.shell("stat -c %i " + path))
 
     def open(self):
-        return self.enterContext(open(self.stream, "rb", buffering=0))
+        """A file that this process follows."""
+        file = self.enterContext(open(self.stream, "rb", buffering=0))
+        file.read()
+        return file
 
     def holder(self):
         """Another process that has the stream open."""
@@ -74,6 +87,67 @@ class StreamInode(member.MemberTest):
         new.close()
         self.assertEqual(self.mine(), self.others())
 
+    def test_only_a_file_that_is_followed_keeps_the_number(self):
+        sink = self.enterContext(open(self.member.folder + "/sink", "wb")).fileno()
+        for name, keeps, use in (
+                ("read to the end", True, lambda fd, size: os.read(fd, size + 1)),
+                ("fstat again", True, lambda fd, size: os.fstat(fd)),
+                ("seek to the end", True, lambda fd, size: os.lseek(fd, 0, os.SEEK_END)),
+                ("still catching up", True, lambda fd, size: [os.pread(fd, 10, at) for at in (50, 60)]),
+                ("go back after the end", True, lambda fd, size: [os.read(fd, size + 1), os.pread(fd, 10, 50)]),
+                ("nothing", False, lambda fd, size: None),
+                ("stat by path", False, lambda fd, size: [os.stat(self.stream) for _ in range(3)]),
+                ("open again", False, lambda fd, size: open(self.stream, "rb").close()),
+                ("read its size", False, lambda fd, size: [os.read(fd, 10), os.read(fd, size - 10)]),
+                ("read ranges", False, lambda fd, size: [os.pread(fd, 10, at) for at in (60, 50, 60)]),
+                ("sendfile", False, lambda fd, size: os.sendfile(sink, fd, 0, size))):
+            with self.subTest(name):
+                fd = os.open(self.stream, os.O_RDONLY)
+                try:
+                    before = os.fstat(fd)
+                    use(fd, before.st_size)
+                    self.trim()
+                    self.assertEqual(self.mine(), before.st_ino if keeps else self.others())
+                    os.pread(fd, 1000, 50)
+                    self.assertEqual(self.mine(), before.st_ino if keeps else self.others(), "it does not go back")
+                finally:
+                    os.close(fd)
+
+    def test_a_follower_that_a_trim_has_overtaken_sees_the_new_number(self):
+        file = self.open()
+        self.shell("seq 100 102 >> mnt/log/lines")
+        self.first = 100
+        self.trim()
+        self.assertEqual(outcome(file.read, 1), errno.ESTALE)
+        self.assertEqual(self.mine(), self.others())
+
+    def test_nginx_serves_what_cat_shows(self):
+        def ask(port, method="GET", **headers):
+            connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
+            try:
+                connection.request(method, "/stream", headers=headers)
+                answer = connection.getresponse()
+                return answer.status, answer.read()
+            finally:
+                connection.close()
+        folder = self.member.folder
+        kinds = {9001: "sendfile on;", 9002: "sendfile off;", 9003: "sendfile on; disable_symlinks on;"}
+        self.shell("seq 100 30000 >> mnt/log/lines")
+        for port, options in kinds.items():
+            self.shell(f"cat > {port}.conf", feed=NGINX.format(
+                folder=folder, options=options, port=port, log=self.member.path("log")).encode())
+            self.spawn(["nginx", "-p", folder, "-c", f"{folder}/{port}.conf", "-e", "stderr"])
+            until(lambda port=port: outcome(ask, port, "HEAD") == 0, what="nginx listens")
+        for event in lambda: None, lambda: self.shell("seq 9 >> mnt/log/lines"), self.member.hand_over:
+            for requests in 1, 3:
+                self.trim()
+                event()
+                for port in list(kinds) * requests:
+                    self.assertEqual(ask(port), (200, read(self.stream)), kinds[port])
+        self.trim()
+        for port, options in kinds.items():
+            self.assertEqual(ask(port, Range="bytes=9000-9099"), (206, read(self.stream)[9000:9100]), options)
+
     def test_processes_of_one_user_are_told_apart(self):
         for mine_is_first in True, False:
             file, holder = (self.open(), self.holder()) if mine_is_first else (self.holder(), self.open())[::-1]
@@ -100,7 +174,7 @@ class StreamInode(member.MemberTest):
         script = f"import os; [os.open('{self.stream}', 0) for _ in range({OPENS_MAX})]; print(flush=True); input()"
         crowd = self.spawn(["python3", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         crowd.stdout.readline()
-        self.assertEqual(self.open().read(2), b"1\n")
+        self.assertEqual(os.pread(self.open().fileno(), 2, 0), b"1\n")
         self.trim()
         self.assertEqual(self.mine(), self.others())
         crowd.communicate(b"\n")

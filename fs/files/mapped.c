@@ -1,0 +1,387 @@
+#include "fs/files/mapped.h"
+
+#include "fs/files/parts.h"
+#include "fs/process.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#define BUCKET_BITS 10U
+/* After a question for attributes, reads of pages come from read(2). The kernel's trust begins a little later. */
+#define READING_MS (UINT64_C(2000) * PARTS_TRUST_S)
+
+/* What the next process gets of a file, before the bytes of its copy. */
+struct state {
+	uint64_t node;
+	uint64_t reading_ms; /* of the loop's clock: until when its opener counts as using read(2) */
+	uint64_t idle_ms;    /* likewise: when it is copied without a fault; 0: never */
+	uint32_t opens;
+	uint32_t opener;     /* the process that has opened it last */
+	uint32_t size;       /* 0: it may grow, or is not known */
+	uint32_t begin, end; /* positions of the bytes that the copy has */
+	uint32_t copy_size;  /* size, or 0 without a copy */
+};
+
+struct mapped_file {
+	LIST_ENTRY(mapped_file) link;
+	struct state state;
+	char *copy;
+	bool filling;
+};
+
+struct mapped {
+	LIST_HEAD(mapped_bucket, mapped_file) buckets[1U << BUCKET_BITS];
+	uint32_t count;
+	size_t size;   /* of all copies */
+	bool has_idle; /* a file may have an idle_ms */
+};
+
+/* A copy under way. It finds its file anew at each step, since that may be closed meanwhile. */
+struct filling {
+	struct service_read read;
+	struct pending pending; /* the read that waits for it, if any */
+	struct settle settle;
+	struct fs *fs;
+};
+
+/* ---- The table ---- */
+
+static struct mapped_bucket *bucket_of(struct mapped *mapped, uint64_t node)
+{
+	return &mapped->buckets[node * UINT64_C(0x9e3779b97f4a7c15) >> (64 - BUCKET_BITS)];
+}
+
+static struct mapped_file *find(const struct fs *fs, uint64_t node)
+{
+	struct mapped_file *file = fs->mapped != NULL ? LIST_FIRST(bucket_of(fs->mapped, node)) : NULL;
+	while (file != NULL && file->state.node != node)
+		file = LIST_NEXT(file, link);
+	return file;
+}
+
+/* Notes a file that is open once. NULL: there is no room. */
+static struct mapped_file *create(struct fs *fs, uint64_t node)
+{
+	if (fs->mapped == NULL)
+		fs->mapped = calloc(1, sizeof *fs->mapped);
+	if (fs->mapped == NULL || fs->mapped->count == MAPPED_FILES_MAX)
+		return NULL;
+	struct mapped_file *const file = calloc(1, sizeof *file);
+	if (file == NULL)
+		return NULL;
+	file->state = (struct state){.node = node, .opens = 1};
+	LIST_INSERT_HEAD(bucket_of(fs->mapped, node), file, link);
+	fs->mapped->count++;
+	return file;
+}
+
+static struct mapped_file *find_or_create(struct fs *fs, uint64_t node)
+{
+	struct mapped_file *const file = find(fs, node);
+	return file != NULL ? file : create(fs, node);
+}
+
+/* Gives the file an empty copy, unless it has one. False: there is no room. */
+static bool reserve(struct mapped *mapped, struct mapped_file *file)
+{
+	if (file->copy != NULL || file->state.size == 0 || file->state.size > MAPPED_SIZE_MAX - mapped->size)
+		return file->copy != NULL;
+	file->copy = calloc(1, file->state.size);
+	file->state.copy_size = file->copy != NULL ? file->state.size : 0;
+	mapped->size += file->state.copy_size;
+	return file->copy != NULL;
+}
+
+static void drop_copy(struct mapped *mapped, struct mapped_file *file)
+{
+	mapped->size -= file->state.copy_size;
+	free(file->copy);
+	file->copy = NULL;
+	file->state.begin = file->state.end = file->state.copy_size = 0;
+}
+
+static void destroy(struct mapped *mapped, struct mapped_file *file)
+{
+	drop_copy(mapped, file);
+	LIST_REMOVE(file, link);
+	mapped->count--;
+	free(file);
+}
+
+/* Calls visit for each file, which it may destroy. */
+static void visit_all(struct fs *fs, void (*visit)(struct fs *fs, struct mapped_file *file, void *arg), void *arg)
+{
+	for (uint32_t bucket = 0; fs->mapped != NULL && bucket < 1U << BUCKET_BITS; bucket++) {
+		struct mapped_file *next = LIST_FIRST(&fs->mapped->buckets[bucket]);
+		while (next != NULL) {
+			struct mapped_file *const file = next;
+			next = LIST_NEXT(file, link);
+			visit(fs, file, arg);
+		}
+	}
+}
+
+/* ---- Copying a part ---- */
+
+/* Sets up the read of the next piece. False: there is none. */
+static bool next_piece(struct fs *fs, struct mapped_file *file, struct service_read *read)
+{
+	struct service_log log;
+	if (file == NULL || fs->draining || logs_of(fs, file->state.node, &log) != 0)
+		return false;
+	struct state *const state = &file->state;
+	const uint64_t base = node_log_number(&fs->keep, state->node);
+	/* After a trim, what is left is still worth saving from the next one. */
+	const uint64_t position = state->begin == state->end ? MAX(base, log.stream_begin) - base : state->end;
+	if (position >= state->size || base + position < log.stream_begin || !reserve(fs->mapped, file))
+		return false;
+	if (state->begin == state->end)
+		state->begin = state->end = (uint32_t)position;
+	*read = (struct service_read){.kind = SERVICE_STREAM,
+	                              .log = log.id,
+	                              .position = base + position,
+	                              .size = MIN(state->size - state->end, SERVICE_READ_SIZE_MAX)};
+	return true;
+}
+
+/* Takes the service's answer. Returns whether the copy has grown. */
+static bool take_piece(struct filling *filling)
+{
+	struct fs *const fs = filling->fs;
+	const struct service_read *const read = &filling->read;
+	struct mapped_file *const file = find(fs, filling->settle.node);
+	const bool fits = file != NULL && file->copy != NULL && read->status == 0 &&
+	                  read->position == node_log_number(&fs->keep, file->state.node) + file->state.end;
+	const uint32_t size = fits ? MIN(read->data_size, file->state.size - file->state.end) : 0;
+	if (size > 0) {
+		memcpy(file->copy + file->state.end, read->data, size);
+		file->state.end += size;
+	}
+	service_read_end(fs->service, &filling->read);
+	return size > 0;
+}
+
+static void serve(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	if (req != NULL && !mapped_answer(fs, req, settle->node, settle->size, settle->position))
+		settle->again(fs, req, settle);
+}
+
+/* After a failure the copy keeps what it has, and the next fault tries again. */
+static void end_filling(struct filling *filling)
+{
+	struct fs *const fs = filling->fs;
+	struct mapped_file *const file = find(fs, filling->settle.node);
+	if (file != NULL)
+		file->filling = false;
+	if (file != NULL && file->state.begin == file->state.end)
+		drop_copy(fs->mapped, file);
+	serve(fs, filling->pending.req != NULL ? pending_end(&filling->pending) : NULL, &filling->settle);
+	free(filling);
+	session_answered(fs);
+}
+
+static void piece_answered(struct service_read *read, void *arg);
+
+static void fill(struct filling *filling)
+{
+	struct fs *const fs = filling->fs;
+	while (next_piece(fs, find(fs, filling->settle.node), &filling->read)) {
+		const int rc = service_read(fs->service, &filling->read, piece_answered, filling);
+		if (rc == SERVICE_PENDING)
+			return;
+		if (rc < 0 || !take_piece(filling))
+			break;
+	}
+	end_filling(filling);
+}
+
+static void piece_answered(struct service_read *read, void *arg)
+{
+	(void)read;
+	if (take_piece(arg))
+		fill(arg);
+	else
+		end_filling(arg);
+}
+
+/* Completes the copy, and then serves the request, which may be NULL. False: there is nothing to do. */
+static bool start_filling(struct fs *fs, struct mapped_file *file, fuse_req_t req, const struct settle *settle)
+{
+	const bool due = !file->filling && file->state.end < file->state.size;
+	struct filling *const filling = due ? calloc(1, sizeof *filling) : NULL;
+	if (filling == NULL)
+		return false;
+	filling->fs = fs;
+	filling->settle = *settle;
+	file->filling = true;
+	session_wait(fs);
+	if (req != NULL)
+		pending_start(&filling->pending, fs, req);
+	fill(filling);
+	return true;
+}
+
+static void look_at(struct fs *fs, struct mapped_file *file, void *now_ms)
+{
+	if (file->state.idle_ms != 0 && file->state.idle_ms <= *(const uint64_t *)now_ms) {
+		file->state.idle_ms = 0;
+		start_filling(fs, file, NULL, &(struct settle){.node = file->state.node});
+	}
+	fs->mapped->has_idle |= file->state.idle_ms != 0;
+}
+
+bool mapped_look(struct fs *fs, uint64_t now_ms)
+{
+	if (fs->mapped == NULL || !fs->mapped->has_idle || fs->draining || fs->leaving)
+		return false;
+	fs->mapped->has_idle = false;
+	visit_all(fs, look_at, &now_ms);
+	return fs->mapped->has_idle;
+}
+
+/* ---- Requests ---- */
+
+void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	struct mapped_file *file = find(fs, node);
+	if (file != NULL)
+		file->state.opens++;
+	else if (node_kind(node) == NODE_PART)
+		file = create(fs, node);
+	if (file == NULL || node_kind(node) != NODE_PART)
+		return;
+	/* The kernel forgets the attributes, so the opener's first read(2) asks for them. */
+	fuse_lowlevel_notify_inval_inode(fs->session, node, -1, 0);
+	file->state.opener = (uint32_t)process_of(fuse_req_ctx(req)->pid);
+	file->state.reading_ms = 0;
+	file->state.idle_ms = uv_now(fs->poll.loop) + MAPPED_IDLE_MS;
+	fs->mapped->has_idle = true;
+	session_look(fs);
+}
+
+void mapped_close(struct fs *fs, uint64_t node)
+{
+	struct mapped_file *const file = find(fs, node);
+	if (file != NULL && --file->state.opens == 0)
+		destroy(fs->mapped, file);
+}
+
+void mapped_note_size(struct fs *fs, uint64_t node, uint64_t size)
+{
+	struct mapped_file *const file = find(fs, node);
+	if (file == NULL || file->state.size == size)
+		return;
+	/* A new retention may have moved the part's end. */
+	drop_copy(fs->mapped, file);
+	file->state.size = size <= MAPPED_SIZE_MAX ? (uint32_t)size : 0;
+}
+
+void mapped_note_reader(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	struct mapped_file *const file = find_or_create(fs, node);
+	if (file == NULL ||
+	    (file->state.opener != 0 && file->state.opener != (uint32_t)process_of(fuse_req_ctx(req)->pid)))
+		return;
+	file->state.reading_ms = uv_now(fs->poll.loop) + READING_MS;
+	file->state.idle_ms = 0;
+}
+
+void mapped_keep_record(struct fs *fs, uint64_t node, const void *value, uint32_t size)
+{
+	struct mapped_file *const file = find_or_create(fs, node);
+	if (file == NULL || file->copy != NULL)
+		return;
+	file->state.size = size;
+	if (!reserve(fs->mapped, file))
+		return;
+	memcpy(file->copy, value, size);
+	file->state.end = size;
+}
+
+bool mapped_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position)
+{
+	const struct mapped_file *const file = find(fs, node);
+	if (file == NULL || position < file->state.begin || position >= file->state.end ||
+	    MIN((uint64_t)position + size, file->state.size) > file->state.end)
+		return false;
+	reply_piece(req, file->copy, file->state.end, size, position);
+	return true;
+}
+
+void mapped_read(struct fs *fs, fuse_req_t req, const struct settle *settle)
+{
+	struct mapped_file *const file = find_or_create(fs, settle->node);
+	if (file == NULL || uv_now(fs->poll.loop) < file->state.reading_ms || !start_filling(fs, file, req, settle))
+		serve(fs, req, settle);
+}
+
+/* ---- From one process to the next ---- */
+
+static void save_file(struct fs *fs, struct mapped_file *file, void *arg)
+{
+	int *const rc = arg;
+	uint64_t place;
+	if (*rc == 0)
+		*rc = keep_add(&fs->keep, &file->state, sizeof file->state, &place);
+	if (*rc == 0)
+		*rc = keep_add(&fs->keep, file->copy, file->state.copy_size, &place);
+}
+
+void mapped_save(struct fs *fs)
+{
+	const uint64_t place = fs->keep.head->end;
+	uint32_t number;
+	int rc = 0;
+	visit_all(fs, save_file, &rc);
+	if (rc == 0 && fs->keep.head->end > place && keep_take(&fs->keep, &number) == 0)
+		fs->keep.files[number] = (struct keep_file){
+			.dirty = KEEP_MAPPED, .rest = place, .rest_size = fs->keep.head->end - place};
+}
+
+/* Returns the bytes that the file has taken there; 0 if it cannot be read. */
+static uint64_t load_file(struct fs *fs, uint64_t place)
+{
+	struct state state;
+	char *bytes;
+	if (keep_read(&fs->keep, place, sizeof state, &bytes) != 0)
+		return 0;
+	memcpy(&state, bytes, sizeof state);
+	free(bytes);
+	struct mapped_file *const file = create(fs, state.node);
+	if (file == NULL ||
+	    (state.copy_size > 0 && keep_read(&fs->keep, place + sizeof state, state.copy_size, &file->copy) != 0))
+		return 0;
+	file->state = state;
+	fs->mapped->size += state.copy_size;
+	fs->mapped->has_idle = true;
+	return sizeof state + state.copy_size;
+}
+
+void mapped_start(struct fs *fs)
+{
+	for (uint32_t number = 0; number < fs->keep.head->file_end; number++) {
+		const struct keep_file *const kept = &fs->keep.files[number];
+		if (kept->type != 0 || kept->dirty != KEEP_MAPPED)
+			continue;
+		uint64_t done = 0, step = fs->keep.head->ended;
+		while (step != 0 && done < kept->rest_size) {
+			step = load_file(fs, kept->rest + done);
+			done += step;
+		}
+		keep_give(&fs->keep, number);
+	}
+}
+
+static void finish_file(struct fs *fs, struct mapped_file *file, void *arg)
+{
+	(void)arg;
+	destroy(fs->mapped, file);
+}
+
+void mapped_finish(struct fs *fs)
+{
+	visit_all(fs, finish_file, NULL);
+	free(fs->mapped);
+}
