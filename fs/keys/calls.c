@@ -58,12 +58,21 @@ static void end_query(struct fs *fs, struct key_query *query, int status, bool h
 
 static void send_read(struct fs *fs, struct key_query *query);
 
+/* Whether there is a last known state to ask. After a start it may be older than what this mount has shown, which only a
+ * listing can bear. */
+static bool has_stale_answer(const struct fs *fs, const struct key_query *query)
+{
+	struct service_state state;
+	service_state(fs->service, &state);
+	return query->accepts_stale && state.no_server == NULL && (state.settled || query->read.kind == SERVICE_KEYS);
+}
+
 /* The last known state tells which keys there were, but not that there is no such key: that takes the leader. */
 static void take_read(struct fs *fs, struct key_query *query, int status, bool held)
 {
 	const bool stale = query->accepts_stale && !query->read.fresh;
 	const bool lacks = stale && status != 0 && !(status == -ENOENT && fs->stale_keys);
-	const bool leaderless = query->accepts_stale && !stale && (status == -EHOSTUNREACH || status == -ETIMEDOUT);
+	const bool leaderless = !stale && keys_is_outage(status) && has_stale_answer(fs, query);
 	if (query->repeated || !(lacks || leaderless)) {
 		end_query(fs, query, lacks ? -EHOSTUNREACH : status, held);
 		return;
@@ -96,7 +105,7 @@ static void go_on(struct fs *fs, struct key_query *query)
 {
 	struct service_refresh refresh;
 	/* This refresh waits for nothing, and counts the read as unconfirmed. */
-	if (query->accepts_stale && settle_leaderless(fs)) {
+	if (query->accepts_stale && settle_leaderless(fs) && has_stale_answer(fs, query)) {
 		const int rc = service_refresh(fs->service, &refresh, query->read.log, NULL, NULL);
 		assert(rc == SERVICE_DONE);
 		query->read.fresh = rc != SERVICE_DONE;

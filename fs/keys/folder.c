@@ -5,7 +5,10 @@
  * page, the listing starts again and skips.
  *
  * Programs stat the entries while they list. Their lookups are answered from the page, or from the member's own state,
- * and ask the leader only once in TRUST_MS. */
+ * and ask the leader only once in TRUST_MS.
+ *
+ * glob(3) takes a listing that fails for an empty folder, and a server that reloads then drops its configuration. So
+ * without a leader the member's last known keys are listed, and without any member the start of the last listing. */
 #include "fs/keys/private.h"
 
 #include "base/observe/observe.h"
@@ -221,10 +224,29 @@ static int take_page(struct key_folder *folder, const struct service_read *read,
 
 static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number);
 
+/* Remembers a first page, or falls back on that. */
+static int take_answer(struct key_folder *folder, const struct key_query *query, int status)
+{
+	const struct service_read *const read = &query->read;
+	struct key_page *const last = &folder->handle.fs->keys->last_pages[read->log % KEYS_LAST_PAGES];
+	const bool first = read->key.data == NULL;
+	if (first && status == 0) {
+		last->keys.size = 0;
+		last->log = read->log;
+		last->more = buffer_add(&last->keys, read->data, read->data_size) == 0 && read->more;
+	}
+	if (first && keys_is_outage(status) && query->may_consume && last->log == read->log && last->keys.size > 0)
+		return take_page(folder,
+		                 &(struct service_read){
+					 .data = last->keys.data, .data_size = (uint32_t)last->keys.size, .more = last->more},
+		                 false);
+	return status == 0 || status == -EMEDIUMTYPE ? take_page(folder, read, status != 0) : status;
+}
+
 static void page_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct key_folder *const folder = (struct key_folder *)query->handle;
-	const int rc = status == 0 || status == -EMEDIUMTYPE ? take_page(folder, &query->read, status != 0) : status;
+	const int rc = take_answer(folder, query, status);
 	(void)fs;
 	if (rc != 0)
 		reply_error(req, rc);

@@ -22,6 +22,7 @@
 #define KEYS_BUCKETS 32768U
 #define KEYS_CALLERS 256U
 #define KEYS_OWN_COUNT 1024U
+#define KEYS_LAST_PAGES 64U /* logs whose last listing is remembered */
 
 /* A version of a key. */
 struct key_stamp {
@@ -125,6 +126,11 @@ struct keys {
 	uint32_t counts[KEY_LIST_COUNT];
 	uint32_t log_counts[SERVICE_LOG_SLOTS][KEY_LIST_COUNT];
 	LIST_HEAD(, key_folder) folders;
+	struct key_page {
+		struct buffer keys;
+		uint32_t log;
+		bool more;
+	} last_pages[KEYS_LAST_PAGES]; /* the first page of a log's last listing, by its id */
 	struct visits *visits;
 	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
 	uint64_t change_count;                       /* that have ended */
@@ -246,6 +252,11 @@ struct key_change {
 static inline bool keys_is_blind(int status)
 {
 	return status == -EMEDIUMTYPE || status == -EACCES;
+}
+
+static inline bool keys_is_outage(int status)
+{
+	return status == -EHOSTUNREACH || status == -ETIMEDOUT;
 }
 
 /* Reads, with a copy of the question. answered() is called now or later, unless the caller dies. */

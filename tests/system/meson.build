@@ -22,6 +22,8 @@ timeouts = {
   'mount_keys': 180,
   'key_requests': 120,
   'mount_mapped': 120,
+  'key_versions': 180,
+  'key_outages': 180,
   'mount_parts': 120,
   'mount_pending': 180,
   'stream_inode': 120,

@@ -1,0 +1,251 @@
+"""An open file of a key is one version, whoever else has the key open and however it was reached."""
+
+import contextlib
+import errno
+import fcntl
+import mmap
+import os
+import subprocess
+import sys
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+
+import member
+from keeper import KeptMember
+from keys_folder import Keys
+from member import read, root_only
+from users import outcome, write
+
+HTTP = "127.0.0.1:8080"
+# Prints how many of its opens were exact, until its input ends. Each version has its own size and one repeated byte.
+READERS = """
+import mmap, os, sys, threading
+def look():
+    while not done:
+        file = os.open(sys.argv[1], os.O_RDONLY)
+        size, value = os.fstat(file).st_size, os.pread(file, 1 << 20, 0)
+        with mmap.mmap(file, size, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapped:
+            assert mapped[:] == value == bytes([size % 251]) * size, (size, len(value))
+        assert sizes.setdefault(os.getxattr(file, "user.clog.offset"), size) == size
+        os.close(file)
+        os.stat(sys.argv[1])
+done, sizes = False, {}
+threads = [threading.Thread(target=look) for _ in range(4)]
+for thread in threads: thread.start()
+print(flush=True)
+sys.stdin.read()
+done = True
+for thread in threads: thread.join()
+print(len(sizes))
+"""
+
+
+def view(file):
+    """The size, the version and the bytes of an open file, each by another system call."""
+    size = os.fstat(file).st_size
+    with mmap.mmap(file, size, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapped:
+        return size, int(os.getxattr(file, "user.clog.offset")), os.pread(file, 99, 0), mapped[:]
+
+
+def in_thread(call, *arguments):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(call, *arguments).result()
+
+
+class Versions(member.MemberTest):
+    starts = False
+
+    def new_member(self, name="one", *options):
+        self.members.append(KeptMember(name, "--http", HTTP))
+        return self.members[-1]
+
+    def setUp(self):
+        super().setUp()
+        self.member.start()
+        self.keys = Keys(self.mount, "cfg").create()
+        self.path = self.keys.path("a")
+        self.put(b"one")
+
+    def put(self, value, key="a"):
+        """Behind the mount's back."""
+        request = urllib.request.Request(f"http://{HTTP}/v1/logs/cfg/keys/{key}", value, method="PUT")
+        urllib.request.urlopen(request, timeout=60).close()
+
+    def open(self, path=None, flags=os.O_RDONLY):
+        file = os.open(path or self.path, flags)
+        self.addCleanup(os.close, file)
+        return file
+
+    def test_one_process_has_three_versions_and_a_draft_open(self):
+        first = self.open()
+        self.put(b"second")
+        second = self.open()
+        self.put(b"3")
+        third, draft = self.open(), self.open(flags=os.O_RDWR)
+        os.write(draft, b"a draft")
+        for hands_over in False, True:
+            inodes = [os.fstat(file).st_ino for file in (first, second, third)]
+            if hands_over:
+                self.member.hand_over()
+            self.assertEqual([in_thread(view, file) for file in (first, second, third)],
+                             [(3, 0, b"one", b"one"), (6, 1, b"second", b"second"), (1, 2, b"3", b"3")])
+            self.assertEqual((in_thread(os.fstat, draft).st_size, os.pread(draft, 99, 0)), (7, b"a draft"))
+            self.assertEqual([os.fstat(file).st_ino for file in (first, second, third)], inodes)
+            self.assertEqual((len(set(inodes)), os.stat(self.path).st_ino), (3, inodes[2]))
+
+    def test_many_open_versions_have_other_inode_numbers_than_the_first(self):
+        with open(self.path, "rb") as first:
+            for number in range(100):  # more than there are generations
+                self.put(b"x" * (number + 1))
+                self.assertNotEqual(os.fstat(self.open()).st_ino, os.fstat(first.fileno()).st_ino)
+            self.assertEqual(view(first.fileno()), (3, 0, b"one", b"one"))
+
+    def test_the_inode_number_stays_unless_a_reader_has_to_notice(self):
+        inode = os.stat(self.path).st_ino
+        self.put(b"two")
+        self.assertEqual(os.stat(self.path).st_ino, inode)
+        self.open()
+        self.put(b"three")
+        self.assertNotEqual(os.stat(self.path).st_ino, inode)
+
+    def test_an_open_gets_the_inode_number_that_its_stat_has_shown(self):
+        """cp and vim give up otherwise."""
+        for flags in os.O_RDONLY, os.O_WRONLY:
+            with open(self.path, "rb"):
+                inode = os.stat(self.path).st_ino
+                self.put(b"changed")
+                self.assertEqual(os.fstat(self.open(flags=flags)).st_ino, inode)
+
+    def test_threads_get_exact_versions_beside_a_writer_and_hand_overs(self):
+        self.keys.put("a", b"\1")
+        readers = self.spawn([sys.executable, "-c", READERS, self.path], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                             stderr=subprocess.PIPE)
+        readers.stdout.readline()
+        for number in range(1, 301):
+            size = number * 7919 % 20000 + 1
+            self.keys.put("a", bytes([size % 251]) * size)
+            if number % 100 == 50:
+                self.member.hand_over()
+        seen, complaint = readers.communicate(b"", 120)
+        self.assertEqual((readers.returncode, complaint), (0, b""))
+        self.assertGreater(int(seen), 1)
+
+    def test_a_reopened_draft_is_one_record(self):
+        self.keys.news()
+        with open(self.path, "wb", buffering=0) as file:
+            again = f"/proc/self/fd/{file.fileno()}"
+            file.write(b"lost")
+            with open(again, "wb") as other:
+                self.member.hand_over()
+                other.write(b"new")
+            with open(again, "ab") as other:
+                other.write(b" value")
+            self.assertEqual((read(again), read(self.path)), (b"new value", b"one"))
+        self.assertEqual(self.keys.news(), [("a", b"new value")])
+
+    def test_threads_that_create_one_name_have_a_draft_each(self):
+        self.keys.news()
+        with open(self.keys.path("b"), "wb", buffering=0) as first:
+            first.write(b"the first")
+            in_thread(self.keys.put, "b", b"2nd")
+            self.assertEqual(os.fstat(first.fileno()).st_size, 9)
+        self.assertEqual(self.keys.news(), [("b", b"2nd"), ("b", b"the first")])
+
+    def test_a_truncation_does_not_undo_a_later_change(self):
+        self.shell("( flock 9; echo inner > mnt/cfg/keys/a ) 9> mnt/cfg/keys/a")
+        self.assertEqual(self.keys.get("a"), b"inner\n")
+        with open(self.keys.path("b"), "wb"):
+            os.rename(self.keys.path("b"), self.path)
+        self.assertEqual(self.keys.get("a"), b"")
+
+    def test_an_open_to_read_creates_the_key_at_once(self):
+        self.keys.news()
+        file = self.open(self.keys.path("b"), os.O_RDONLY | os.O_CREAT)
+        self.assertEqual(self.keys.news(), [("b", b"")])
+        self.put(b"new", "b")
+        fcntl.flock(file, fcntl.LOCK_EX)
+        self.assertEqual(view(file), (3, 2, b"new", b"new"))
+
+    def test_a_name_that_is_being_created_is_free_again_after_a_rename_or_an_unlink(self):
+        flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL
+        path = self.keys.path("lock")
+        create = ["dd", "if=/dev/null", "of=" + path, "conv=excl", "status=none"]
+        for end in os.unlink, lambda path: os.rename(path, self.keys.path("moved")):
+            os.write(self.open(path, flags), b"draft")
+            self.run_program(create, status=1)
+            end(path)
+            self.run_program(create)
+            os.unlink(path)
+
+    def test_a_contended_writer_wakes_the_watchers_of_the_file(self):
+        self.keys.put("b", b"")
+        watcher = self.spawn(["inotifywait", "-e", "close_write", self.keys.path("b")], stdout=subprocess.PIPE,
+                             stderr=subprocess.PIPE)
+        while b"established" not in watcher.stderr.readline():
+            self.assertIsNone(watcher.poll())
+        with open(self.keys.path("b"), "rb"):
+            self.keys.put("b", b"new")
+            self.assertIn(b"CLOSE_WRITE", watcher.communicate(timeout=60)[0])
+
+    def test_fallocate_falls_back_on_writes(self):
+        with open(self.path, "r+b") as file:
+            os.posix_fallocate(file.fileno(), 0, 5000)
+        self.assertEqual(self.keys.get("a"), b"one".ljust(5000, b"\0"))
+
+    @contextlib.contextmanager
+    def bound(self):
+        target = self.member.folder + "/bound"
+        open(target, "wb").close()
+        subprocess.run(["mount", "--bind", self.path, target], check=True, timeout=60)
+        try:
+            yield target
+        finally:
+            subprocess.run(["umount", "--lazy", target], check=True, timeout=60)
+
+    @root_only
+    def test_a_bind_mount_follows_its_key_beside_readers_and_writers_by_path(self):
+        with self.bound() as bound:
+            self.assertEqual(os.stat(bound).st_size, 3)
+            with open(self.path, "rb") as reader, open(self.path, "wb", buffering=0) as draft:
+                draft.write(b"not committed")
+                self.put(b"second")
+                self.assertEqual((os.stat(bound).st_size, read(bound)), (6, b"second"))
+                self.assertEqual(view(reader.fileno()), (3, 0, b"one", b"one"))
+            self.assertEqual(os.stat(bound).st_size, 13)
+            with open(bound, "wb") as file:
+                file.write(b"through it")
+            self.assertEqual(self.keys.get("a"), b"through it")
+
+
+class Renewals(member.MemberTest):
+    def setUp(self):
+        super().setUp()
+        self.keys = Keys(self.mount, "cfg").create()
+        self.keys.put("a", b"value")
+        self.keys.news()
+
+    def test_touch_renews_only_keys_that_expire(self):
+        self.shell("touch mnt/cfg/keys/a")
+        self.assertEqual(self.keys.news(), [])
+        write(self.keys.log + "/expire_keys", b"1")
+        self.shell("cd mnt/cfg/keys; touch a; touch b; touch -c a c; touch -d yesterday a; touch -a a; chmod 600 a")
+        self.assertEqual(self.keys.news(), [("a", b"value"), ("b", b""), ("a", b"value")])
+        self.shell("echo new > new; cp -p new mnt/cfg/keys/a")
+        self.assertEqual(self.keys.news(), [("a", b"new\n")])
+
+    def test_an_open_file_renews_the_current_value_and_can_still_be_written(self):
+        write(self.keys.log + "/expire_keys", b"1")
+        with open(self.keys.path("a"), "r+b", buffering=0) as file:
+            os.utime(file.fileno())
+            file.write(b"V")
+            os.fsync(file.fileno())
+            self.keys.put("a", b"other")
+            os.utime(file.fileno())
+        with open(self.keys.path("a"), "rb") as file:
+            os.unlink(self.keys.path("a"))
+            self.assertEqual(outcome(os.utime, file.fileno()), errno.ENOENT)
+        self.assertEqual([value for _, value in self.keys.news()], [b"value", b"Value", b"other", b"other", None])
+
+
+if __name__ == "__main__":
+    member.main()
