@@ -87,6 +87,15 @@ def has_records(case, expected, found):
                                                for (key, value), (pattern, wanted) in zip(found, expected))
 
 
+def contrast(aspect, found, expected):
+    if aspect == "output":
+        begin = max(len(os.path.commonprefix([found, expected])) - 200, 0)
+        found, expected = repr(found[begin:begin + 800]), repr(expected[begin:begin + 800])
+    else:
+        found, expected = BRIEF.repr(found), BRIEF.repr(expected)
+    return f"\n{aspect:>12}: {found}\n{'expected':>12}: {expected}"
+
+
 class Comparison:
     """Runs the cases. `keys` is at a follower and `other` at the leader, unless a variant has other mounts."""
 
@@ -164,9 +173,7 @@ class Comparison:
             if row.covers(case, self.variant) and row.aspects == aspects and found["status"] != "it hangs":
                 if case.script != row.example or all(quote in found["output"] for quote in row.quotes):
                     return row
-        show = {aspect: repr if aspect == "output" else BRIEF.repr for aspect in ASPECTS if aspect in aspects}
-        return "".join(f"\n    {aspect}: {text(found[aspect])[:600]}\n{'expected':>{len(aspect) + 4}}: "
-                       f"{text(expected[aspect])[:600]}" for aspect, text in show.items()) or None
+        return "".join(contrast(aspect, found[aspect], expected[aspect]) for aspect in sorted(aspects)) or None
 
     def test_keys_differ_from_ext4_only_as_listed(self):
         self.shell("echo 5 > mnt/status/level")
@@ -211,7 +218,7 @@ class HandOver(Comparison, cluster.ClusterTest):
     election_ms = None
 
     def takes(self, case):
-        return super().takes(case) and ("pause" in case.script or "threads" in case.script)
+        return super().takes(case) and re.search(r"pause|threads|\$PROGRAMS", case.script)
 
     def at_pause(self, number):
         for one in self.members:

@@ -1,7 +1,12 @@
 """Locks, races between the two members, and programs with threads (programs/)."""
 
-from cases import NEW, OLD, case, counts_to, in_shells, values
+import os
 
+from cases import NEW, OLD, case, counts_to, in_shells, values
+from member import soak
+
+FIRST_SEED = int(os.environ.get("CLOG_SEED", "1"))
+SEEDS = range(FIRST_SEED, FIRST_SEED + (40 if soak() else 2))
 PROGRAMS = ("threads-go", "node $PROGRAMS/threads.js", "python3 -IS $PROGRAMS/threads.py")
 GO, NODE, PYTHON = PROGRAMS
 TRY = "try() { flock -n $1 other/a true && echo free || echo held; }; "
@@ -60,3 +65,9 @@ for program in GO, PYTHON:  # Node has neither flock(2) nor extended attributes
 case(PYTHON + " read-renamed", are_whole)
 case(PYTHON + " read-rewritten", are_whole, output="")
 case(PYTHON + " copy cp", are_whole, output="")
+
+# Odd orders of calls. The records of calls.py are left open: a close of a duplicate may commit, or not.
+for seed in SEEDS:
+    case(f"python3 -BS $PROGRAMS/calls.py {seed}", lambda records: {key for key, _ in records} <= set("abc"))
+    case(f"python3 -BS $PROGRAMS/chaos.py {seed}; echo old > keys/a",
+         lambda records: not any((value or b"").strip(b"x\0old\n") for _, value in records), output="")
