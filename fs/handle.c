@@ -152,7 +152,7 @@ int handle_save_all(struct fs *fs)
 	for (uint32_t i = 0; i < fs->handle_capacity && rc == 0; i++)
 		if (fs->handles[i] != NULL && fs->handles[i]->type->save != NULL)
 			rc = fs->handles[i]->type->save(fs->handles[i]);
-	return rc;
+	return rc != 0 ? rc : writers_save(fs);
 }
 
 static int load(struct fs *fs, uint32_t number)
@@ -177,5 +177,5 @@ int handle_load_all(struct fs *fs)
 	int rc = 0;
 	for (uint32_t number = 0; number < fs->keep.head->file_end && rc == 0; number++)
 		rc = fs->keep.files[number].type == 0 ? 0 : load(fs, number);
-	return rc;
+	return rc != 0 ? rc : writers_load(fs);
 }

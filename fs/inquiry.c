@@ -94,10 +94,12 @@ static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_
 	if (question->start && (kind == NODE_LOG || kind == NODE_STREAM) && head->opcode != FUSE_READ)
 		return !process_is_known(caller) || !process_facts(caller)->has_start;
 	switch (head->opcode) {
+	case FUSE_LOOKUP:
+		return kind == NODE_KEYS && keys_lookup_asks(fs, head);
 	case FUSE_OPEN:
 		if (kind == NODE_KEY)
 			return keys_open_asks(caller, (int)((const struct fuse_open_in *)(head + 1))->flags);
-		return kind == NODE_TAKE_JOB && job_open_asks(fs, head->nodeid, caller);
+		return draft_is(kind) && !process_is_known(caller) && !process_learn_name(caller);
 	case FUSE_CREATE:
 		return kind == NODE_KEYS && keys_open_asks(caller, O_WRONLY);
 	case FUSE_UNLINK:

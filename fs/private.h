@@ -8,6 +8,7 @@
 
 #include "fs/alias.h"
 #include "fs/files/files.h"
+#include "fs/files/writers.h"
 #include "fs/fs.h"
 #include "fs/mount/folder.h"
 #include "fs/mount/keep.h"
@@ -55,16 +56,6 @@ struct job_opener {
 };
 #define JOB_OPENER_COUNT 1024
 
-/* Processes that replace acl or retention: one has deleted the file to create it again. */
-struct replacement {
-	pid_t pid;
-	uint64_t node;
-	uint64_t until_ms;    /* of the loop's clock */
-	pid_t reader, writer; /* the last that opened one to read, and that wrote to one */
-	uint64_t read_ms;
-	bool written; /* there is a writer */
-};
-
 struct answers;
 struct deferred;
 struct follow_handle;
@@ -88,7 +79,9 @@ struct fs {
 	struct write_unlimited unlimited[WRITE_UNLIMITED_COUNT]; /* likewise */
 	bool told_hidden;                                        /* an event has said that /proc hides a writer */
 	bool owes_wakeup;                                        /* see write_look */
-	struct replacement replacement;
+	LIST_HEAD(, mover) movers;                               /* of files/movers.c */
+	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */
+	bool has_draft_writer;                                   /* if there is one */
 	struct aliases aliases;
 	void (*ended)(void *arg);
 	void *ended_arg;
@@ -266,6 +259,7 @@ struct handle {
 	struct auth_principal opener; /* what is done by the handle is done in that name */
 	uint32_t uses;                /* the kernel's, and those of requests that wait */
 	uint64_t write_poller;        /* see write_look; 0: none */
+	struct starters starters;     /* of a file that takes effect as a whole */
 };
 
 /* What a kind of handle has besides. NULL for nothing to do. */

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PATH_SIZE 64U
@@ -43,7 +44,7 @@ static void find_program(struct process_facts *facts)
 	const char *const slash = strrchr(text, '/');
 	const char *name = slash != NULL ? slash + 1 : text;
 	uint64_t hash = 0;
-	if (strcmp(name, "busybox") == 0 && strlen(text) + 1 < size)
+	if (programs_have(name, PROGRAM_HAS_APPLETS) && strlen(text) + 1 < size)
 		name = text + strlen(text) + 1;
 	memcpy(facts->program, name, strnlen(name, sizeof facts->program - 1));
 	for (size_t i = 0; i < size; i++)
@@ -113,13 +114,23 @@ static enum process_answer search(const struct probe_question *question)
 	return answer;
 }
 
+/* Their number is the size of their folder, which all users may see. */
+static void count_descriptors(struct process_facts *facts)
+{
+	char path[PATH_SIZE], target[PATH_MAX];
+	struct stat attr;
+	if (read_link(facts->caller, "", "cwd", target) == -EACCES)
+		facts->shows_files = PROCESS_NO;
+	snprintf(path, sizeof path, "/proc/%d/fd", (int)facts->caller);
+	if (stat(path, &attr) == 0)
+		facts->descriptors = (uint32_t)attr.st_size;
+}
+
 static int run(const void *data, size_t size, struct buffer *answer)
 {
 	const struct probe_question *const question = data;
-	struct process_facts facts = {.caller = question->caller,
-	                              .has_start = question->start,
-	                              .has_file = PROCESS_UNKNOWN,
-	                              .exit_status = -1};
+	struct process_facts facts = process_no_facts(question->caller);
+	facts.has_start = question->start;
 	process_name(facts.caller, facts.name);
 	find_program(&facts);
 	/* Without a command line it may be in execve(2), and hold its lock until this probe has answered. */
@@ -132,6 +143,10 @@ static int run(const void *data, size_t size, struct buffer *answer)
 		facts.start_ticks = read_stat(process_of(facts.caller), STAT_START_TIME);
 	if (question->inode != 0 || question->name[0] != '\0')
 		facts.has_file = search(question);
+	if (question->inode != 0 && facts.has_file != PROCESS_UNKNOWN)
+		facts.shows_files = PROCESS_YES;
+	else if (question->name[0] == '\0')
+		count_descriptors(&facts);
 	facts.has_file_as_output = question->name[0] != '\0' && is_wanted(question, "1") == PROCESS_YES;
 	return buffer_add(answer, &facts, sizeof facts);
 }

@@ -20,7 +20,7 @@
 #define KNOWN_SETS 256U
 #define KNOWN_WAYS 8U  /* callers in a set */
 #define KNOWN_MS 1000U /* for which facts are trusted: an id may be given to another process */
-#define ANCESTORS_MAX 64U
+#define SIGNAL(number) (UINT64_C(1) << ((number) - 1))
 
 /* The kernel's struct pidfd_info, which older headers lack. */
 struct exit_info {
@@ -49,19 +49,46 @@ size_t process_read(pid_t pid, const char *name, char *text, size_t size)
 	return got > 0 ? (size_t)got : 0;
 }
 
-/* Gives the number in a line of status. The file has no bound on its size: it lists the process's groups. */
-static bool read_status(pid_t pid, const char *label, int base, unsigned long long *value)
+/* Gives the number in a line with that label, and leaves it alone at any other line. */
+static bool take_number(const char *line, const char *label, int base, uint64_t *value)
+{
+	const bool found = strncmp(line, label, strlen(label)) == 0;
+	if (found)
+		*value = strtoull(line + strlen(label), NULL, base);
+	return found;
+}
+
+/* The file has no bound on its size: it lists the process's groups. */
+bool process_status(pid_t caller, struct process_status *status)
 {
 	char path[PATH_SIZE], piece[256];
-	bool found = false;
-	FILE *const file = fopen(path_of(pid, "status", path), "re");
+	uint64_t process = 0, parent = 0, threads = 0, size;
+	bool complete = false;
+	*status = (struct process_status){0};
+	FILE *const file = fopen(path_of(caller, "status", path), "re");
 	if (file == NULL)
 		return false;
-	while (!found && fgets(piece, sizeof piece, file) != NULL)
-		found = strncmp(piece, label, strlen(label)) == 0;
+	while (!complete && fgets(piece, sizeof piece, file) != NULL) {
+		take_number(piece, "Tgid:", 10, &process);
+		take_number(piece, "PPid:", 10, &parent);
+		status->has_memory |= take_number(piece, "VmSize:", 10, &size);
+		take_number(piece, "Threads:", 10, &threads);
+		take_number(piece, "SigPnd:", 16, &status->pending);
+		take_number(piece, "ShdPnd:", 16, &status->shared_pending);
+		take_number(piece, "SigIgn:", 16, &status->ignored);
+		complete = take_number(piece, "SigCgt:", 16, &status->caught);
+	}
 	fclose(file);
-	*value = found ? strtoull(piece + strlen(label), NULL, base) : 0;
-	return found;
+	status->process = (pid_t)process;
+	status->parent = (pid_t)parent;
+	status->threads = (uint32_t)threads;
+	return complete;
+}
+
+bool process_is_shell(pid_t caller)
+{
+	struct process_status status;
+	return process_status(caller, &status) && status.threads == 1 && (status.caught & SIGNAL(SIGCHLD)) != 0;
 }
 
 bool process_is_hidden(pid_t caller)
@@ -80,9 +107,9 @@ pid_t process_of(pid_t caller)
 	/* Checking a guess is far faster than /proc, which a worker would have us read for every record. */
 	static _Thread_local pid_t guesses[GUESS_COUNT];
 	pid_t *const guess = &guesses[(size_t)caller % GUESS_COUNT];
-	unsigned long long id;
+	struct process_status status;
 	if (*guess == 0 || !has_thread(*guess, caller))
-		*guess = !has_thread(caller, caller) && read_status(caller, "Tgid:", 10, &id) ? (pid_t)id : caller;
+		*guess = !has_thread(caller, caller) && process_status(caller, &status) ? status.process : caller;
 	return *guess;
 }
 
@@ -101,18 +128,17 @@ uint64_t process_ticks_now(void)
 
 bool process_is_dying(pid_t caller)
 {
-	unsigned long long pending;
+	struct process_status status;
 	/* The kernel turns every fatal signal into a SIGKILL for each thread. */
-	return read_status(caller, "SigPnd:", 16, &pending) && (pending & 1u << (SIGKILL - 1)) != 0;
+	return process_status(caller, &status) && (status.pending & SIGNAL(SIGKILL)) != 0;
 }
 
 bool process_is_exiting(pid_t caller)
 {
-	unsigned long long size, ignored;
+	struct process_status status;
 	/* A process that ends loses its memory before its files. A thread of the kernel has none either, and only that
 	 * can ignore SIGKILL. */
-	return !read_status(caller, "VmSize:", 10, &size) && read_status(caller, "SigIgn:", 16, &ignored) &&
-	       (ignored & 1U << (SIGKILL - 1)) == 0;
+	return process_status(caller, &status) && !status.has_memory && (status.ignored & SIGNAL(SIGKILL)) == 0;
 }
 
 bool process_file_limit(pid_t caller, rlim_t *limit)
@@ -138,12 +164,12 @@ bool process_file_limit(pid_t caller, rlim_t *limit)
 
 pid_t process_child_towards(pid_t ancestor, pid_t caller)
 {
-	unsigned long long parent;
+	struct process_status status;
 	pid_t pid = process_of(caller);
-	for (unsigned step = 0; step < ANCESTORS_MAX && read_status(pid, "PPid:", 10, &parent); step++) {
-		if ((pid_t)parent == ancestor)
+	for (unsigned step = 0; step < PROCESS_ANCESTORS_MAX && process_status(pid, &status); step++) {
+		if (status.parent == ancestor)
 			return pid;
-		pid = (pid_t)parent;
+		pid = status.parent;
 	}
 	return 0;
 }
@@ -202,27 +228,39 @@ void process_name(pid_t caller, char name[static PROCESS_NAME_SIZE])
 		name[size - 1] = '\0'; /* a newline */
 }
 
+struct process_facts process_no_facts(pid_t caller)
+{
+	return (struct process_facts){
+		.caller = caller, .has_file = PROCESS_UNKNOWN, .shows_files = PROCESS_UNKNOWN, .exit_status = -1};
+}
+
 void process_guess(pid_t caller, struct process_facts *facts)
 {
 	static uint64_t count;
-	unsigned long long threads, caught;
-	*facts = (struct process_facts){.caller = caller, .has_file = PROCESS_UNKNOWN, .exit_status = -1};
+	*facts = process_no_facts(caller);
 	process_name(caller, facts->name);
 	facts->killed = process_is_exiting(caller);
 	if (facts->killed || caller == 0)
 		return;
 	facts->command = ++count << 1; /* true ones are odd */
 	/* A script's process is named after the script. */
-	const bool shell = read_status(caller, "Threads:", 10, &threads) && threads == 1 &&
-	                   read_status(caller, "SigCgt:", 16, &caught) && (caught & 1U << (SIGCHLD - 1)) != 0;
-	snprintf(facts->program, sizeof facts->program, "%s", shell ? "sh" : facts->name);
+	if (!process_is_shell(caller))
+		memcpy(facts->program, facts->name, sizeof facts->program);
 }
 
 void process_learn(const struct process_facts *facts)
 {
 	struct process_facts *const place = place_of(facts->caller);
+	const bool duplicates = place->caller == facts->caller && place->command == facts->command && place->duplicates;
 	*place = *facts;
+	place->duplicates = duplicates;
 	place->learnt_ms = uv_hrtime() / 1000000;
+}
+
+void process_note_duplicate(pid_t caller)
+{
+	if (place_of(caller)->caller == caller)
+		place_of(caller)->duplicates = true;
 }
 
 const struct process_facts *process_facts(pid_t caller)
@@ -243,6 +281,7 @@ bool process_is_known(pid_t caller)
 	process_name(caller, name);
 	facts->has_file = PROCESS_UNKNOWN;
 	facts->has_file_as_output = false;
+	facts->descriptors = 0;
 	if (facts->command == 0 || uv_hrtime() / 1000000 - facts->learnt_ms >= KNOWN_MS ||
 	    strcmp(name, facts->name) != 0)
 		*facts = (struct process_facts){0};
@@ -251,19 +290,15 @@ bool process_is_known(pid_t caller)
 
 bool process_learn_name(pid_t caller)
 {
-	struct process_facts facts = {.caller = caller, .has_file = PROCESS_UNKNOWN, .exit_status = -1};
+	struct process_facts facts = process_no_facts(caller);
 	process_name(caller, facts.program);
 	process_learn(&facts);
-	return strcmp(facts.program, "busybox") != 0;
+	return !programs_have(facts.program, PROGRAM_HAS_APPLETS);
 }
 
-bool process_runs(pid_t caller, const char *const programs[])
+bool process_runs(pid_t caller, enum program_habit habit)
 {
-	const char *const program = process_facts(caller)->program;
-	for (; *programs != NULL; programs++)
-		if (strcmp(program, *programs) == 0)
-			return true;
-	return false;
+	return programs_have(process_facts(caller)->program, habit);
 }
 
 uint64_t process_command(pid_t caller)
@@ -273,5 +308,14 @@ uint64_t process_command(pid_t caller)
 
 bool process_was_killed(pid_t caller)
 {
-	return process_facts(caller)->killed && process_is_exiting(caller);
+	return process_is_exiting(caller) && process_facts(caller)->killed;
+}
+
+bool process_may_have_exited(pid_t caller)
+{
+	const uint64_t harmless = SIGNAL(SIGCHLD) | SIGNAL(SIGCONT) | SIGNAL(SIGURG) | SIGNAL(SIGWINCH);
+	struct process_status status;
+	/* A fatal signal that was sent to the process stays pending. */
+	return process_facts(caller)->exit_status == SIGKILL && process_status(caller, &status) &&
+	       (status.shared_pending & ~harmless) == 0;
 }

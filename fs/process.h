@@ -8,16 +8,36 @@
 #ifndef CLOG_FS_PROCESS_H
 #define CLOG_FS_PROCESS_H
 
+#include "fs/programs.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/resource.h>
 #include <sys/types.h>
 
 #define PROCESS_NAME_SIZE 24U /* bytes of a name, its NUL included; longer ones are cut */
+#define PROCESS_ANCESTORS_MAX 64U /* that are searched */
 
 /* For questions that take the right to trace the process, or a recent kernel. */
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
+/* What /proc/PID/status says of a thread. A set of signals has the bit 1 << (number - 1) for each. */
+struct process_status {
+	pid_t process;
+	pid_t parent;
+	uint32_t threads;
+	bool has_memory;
+	uint64_t pending;        /* for the thread */
+	uint64_t shared_pending; /* for its process */
+	uint64_t ignored;
+	uint64_t caught;
+};
+
+/* False if there is no such thread, or /proc hides it. */
+bool process_status(pid_t caller, struct process_status *status);
+/* Whether it has one thread and catches SIGCHLD, as every shell that redirects by dup2(2) does. So do some other
+ * programs, such as rsync. */
+bool process_is_shell(pid_t caller);
 /* Whether /proc hides the caller (hidepid), so that the functions below know nothing of it. */
 bool process_is_hidden(pid_t caller);
 /* The id of the caller's process, which outlives the thread; the caller's own if that is not known. */
@@ -60,27 +80,34 @@ struct process_facts {
 	uint64_t start_ticks;         /* of its process, as process_ticks_now; 0: unknown */
 	enum process_answer has_file; /* the one in the question */
 	bool has_file_as_output;
+	enum process_answer shows_files; /* whether a probe can tell which files it has */
+	uint32_t descriptors;            /* how many are open; 0: unknown, as before Linux 6.2 */
+	bool duplicates;                 /* see process_note_duplicate */
 	bool killed;     /* it is exiting because a signal has ended its process */
 	int exit_status; /* as wait(2) gives it, but any signal may appear as SIGKILL; -1: unknown */
 	uint64_t learnt_ms; /* of the loop's clock; 0: they are a guess that was not kept */
 };
 
-/* Gives what is safe to assume without a probe: whatever looks like a shell is one, its command is like no other, and
- * a caller that exits was killed. */
+/* Facts of which all are unknown. */
+struct process_facts process_no_facts(pid_t caller);
+/* Gives what is safe to assume without a probe: its command is like no other, and a caller that exits was killed. */
 void process_guess(pid_t caller, struct process_facts *facts);
 void process_learn(const struct process_facts *facts);
 /* Takes the caller's name for its program, for one request. That is right for all but scripts, and returns false for
  * busybox. */
 bool process_learn_name(pid_t caller);
+/* It has closed a file before any write and kept a duplicate, as a shell does that redirects. Renewed facts keep that. */
+void process_note_duplicate(pid_t caller);
 /* At a new request: whether the caller's program is known. Forgets what it had open. */
 bool process_is_known(pid_t caller);
 /* The last that were learnt, or a guess. Valid until the next call of this module. */
 const struct process_facts *process_facts(pid_t caller);
 
-/* Whether the caller's program is one of these. NULL ends the list. */
-bool process_runs(pid_t caller, const char *const programs[]);
+bool process_runs(pid_t caller, enum program_habit habit);
 uint64_t process_command(pid_t caller);
 /* Whether the caller is closing its files because a signal has ended its process. */
 bool process_was_killed(pid_t caller);
+/* After that: whether the signal may be the one by which exit(3) ends the other threads of a process. */
+bool process_may_have_exited(pid_t caller);
 
 #endif

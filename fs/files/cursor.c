@@ -149,13 +149,12 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position)
 
 bool cursor_poll(struct cursor *cursor, pid_t caller)
 {
-	static const char *const shells[] = {"bash", "-bash", "ksh", "-ksh", NULL};
 	if (!cursor->hold.held)
 		report_busy(cursor, false);
 	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an
 	 * answer. */
 	return cursor->handle->type == &handle_seekable_reader && cursor->hold.held && has_answer(cursor) &&
-	       cursor->several_lines && process_runs(caller, shells);
+	       cursor->several_lines && process_runs(caller, PROGRAM_SEEKS_BACK);
 }
 
 /* Passes over records that nobody gets. With none in hand they count as handled. */

@@ -8,13 +8,14 @@
  * refusal. With O_APPEND each line changes the settings that it names, and keeps the others.
  *
  * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in
- * between: the old text stays in force until the new one is there. */
+ * between: the old text stays in force until the new one is there. Unlike a key, it also stays if none comes, since
+ * the removal of a list would open the cluster to all. */
 #include "fs/private.h"
 
 #include "base/buffer/buffer.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
-#include "fs/files/writers.h"
+#include "fs/files/movers.h"
 #include "fs/process.h"
 
 #include <assert.h>
@@ -23,8 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RECREATE_MS                                                                                                    \
-	10000u /* how long a file is gone for a process that has deleted it, and it is known who has read it */
+#define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
 #define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
 
 /* Invariants, which are asserted when a write begins to wait and when a close applies the text:
@@ -79,41 +79,59 @@ bool draft_is(enum node_kind kind)
 
 void draft_read_by(struct fs *fs, fuse_req_t req)
 {
-	fs->replacement.reader = caller(req);
-	fs->replacement.read_ms = uv_now(fs->poll.loop);
+	movers_note_read(fs, req, MOVER_READ_DRAFT);
+}
+
+static struct mover *find_deletion(const struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	struct mover *mover = movers_next(fs, req, MOVER_REMOVED_DRAFT, NULL);
+	while (mover != NULL && mover->state.node != node)
+		mover = movers_next(fs, req, MOVER_REMOVED_DRAFT, mover);
+	return mover;
 }
 
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node)
 {
-	struct replacement *const replacement = &fs->replacement;
-	const pid_t pid = caller(req);
-	const uint64_t now_ms = uv_now(fs->poll.loop);
 	if (refuses_hidden(fs, req, node, 0))
 		return true;
-	/* mv that has read the file moves it elsewhere. */
-	const bool has_read = pid == replacement->reader && now_ms < replacement->read_ms + RECREATE_MS;
-	const bool only_recreates = pid != 0 && !has_read && writers_recreate(pid);
-	if (!only_recreates && (pid != 0 || node_kind(node) != NODE_ACL))
+	const bool only_recreates = movers_hold_back(fs, req, MOVER_READ_DRAFT);
+	if (!only_recreates && (caller(req) != 0 || node_kind(node) != NODE_ACL))
 		return false;
 	/* A process of another namespace may be mv: what it creates has to be taken, though the old text is removed. */
-	replacement->pid = pid;
-	replacement->node = node;
-	replacement->until_ms = now_ms + (only_recreates ? RECREATE_MS : FOREIGN_MS);
-	if (only_recreates)
-		reply_error(req, 0);
-	return only_recreates;
+	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_DRAFT);
+	if (mover != NULL) {
+		mover->state.node = node;
+		mover->state.due_ms = uv_now(fs->poll.loop) + (only_recreates ? RECREATE_MS : FOREIGN_MS);
+	}
+	if (only_recreates || mover == NULL)
+		reply_error(req, mover != NULL ? 0 : -ENFILE);
+	return only_recreates || mover == NULL;
 }
 
 bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node)
 {
-	const struct replacement *const replacement = &fs->replacement;
-	return node == replacement->node && caller(req) == replacement->pid &&
-	       uv_now(fs->poll.loop) < replacement->until_ms;
+	return find_deletion(fs, req, node) != NULL;
+}
+
+void draft_expire(struct fs *fs, uint64_t now_ms)
+{
+	char path[FS_PATH_SIZE];
+	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
+		next = LIST_NEXT(mover, link);
+		if (mover->state.deed != MOVER_REMOVED_DRAFT || !movers_is_due(mover, now_ms))
+			continue;
+		if (mover->state.process != 0)
+			observe_event(OBSERVE_WARNING, "admin_refused",
+			              OBSERVE_TEXT("file", name_of(fs, mover->state.node, path)),
+			              OBSERVE_NUMBER("size", 0), OBSERVE_NUMBER("uid", mover->state.uid),
+			              OBSERVE_TEXT("reason", "the program that deleted it has written no new one, so it stays"));
+		movers_remove(mover);
+	}
 }
 
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req)
 {
-	return fs->replacement.written && fs->replacement.writer == caller(req);
+	return fs->has_draft_writer && fs->draft_writer == caller(req);
 }
 
 /* ---- Opening ---- */
@@ -217,7 +235,9 @@ void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file
 	struct draft *const draft = create(fs, req, node, file);
 	if (draft == NULL)
 		return;
-	fs->replacement.node = 0;
+	struct mover *const deletion = find_deletion(fs, req, node);
+	if (deletion != NULL)
+		movers_remove(deletion);
 	tree_attr_begin(fs, node, 0, &attr);
 	if (!reply_created(req, node, &attr, file))
 		handle_destroy(&draft->handle);
@@ -244,7 +264,7 @@ static int add(struct draft *draft, const struct write *write, size_t size_max)
 	if (buffer_add(&text, write->data, write->size) != 0)
 		return -ENOMEM;
 	draft->text = text;
-	draft->writers.writer = process_of(caller(write->req));
+	writers_wrote(&draft->writers, &draft->handle.starters, caller(write->req));
 	return 0;
 }
 
@@ -368,8 +388,8 @@ static void write_settings(struct fs *fs, struct draft *draft, const struct writ
 void draft_write(struct fs *fs, const struct write *write)
 {
 	struct draft *const draft = draft_of(fs, &write->file);
-	fs->replacement.writer = caller(write->req);
-	fs->replacement.written = true;
+	fs->draft_writer = caller(write->req);
+	fs->has_draft_writer = true;
 	if (awaits_close(write) && refuses_hidden(fs, write->req, write->node, write->size))
 		draft->spoiled = true;
 	else if (node_kind(write->node) == NODE_ACL)
@@ -380,18 +400,25 @@ void draft_write(struct fs *fs, const struct write *write)
 
 /* ---- Closing ---- */
 
+static void spoil_killed(struct draft *draft)
+{
+	draft->spoiled = true;
+	if (draft->handle.kept->dirty)
+		refuse(draft, draft->text.size, WRITERS_KILLED);
+}
+
 /* Whether what was written, and is not in force, is the whole text now. */
 static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 {
-	if (end == DRAFT_CLOSED && !draft->spoiled && writers_killed(&draft->writers, pid)) {
-		draft->spoiled = true;
-		if (draft->handle.kept->dirty)
-			refuse(draft, draft->text.size,
-			       "the program that wrote it was killed before it had closed the file");
-	}
-	if (!draft->handle.kept->dirty || draft->spoiled)
+	struct starters *const starters = &draft->handle.starters;
+	if (end == DRAFT_CLOSED && !draft->spoiled && writers_closed(&draft->writers, starters, pid))
+		spoil_killed(draft);
+	if (!draft->handle.kept->dirty || draft->spoiled ||
+	    (end == DRAFT_CLOSED && !writers_done(&draft->writers, starters, pid)))
 		return false;
-	return end != DRAFT_CLOSED || writers_done(&draft->writers, pid);
+	if (starters->interrupted)
+		spoil_killed(draft);
+	return !draft->spoiled;
 }
 
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
@@ -405,7 +432,8 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		return;
 	}
 	if (draft == NULL || !is_whole(draft, caller(req), end)) {
-		reply_error(req, 0);
+		const bool in_vain = end == DRAFT_SYNCED && draft != NULL && draft->spoiled && draft->handle.kept->dirty;
+		reply_error(req, in_vain ? -EIO : 0);
 		return;
 	}
 	assert(!draft->spoiled && !draft->lost);

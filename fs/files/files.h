@@ -51,6 +51,8 @@ void draft_read_by(struct fs *fs, fuse_req_t req);
 /* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone,
  * and one that /proc hides is refused. */
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
+/* Forgets deletions that no creation has followed. */
+void draft_expire(struct fs *fs, uint64_t now_ms);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
 bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node);

@@ -1,12 +1,23 @@
-/* writers: decides which close(2) completes a file that takes effect as a whole (draft.c, keys/).
+/* writers: decides which close(2) completes a file that takes effect as a whole (draft.c, keys/), and whether it is
+ * whole then.
  *
  * The kernel reports the close of every duplicate of a descriptor, in every process. It reports the last one as such
- * only after close(2) has returned, which is too late for an error. */
+ * only after close(2) has returned, which is too late for an error.
+ *
+ * A file is not whole if its opener or its last writer was killed. Nor is it if a *starter* was killed, an ancestor of
+ * that writer such as the script in `timeout 8 sh script > file`, unless another process carries on writing, as in
+ * `{ timeout 8 sh script || echo failed; } > file`. The orphans of the killed process do not count for that. */
 #ifndef CLOG_FS_FILES_WRITERS_H
 #define CLOG_FS_FILES_WRITERS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
+
+#define WRITERS_STARTERS_MAX 8U /* of more, those nearest to the writer are noted, and the one nearest to the opener */
+#define WRITERS_KILLED "the program that wrote it was killed before it had closed the file"
+
+struct fs;
 
 /* Processes (process_of); 0 for one in another PID namespace. */
 struct writers {
@@ -14,12 +25,24 @@ struct writers {
 	pid_t writer; /* the last one */
 };
 
-/* Whether the caller is one of them, and closes the file because a signal has ended it. */
-bool writers_killed(const struct writers *writers, pid_t caller);
+/* The ancestors of the last writer, up to the opener. Zeros at first. */
+struct starters {
+	pid_t processes[WRITERS_STARTERS_MAX]; /* 0: none */
+	pid_t killed;                          /* the opener or a descendant, if it may have left orphans */
+	uint8_t threaded;                      /* a bit for each of the processes that had several threads */
+	bool reach_opener;
+	bool interrupted; /* a starter was killed, and nobody has carried on: the file is not whole now */
+};
+
+void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller);
+/* The caller closes the file. Returns true if it was killed, and the file can never be whole. */
+bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller);
 /* Whether they have finished, now that the caller closes the file. A shell's child closes what the shell goes on
  * writing to, and a parent what its child does. */
-bool writers_done(const struct writers *writers, pid_t caller);
-/* Whether the caller is one of the programs that delete a file in order to create it again. */
-bool writers_recreate(pid_t caller);
+bool writers_done(const struct writers *writers, const struct starters *starters, pid_t caller);
+
+/* Adds the starters of all handles to what the next process gets; and takes them up, once the handles are there. */
+int writers_save(struct fs *fs);
+int writers_load(struct fs *fs);
 
 #endif

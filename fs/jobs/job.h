@@ -42,10 +42,9 @@ void job_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
 void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 
-/* For inquiry.c: whether job_open, job_flush, or one of the last three needs a probe of its caller. job_look_asks
+/* For inquiry.c: whether job_flush, or one of the last three needs a probe of its caller. job_look_asks
  * completes the question. */
 struct probe_question;
-bool job_open_asks(const struct fs *fs, uint64_t node, pid_t caller);
 bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller);
 bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *question);
 

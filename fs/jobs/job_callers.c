@@ -32,8 +32,7 @@ static uint64_t now_of(const struct job *job)
 /* bash's echo calls fstat(2) on its output. A trap that says `release` must not wait there for a record. */
 static bool may_echo(const struct job *job, pid_t caller)
 {
-	static const char *const bash[] = {"bash", "-bash", "sh", NULL};
-	return !(job_kept(job)->flags & JOB_SHOWN) && process_of(caller) == caller && process_runs(caller, bash);
+	return !(job_kept(job)->flags & JOB_SHOWN) && process_is_shell(caller);
 }
 
 bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *question)
@@ -45,13 +44,11 @@ bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *qu
 	job_link_name(job, question->name);
 	if (caller != opener_of(job))
 		return process_of(caller) != opener_of(job);
-	return !(job_kept(job)->flags & JOB_SHOWN) && (!process_is_known(caller) || may_echo(job, caller));
+	return may_echo(job, caller);
 }
 
 bool job_callers_only_looks(const struct job *job, fuse_req_t req)
 {
-	static const char *const surveyors[] = {"lsof", "fuser", "lsfd", NULL};
-	static const char *const listers[] = {"ls", "find", "stat", "du", NULL};
 	const struct fuse_ctx *caller = fuse_req_ctx(req);
 	if (caller->pid == 0)
 		return opener_of(job) != 0; /* the opener's children are in the mount's PID namespace, too */
@@ -59,14 +56,14 @@ bool job_callers_only_looks(const struct job *job, fuse_req_t req)
 		return true;
 	if (process_of(caller->pid) == opener_of(job))
 		return false;
-	if (process_runs(caller->pid, surveyors))
+	if (process_runs(caller->pid, PROGRAM_SURVEYS))
 		return true;
 	const enum process_answer has_it = process_facts(caller->pid)->has_file;
 	if (has_it != PROCESS_UNKNOWN)
 		return has_it == PROCESS_NO;
 	/* A stranger may have got the file through a socket, or as a daemon, and a wrong size would mislead it. */
 	const bool supervises = caller->uid == 0 && job->handle.opener.uid != 0;
-	return (supervises || process_runs(caller->pid, listers)) && !process_is_hidden(caller->pid) &&
+	return (supervises || process_runs(caller->pid, PROGRAM_LISTS)) && !process_is_hidden(caller->pid) &&
 	       process_child_towards(opener_of(job), caller->pid) == 0;
 }
 
@@ -89,13 +86,6 @@ static bool is_current(const struct job_opener *known, pid_t opener, uint64_t no
 	return known->pid == opener && (known->delegates || now_ms < known->until_ms);
 }
 
-bool job_open_asks(const struct fs *fs, uint64_t node, pid_t caller)
-{
-	return !job_is_open(fs, node) &&
-	       !is_current(&fs->job_openers[(size_t)caller % JOB_OPENER_COUNT], caller, uv_now(fs->poll.loop)) &&
-	       process_of(caller) == caller && !process_is_known(caller);
-}
-
 bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller)
 {
 	const struct job *const job = job_link_user(fs, node);
@@ -108,15 +98,12 @@ bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller)
 
 bool job_callers_open(struct job *job)
 {
-	static const char *const shells[] = {"sh",  "bash", "dash",  "ash",  "ksh", "mksh",
-	                                     "zsh", "-sh",  "-bash", "-zsh", NULL};
 	struct job_opener *known = known_opener(job);
 	job->callers.opened_ns = uv_hrtime();
 	if (opener_of(job) == 0)
 		return false;
 	if (!is_current(known, opener_of(job), now_of(job)))
-		*known = (struct job_opener){opener_of(job), process_runs(opener_of(job), shells),
-		                             now_of(job) + KNOWN_MS};
+		*known = (struct job_opener){opener_of(job), process_is_shell(opener_of(job)), now_of(job) + KNOWN_MS};
 	return known->delegates;
 }
 

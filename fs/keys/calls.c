@@ -148,6 +148,7 @@ static bool is_seen_by(const struct key_change *change, const struct key_query *
 
 void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question)
 {
+	move_settle(fs, uv_now(fs->poll.loop));
 	struct key_change *change = TAILQ_LAST(&fs->keys->changes, key_changes);
 	while (change != NULL && !(change->late && is_seen_by(change, question)))
 		change = TAILQ_PREV(change, key_changes, link);

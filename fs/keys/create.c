@@ -144,16 +144,13 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 {
 	const uint32_t log = query->read.log;
 	const int flags = query->file.flags;
-	struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
-	const bool replaces = caller != NULL && caller->deleted == keys_hash_name(log, &query->name);
+	const bool replaces = move_hides(fs, req, log, &query->name);
 	struct opening opening = open_of(query, status, true);
 	const enum temporary_kind kind = status == 0 ? TEMPORARY_NO
 	                                             : temporary_judge(keys_pid(req), &query->name, flags,
 	                                                               (mode_t)query->number, opening.blind);
 	const bool exclusive = (flags & O_EXCL) && query->name.version == SERVICE_VERSION_ANY && !replaces &&
 	                       kind == TEMPORARY_NO && status != -EMEDIUMTYPE;
-	if (replaces)
-		caller->deleted = 0;
 	if (exclusive && !opening.blind)
 		opening.expected = SERVICE_VERSION_NONE;
 	if (flags & O_EXCL)

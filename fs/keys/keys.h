@@ -44,7 +44,9 @@ bool keys_expire(struct fs *fs, uint64_t now_ms);
 
 /* ---- For inquiry.c: whether a request needs a probe of its caller ---- */
 
+struct fuse_in_header;
 struct probe_question;
+bool keys_lookup_asks(const struct fs *fs, const struct fuse_in_header *head);
 bool keys_open_asks(pid_t caller, int flags);
 /* Completes the question. */
 bool keys_close_asks(const struct handle *handle, struct probe_question *question);

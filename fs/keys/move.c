@@ -1,10 +1,18 @@
 /* move: unlink and rename in keys/.
  *
  * The source of a rename is a key, a temporary file, or a draft that its writer has not committed yet. A draft only
- * gets the new name, and is committed when it is complete. */
+ * gets the new name, and is committed when it is complete.
+ *
+ * A removal that is held back (files/movers.h) ends with the creation that follows. If none does, it takes effect when
+ * its process has ended, or after MOVE_HOLD_MS, unless the key has changed since. */
 #include "fs/keys/private.h"
 
+#include "fs/files/movers.h"
+#include "fs/process.h"
+
 #include <errno.h>
+#include <linux/fuse.h>
+#include <string.h>
 
 #define IRREVOCABLE "the file is a record already, and the log is not compacted"
 
@@ -24,61 +32,223 @@ static void change_key(struct fs *fs, fuse_req_t req, struct key_change *change)
 		calls_change(fs, req, change);
 		return;
 	}
+	change->answered(fs, NULL, change, -EACCES);
 	free(change);
 	reply_error(req, -EACCES);
 }
 
+/* ---- Removals that are held back ---- */
+
+static struct mover *find_removal(const struct fs *fs, fuse_req_t req, uint32_t log,
+                                  const struct service_key_name *name)
+{
+	for (struct mover *mover = NULL; (mover = movers_next(fs, req, MOVER_REMOVED_KEY, mover)) != NULL;) {
+		const struct mover_state *const state = &mover->state;
+		if (state->log == log && name->version == SERVICE_VERSION_ANY && state->name.size == name->size &&
+		    memcmp(state->name.key, name->key, name->size) == 0)
+			return mover;
+	}
+	return NULL;
+}
+
+/* The table of callers covers a removal that 0.4.0 has held back, and one that takes effect during the creation. */
+static struct key_caller *find_remover(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
+	return caller != NULL && caller->deleted == keys_hash_name(log, name) ? caller : NULL;
+}
+
+bool move_hides(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	return find_removal(fs, req, log, name) != NULL || find_remover(fs, req, log, name) != NULL;
+}
+
+void move_opened(struct key_file *file, fuse_req_t req)
+{
+	struct fs *const fs = file->handle.fs;
+	struct service_key_name name;
+	if (!file->state.writes) {
+		movers_note_read(fs, req, MOVER_READ_KEY);
+		return;
+	}
+	nodes_name(file->node, &name);
+	struct key_caller *const caller = find_remover(fs, req, file->node->state.log, &name);
+	struct mover *const mover = find_removal(fs, req, file->node->state.log, &name);
+	if (caller != NULL)
+		caller->deleted = 0;
+	if (mover != NULL)
+		movers_remove(mover);
+}
+
+/* A repeated removal does no harm, since it names a version. */
+static bool is_worth_repeating(int status)
+{
+	return service_unknown(status) || status == -EHOSTUNREACH || status == -EAGAIN || status == -ENOSPC ||
+	       status == -EDQUOT || status == -ENOMEM || status == -ENOLCK || status == -ESHUTDOWN;
+}
+
+static void settled(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct mover *mover = LIST_FIRST(&fs->movers);
+	(void)req;
+	while (mover != NULL && mover->change != change)
+		mover = LIST_NEXT(mover, link);
+	if (mover == NULL)
+		return;
+	const bool is_over = status == 0 || status == -EEXIST || status == -EIDRM;
+	const bool repeats = !is_over && !fs->draining && is_worth_repeating(status);
+	if (!is_over && !(repeats && mover->state.has_failed))
+		calls_report(fs, mover->state.log, keys_key(&mover->state.name), mover->state.uid, status,
+		             repeats ? "a program has removed the key, but it is still there: clogd keeps trying"
+		                     : "a program has removed the key, but it is still there");
+	mover->change = NULL;
+	mover->state.has_failed = true;
+	mover->state.due_ms = uv_now(fs->poll.loop) + MOVE_HOLD_MS;
+	if (!repeats)
+		movers_remove(mover);
+}
+
+void move_settle(struct fs *fs, uint64_t now_ms)
+{
+	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL && !fs->leaving; mover = next) {
+		next = LIST_NEXT(mover, link);
+		if (mover->state.deed != MOVER_REMOVED_KEY || mover->change != NULL || !movers_is_due(mover, now_ms))
+			continue;
+		struct key_change *const change = calls_prepare(SERVICE_KEY_REMOVE, mover->state.log, NULL, 0);
+		if (change == NULL)
+			return;
+		change->change.version = mover->state.version;
+		change->name = mover->state.name;
+		change->late = true;
+		change->answered = settled;
+		mover->change = change;
+		calls_change(fs, NULL, change);
+	}
+}
+
 /* ---- Unlinking ---- */
+
+bool keys_lookup_asks(const struct fs *fs, const struct fuse_in_header *head)
+{
+	const struct auth_principal caller = {.kind = AUTH_USER, .uid = head->uid, .gid = head->gid};
+	const bool may_be_hidden = strchr((const char *)(head + 1), '@') != NULL ||
+	                           !names_may_consume(fs, caller, node_log(&fs->keep, head->nodeid));
+	return may_be_hidden && !process_is_known((pid_t)head->pid) && !process_learn_name((pid_t)head->pid);
+}
+
+/* The kernel does not say what a lookup is for, and most are for a creation, which needs ENOENT. */
+int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	struct service_log known;
+	const bool conditional = name->version != SERVICE_VERSION_ANY;
+	if (service_log(fs->service, log, &known) != 0 || !known.compact || (!conditional && temporary_is_name(name)))
+		return -ENOENT;
+	if (!process_is_known(keys_pid(req)))
+		process_learn_name(keys_pid(req));
+	if (!process_runs(keys_pid(req), PROGRAM_REMOVES))
+		return -ENOENT;
+	return conditional ? -EPERM : -EACCES;
+}
+
+static void drop_draft(struct key_file *draft)
+{
+	draft->state.unlinked = true;
+	locks_end_creation(&draft->handle);
+}
+
+/* The caller no longer finds what it has written under the name, and its draft is dropped. */
+static void forget_written(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	struct key_file *const draft = names_draft(fs, req, log, name);
+	struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
+	if (draft != NULL)
+		drop_draft(draft);
+	if (caller != NULL)
+		caller->written = 0;
+}
 
 static void removed(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
+	struct key_file *const draft = (struct key_file *)change->handle;
+	if (draft != NULL && status != 0 && status != -ENOENT)
+		draft->state.unlinked = false;
 	report(fs, req, change, status);
 }
 
-/* mv from elsewhere, install and tar delete the file and create it again. The old value stays until the new one is
- * there. */
-static bool only_hides(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+static void remove_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
-	if (keys_pid(req) == 0 || !writers_recreate(keys_pid(req)))
-		return false;
-	struct key_caller *const caller = names_caller(fs, keys_pid(req), true);
-	if (!caller->has_read)
-		caller->deleted = keys_hash_name(log, name);
-	return !caller->has_read;
-}
-
-void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
-{
-	struct key_node *const temporary = temporary_find(fs, req, log, name);
-	if (temporary != NULL) {
-		temporary_remove(fs, temporary);
-		reply_error(req, 0);
-		return;
-	}
-	struct key_file *const draft = names_draft(fs, req, log, name);
-	const bool conditional = name->version != SERVICE_VERSION_ANY;
-	if (draft != NULL) {
-		draft->state.unlinked = true;
-		locks_end_creation(&draft->handle);
-	}
-	/* A writer that cleans up after a failure must not remove the key that it could not change. */
-	if (conditional || (draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE) ||
-	    only_hides(fs, req, log, name)) {
-		struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
-		if (caller != NULL)
-			caller->written = 0;
-		reply_error(req, 0);
-		return;
-	}
 	struct key_change *const change = calls_prepare(SERVICE_KEY_REMOVE, log, NULL, 0);
+	struct key_file *const draft = names_draft(fs, req, log, name);
 	if (change == NULL) {
 		reply_error(req, -ENOMEM);
 		return;
+	}
+	if (draft != NULL) {
+		drop_draft(draft);
+		change->handle = &draft->handle;
 	}
 	change->change.version = SERVICE_VERSION_SOME;
 	change->name = *name;
 	change->answered = removed;
 	change_key(fs, req, change);
+}
+
+static void hold_back(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	const uint32_t log = query->read.log;
+	if (status != 0) {
+		/* A blind caller finds only the name that it has just written, and tar may write that twice. */
+		if (keys_is_blind(status))
+			forget_written(fs, req, log, &query->name);
+		reply_error(req, keys_is_blind(status) ? 0 : status);
+		return;
+	}
+	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_KEY);
+	if (mover == NULL) {
+		remove_key(fs, req, log, &query->name);
+		return;
+	}
+	mover->state.log = log;
+	mover->state.name = query->name;
+	mover->state.version = query->read.record.offset;
+	mover->state.due_ms = uv_now(fs->poll.loop) + MOVE_HOLD_MS;
+	forget_written(fs, req, log, &query->name);
+	names_caller(fs, keys_pid(req), true)->deleted = keys_hash_name(log, &query->name);
+	reply_error(req, 0);
+}
+
+/* Whether the caller, who has found a name with a condition, has stored nothing under it. */
+static bool is_unstored(struct fs *fs, fuse_req_t req, const struct key_file *draft)
+{
+	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
+	if (draft != NULL)
+		return draft->state.expected == draft->node->state.condition && draft->commit == NULL;
+	return caller != NULL && caller->is_unstored != 0;
+}
+
+void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
+{
+	struct key_node *const temporary = temporary_find(fs, req, log, name);
+	struct key_file *const draft = temporary == NULL ? names_draft(fs, req, log, name) : NULL;
+	const bool conditional = name->version != SERVICE_VERSION_ANY;
+	if (temporary != NULL) {
+		temporary_remove(fs, temporary);
+		reply_error(req, 0);
+	} else if (conditional && !is_unstored(fs, req, draft)) {
+		reply_error(req, -EPERM);
+	} else if (conditional || (draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE)) {
+		/* A writer that cleans up after a failure must not remove the key that it could not change. */
+		forget_written(fs, req, log, name);
+		reply_error(req, 0);
+	} else if (movers_hold_back(fs, req, MOVER_READ_KEY)) {
+		calls_ask(fs, req,
+		          &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
+		                              .answered = hold_back,
+		                              .name = *name,
+		                              .may_consume = names_may_consume(fs, access_caller(req), log)});
+	} else {
+		remove_key(fs, req, log, name);
+	}
 }
 
 /* ---- Renaming ---- */
@@ -94,6 +264,8 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
 		file->state.expected = expected;
 		file->state.exclusive = true;
+		/* A new file replaces what has its new name. */
+		file->state.appends = file->state.appends && file->state.stamp.version != SERVICE_VERSION_NONE;
 		locks_end_creation(&file->handle);
 	}
 	if (node->state.list != KEY_TEMPORARY)
@@ -105,6 +277,19 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	return 0;
 }
 
+/* Removes what had the new name in this mount: a temporary file, by its id, and the caller's draft. */
+static void displace(struct fs *fs, fuse_req_t req, const struct key_node *source, uint32_t log,
+                     struct service_key_name to, uint64_t id)
+{
+	struct key_node *const node = nodes_find(fs, id);
+	if (node != NULL && node->state.list == KEY_TEMPORARY)
+		temporary_remove(fs, node);
+	to.version = SERVICE_VERSION_ANY;
+	for (struct key_file *draft;
+	     req != NULL && (draft = names_draft(fs, req, log, &to)) != NULL && draft->node != source;)
+		drop_draft(draft);
+}
+
 static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	const bool of_key = change->change.action == SERVICE_KEY_RENAME;
@@ -114,6 +299,8 @@ static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	/* It may be in the log now, and must not follow under its old name. */
 	if (node != NULL && node->state.list == KEY_TEMPORARY && service_unknown(status))
 		node->state.spoiled = true;
+	if (status == 0)
+		displace(fs, req, node, change->change.log, of_key ? change->to : change->name, change->replaced);
 	if (node != NULL && status == 0) {
 		const uint64_t expected = !of_key && node->state.blind ? SERVICE_VERSION_ANY : change->change.offset;
 		/* Without memory for the new name, later writes must not go to the old one. */
@@ -125,13 +312,14 @@ static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 
 /* Renames a file that is only in this mount. */
 static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const struct service_key_name *to,
-                    uint64_t expected)
+                    uint64_t expected, uint64_t replaced)
 {
 	if (node->state.spoiled || node->is_sent) {
 		reply_error(req, node->is_sent ? -EBUSY : -EIO);
 		return;
 	}
 	if (temporary_is_incomplete(node)) {
+		displace(fs, req, node, node->state.log, *to, replaced);
 		reply_error(req, retarget(fs, req, node, to, expected));
 		return;
 	}
@@ -147,13 +335,14 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	change->change.version = expected;
 	change->name = *to;
 	change->node = node->state.id;
+	change->replaced = replaced;
 	node->is_sent = true;
 	change->answered = renamed;
 	calls_change(fs, req, change);
 }
 
 static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
-                       const struct service_key_name *to, uint64_t expected)
+                       const struct service_key_name *to, uint64_t expected, uint64_t replaced)
 {
 	const struct key_file *const draft = names_draft(fs, req, log, from);
 	struct key_change *const change = calls_prepare(SERVICE_KEY_RENAME, log, NULL, 0);
@@ -165,6 +354,7 @@ static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct
 	change->name = *from;
 	change->to = *to;
 	change->node = draft != NULL ? draft->node->state.id : 0;
+	change->replaced = replaced;
 	change->answered = renamed;
 	change_key(fs, req, change);
 }
@@ -190,10 +380,9 @@ void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 		reply_error(req, names_may_consume(fs, access_caller(req), log) ? -EMEDIUMTYPE : -EACCES);
 		return;
 	}
-	if (replaced != NULL)
-		temporary_remove(fs, replaced);
+	const uint64_t replaced_id = replaced != NULL ? replaced->state.id : 0;
 	if (local != NULL)
-		publish(fs, req, local, to, expected);
+		publish(fs, req, local, to, expected, replaced_id);
 	else
-		rename_key(fs, req, log, from, to, expected);
+		rename_key(fs, req, log, from, to, expected, replaced_id);
 }

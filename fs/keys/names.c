@@ -209,7 +209,7 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 	else if (hidden && caller != NULL && caller->written == keys_hash_name(log, name))
 		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size}, FROM_MEMORY);
 	else
-		refuse(fs, req, -ENOENT);
+		refuse(fs, req, hidden ? move_absence(fs, req, log, name) : -ENOENT);
 }
 
 static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
@@ -236,7 +236,6 @@ static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, in
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	struct key_node *const temporary = temporary_find(fs, req, log, name);
-	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
 	const bool may_consume = names_may_consume(fs, access_caller(req), log);
 	struct key_stamp stamp;
 	if (temporary != NULL) {
@@ -244,7 +243,7 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 		return;
 	}
 	/* A name with a condition is only ever created: if it could be found, mv would begin by removing the key. */
-	if (name->version != SERVICE_VERSION_ANY || (caller != NULL && caller->deleted == keys_hash_name(log, name))) {
+	if (name->version != SERVICE_VERSION_ANY || move_hides(fs, req, log, name)) {
 		reply_absent(fs, req, log, name, name->version != SERVICE_VERSION_ANY);
 		return;
 	}

@@ -4,6 +4,8 @@
  * is stale, and the kernel looks its name up again. */
 #include "fs/keys/private.h"
 
+#include "fs/files/movers.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -219,6 +221,7 @@ int keys_table_create(struct fs *fs)
 
 void keys_table_clear(struct fs *fs)
 {
+	movers_clear(fs);
 	for (int list = 0; list < KEY_LIST_COUNT; list++)
 		for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]), *next; node != NULL; node = next) {
 			next = TAILQ_NEXT(node, link);
@@ -252,13 +255,7 @@ static int add_saved(struct buffer *all, const struct key_node *node)
 
 int nodes_save_bytes(struct fs *fs, uint32_t mark, const struct buffer *bytes)
 {
-	uint32_t number;
-	uint64_t place;
-	int rc = keep_add(&fs->keep, bytes->data, bytes->size, &place);
-	rc = rc != 0 ? rc : keep_take(&fs->keep, &number);
-	if (rc == 0)
-		fs->keep.files[number] = (struct keep_file){.dirty = mark, .rest = place, .rest_size = bytes->size};
-	return rc;
+	return keep_put(&fs->keep, mark, bytes->data, bytes->size);
 }
 
 int keys_save(struct fs *fs)
@@ -272,6 +269,7 @@ int keys_save(struct fs *fs)
 	if (rc == 0 && all.size > sizeof fs->keys->callers)
 		rc = nodes_save_bytes(fs, KEEP_KEYS, &all);
 	buffer_finish(&all);
+	rc = rc != 0 ? rc : movers_save(fs);
 	return rc != 0 ? rc : visits_save(fs);
 }
 
@@ -302,24 +300,18 @@ static int load_nodes(struct fs *fs, const char *bytes, size_t size)
 
 int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, const char *bytes, size_t size))
 {
-	int rc = 0;
-	for (uint32_t number = 0; number < fs->keep.head->file_end && rc == 0; number++) {
-		const struct keep_file *const file = &fs->keep.files[number];
-		char *bytes = NULL;
-		if (file->type != 0 || file->dirty != mark)
-			continue;
-		if (fs->keep.head->ended != 0)
-			rc = keep_read(&fs->keep, file->rest, file->rest_size, &bytes);
-		if (bytes != NULL)
-			rc = load(fs, bytes, file->rest_size);
-		free(bytes);
-		keep_give(&fs->keep, number);
-	}
+	char *bytes;
+	size_t size;
+	int rc = keep_fetch(&fs->keep, mark, &bytes, &size);
+	if (bytes != NULL)
+		rc = load(fs, bytes, size);
+	free(bytes);
 	return rc;
 }
 
 int keys_load(struct fs *fs)
 {
-	const int rc = nodes_load_bytes(fs, KEEP_KEYS, load_nodes);
+	int rc = nodes_load_bytes(fs, KEEP_KEYS, load_nodes);
+	rc = rc != 0 ? rc : movers_load(fs);
 	return rc != 0 ? rc : visits_load(fs);
 }

@@ -132,6 +132,8 @@ struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening 
 	}
 	const bool is_new = file->state.shared ? opening->creates : opening->stamp.version == SERVICE_VERSION_NONE;
 	file->handle.kept->dirty = file->state.writes && (truncates || is_new);
+	close_opened(file, req);
+	move_opened(file, req);
 	assert(keys_is_consistent(file));
 	return file;
 }
@@ -246,8 +248,6 @@ void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_
 	nodes_name(node, &question.name);
 	const int rc = writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
 	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);
-	if (!writes(info->flags) && writers_recreate(keys_pid(req)))
-		names_caller(fs, keys_pid(req), true)->has_read = true;
 	/* The leader was asked a moment ago. */
 	const bool replaces = (info->flags & O_TRUNC) && node->visits.confirmed && LIST_EMPTY(&node->files) &&
 	                      node->state.stamp.version != SERVICE_VERSION_NONE &&

@@ -2,8 +2,9 @@
 #ifndef CLOG_FS_KEYS_PRIVATE_H
 #define CLOG_FS_KEYS_PRIVATE_H
 
-#include "fs/files/writers.h"
+#include "fs/keys/close.h"
 #include "fs/keys/keys.h"
+#include "fs/keys/move.h"
 #include "fs/keys/visits.h"
 #include "fs/locks/locks.h"
 #include "service/keys.h"
@@ -50,7 +51,7 @@ struct key_node_state {
 	uint32_t log;
 	uint32_t list;  /* enum key_list */
 	bool blind;     /* its creator was */
-	bool of_editor; /* a temporary file that is never appended by itself */
+	bool of_editor; /* a temporary file that is a swap or backup file */
 	bool spoiled;   /* a temporary file that is incomplete */
 	bool announced; /* watchers were told that the key exists */
 };
@@ -107,6 +108,7 @@ struct key_file {
 	struct key_change *commit; /* under way, or NULL */
 	bool awaits_lock;
 	bool is_made_at_open; /* see create.c */
+	struct close_hints hints;
 	LIST_ENTRY(key_file) link;
 };
 
@@ -115,9 +117,10 @@ struct key_caller {
 	uint64_t until_ms; /* of the loop's clock */
 	uint64_t written;  /* a name that lookups do not find. It finds it, to set its mode or times after the close, */
 	uint64_t size;     /* with this size */
-	uint64_t deleted;  /* a name that it has deleted only to create it again: the key stays meanwhile */
+	uint64_t deleted;  /* the last name whose removal was held back (move_hides) */
 	pid_t process;
-	bool has_read; /* so it moves keys elsewhere, and its deletions are real */
+	bool has_read;       /* only 0.4.0 sets it: see files/movers.h */
+	uint8_t is_unstored; /* the last commit of the name in `written` has failed */
 };
 
 struct keys {
@@ -239,6 +242,7 @@ struct key_change {
 	struct handle *handle; /* kept as long as this; may be NULL */
 	struct service_key_name name, to;
 	uint64_t node; /* for answered() */
+	uint64_t replaced; /* likewise */
 	bool late;     /* its caller's close(2) has returned, so reads on this mount wait for it */
 	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
 	/* Private. */
@@ -388,6 +392,8 @@ enum temporary_kind {
 /* What a file is that the caller creates with these flags and this mode. */
 enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name *name, int flags, mode_t mode,
                                     bool blind);
+/* Whether the name alone makes a blind caller's file a temporary one. */
+bool temporary_is_name(const struct service_key_name *name);
 /* Makes a new node a temporary file. -ENFILE. */
 int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
                     enum temporary_kind kind);

@@ -2,7 +2,11 @@
  *
  * In a drop folder a record cannot be renamed, so such a file stays in this mount's memory until its rename appends it.
  * One that is never renamed is appended under its own name: after KEYS_TEMPORARY_MS, or when the mount ends. In a
- * compacted log these files are ordinary keys. Only an editor's swap and backup files are never appended anywhere. */
+ * compacted log these files are ordinary keys.
+ *
+ * There only vim's swap and backup files are temporary, which saves their records. If they are left behind they become
+ * keys after EDITORS_MS, as those of an editor with another name do at once. A blind caller's swap file is never
+ * appended, since it would become a job. */
 #include "fs/keys/private.h"
 
 #include "fs/process.h"
@@ -11,6 +15,7 @@
 #include <fcntl.h>
 #include <string.h>
 
+#define EDITORS_MS 10000U
 #define VIM_PROBE 4913U /* its first name; if that exists, it adds the step */
 #define VIM_PROBE_STEP 123U
 
@@ -25,28 +30,41 @@ static bool ends(const char *name, const char *suffix)
 	return size > strlen(suffix) && strcmp(name + size - strlen(suffix), suffix) == 0;
 }
 
-static bool is_vim(pid_t caller)
+bool temporary_is_name(const struct service_key_name *name)
 {
-	static const char *const programs[] = {"vi",     "vim",       "view",     "vimdiff", "gvim",     "nvim", "ex",
-	                                       "editor", "vim.basic", "vim.tiny", "vim.nox", "vim.gtk3", NULL};
-	return process_runs(caller, programs);
+	return ends(name->key, ".tmp") || ends(name->key, ".part");
+}
+
+/* .NAME.swp, whose last letter counts down while the name is taken; and .NAME.swpx, with which vim tests the folder. */
+static bool is_swap_name(const char *name)
+{
+	const char *const suffix = strrchr(name, '.');
+	return name[0] == '.' && begins(suffix, ".sw") && strlen(suffix) <= strlen(".swpx");
+}
+
+static bool is_probe_name(const char *name)
+{
+	uint64_t number;
+	return records_offset(name, &number) && number >= VIM_PROBE && (number - VIM_PROBE) % VIM_PROBE_STEP == 0;
 }
 
 enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name *name, int flags, mode_t mode,
                                     bool blind)
 {
 	const char *const key = name->key;
-	uint64_t number;
 	if (name->version != SERVICE_VERSION_ANY)
 		return TEMPORARY_NO;
-	if (records_offset(key, &number) && number >= VIM_PROBE && (number - VIM_PROBE) % VIM_PROBE_STEP == 0 &&
-	    (flags & O_EXCL) && is_vim(caller))
+	/* vim creates the file that its user saves without O_EXCL, whatever its name. */
+	const bool is_vims = (flags & O_EXCL) && process_runs(caller, PROGRAM_EDITS);
+	if (is_vims && is_probe_name(key))
 		return TEMPORARY_PROBE;
-	if ((ends(key, "~") || (begins(key, ".") && strstr(key, ".sw") != NULL)) && is_vim(caller))
-		return TEMPORARY_EDITORS;
+	if (!blind)
+		return is_vims && (is_swap_name(key) || ends(key, "~")) ? TEMPORARY_EDITORS : TEMPORARY_NO;
 	/* mkstemp(3) and its equals in other languages. cp, tar and shells open for writing only. */
 	const bool unique = (flags & (O_ACCMODE | O_EXCL)) == (O_RDWR | O_EXCL) && (mode & 077) == 0;
-	return blind && (unique || ends(key, ".tmp") || ends(key, ".part")) ? TEMPORARY_YES : TEMPORARY_NO;
+	if (unique && is_swap_name(key))
+		return TEMPORARY_EDITORS;
+	return unique || temporary_is_name(name) || (is_vims && ends(key, "~")) ? TEMPORARY_YES : TEMPORARY_NO;
 }
 
 int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
@@ -121,7 +139,7 @@ static void appended(struct fs *fs, fuse_req_t req, struct key_change *change, i
 
 static void settle_one(struct fs *fs, struct key_node *node)
 {
-	if (node->state.of_editor || node->state.spoiled) {
+	if ((node->state.of_editor && node->state.blind) || node->state.spoiled) {
 		temporary_remove(fs, node);
 		return;
 	}
@@ -136,6 +154,8 @@ static void settle_one(struct fs *fs, struct key_node *node)
 	if (change == NULL)
 		return;
 	nodes_name(node, &change->name);
+	if (node->state.of_editor)
+		change->change.version = SERVICE_VERSION_NONE; /* its O_EXCL */
 	change->node = node->state.id;
 	change->late = true;
 	change->answered = appended;
@@ -154,9 +174,11 @@ bool temporary_is_incomplete(const struct key_node *node)
 bool keys_expire(struct fs *fs, uint64_t now_ms)
 {
 	const bool ends_now = now_ms == UINT64_MAX;
+	move_settle(fs, now_ms);
 	for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]), *next; node != NULL; node = next) {
 		next = TAILQ_NEXT(node, link);
-		const bool abandoned = LIST_EMPTY(&node->files) && now_ms - node->state.used_ms >= KEYS_TEMPORARY_MS &&
+		const uint64_t limit_ms = node->state.of_editor && !node->state.blind ? EDITORS_MS : KEYS_TEMPORARY_MS;
+		const bool abandoned = LIST_EMPTY(&node->files) && now_ms - node->state.used_ms >= limit_ms &&
 		                       !fs->leaving && !fs->draining && settle_done(fs);
 		if (!node->is_sent && (ends_now ? !temporary_is_incomplete(node) : abandoned))
 			settle_one(fs, node);

@@ -2,7 +2,6 @@
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
-#include "fs/process.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -44,8 +43,7 @@ void write_key(struct fs *fs, struct key_file *file, const struct write *write)
 	}
 	if (write->size > 0)
 		memcpy((char *)content->data + position, write->data, write->size);
-	file->state.written = true;
-	file->state.writers.writer = process_of(keys_pid(write->req));
+	close_wrote(file, keys_pid(write->req));
 	assert(keys_is_consistent(file));
 	reply_written(write->req, write->size);
 }

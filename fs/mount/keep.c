@@ -54,7 +54,8 @@ static bool is_right(const struct keep_head *head)
 static bool is_free(const struct keep_file *file)
 {
 	return file->type == 0 && file->dirty != KEEP_WATCHED && file->dirty != KEEP_ENTRIES &&
-	       file->dirty != KEEP_STREAM && file->dirty != KEEP_MAPPED &&
+	       file->dirty != KEEP_STREAM && file->dirty != KEEP_MAPPED && file->dirty != KEEP_STARTERS &&
+	       file->dirty != KEEP_MOVERS &&
 	       file->dirty != KEEP_KEYS && file->dirty != KEEP_VISITS &&
 	       file->dirty != KEEP_LOCK && file->dirty != KEEP_LOCK_KEY;
 }
@@ -169,6 +170,35 @@ int keep_read(const struct keep *keep, uint64_t place, uint64_t size, char **byt
 	}
 	to[size] = '\0';
 	*bytes = to;
+	return 0;
+}
+
+int keep_put(struct keep *keep, uint32_t mark, const void *bytes, size_t size)
+{
+	uint32_t number = 0;
+	uint64_t place = 0;
+	if (size == 0)
+		return 0;
+	int rc = keep_add(keep, bytes, size, &place);
+	rc = rc != 0 ? rc : keep_take(keep, &number);
+	if (rc == 0)
+		keep->files[number] = (struct keep_file){.dirty = mark, .rest = place, .rest_size = size};
+	return rc;
+}
+
+int keep_fetch(struct keep *keep, uint32_t mark, char **bytes, size_t *size)
+{
+	*bytes = NULL;
+	*size = 0;
+	for (uint32_t number = 0; number < keep->head->file_end; number++) {
+		const struct keep_file file = keep->files[number];
+		if (file.type != 0 || file.dirty != mark)
+			continue;
+		const int rc = keep->head->ended != 0 ? keep_read(keep, file.rest, file.rest_size, bytes) : 0;
+		*size = *bytes != NULL ? file.rest_size : 0;
+		keep_give(keep, number);
+		return rc;
+	}
 	return 0;
 }
 

@@ -35,6 +35,9 @@ struct clog_error;
 #define KEEP_VISITS 0x76697369u
 /* Likewise: its rest is the table of files/mapped.c. */
 #define KEEP_MAPPED 0x6d617070U
+/* Likewise: its rest is a table of files/writers.c, or of files/movers.c. */
+#define KEEP_STARTERS 0x73747274u
+#define KEEP_MOVERS 0x6d6f7665u
 /* Likewise: it is a lock, or a piece of a lock's key (locks/flock_keep.c). */
 #define KEEP_LOCK 0x6c6f636bu
 #define KEEP_LOCK_KEY 0x6c6b6579u
@@ -198,5 +201,9 @@ int keep_window(struct keep *keep, uint64_t key, uint32_t *index);
  * them. */
 int keep_add(struct keep *keep, const void *bytes, size_t size, uint64_t *place);
 int keep_read(const struct keep *keep, uint64_t place, uint64_t size, char **bytes);
+/* The same for a table, which a keep_file with that mark stands for. An empty one takes none. keep_fetch gives the
+ * keep_file back; *bytes is NULL and *size 0 if there is no table, as after a crash. */
+int keep_put(struct keep *keep, uint32_t mark, const void *bytes, size_t size);
+int keep_fetch(struct keep *keep, uint32_t mark, char **bytes, size_t *size);
 
 #endif

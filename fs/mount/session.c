@@ -8,6 +8,7 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/files/mapped.h"
+#include "fs/files/movers.h"
 #include "fs/files/parts.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
@@ -125,9 +126,12 @@ static void look(uv_timer_t *timer)
 	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
 	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
 	const bool has_locks = locks_look(fs, uv_now(timer->loop));
+	draft_expire(fs, uv_now(timer->loop));
+	const bool has_movers = movers_look(fs);
 	const bool owes_wakeup = write_look(fs);
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
-	    !has_locks && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && fs->deferred == NULL &&
+	    !has_locks && !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) &&
+	    fs->deferred == NULL &&
 	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }

@@ -20,6 +20,7 @@ timeouts = {
   'mount_busy': 120,
   'mount_jobs': 120,
   'mount_keys': 180,
+  'keys_closes': 180,
   'key_requests': 120,
   'mount_mapped': 120,
   'key_versions': 180,
@@ -170,7 +171,7 @@ foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_LOG': 'orders'},
     suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach
-foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'permissions']
+foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'keys_closes', 'permissions']
   test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
     suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach

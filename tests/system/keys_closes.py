@@ -1,0 +1,358 @@
+"""What a program was told of a key is what happened: at closes, after kills, and at removals."""
+
+import contextlib
+import errno
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+
+import member
+import unit_user
+import users
+from keeper import KeptMember
+from keys_folder import Keys
+from loop_trace import LoopTrace
+from member import read
+from users import outcome, write
+from wait import stretched, until
+
+SHELLS = ("dash", "bash", "busybox", "zsh", "ksh", "mksh")
+KILLED = "was killed before it had closed the file"
+# Writes the first half of a file, says so, and hangs.
+RENDER = "/bin/echo head; echo > begun; sleep 600; /bin/echo tail\n"
+# Runs the lines of its input, and answers each with 0 or an errno.
+PUPPET = """
+import os, sys
+def put(path, value):
+    with open(path, "xb") as file:
+        file.write(value)
+for line in sys.stdin:
+    try:
+        exec(line)
+        print(0, flush=True)
+    except OSError as error:
+        print(error.errno, flush=True)
+"""
+OLD_LIST, NEW_LIST = b"p, user:1, log, produce\n", b"p, user:2, log, produce\n"
+
+
+class Closes(member.MemberTest):
+    def new_member(self, name="one", *options):
+        self.members.append(KeptMember(name, "--allow-other", "--mode", "666"))
+        os.chmod(self.members[-1].folder, 0o755)
+        return self.members[-1]
+
+    def setUp(self):
+        super().setUp()
+        self.folder = self.member.folder
+        self.keys = Keys(self.mount, "cfg").create()
+        self.jobs = Keys(self.mount, "jobs").create(compact=False)
+        self.shell("ln -s mnt/cfg/keys keys; ln -s mnt/jobs/keys jobs; mkfifo begun go")
+        self.keys.put("a", b"old")
+        self.keys.news()
+
+    def renamed(self, shell):
+        """The command of a copy of the shell under a name that says nothing."""
+        copy = f"{self.folder}/copy{SHELLS.index(shell)}"
+        if not os.path.exists(copy):
+            shutil.copy(shutil.which(shell), copy)
+        # busybox needs the applet's name, as its own or as the first argument.
+        return ["bash", "-c", f'exec -a ash {copy} "$@"', "-"] if shell == "busybox" else [copy]
+
+    def each_shell(self):
+        for shell in SHELLS:
+            for command in [shell, "sh"] if shell == "busybox" else [shell], self.renamed(shell):
+                yield command
+
+    def puppet(self, name):
+        """Gives a process that is called so, and a function that has it run a line of Python."""
+        child = self.spawn([name, "-c", PUPPET], executable=self.link(name), stdin=subprocess.PIPE,
+                           stdout=subprocess.PIPE, text=True, env={"PYTHONHOME": sys.base_prefix})
+        self.enterContext(child.stdin)
+        self.enterContext(child.stdout)
+
+        def run(line):
+            print(line, file=child.stdin, flush=True)
+            return int(child.stdout.readline())
+        return child, run
+
+    def link(self, name):
+        with contextlib.suppress(FileExistsError):
+            os.symlink(sys.executable, f"{self.folder}/{name}")
+        return f"{self.folder}/{name}"
+
+    def end_of(self, child):
+        child.stdin.close()
+        self.assertEqual(child.wait(stretched(30)), 0)
+
+
+class Shells(Closes):
+    def test_no_result_depends_on_a_shells_name(self):
+        inner = "echo 1; echo note >&2; echo 2"
+        write(self.folder + "/inner", inner.encode(), os.O_CREAT)
+        script = (f"echo 1 > keys/plain; : > keys/empty; /bin/echo 1 > keys/child@none; {{ {inner}; }} > keys/inner;"
+                  f"{{ {inner}; }} > jobs/inner; exec 3> jobs/open; echo 1 >&3; echo 2 >&3; exec 3>&-;"
+                  f"(exec > jobs/all; {inner}); (exec >&-; exec > jobs/only; {inner}); cat keys/plain; rm keys/child")
+        both = b"1\n2\n"
+        halves = [("inner", b"1\n")] if unit_user.WANTED else []
+        for command in self.each_shell():
+            with self.subTest(command=command):
+                self.assertEqual(self.run_program([*command, "-c", script], quiet=False), b"1\n")
+                self.assertEqual(self.keys.news(), [("plain", b"1\n"), ("empty", b""), ("child", b"1\n"), *halves,
+                                                    ("inner", both), ("child", None)])
+                self.assertEqual(self.jobs.news(), [(name, both) for name in ("inner", "open", "all", "only")])
+                self.run_program(["sh", "-c", 'exec "$@" > keys/script', "-", *command, "inner"], quiet=False)
+                self.assertEqual(self.keys.news(), [("script", both)])
+
+    def test_a_program_that_catches_sigchld_hears_of_a_failed_close(self):
+        _, run = self.puppet("worker")
+        self.assertEqual(run("import signal; signal.signal(signal.SIGCHLD, print)"), 0)
+        self.assertEqual(run("file = open('keys/a', 'r+b', 0); file.write(b'x')"), 0)
+        self.keys.put("a", b"other")
+        self.assertEqual(run("file.close()"), errno.EEXIST)
+        if unit_user.WANTED and os.stat("/proc/self/fd").st_size == 0:
+            return  # before Linux 6.2 its job is appended after the close
+        self.assertEqual(run("file = open('jobs/a', 'wb', 0); file.write(b'x')"), 0)
+        write(self.jobs.log + "/first", b"0")
+        write(self.member.path("acl"), b"")
+        os.rmdir(self.jobs.log)
+        self.assertEqual(run("file.close()"), errno.EIDRM)
+
+    def test_a_shell_that_writes_keys_takes_few_probes(self):
+        with LoopTrace(self, self.member.process.pid) as trace:
+            self.shell("for i in {1..50}; do echo $i > keys/a; done")
+        probes = sum(line.startswith(("sendmsg", "sendto")) for line in trace.lines)
+        self.assertEqual((len(self.keys.news()), trace.breaches()), (50, []))
+        self.assertIn(probes // 50, [2 if unit_user.WANTED else 1])
+
+
+class Kills(Closes):
+    def setUp(self):
+        super().setUp()
+        write(self.folder + "/render", RENDER.encode(), os.O_CREAT)
+
+    def interrupt(self, script, shell="bash", meanwhile=lambda: None):
+        """Runs a script in which timeout(1) expires once `render` has begun. `limit` stands for it."""
+        limit = 'echo $$ > pid; exec timeout "$@"'
+        write(self.folder + "/limit", limit.encode(), os.O_CREAT)
+        child = self.spawn([shell, "-c", script.replace("limit", "sh limit")], stderr=subprocess.DEVNULL)
+        read(self.folder + "/begun")
+        meanwhile()
+        os.kill(int(read(self.folder + "/pid")), signal.SIGALRM)
+        return child.wait(stretched(30))
+
+    def assert_dropped(self, count):
+        self.assert_told(self.member, KILLED, count)
+        self.assertEqual((self.keys.news(), self.jobs.news()), ([], []))
+
+    def test_a_script_that_timeout_kills_changes_nothing(self):
+        uses = ["limit 600 sh render > keys/a", "limit -s KILL 600 sh render > keys/a",
+                "limit 600 sh render >> keys/a", "limit 600 sh render > jobs/a",
+                "limit 600 sh -c 'sh render; true' > keys/a", "{ echo first; limit 600 sh render; } > keys/a",
+                "limit 600 sh -c '/bin/echo head | cat; sh render > /dev/null; true' > keys/a",
+                "limit 600 sh -c 'sh render | cat' > keys/a"]
+        count = 0
+        for shell in "bash", "dash":  # one redirects in the child, the other in itself
+            for use in uses[:-1]:
+                with self.subTest(shell=shell, use=use):
+                    self.assertEqual(self.interrupt(use + "; exit $?", shell), 137 if "KILL" in use else 124)
+                    self.assert_dropped(count := count + 1)
+            self.interrupt(uses[-1], shell)  # cat may have written nothing yet
+            self.assertEqual(self.keys.news(), [])
+            count = self.member.told().count(KILLED)
+
+    def test_whatever_the_killed_shell_is(self):
+        for count, command in enumerate(self.each_shell(), 1):
+            with self.subTest(command=command):
+                self.interrupt(f"limit 600 {shlex.join(command)} render > keys/a")
+                self.assert_dropped(count)
+
+    def test_the_file_counts_if_the_script_carries_on(self):
+        self.interrupt("{ limit 600 sh render || echo failed; } > keys/a")
+        self.interrupt("{ limit 600 sh render || /bin/echo failed; } > keys/b", "dash")
+        self.interrupt("{ limit 600 sh -c 'echo > begun; exec sleep 600' || echo failed; } > keys/c")
+        self.shell("{ /bin/echo 1; sleep 600 & kill $!; wait; } > keys/d", quiet=False)
+        self.assertEqual(self.keys.news(), [("a", b"head\nfailed\n"), ("b", b"head\nfailed\n"), ("c", b"failed\n"),
+                                            ("d", b"1\n")])
+
+    def test_orphans_do_not_carry_on_for_a_killed_script(self):
+        """The script's last command never runs, whatever the one before writes."""
+        waits = "echo > begun; read x < go"
+        for count, orphan in enumerate([f"echo 1; {waits}; echo 2", f"{waits}; echo 2", f"{waits}; /bin/echo 2; :"], 1):
+            for redirection in ">", ">>":
+                self.interrupt(f"limit --foreground 600 sh -c '({orphan}); echo 3' {redirection} keys/a")
+                write(self.folder + "/go", b"\n")
+            self.assert_dropped(2 * count)
+
+    def test_a_temporary_file_of_a_killed_script_cannot_be_renamed(self):
+        self.interrupt("limit 600 sh render > jobs/a.tmp")
+        self.assertEqual(outcome(os.rename, self.jobs.path("a.tmp"), self.jobs.path("a")), errno.EIO)
+        self.assert_dropped(1)
+
+    def test_a_hand_over_does_not_hide_the_kill(self):
+        self.interrupt("limit 600 sh render > keys/a", meanwhile=self.member.hand_over)
+        self.assert_dropped(1)
+
+    def test_fsync_fails_and_a_close_waits_for_the_script(self):
+        with open(self.keys.path("a"), "wb") as file:
+            script = self.spawn(["sh", "render"], stdout=file, start_new_session=True)
+            read(self.folder + "/begun")
+            os.close(os.dup(file.fileno()))
+            os.killpg(script.pid, signal.SIGKILL)
+            script.wait()
+            self.assertEqual(outcome(os.fsync, file.fileno()), errno.EIO)
+        self.assert_dropped(1)
+
+    def test_a_threaded_parent_counts_as_killed_only_if_it_was(self):
+        parent = ("import os, signal, subprocess, threading; subprocess.run(['echo', 'new']);"
+                  "threading.Thread(target=lambda: {}).start(); signal.pause()")
+        for end in ["os._exit(0)"] * 5 + ["os.kill(os.getpid(), 15)"]:
+            self.run_program(["dash", "-c", '"$@" > keys/a; true', "-", sys.executable, "-c", parent.format(end)],
+                             quiet=False)
+        self.assertEqual(self.keys.news(), [("a", b"new\n")] * 5)
+        self.assert_dropped(1)
+
+    def test_half_a_list_does_not_come_into_force(self):
+        write(self.member.path("acl"), OLD_LIST)
+        write(self.folder + "/render", RENDER.replace("head", NEW_LIST.decode().strip()).encode())
+        self.interrupt("limit 600 sh render > mnt/acl")
+        self.assert_told(self.member, KILLED)
+        self.assertEqual(read(self.member.path("acl")), OLD_LIST)
+
+
+class Removals(Closes):
+    def test_replacing_a_key_makes_one_record(self):
+        self.shell("echo 1 > a; tar -cf a.tar a a; tar -xf a.tar -C keys/; install a keys/; tar -xf a.tar -C jobs/;"
+                   "cp --remove-destination a keys/; cp a b; busybox mv b keys/a; mv a keys/")
+        self.assertEqual(self.keys.news()[-4:], [("a", b"1\n")] * 4)
+
+    def test_tar_removes_an_empty_key_which_it_never_opens(self):
+        self.keys.put("empty", b"")
+        self.assertEqual(self.shell("tar -C keys/ --remove-files -cf a.tar empty; ls keys/"), b"a\n")
+        self.assertEqual(self.keys.news(), [("empty", b""), ("empty", None)])
+
+    def test_a_removal_takes_effect_though_its_process_goes_on(self):
+        _, run = self.puppet("tar")
+        self.assertEqual([run("os.unlink('keys/a')"), run("os.stat('keys/a')")], [0, errno.ENOENT])
+        until(lambda: self.keys.names() == [])
+        self.assertEqual(run("put('keys/a', b'new')"), 0)
+        self.assertEqual(self.keys.news(), [("a", None), ("a", b"new")])
+
+    def test_a_process_that_has_read_removes_at_once_also_after_a_hand_over(self):
+        _, run = self.puppet("tar")
+        self.assertEqual(run("open('keys/a').close()"), 0)
+        self.member.hand_over()
+        self.assertEqual(run("os.unlink('keys/a'); assert os.listdir('keys') == []"), 0)
+
+    def test_a_removal_spares_a_later_value(self):
+        tar, run = self.puppet("tar")
+        self.assertEqual(run("os.unlink('keys/a')"), 0)
+        self.keys.put("a", b"later")
+        self.end_of(tar)
+        self.assertEqual(self.keys.get("a"), b"later")
+
+    def test_a_removal_outlasts_a_hand_over_and_the_mount(self):
+        for key in "bc":
+            self.keys.put(key, b"old")
+        tar, run = self.puppet("tar")
+        self.assertEqual(run("os.unlink('keys/a'); os.unlink('keys/b')"), 0)
+        self.member.hand_over()
+        self.assertEqual(run("put('keys/b', b'new')"), 0)
+        until(lambda: self.keys.names() == ["b", "c"])
+        self.assertEqual(run("os.unlink('keys/c')"), 0)
+        self.assertEqual(self.member.stop(), 0)
+        self.member.start()
+        self.assertEqual((self.keys.names(), self.keys.get("b")), (["b"], b"new"))
+
+    def test_more_removals_than_the_mount_holds_back_all_take_effect(self):
+        tar, run = self.puppet("tar")
+        self.assertEqual(run("[put(f'keys/{n}', b'1') for n in range(300)]"), 0)
+        self.assertEqual(run("[os.unlink(f'keys/{n}') for n in range(300)]"), 0)
+        self.end_of(tar)
+        self.assertEqual(self.keys.names(), ["a"])
+
+    def test_a_list_is_removed_by_its_reader_and_replaced_by_others(self):
+        acl = self.member.path("acl")
+        write(acl, OLD_LIST)
+        (first, run_first), (_, run_second), (_, run_reader) = (self.puppet(name) for name in ("mv", "install", "tar"))
+        self.assertEqual([run_reader("open('mnt/acl').close()"), run_first("os.unlink('mnt/acl')"),
+                          run_second("os.unlink('mnt/acl'); os.unlink('mnt/log/retention')")], [0] * 3)
+        self.end_of(first)
+        self.assert_told(self.member, "has written no new one", 1)
+        self.assertEqual(read(acl), OLD_LIST)
+        self.member.hand_over()
+        self.assertEqual(run_second(f"put('mnt/acl', {NEW_LIST}); put('mnt/log/retention', b'age=1d')"), 0)
+        self.assertEqual(read(acl), NEW_LIST)
+        self.assertNotIn("list=no", self.member.told())
+        self.assertEqual([run_reader("os.unlink('mnt/log/retention')"), run_reader("os.unlink('mnt/acl')")],
+                         [errno.EPERM, 0])
+        self.assert_told(self.member, "list=no")
+
+
+class Rights(Closes):
+    def as_user(self, uid, script, status):
+        self.run_program(["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups", "sh", "-c", script],
+                         status=status)
+
+    def test_a_removal_or_a_rename_without_the_rights_fails(self):
+        rights = {61011: "produce", 61012: "consume", 61013: "read", 61014: "observe"}
+        write(self.member.path("acl"), "".join(f"p, user:{uid}, *, {right}\n" for uid, right in rights.items()).encode())
+        for uid, right in rights.items():
+            for script in ("rm -f keys/a", "rm -rf keys/a", "busybox rm -f keys/a", "unlink keys/a", "rm -f keys/a@0",
+                           "mv -f keys/a keys/b", "mv -f keys/a keys/b@none"):
+                with self.subTest(right=right, script=script):
+                    self.as_user(uid, script, 1)
+        self.as_user(61011, "echo 1 > keys/b.tmp; mv keys/b.tmp keys/b; rm -f keys/b.tmp jobs/a", 0)
+        self.assertEqual(self.keys.news(), [("b", b"1\n")])
+
+    def test_a_refused_removal_or_rename_loses_nothing(self):
+        write(self.member.path("acl"), b"p, user:61011, *, produce\n")
+        path, files = self.keys.path, []
+        calls = [(lambda: files.append(os.open(path("a"), os.O_WRONLY | os.O_CREAT | os.O_TRUNC)),),
+                 (lambda: (os.write(files[0], b"1"), os.fsync(files[0])),), (self.keys.put, "b.tmp", b"kept"),
+                 (os.unlink, path("a")), (os.rename, path("a"), path("b.tmp")),
+                 (lambda: (os.write(files[0], b"2"), os.close(files[0])),), (os.rename, path("b.tmp"), path("b"))]
+        self.assertEqual(users.User(61011, 61011).outcomes(calls), [0, 0, 0, errno.EACCES, errno.EACCES, 0, 0])
+        self.assertEqual(self.keys.news(), [("a", b"1"), ("a", b"12"), ("b", b"kept")])
+
+    def test_a_name_with_a_condition_is_removed_only_if_nothing_was_stored(self):
+        self.shell("rm -f keys/a@0", status=1)
+        self.keys.put("a@0", b"1")
+        self.assertEqual(outcome(os.unlink, self.keys.path("a@0")), errno.EPERM)
+        loser = open(self.keys.path("a@1"), "wb")
+        loser.write(b"lost")
+        self.shell("echo 2 > keys/a")
+        self.assertEqual([outcome(loser.close), outcome(os.unlink, self.keys.path("a@1"))], [errno.EEXIST, 0])
+        with open(self.keys.path("a@2"), "wb") as file:
+            file.write(b"regretted")
+            os.unlink(self.keys.path("a@2"))
+        self.assertEqual(self.keys.news(), [("a", b"1"), ("a", b"2\n")])
+
+
+class Editors(Closes):
+    def vim(self, path, *commands):
+        self.run_program(["vim", "-Nes", "-u", "NONE", "-i", "NONE", *(f"+{line}" for line in commands), path])
+
+    def test_vim_saves_files_that_are_named_like_its_own(self):
+        names = ["notes~", ".swagger.json", ".a.swp", "4913"]
+        for name in names:
+            for keys in self.keys, self.jobs:
+                self.vim(keys.path(name), "normal ix", "wq")
+                self.assertEqual(keys.news(), [(name, b"x\n")])
+
+    def test_files_that_vim_leaves_behind_become_keys_but_no_jobs(self):
+        self.vim("keys/a", "set backup backupskip=", "normal ix", "wq")
+        self.assertEqual(self.keys.news(), [("a", b"xold\n")])
+        _, run = self.puppet("vim")
+        for folder in "keys", "jobs":
+            self.assertEqual(run(f"os.close(os.open('{folder}/.a.swp', os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600))"), 0)
+        self.assertEqual(self.member.stop(), 0)
+        self.member.start()
+        self.assertEqual((sorted(self.keys.news()), self.jobs.news()), ([(".a.swp", b""), ("a~", b"old")], []))
+
+
+if __name__ == "__main__":
+    member.main()
