@@ -143,6 +143,7 @@ static void stat_read(struct fs *fs, fuse_req_t req, struct key_query *query, in
 		if (status == 0 || status == -ENOENT)
 			visits_follow(fs, node, &stamp);
 	}
+	visits_ask(fs, req, node); /* its generation may be another by now */
 	names_reply_attr(fs, req, node, names_file(node, req));
 }
 
