@@ -242,7 +242,7 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 
 bool stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	file->fh = stream_inode_open(fs, req, node);
+	file->fh = stream_inode_open(fs, req, node, file->flags);
 	file->direct_io = !file->keep_cache; /* the file grows, and position 0 is another one after a trim */
 	file->noflush = 1;
 	const bool opened = reply_open(req, file);

@@ -4,6 +4,8 @@
 
 #include "fs/process.h"
 
+#include <fcntl.h>
+
 #define TAG UINT32_C(0xffe00000) /* plus the entry's number, in place of a group */
 
 static struct keep_file *entry_at(const struct fs *fs, uint32_t index)
@@ -133,7 +135,7 @@ void stream_inode_read(struct fs *fs, const struct service_log *log, uint64_t no
 	stream->read_end = end;
 }
 
-uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node)
+uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int flags)
 {
 	struct auth_principal opener = access_caller(req);
 	const uint64_t plain = access_pack(opener);
@@ -149,13 +151,14 @@ uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node)
 	/* A follower may go on with the new file, and close the old one. */
 	const struct keep_stream *const followed = find_followed(fs, req, pid, node);
 	const bool follows = followed != NULL && followed->use == STREAM_FOLLOWED;
+	const enum stream_use unread = flags & O_NONBLOCK ? STREAM_HELD : STREAM_READING;
 	fs->keep.files[number] = (struct keep_file){.dirty = KEEP_STREAM,
 	                                            .node = node,
 	                                            .opener = plain,
 	                                            .stream = {.handle = access_pack(opener),
 	                                                       .inode = stream_inode(fs, req, node),
 	                                                       .pid = (uint32_t)pid,
-	                                                       .use = follows ? STREAM_FOLLOWED : STREAM_HELD,
+	                                                       .use = follows ? STREAM_FOLLOWED : unread,
 	                                                       .announced = 1}};
 	fs->streams[fs->stream_count++] = number;
 	return access_pack(opener);

@@ -5,9 +5,9 @@
  * each trim although their open file has not moved. So the number depends on where the stream begins (node_log_ino),
  * except that a process which follows an open stream goes on seeing the number that it opened.
  *
- * A server that caches open files must not be taken for a follower: it would go on serving the old file. It may ask
- * nothing but stat(2) by path, since sendfile(2) reads the kernel's cache. So a file counts as followed only once its
- * use shows that (enum stream_use).
+ * A server that caches open files must not be taken for a follower: it would go on serving the old file. After the trim
+ * it may ask nothing but stat(2) by path, since sendfile(2) reads the kernel's cache. So the use of the file up to
+ * then decides (enum stream_use).
  *
  * A release does not name its process, so each open file needs a handle of its own. Yet version 0.3.0 must be able to
  * take the mount back, and reads a stream's handle as its opener (access_pack). So the handle stays that, unless the
@@ -19,10 +19,11 @@
 
 /* What the use of an open stream has shown. Other versions use these numbers. */
 enum stream_use {
-	/* Each read(2) has continued the last one, and none has ended at the size that the process was told: it may be
-	 * a follower that has not caught up yet. Also a file that 0.4.0 has opened. It keeps the number. */
+	/* Each read(2), if any, has continued the last one, and none has ended at the size that the process was told:
+	 * it may be a follower that has not caught up yet. Also a file that 0.4.0 has opened. It keeps the number. */
 	STREAM_READING,
-	/* It was not read, or in another way. */
+	/* It was read in another way. Or it is unread and has O_NONBLOCK, with which servers open whatever a client
+	 * names: they may have answered only questions about its size. */
 	STREAM_HELD,
 	/* The process has looked for more: it has read past the end, or repeated fstat(2). It keeps the number. */
 	STREAM_FOLLOWED,
@@ -44,7 +45,7 @@ void stream_inode_read(struct fs *fs, const struct service_log *log, uint64_t no
 
 /* Notes that the caller opens the node, and returns the handle for the kernel. Nothing is noted of a part or a file in
  * since/, nor past STREAM_OPENS_MAX: then the process sees the number change. */
-uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node);
+uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int flags);
 void stream_inode_close(struct fs *fs, uint64_t node, uint64_t handle);
 /* Who has opened the file with that handle. Also for other files whose handle is an access_pack. */
 struct auth_principal stream_inode_opener(const struct fs *fs, uint64_t node, uint64_t handle);

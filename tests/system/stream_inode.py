@@ -2,6 +2,7 @@
 
 import errno
 import http.client
+import itertools
 import os
 import resource
 import subprocess
@@ -51,10 +52,7 @@ class StreamInode(member.MemberTest):
         return int(self.shell("stat -c %i " + path))
 
     def open(self):
-        """A file that this process follows."""
-        file = self.enterContext(open(self.stream, "rb", buffering=0))
-        file.read()
-        return file
+        return self.enterContext(open(self.stream, "rb", buffering=0))
 
     def holder(self):
         """Another process that has the stream open."""
@@ -89,20 +87,22 @@ class StreamInode(member.MemberTest):
 
     def test_only_a_file_that_is_followed_keeps_the_number(self):
         sink = self.enterContext(open(self.member.folder + "/sink", "wb")).fileno()
-        for name, keeps, use in (
-                ("read to the end", True, lambda fd, size: os.read(fd, size + 1)),
-                ("fstat again", True, lambda fd, size: os.fstat(fd)),
-                ("seek to the end", True, lambda fd, size: os.lseek(fd, 0, os.SEEK_END)),
-                ("still catching up", True, lambda fd, size: [os.pread(fd, 10, at) for at in (50, 60)]),
-                ("go back after the end", True, lambda fd, size: [os.read(fd, size + 1), os.pread(fd, 10, 50)]),
-                ("nothing", False, lambda fd, size: None),
-                ("stat by path", False, lambda fd, size: [os.stat(self.stream) for _ in range(3)]),
-                ("open again", False, lambda fd, size: open(self.stream, "rb").close()),
-                ("read its size", False, lambda fd, size: [os.read(fd, 10), os.read(fd, size - 10)]),
-                ("read ranges", False, lambda fd, size: [os.pread(fd, 10, at) for at in (60, 50, 60)]),
-                ("sendfile", False, lambda fd, size: os.sendfile(sink, fd, 0, size))):
-            with self.subTest(name):
-                fd = os.open(self.stream, os.O_RDONLY)
+        uses = (  # None: it keeps the number only without O_NONBLOCK
+            ("read to the end", True, lambda fd, size: os.read(fd, size + 1)),
+            ("fstat again", True, lambda fd, size: os.fstat(fd)),
+            ("seek to the end", True, lambda fd, size: os.lseek(fd, 0, os.SEEK_END)),
+            ("still catching up", True, lambda fd, size: [os.pread(fd, 10, at) for at in (50, 60)]),
+            ("go back after the end", True, lambda fd, size: [os.read(fd, size + 1), os.pread(fd, 10, 50)]),
+            ("nothing", None, lambda fd, size: None),
+            ("stat by path", None, lambda fd, size: [os.stat(self.stream) for _ in range(3)]),
+            ("open again", None, lambda fd, size: open(self.stream, "rb").close()),
+            ("read its size", False, lambda fd, size: [os.read(fd, 10), os.read(fd, size - 10)]),
+            ("read ranges", False, lambda fd, size: [os.pread(fd, 10, at) for at in (60, 50, 60)]),
+            ("sendfile", False, lambda fd, size: os.sendfile(sink, fd, 0, size)))
+        for (name, keeps, use), flags in itertools.product(uses, (0, os.O_NONBLOCK)):
+            with self.subTest(name, flags=flags):
+                keeps = not flags if keeps is None else keeps
+                fd = os.open(self.stream, os.O_RDONLY | flags)
                 try:
                     before = os.fstat(fd)
                     use(fd, before.st_size)
@@ -115,6 +115,7 @@ class StreamInode(member.MemberTest):
 
     def test_a_follower_that_a_trim_has_overtaken_sees_the_new_number(self):
         file = self.open()
+        file.read()
         self.shell("seq 100 102 >> mnt/log/lines")
         self.first = 100
         self.trim()
@@ -174,7 +175,7 @@ class StreamInode(member.MemberTest):
         script = f"import os; [os.open('{self.stream}', 0) for _ in range({OPENS_MAX})]; print(flush=True); input()"
         crowd = self.spawn(["python3", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         crowd.stdout.readline()
-        self.assertEqual(os.pread(self.open().fileno(), 2, 0), b"1\n")
+        self.assertEqual(self.open().read(2), b"1\n")
         self.trim()
         self.assertEqual(self.mine(), self.others())
         crowd.communicate(b"\n")

@@ -10,6 +10,9 @@ import shutil
 import released
 import versions  # before the next one: it puts tests/system on the path
 from member import MemberTest, mounts
+from mount_mapped import Mapping, page_after
+from mount_parts import SIZE, lines
+from users import write
 from versions import BUILDS, NEW, OLD, Installed, program, read, until
 
 SERVER = "127.0.0.1:8400"
@@ -109,6 +112,32 @@ class Data(From040):
         self.restore(OLD, NEW)
         self.work_on()
         self.restore(NEW, OLD)
+
+
+class Trims(From040):
+    def change(self, version):
+        self.member.put(version)
+        self.member.hand_over()
+
+    def trim(self, offset):
+        write(self.member.path("log/first"), b"%d" % offset)
+
+    def test_followers_and_mappings_go_on_over_hand_overs_both_ways(self):
+        self.start(OLD)
+        with open(self.member.path("log/lines"), "wb") as log:
+            log.write(lines(0, 300))
+        stream = self.enterContext(open(self.member.path("log/stream"), "rb", buffering=0))
+        inode = os.stat(stream.name).st_ino
+        mapping = Mapping(self, self.member.path(f"log/parts/{0:020}.log"), lines(0, 279))
+        for first, versions_in_turn in (10, [NEW]), (20, [OLD, NEW]):
+            for version in versions_in_turn:
+                self.change(version)
+            self.trim(first)
+            self.assertEqual(os.stat(stream.name).st_ino, inode)
+            self.assertTrue(mapping.reads(page_after(first * SIZE)))
+            copied = Mapping(self, self.member.path(f"log/parts/{first:020}.log"), lines(first, 279))
+            self.assertTrue(copied.reads(0, 1))
+        self.assert_told(self.member, "event=mount_continued", 3)
 
 
 class Clients(From040):
