@@ -101,11 +101,19 @@ static void send_read(struct fs *fs, struct key_query *query)
 		take_read(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
 }
 
+/* A leader that is only slow is worth waiting for. */
+static bool has_no_leader(const struct fs *fs)
+{
+	struct service_state state;
+	service_state(fs->service, &state);
+	return state.leader == 0 && settle_leaderless(fs);
+}
+
 static void go_on(struct fs *fs, struct key_query *query)
 {
 	struct service_refresh refresh;
 	/* This refresh waits for nothing, and counts the read as unconfirmed. */
-	if (query->accepts_stale && settle_leaderless(fs) && has_stale_answer(fs, query)) {
+	if (query->accepts_stale && has_no_leader(fs) && has_stale_answer(fs, query)) {
 		const int rc = service_refresh(fs->service, &refresh, query->read.log, NULL, NULL);
 		assert(rc == SERVICE_DONE);
 		query->read.fresh = rc != SERVICE_DONE;
