@@ -47,6 +47,7 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		break;
 	case NODE_READER_HOLDERS:
 	case NODE_READER_FAILING:
+	case NODE_LOCKS:
 		holders_open(fs, req, node, file);
 		break;
 	case NODE_TAKE_JOB:

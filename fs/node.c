@@ -110,6 +110,7 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_KEYS] = {"keys", NODE_LOG, FOLDER, AUTH_READ, AUTH_PRODUCE, true, ALWAYS, 0, PAGE},
 	[NODE_KEY] = {NULL, NODE_KEYS, WRITABLE, AUTH_READ, AUTH_PRODUCE, false, 0, 0, KEY_BLOCK},
 	[NODE_COMPRESSION] = {"compression", NODE_STATUS, WRITABLE, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_LOCKS] = {"locks", NODE_LOG, READABLE, AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)

@@ -82,7 +82,8 @@ enum node_kind {
 	NODE_KEYS,
 	NODE_KEY, /* number: a count; keys/nodes.c knows which key it is */
 	NODE_COMPRESSION,
-	NODE_KIND_COUNT
+	NODE_KIND_COUNT, /* up to here there is no gap; those that follow lie between the flags */
+	NODE_LOCKS = 58,
 };
 _Static_assert(NODE_COMPRESSION == 56, "other versions use these numbers: add new ones at the end");
 

@@ -1,7 +1,9 @@
-/* holders and failing: a line for each process that has a reader's record or the whole reader, or for each record that
- * has failed, as the leader knows at the opening. */
+/* holders, failing and locks: a line for each process that has a reader's record or the whole reader, for each record
+ * that has failed, or for each lock on a log's keys, as the leader knows at the opening. */
 #include "fs/files/readers.h"
 
+#include "fs/locks/locks.h"
+#include "service/text/lock_text.h"
 #include "service/text/reader_text.h"
 
 #include <errno.h>
@@ -31,6 +33,20 @@ static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *o
 	}
 }
 
+static void print_locks(struct fs *fs, FILE *out, struct service_command *command, bool from_leader)
+{
+	char line[SERVICE_LOCK_TEXT_SIZE];
+	if (!from_leader)
+		command->lock_count = 0;
+	locks_list(fs, command, from_leader);
+	for (size_t i = 0; i < service_lock_rows(command); i++) {
+		service_lock_print(fs->service, &command->locks[i], line);
+		fprintf(out, "%s\n", line);
+	}
+	if (service_locks_omitted_print(command, line) > 0)
+		fprintf(out, "%s\n", line);
+}
+
 static void answered(struct command *command, fuse_req_t req, int status)
 {
 	struct holders_opening *opening = (struct holders_opening *)command;
@@ -44,7 +60,9 @@ static void answered(struct command *command, fuse_req_t req, int status)
 		return;
 	}
 	FILE *out = open_memstream(&text, &size);
-	if (out != NULL && status == 0)
+	if (out != NULL && node_kind(opening->node) == NODE_LOCKS)
+		print_locks(fuse_req_userdata(req), out, &command->command, status == 0);
+	else if (out != NULL && status == 0)
 		print_rows(fuse_req_userdata(req), out, opening);
 	if (out != NULL && fclose(out) == 0) {
 		text_show(req, opening->node, access_caller(req), text, size, &opening->file);
@@ -54,24 +72,47 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	reply_error(req, -ENOMEM);
 }
 
+static struct service_command question_for(const struct fs *fs, uint64_t node)
+{
+	struct service_command command = {.log = node_log(&fs->keep, node)};
+	if (node_kind(node) == NODE_LOCKS) {
+		command.kind = SERVICE_FIND_LOCKS;
+		command.locks = service_shared_rows()->locks;
+		return command;
+	}
+	command.reader = (uint32_t)node_log_number(&fs->keep, node);
+	if (node_kind(node) == NODE_READER_FAILING) {
+		command.kind = SERVICE_FIND_FAILING;
+		command.failing = service_shared_rows()->failing;
+	} else {
+		command.kind = SERVICE_FIND_HOLDERS;
+		command.holders = service_shared_rows()->holders;
+	}
+	return command;
+}
+
+/* Only a compacted log has locks in the cluster. */
+static bool needs_leader(const struct fs *fs, uint64_t node)
+{
+	struct service_log log;
+	return node_kind(node) != NODE_LOCKS || logs_of(fs, node, &log) != 0 || log.compact;
+}
+
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
 {
-	struct holders_opening *opening = settle_leaderless(fs) ? NULL : calloc(1, sizeof *opening);
+	struct holders_opening model = {
+		.command = {.command = question_for(fs, node), .pending.any_signal = true, .answered = answered},
+		.node = node,
+		.file = *file};
+	if (!needs_leader(fs, node)) {
+		answered(&model.command, req, -EPROTONOSUPPORT);
+		return;
+	}
+	struct holders_opening *opening = settle_leaderless(fs) ? NULL : malloc(sizeof *opening);
 	if (opening == NULL) {
 		reply_error(req, settle_leaderless(fs) ? -EHOSTUNREACH : -ENOMEM);
 		return;
 	}
-	opening->node = node;
-	opening->file = *file;
-	opening->command.command = (struct service_command){.kind = SERVICE_FIND_HOLDERS,
-	                                                    .log = node_log(&fs->keep, node),
-	                                                    .reader = (uint32_t)node_log_number(&fs->keep, node),
-	                                                    .holders = service_shared_rows()->holders};
-	if (node_kind(node) == NODE_READER_FAILING) {
-		opening->command.command.kind = SERVICE_FIND_FAILING;
-		opening->command.command.failing = service_shared_rows()->failing;
-	}
-	opening->command.pending.any_signal = true;
-	opening->command.answered = answered;
+	*opening = model;
 	command_start(&opening->command, fs, req);
 }

@@ -153,6 +153,7 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 		return render_delivery(fs, &reader, principal, text, size);
 	case NODE_READER_HOLDERS: /* only an opening asks the leader */
 	case NODE_READER_FAILING:
+	case NODE_LOCKS:
 	case NODE_READER_SKIP:
 		return print(text, size, "%s", "");
 	case NODE_HEALTH:

@@ -41,12 +41,9 @@ static void tell_local(const struct lock *lock)
 	              OBSERVE_TEXT("advice", "upgrade all members, and run clog cluster raise"));
 }
 
-static void lose(struct lock *lock, int status)
+static void tell_lost(const struct lock *lock, int status)
 {
 	struct words words;
-	flock_claim_withdraw(lock, false);
-	lock->reach = LOCK_LOCAL;
-	flock_queue_move(lock, LOCK_LOST);
 	name_lock(lock, &words);
 	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", words.log.name), OBSERVE_TEXT("key", words.key),
 	              OBSERVE_NUMBER("uid", lock->user.uid), OBSERVE_NUMBER("pid", lock->claim.holder.pid),
@@ -77,16 +74,22 @@ static void refuse(struct lock *lock, int status)
 	flock_queue_end(lock, status == -EBUSY ? -EWOULDBLOCK : status == -EOVERFLOW ? -ENOLCK : status);
 }
 
+/* The service does not have the lock any more. */
 static void take_failure(struct lock *lock, int status)
 {
 	if (lock->state == LOCK_ASKED) {
 		refuse(lock, status);
-	} else if (lock->claim.grant != 0 || status == -ENOLCK) {
-		lose(lock, status);
-	} else { /* it was taken below the level, and stays as it was */
-		lock->reach = LOCK_LOCAL;
-		flock_keep_update(lock);
+		return;
 	}
+	if (status == -ESHUTDOWN)
+		return; /* the next process may still resume it */
+	lock->reach = LOCK_LOCAL;
+	if (lock->kept->lock.grant == 0) {
+		flock_keep_update(lock); /* it was taken below the level, and stays as it was */
+		return;
+	}
+	flock_queue_move(lock, LOCK_LOST);
+	tell_lost(lock, status);
 }
 
 static void grant(struct lock *lock)
@@ -108,7 +111,7 @@ static void changed(struct service_lock *claim, void *arg)
 	if (lock->call != NULL && lock->call->waits && fs->leaving)
 		return; /* the next process asks again */
 	if (claim->state == SERVICE_LOCK_OVER) {
-		flock_claim_withdraw(lock, false);
+		flock_claim_withdraw(lock, status == -ESHUTDOWN);
 		take_failure(lock, status);
 	} else if (claim->state == SERVICE_LOCK_HELD && lock->state == LOCK_ASKED) {
 		grant(lock);
@@ -166,13 +169,13 @@ void flock_claim_review(struct lock *lock)
 {
 	struct service_state state;
 	service_state(lock->fs->service, &state);
-	if (!is_revoked(lock, &state)) {
-		if (lock->state == LOCK_HELD && lock->reach == LOCK_WANTED &&
-		    (lock->claim.grant != 0 || state.level >= SERVICE_LOCKS_LEVEL))
-			flock_claim_ask(lock);
-	} else if (lock->call != NULL) {
+	/* Not merely lost: that would let the user go on blocking the key in this mount. */
+	if (!lock->released && is_revoked(lock, &state)) {
+		if (lock->state == LOCK_HELD)
+			tell_lost(lock, -EACCES);
 		flock_queue_end(lock, -EACCES);
-	} else {
-		lose(lock, -EACCES);
+	} else if (lock->state == LOCK_HELD && lock->reach == LOCK_WANTED &&
+	           (lock->claim.grant != 0 || state.level >= SERVICE_LOCKS_LEVEL)) {
+		flock_claim_ask(lock);
 	}
 }

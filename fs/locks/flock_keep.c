@@ -36,7 +36,8 @@ int flock_keep_add(struct lock *lock)
 	struct keep_lock head = {.log = name->log,
 	                         .pid = lock->claim.holder.pid,
 	                         .key_size = (uint8_t)name->key_size,
-	                         .mode = (uint8_t)lock->claim.mode};
+	                         .mode = (uint8_t)lock->claim.mode,
+	                         .unlisted = lock->unlisted};
 	uint32_t number;
 	size_t count = 0;
 	for (; count < piece_count(name->key_size) && keep_take(keep, &head.pieces[count]) == 0; count++) {
@@ -97,7 +98,8 @@ static int load(struct fs *fs, struct keep_file *file)
 	                               .user = access_unpack(file->opener),
 	                               .pid = kept->pid,
 	                               .mode = (enum service_lock_mode)kept->mode,
-	                               .reach = kept->local ? LOCK_LOCAL : LOCK_WANTED};
+	                               .reach = kept->local ? LOCK_LOCAL : LOCK_WANTED,
+	                               .unlisted = kept->unlisted};
 	const int rc = flock_table_add(fs, &plan, false, &lock);
 	if (rc != 0)
 		return rc;

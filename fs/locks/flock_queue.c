@@ -6,6 +6,7 @@
  * An answer runs the caller's code, which may take and end locks. So all decisions come first, and then the answers. */
 #include "fs/locks/private.h"
 
+#include "base/clock/clock.h"
 #include "base/state/state.h"
 
 #include <errno.h>
@@ -57,6 +58,8 @@ void flock_queue_end(struct lock *lock, int status)
 
 void flock_queue_grant(struct lock *lock)
 {
+	if (lock->claim.grant == 0)
+		lock->claim.since_ns = clock_ns(CLOCK_REALTIME);
 	decide(lock, 0);
 	flock_queue_move(lock, LOCK_HELD);
 }

@@ -78,6 +78,7 @@ int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, s
 	if (lock == NULL)
 		return -ENOMEM;
 	*lock = (struct lock){.fs = fs, .owner = plan->owner, .user = plan->user, .reach = plan->reach};
+	lock->unlisted = plan->unlisted || plan->node != 0;
 	const int rc = charge(lock, limited);
 	lock->name = rc == 0 ? name_for(fs, plan) : NULL;
 	if (lock->name == NULL) {
@@ -122,6 +123,28 @@ void flock_table_tidy(struct lock_name *name)
 		return;
 	LIST_REMOVE(name, link);
 	free(name);
+}
+
+void locks_list(const struct fs *fs, struct service_command *command, bool from_leader)
+{
+	struct service_state state;
+	const struct lock *lock;
+	service_state(fs->service, &state);
+	TAILQ_FOREACH(lock, &fs->locks->all, in_all)
+	{
+		const struct service_lock *const claim = &lock->claim;
+		if (lock->unlisted || claim->log != command->log || lock->state == LOCK_LOST ||
+		    (from_leader && lock->reach == LOCK_OFFERED) || command->lock_count++ >= SERVICE_LOCK_ROWS_MAX)
+			continue;
+		struct service_lock_row *const row = &command->locks[command->lock_count - 1];
+		*row = (struct service_lock_row){.key_size = claim->key.size,
+		                                 .mode = claim->mode,
+		                                 .held = lock->state == LOCK_HELD,
+		                                 .member = state.self,
+		                                 .since_ns = claim->since_ns,
+		                                 .holder = claim->holder};
+		memcpy(row->key, claim->key.data, claim->key.size);
+	}
 }
 
 int locks_create(struct fs *fs)

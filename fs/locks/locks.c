@@ -101,7 +101,8 @@ void locks_take(struct fs *fs, fuse_req_t req, const struct locks_request *reque
 	                               .user = user,
 	                               .pid = (uint32_t)process_of(fuse_req_ctx(req)->pid),
 	                               .mode = request->mode,
-	                               .reach = local ? LOCK_LOCAL : LOCK_WANTED};
+	                               .reach = local ? LOCK_LOCAL : LOCK_WANTED,
+	                               .unlisted = request->local};
 	take(fs, req, &plan,
 	     &(struct lock_call){.handle = request->owner, .answered = request->answered, .waits = request->waits});
 }

@@ -62,6 +62,12 @@ void locks_release(struct fs *fs, uint64_t node, const struct fuse_file_info *fi
 /* Ends the locks of the handle that had this number. */
 void locks_end_handle(struct fs *fs, uint64_t number);
 
+/* ---- For the file locks ---- */
+
+/* Adds this mount's locks on the log's keys to the rows of SERVICE_FIND_LOCKS. With `from_leader` the command has the
+ * leader's rows, and gets only those that the leader does not know. Lost locks and temporary files are left out. */
+void locks_list(const struct fs *fs, struct service_command *command, bool from_leader);
+
 /* ---- For mount/ ---- */
 
 /* Makes fs->locks. -ENOMEM. */

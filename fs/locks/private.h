@@ -54,6 +54,7 @@ struct lock {
 	struct auth_principal user;
 	enum lock_state state;
 	enum lock_reach reach;
+	bool unlisted;          /* the file locks does not show it */
 	bool released;          /* it is about to end */
 	bool ended;             /* it has no owner any more, and stays only for its pins */
 	uint32_t pins;          /* changes under way that carry its token */
@@ -87,6 +88,7 @@ struct lock_plan {
 	uint32_t pid;
 	enum service_lock_mode mode;
 	enum lock_reach reach;
+	bool unlisted;
 };
 
 struct lock_name *flock_table_name(const struct fs *fs, uint64_t node, uint32_t log, struct service_bytes key);

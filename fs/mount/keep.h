@@ -112,7 +112,8 @@ struct keep_lock {
 	uint8_t key_size;
 	uint8_t mode;  /* enum service_lock_mode */
 	uint8_t state; /* enum keep_lock_state */
-	bool local;
+	bool local : 1;
+	bool unlisted : 1;
 };
 _Static_assert(sizeof(struct keep_lock) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
 

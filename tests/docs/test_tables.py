@@ -54,6 +54,8 @@ LIMITS = {
         "readers of": "STREAM_AHEAD_COUNT AHEAD_MS",
         "versions of": "WATCHED_FILES_MAX-2",
         "watched files": "WATCHED_KEPT_MAX WATCHED_KEPT_MAX/2",
+        "[locks]": "SERVICE_LOCKS_MAX/2 SERVICE_LOCKS_MAX",
+        "other locks": "LOCKS_LOCAL_MAX/2 LOCKS_LOCAL_MAX",
         "a seek": "SEEK_SIZE_MAX",
         "[ranges": "KEEP_WINDOWS_MAX",
     },

@@ -85,6 +85,7 @@ KINDS = {
     "SINCE_STREAM": File("{log}/since/100d", VALUE + LINES),
     "KEYS": Folder("{log}-keys/keys", "fixed.*"),
     "KEY": File("{log}-keys/keys/fixed", VALUE),
+    "LOCKS": File("{log}-keys/locks", "(mode=.*\n)*"),
     "OWN_KEY": File("{log}-keys/keys/own-{thread}", LINE + "?", "{line}", (errno.ENOENT,)),
     "EMPTY_KEY": File("{log}-keys/keys/mark-{thread}", "", "", (errno.ENOENT,)),
     "READERS": Folder("{log}/readers", "follow idle pending take"),
@@ -109,10 +110,10 @@ KINDS = {
 
 def missing_kinds():
     """The kinds of files in the source that have no row above."""
-    nodes = re.findall(r"^\tNODE_(\w+),", (ROOT / "fs/node.h").read_text(), re.M)
+    nodes = re.findall(r"^\tNODE_(\w+)(?: = \d+)?,", (ROOT / "fs/node.h").read_text(), re.M)
     flags = re.findall(r"^\tFLAG\((\w+),", (ROOT / "service/flags.h").read_text(), re.M)
     assert "KEY" in nodes and "COMPACT" in flags
-    return {*nodes, *flags} - {"NONE", "KEEP_READER", *KINDS}
+    return {*nodes, *flags} - {"NONE", "KIND_COUNT", "KEEP_READER", *KINDS}
 
 
 def ways_of(kind):

@@ -25,6 +25,7 @@ timeouts = {
   'mount_mapped': 120,
   'key_versions': 180,
   'key_outages': 180,
+  'mount_locks': 240,
   'mount_parts': 120,
   'mount_pending': 180,
   'stream_inode': 120,
@@ -181,6 +182,8 @@ test('watchers_unit_user', python, args: ['-B', files('watchers.py'), clogd, 'Un
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['watchers'])
 test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_service'])
+test('mount_locks_unit_user', python, args: ['-B', files('mount_locks.py'), clogd, 'AtAMember'],
+  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_locks'])
 test('mount_jobs_unit_user', python, args: ['-B', files('mount_jobs.py'), clogd, 'Waiting'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_jobs'])
 # The faults wait for many leases to run out.

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
@@ -374,7 +375,7 @@ static void a_limit_that_would_cut_writes_is_refused(void **state)
 	assert_non_null(strstr(m->err->text, "/proc/sys/fs/fuse/max_pages_limit is 128"));
 }
 
-static void a_read_that_waits_ends_before_the_kernel_cuts_the_mount_off(void **state)
+static void reads_and_locks_that_wait_end_before_the_kernel_cuts_the_mount_off(void **state)
 {
 	mounted_default_only();
 	struct mounted *m = *state;
@@ -390,6 +391,10 @@ static void a_read_that_waits_ends_before_the_kernel_cuts_the_mount_off(void **s
 	const int fd = open(follow, O_RDONLY | O_CLOEXEC);
 	assert_true(fd >= 0);
 	assert_int_equal(ERRNO(read(fd, text, sizeof text)), EINTR);
+	const int other = open(follow, O_RDONLY | O_CLOEXEC);
+	assert_int_equal(flock(other, LOCK_EX), 0);
+	assert_int_equal(ERRNO(flock(fd, LOCK_EX)), ENOLCK);
+	close(other);
 	close(fd);
 	stop(m);
 }
@@ -418,7 +423,7 @@ int main(void)
 		TEST(a_machine_without_fuse_is_told_so),
 		TEST(a_mount_that_fails_leaves_the_folder_as_it_was),
 		TEST(a_limit_that_would_cut_writes_is_refused),
-		TEST(a_read_that_waits_ends_before_the_kernel_cuts_the_mount_off),
+		TEST(reads_and_locks_that_wait_end_before_the_kernel_cuts_the_mount_off),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
