@@ -18,8 +18,8 @@
 #define IDLE_DEADLINES 6u
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
-/* Bytes of the session, its key, the sequence and the expected offset, with their tags. */
-#define NUMBERS_SIZE (2u * (2u + 8u) + 2u * (2u + 10u))
+/* Bytes of the session, its key, two locks, the sequence, the expected offset and by_key, with their tags. */
+#define NUMBERS_SIZE (4u * (2u + 8u) + 2u * (2u + 10u) + 3u)
 
 /* Appends share a batch only if their contents are alike, so that none gets the refusal of another: an older cluster
  * refuses attributes, and a compacted log refuses records without a key. */
@@ -38,7 +38,8 @@ struct batch {
 	size_t stream_size; /* bytes that its records take in the log's stream */
 	uint32_t count;     /* records */
 	enum content content;
-	bool by_key; /* as in service_target */
+	bool by_key;       /* as in service_target */
+	uint64_t locks[2]; /* likewise */
 	uint32_t log;
 	uint64_t expected;
 	uint64_t session, session_key, sequence, ordinal; /* 0: it was never sent */
@@ -65,7 +66,14 @@ enum {
 	TAG_LOG = 21 << 3 | 2,
 	TAG_LOG_ID = 22 << 3 | 0,
 	TAG_ATTRIBUTES = 24 << 3 | 2,
+	TAG_LOCKS = 25 << 3 | 1,
+	TAG_BY_KEY = 26 << 3 | 0,
 };
+
+static bool is_fenced(const uint64_t locks[2])
+{
+	return locks[0] != 0 || locks[1] != 0;
+}
 
 /* Writes the numbers and the head. */
 static void prepare(struct task *task)
@@ -77,6 +85,11 @@ static void prepare(struct task *task)
 	at = framing_put_varint(framing_put_varint(at, TAG_SEQUENCE), batch->sequence);
 	if (batch->expected != SERVICE_ANYWHERE)
 		at = framing_put_varint(framing_put_varint(at, TAG_EXPECTED), batch->expected);
+	for (size_t i = 0; i < 2; i++)
+		if (batch->locks[i] != 0)
+			at = put_fixed(framing_put_varint(at, TAG_LOCKS), batch->locks[i]);
+	if (is_fenced(batch->locks) && batch->by_key)
+		at = framing_put_varint(framing_put_varint(at, TAG_BY_KEY), 1);
 	task->body = batch->body;
 	task->body_size = (size_t)(at - batch->body);
 	framing_head((uint32_t)(task->body_size - FRAMING_HEAD_SIZE), batch->body);
@@ -182,6 +195,7 @@ static struct batch *create(const struct service_append *append, enum content co
 	batch->size = FRAMING_HEAD_SIZE;
 	batch->content = content;
 	batch->by_key = append->by_key;
+	memcpy(batch->locks, append->locks, sizeof batch->locks);
 	batch->expected = append->expected;
 	batch->patience = append->patience;
 	batch->last = &batch->first;
@@ -225,6 +239,8 @@ static struct batch *find_open(struct client *client, const struct service_appen
 	if (batch == NULL || batch->log != append->log || batch->patience != append->patience)
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
+		return NULL;
+	if (is_fenced(append->locks) || is_fenced(batch->locks))
 		return NULL;
 	if (batch->count + records->count > CLIENT_BATCH_COUNT || batch->content != content_of(records))
 		return NULL;
@@ -324,7 +340,10 @@ static const struct task_kind *kind_of(const struct batch *batch)
 {
 	static const struct task_kind kinds[] = {KIND("Produce", NULL), KIND("ProduceTo", CLIENT_ONE_LOG),
 	                                         KIND("ProduceAttributed", "has no keys and headers"),
-	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION)};
+	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION),
+	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS)};
+	if (is_fenced(batch->locks))
+		return &kinds[4];
 	return &kinds[batch->by_key ? 3 : batch->content != CONTENT_PLAIN ? 2 : batch->log != SERVICE_DEFAULT_LOG];
 }
 

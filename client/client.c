@@ -77,7 +77,7 @@ static bool is_busy(const struct client *client)
 {
 	if (client->closing || client->tasks != NULL || client->batches.waiting != NULL ||
 	    client->claims.first != NULL || client->takes.queues != NULL || client->ready != NULL ||
-	    client->view.exchange.server == NULL)
+	    client->view.exchange.server == NULL || locker_is_busy(client))
 		return true;
 	for (size_t i = 0; i < client->roster.count; i++) {
 		const struct server *server = client->roster.servers[i];
@@ -111,6 +111,7 @@ static void turn(struct client *client)
 	batches_turn(client);
 	tasks_turn(client);
 	takes_turn(client);
+	locker_turn(client);
 	look_ready(client);
 	view_tell(client);
 	const struct batches *batches = &client->batches;
@@ -125,7 +126,8 @@ static void on_soon(uv_timer_t *timer)
 {
 	struct client *client = timer->data;
 	const bool released = client->closing && claims_close(client);
-	if (client->closing && takes_close(client) && released)
+	const bool unlocked = client->closing && locker_close(client);
+	if (client->closing && takes_close(client) && released && unlocked)
 		end(client);
 	else
 		turn(client);
@@ -141,6 +143,7 @@ static void on_tick(uv_timer_t *timer)
 	}
 	claims_tick(client, now_ms);
 	takes_tick(client, now_ms);
+	locker_tick(client, now_ms);
 	credentials_look(&client->credentials, now_ms);
 	roster_tick(client, now_ms);
 	tasks_tick(client, now_ms);
@@ -231,7 +234,9 @@ static const struct service_ops service_ops = {.append = batches_append,
                                                .take = takes_take,
                                                .take_answer = takes_answer,
                                                .take_working = takes_working,
-                                               .take_end = takes_end};
+                                               .take_end = takes_end,
+                                               .lock = locker_lock,
+                                               .unlock = locker_unlock};
 
 /* ---- Its life ---- */
 

@@ -76,11 +76,14 @@ void client_ready(struct client *client, void (*cb)(void *arg, int status, const
  *   with at_once, or that goes on with a record, ends with -EHOSTUNREACH at the deadline. A SERVICE_RECORD read of its
  *   record that is made within its callback needs no round trip. The server names the worker; only its pid is passed
  *   on;
+ * - a lock goes on at another server when one fails. It ends with -ENOLCK just before the lease that a server has last
+ *   confirmed runs out. The server names the holder; only its pid is passed on. client_close waits up to a second for
+ *   unlocks;
  * - a read by key without `fresh` still sees all records that the client knows of, such as its own;
  * - -EREMCHG, refused: another cluster has taken the place of the one that the client first reached. That is final: it
  *   is also the state's failure, watches are called, and holds end with it. Open a new client;
  * - -EPROTONOSUPPORT, refused: the servers run a version that has only the default log, no work queues, no
- *   attributes or no compaction. No member's id comes with it. */
+ *   attributes, no compaction or no locks. No member's id comes with it. */
 struct service *client_service(struct client *client);
 /* Asks for the settings (service/service.h) as of the state's settings_entry; only an administrator gets them. After 0
  * cb(arg, status, settings, count) is called once, later: status is 0, or -EACCES, -EHOSTUNREACH, -EPROTO and the like,

@@ -3,6 +3,7 @@
 
 #include "client/changes.h"
 #include "client/redrive.h"
+#include "client/rows.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/queue.h"
 
@@ -87,55 +88,6 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 	return rc == 0 && response->existed ? -EEXIST : rc;
 }
 
-static int take_holders(struct service_command *command, const Clog__V1__CommandResponse *response)
-{
-	if (response->n_holders > SERVICE_HOLDERS_MAX)
-		return -EPROTO;
-	for (size_t i = 0; i < response->n_holders; i++) {
-		const Clog__V1__Holder *from = response->holders[i];
-		struct service_holder *holder = &command->holders[i];
-		*holder = (struct service_holder){.whole = from->whole,
-		                                  .offset = from->offset,
-		                                  .attempt = from->attempt,
-		                                  .member = from->member,
-		                                  .since_ns = from->since_ns,
-		                                  .worker.pid = from->pid};
-		snprintf(holder->worker.name, sizeof holder->worker.name, "%s", from->worker);
-	}
-	command->holder_count = response->n_holders;
-	return 0;
-}
-
-static int take_failing(struct service_command *command, const Clog__V1__CommandResponse *response)
-{
-	if (response->n_failing > SERVICE_FAILING_MAX)
-		return -EPROTO;
-	for (size_t i = 0; i < response->n_failing; i++) {
-		const Clog__V1__Failing *from = response->failing[i];
-		command->failing[i] = (struct service_failing){from->offset, from->attempts, from->next_ns};
-		service_failure_copy(command->failing[i].reason, from->reason, strlen(from->reason));
-	}
-	command->failing_count = response->n_failing;
-	return 0;
-}
-
-static int take_marks(struct service_command *command, const Clog__V1__CommandResponse *response)
-{
-	if (response->n_marks % 4 != 0 || response->n_marks / 4 > SERVICE_ALL_MARKS_MAX ||
-	    (response->n_pauses != 0 && response->n_pauses != response->n_marks / 4))
-		return -EPROTO;
-	command->mark_count = response->n_marks / 4;
-	for (size_t i = 0; i < command->mark_count; i++) {
-		const uint64_t *from = &response->marks[4 * i];
-		if ((from[0] | from[2] | from[3]) > UINT32_MAX)
-			return -EPROTO;
-		command->marks[i] = (struct service_reader_mark){(uint32_t)from[0],
-		                                                 {from[1], (uint32_t)from[2], (uint32_t)from[3]}};
-		command->marks[i].mark.pause_ns = response->n_pauses != 0 ? response->pauses[i] : 0;
-	}
-	return 0;
-}
-
 static int take_value(const struct order *order, uint64_t *value)
 {
 	const unsigned char *data;
@@ -155,14 +107,10 @@ static int take_value(const struct order *order, uint64_t *value)
 	*value = response->value;
 	rc = take_log(order, response);
 	changes_take(&order->task.exchange.client->service, order->command, response);
-	if (rc == 0 && order->command->kind == SERVICE_FIND_HOLDERS)
-		rc = take_holders(order->command, response);
 	if (rc == 0 && order->command->kind == SERVICE_REDRIVE)
 		rc = redrive_take_answer(order->command->redrive, response->redrive);
-	if (rc == 0 && order->command->kind == SERVICE_FIND_FAILING)
-		rc = take_failing(order->command, response);
-	if (rc == 0 && order->command->kind == SERVICE_FIND_READERS && order->command->marks != NULL)
-		rc = take_marks(order->command, response);
+	if (rc == 0)
+		rc = rows_take(order->command, response);
 	clog__v1__command_response__free_unpacked(response, NULL);
 	return rc;
 }
@@ -221,11 +169,12 @@ static struct task_kind kind_of(const struct order *order)
 	const struct service_command_row *row = order->row;
 	const enum service_command_kind kind = order->command->kind;
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
-	const bool lists = row->read_only && service_command_has_readers(row);
+	const bool lists = row->read_only && (service_command_has_readers(row) || kind == SERVICE_FIND_LOCKS);
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
 	                          : kind == SERVICE_RAISE           ? "has no command to raise the level"
 	                          : kind == SERVICE_COMPRESS        ? "has no compression"
 	                          : kind == SERVICE_REDRIVE         ? "cannot redrive dead letters"
+	                          : kind == SERVICE_FIND_LOCKS      ? CLIENT_NO_LOCKS
 	                          : row->level < SERVICE_JOBS_LEVEL ? CLIENT_ONE_LOG
 	                          : row->subject == SERVICE_OF_LOG  ? CLIENT_NO_COMPACTION
 	                                                            : NO_JOBS;

@@ -15,6 +15,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "client/credentials.h"
+#include "client/locker.h"
 #include "client/outcome.h"
 #include "client/refresh.h"
 #include "client/takes.h"
@@ -59,6 +60,7 @@
 #define CLIENT_ONE_LOG "has only one log" /* values of exchange_kind's `older` */
 #define CLIENT_NO_QUEUES "has no work queues"
 #define CLIENT_NO_COMPACTION "has no compaction, and cannot find keys"
+#define CLIENT_NO_LOCKS "has no locks"
 
 struct task;
 struct batch;
@@ -196,6 +198,8 @@ struct server *roster_next(struct client *client, uint64_t serial);
 /* Whether the leader is open. */
 bool roster_leads(const struct client *client);
 void roster_tick(struct client *client, uint64_t now_ms);
+/* Ends the pauses before new connections by that time. */
+void roster_hasten(struct client *client, uint64_t latest_ms);
 /* The server with that serial; NULL where it is gone. */
 struct server *roster_find(struct client *client, uint64_t serial);
 /* Whether all that there are refuse whom we say to be, or speak otherwise than we do. */
@@ -458,6 +462,7 @@ struct client {
 	struct known_readers readers;
 	struct claims claims;
 	struct takes takes;
+	struct locker *locker; /* NULL before the first lock */
 	uint64_t dice;
 	uint64_t busy_ms; /* when something was last under way */
 	char sentence[CLOG_ERROR_TEXT_SIZE];

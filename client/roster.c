@@ -224,6 +224,13 @@ void roster_tick(struct client *client, uint64_t now_ms)
 			server_connect(roster->servers[i]);
 }
 
+void roster_hasten(struct client *client, uint64_t latest_ms)
+{
+	for (size_t i = 0; i < client->roster.count; i++)
+		if (client->roster.servers[i]->again_ms > latest_ms)
+			client->roster.servers[i]->again_ms = latest_ms;
+}
+
 struct server *roster_find(struct client *client, uint64_t serial)
 {
 	for (size_t i = 0; i < client->roster.count; i++)

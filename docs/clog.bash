@@ -11,7 +11,7 @@ _clog_words() {
     append/*) words='--lines --split --null --key --header --time --at --json --server --tls --token-file' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file' ;;
-    key/) words='get list put remove rename --server --tls --token-file' ;;
+    key/) words='get list locks put remove rename --server --tls --token-file' ;;
     key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file' ;;
     mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file' ;;
     bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file' ;;

@@ -458,6 +458,13 @@ paths:
         "200": {description: The pass is over., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
         "202": {description: The pass goes on. Ask again with its cut as below., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
         default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/locks:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
+    get:
+      summary: Who holds or awaits a lock on which of the log's keys.
+      responses:
+        "200": {description: "Sorted by key, holders before waiters.", content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
@@ -1205,6 +1212,26 @@ components:
               worker: {type: string}
               pid: {type: integer, minimum: 0, description: 0 if it is not known.}
               since: {type: string, format: date-time}
+    Locks:
+      type: object
+      required: [locks, omitted]
+      additionalProperties: false
+      properties:
+        locks:
+          type: array
+          items:
+            type: object
+            required: [name, mode, state, member, user, pid, since]
+            additionalProperties: false
+            properties:
+              name: {type: string, description: The key's file name in a mount. Percent-decoding gives the key.}
+              mode: {type: string, enum: [shared, exclusive, creation]}
+              state: {type: string, enum: [held, waiting]}
+              member: {type: string}
+              user: {type: string}
+              pid: {type: integer, minimum: 0, description: 0 if it is not known.}
+              since: {type: string, format: date-time}
+        omitted: {type: integer, minimum: 0, description: "The locks past the first 1,024, which are not listed."}
     Readers:
       type: object
       required: [readers]

@@ -58,6 +58,7 @@ static const struct service_error errors[] = {
 	{CODE(EMEDIUMTYPE), 409, 9, "the log is not compacted", "PUT true to the log's /compact first"},
 	{CODE(ENOBUFS), 507, 8, "the log has more keys than a member can index: 1,048,576, in 128 MiB",
 	 "remove keys and compact the log, or read it by offset"},
+	{CODE(ENOLCK), 0, 9, "a lock that the change relies on is not held any more", NULL},
 	{CODE(EKEYEXPIRED), 0, 10, "the session has ended", NULL},
 	{CODE(ENOSYS), 0, 12, "this member cannot do that", NULL},
 	{CODE(EBADMSG), 0, 15, "the record fails its checksum at this member", NULL},

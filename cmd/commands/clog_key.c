@@ -1,4 +1,4 @@
-/* Reads, lists and changes the keys of a compacted log. */
+/* Reads, lists and changes the keys of a compacted log, and lists their locks. */
 #include "base/error/error.h"
 #include "cmd/commands/key_text.h"
 #include "cmd/tool/clog.h"
@@ -9,6 +9,7 @@
 #include "cmd/tool/remote.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/topics.h"
+#include "service/text/lock_text.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -134,6 +135,25 @@ static int list(struct remote *remote, const struct words *words, struct clog_er
 	return status;
 }
 
+static int list_locks(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	static struct service_lock_row rows[SERVICE_LOCK_ROWS_MAX]; /* large */
+	struct service_command command = {.kind = SERVICE_FIND_LOCKS, .log = remote->log, .locks = rows};
+	char text[SERVICE_LOCK_TEXT_SIZE];
+	const int rc = remote_command(remote, &command);
+	if (rc != 0)
+		return remote_fail(remote, rc, "the locks cannot be listed", err);
+	int status = CLOG_OK;
+	const size_t count = service_lock_rows(&command);
+	for (size_t i = 0; status == CLOG_OK && i < count; i++) {
+		(has(words, BIT(JSON)) ? service_lock_json : service_lock_print)(remote->service, &rows[i], text);
+		status = output_print(err, "%s\n", text);
+	}
+	if (status == CLOG_OK && count < command.lock_count)
+		fprintf(stderr, "clog: these are the first %zu of %" PRIu64 " locks\n", count, command.lock_count);
+	return status;
+}
+
 /* ---- Changing ---- */
 
 static void take_change(struct service_key_change *change, void *arg)
@@ -192,6 +212,7 @@ static const struct verb {
 } verbs[] = {
 	{"get", "KEY", 1, 1, BIT(STALE) | BIT(WITH_VERSION) | BIT(PRINT_TAG) | BIT(JSON) | BIT(TEXT), get},
 	{"list", "[PREFIX]", 0, 1, BIT(STALE) | BIT(LONG) | BIT(NULL) | BIT(JSON) | BIT(TEXT), list},
+	{"locks", "no operands", 0, 0, BIT(JSON), list_locks},
 	{"put", "KEY [VALUE]", 1, 2, CONDITIONS | BIT(APPEND), put},
 	{"remove", "KEY", 1, 1, BIT(IF_VERSION) | BIT(IF_PRESENT), remove_key},
 	{"rename", "KEY NEW", 2, 2, BIT(IF_VERSION) | BIT(NO_REPLACE), rename_key},
@@ -240,7 +261,7 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	if (count > 2)
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
-		clog_refuse(err, "clog key takes get, list, put, remove or rename");
+		clog_refuse(err, "clog key takes get, list, locks, put, remove or rename");
 	else if (count - 1 < verb->least || count - 1 > verb->most)
 		clog_refuse(err, "clog key %s takes %s", verb->name, verb->operands);
 	else if (has(words, ~verb->options))

@@ -85,6 +85,7 @@ static void on_tick(uv_timer_t *timer)
 	hold_tick(rpc, now_ms);
 	subscribe_tick(rpc, now_ms);
 	work_tick(rpc, now_ms);
+	lock_tick(rpc, now_ms);
 	health_tick(rpc);
 	watch_tick(rpc);
 	connections_tick(rpc, now_ms);

@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char *or_default(const char *name)
+const char *lookup_or_default(const char *name)
 {
 	return name[0] != '\0' ? name : SERVICE_DEFAULT_LOG_NAME;
 }
 
-static const char *flaw_of(const char *name)
+const char *lookup_flaw(const char *name)
 {
 	return strcmp(name, SERVICE_DEFAULT_LOG_NAME) == 0 ? NULL : service_log_name_flaw(name, strlen(name));
 }
@@ -52,7 +52,7 @@ bool allow_call(struct call *call)
 
 bool allow_action(struct call *call, unsigned action)
 {
-	return allow_verdict(call, gate_check(&call->caller, action, or_default(call->log.name)));
+	return allow_verdict(call, gate_check(&call->caller, action, lookup_or_default(call->log.name)));
 }
 
 void allow_again(struct connection *connection, uint64_t now_ms)
@@ -69,8 +69,8 @@ void allow_again(struct connection *connection, uint64_t now_ms)
 
 bool lookup_name(struct call *call, const char *name)
 {
-	name = or_default(name);
-	const char *const flaw = flaw_of(name);
+	name = lookup_or_default(name);
+	const char *const flaw = lookup_flaw(name);
 	if (flaw != NULL) {
 		call_refuse(call, -EINVAL, flaw);
 		return false;
@@ -82,7 +82,7 @@ bool lookup_name(struct call *call, const char *name)
 
 bool lookup_same(const struct call *call, const char *name, uint32_t id)
 {
-	return call->log.known && strcmp(call->log.name, or_default(name)) == 0 && (id == 0 || id == call->log.id);
+	return call->log.known && strcmp(call->log.name, lookup_or_default(name)) == 0 && (id == 0 || id == call->log.id);
 }
 
 bool lookup_here(struct call *call, const char *name, uint32_t id)

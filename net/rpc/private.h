@@ -50,7 +50,7 @@
 #define RPC_ANSWER_MS                                                                                                  \
 	15000u /* until when a question is answered whose client does not say: the service gives up before */
 #define RPC_MESSAGE_SIZE 544 /* bytes of what is said of an error, the NUL included */
-#define RPC_PING_MS 1000u    /* between pings of a client that holds a reader or takes its records */
+#define RPC_PING_MS 1000u    /* between pings of a client that holds a reader or a lock, or takes records */
 #define RPC_PONG_MS 4000u    /* after a ping: that client is gone */
 #define RPC_SLOW_MS 10000u   /* a hold waits so much longer for its renewal over a slow link */
 #define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
@@ -97,6 +97,8 @@ struct rpc {
 	struct call *subscribed;     /* of ConsumeReader */
 	struct call *working;        /* of Work */
 	void *job_tree;              /* their takes for tsearch, by reader and token */
+	struct call *locking;        /* of Lock */
+	void *lock_tree;             /* their locks for tsearch, by token */
 	size_t input_size;
 	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
@@ -201,7 +203,7 @@ enum method_leave {
 struct method {
 	const char *path;
 	enum method_leave leave;
-	enum auth_action action;
+	unsigned action;     /* as in gate.h */
 	bool client_streams; /* its client sends any number of messages, and not just one */
 	bool lasts;          /* it may go on for long: whether its client still may is asked again and again */
 	uint32_t timeout_ms; /* of a client that gives no time; 0: none */
@@ -318,6 +320,9 @@ void call_leave(struct call *call);
 
 /* ---- lookup.c: the log that a message names; an empty name is the default log's, and id 0 is any ---- */
 
+/* The name that a request means; and what is wrong with such a name, as a static sentence, or NULL. */
+const char *lookup_or_default(const char *name);
+const char *lookup_flaw(const char *name);
 /* Whether a status of the gate is 0; if not, finishes the call. */
 bool allow_verdict(struct call *call, int status);
 /* The same for the right to call the method, and for an action on call->log. */

@@ -26,3 +26,5 @@ test('service_times', executable('service_times_test', 'times_test.c', include_d
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_logs', executable('service_logs_test', 'logs_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_lock_text', executable('service_lock_text_test', 'lock_text_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')

@@ -114,7 +114,8 @@ ROWS = {
         mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x")],
         http=['POST / {"record":{"value":"eA=="}}', f'POST {L}/records [{{"value":"eA=="}}]', f"POST {L}/lines {{}}"],
         grpc=[("OpenSession", {"key": 7}),
-              *(log(method, record=ONE) for method in ("Produce", "ProduceTo", "ProduceAttributed", "ProduceStream"))],
+              *(log(method, record=ONE) for method in ("Produce", "ProduceTo", "ProduceAttributed", "ProduceStream",
+                                                      "ProduceFenced"))],
         kafka=[("produce", "LOG", batch(record(b"x"))), ("new_producer",)], clog=on_log("append")),
     "read records, and ask for a log's ends or retention alone": Row(
         mount=[*cat("LOG/", "first next retention stream records/1"), ("poll", "LOG/follow"),
@@ -187,8 +188,11 @@ ROWS = {
         given="compact", mount=[("mv", "LOG/keys/k")], http=[f"POST {L}/keys/k?to=new"],
         grpc=[log("PutKey", key=b"new", condition={"exists": False}), log("PutKey", key=b"k", append=True),
               log("RenameKey", key=b"k", new_key=b"new"), log("DeleteKey", key=b"k", condition={"exists": True}),
-              log("ProduceByKey", records=[{"attributes": {"key": b"new"}}])],
+              log("ProduceByKey", records=[{"attributes": {"key": b"new"}}]),
+              log("ProduceFenced", records=[{"attributes": {"key": b"new"}}], by_key=True)],
         clog=on_log("key put new v --if-absent", "key rename k new")),
+    "lock a key": Row(given="compact", grpc=[log("Lock", token=7, key=b"k")]),
+    "list the locks": Row(given="compact", http=get(L, "/locks"), grpc=[log("ListLocks")], clog=on_log("key locks")),
 
     "list readers and groups, with their offsets and settings": Row(
         mount=[("ls", "LOG/readers"), *cat(FOLDER, "offset lag skipped delivery keep paused")],

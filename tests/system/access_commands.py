@@ -33,7 +33,7 @@ OLD_RIGHTS = ("produce", "consume", "observe", "admin")  # a grant of these leav
 PAIRS = ("produce,read", "produce,consume", "read,admin")
 METHODS = {method.name: method for module in (log_pb2, clog_pb2)
            for service in module.DESCRIPTOR.services_by_name.values() for method in service.methods}
-STREAMING = ("ProduceStream", "ConsumeReader", "Work")
+STREAMING = ("ProduceStream", "ConsumeReader", "Work", "Lock")
 OF_MEMBERS = ROWS["change the members or the leader"]
 # clog mount answers these from what the server tells every client, as the manual says.
 KNOWN_TO_CLIENTS = re.compile(r"cat (status|cluster)/.*|ls (leader|self|LOG/(records|parts|readers))|poll LOG/follow|"

@@ -145,7 +145,7 @@ class Described(member.MemberTest):
                 ("PATCH", "/retention", '{"seconds":60}', 200), ("PATCH", "/retention", '{"seconds":null}', 200),
                 ("PUT", "/compact", "true", 200), ("GET", "/compact", None, 200), ("PUT", "/keys/{key}", "1", 200),
                 ("GET", "/keys/{key}", None, 200), ("POST", "/keys/{key}?to=b", None, 200), ("GET", "/keys", None, 200),
-                ("DELETE", "/keys/{key}", None, 200), ("POST", "/compaction", None, 200),
+                ("DELETE", "/keys/{key}", None, 200), ("POST", "/compaction", None, 200), ("GET", "/locks", None, 200),
                 ("PUT", "/expire_keys", "true", 200), ("GET", "/expire_keys", None, 200),
                 ("PUT", "/append_time", "false", 200), ("GET", "/append_time", None, 200),
                 ("DELETE", "/records?below=5", None, 200), ("DELETE", "", None, 200)):

@@ -1,5 +1,6 @@
 /* net/http/admin/ has the handlers for operators: commands and settings (http_admin.c), tokens, topics, compaction,
- * status and metrics (http_about.c), their history (http_history.c, http_samples.c), and the dashboard (http_page.c).
+ * locks, status and metrics (http_about.c), their history (http_history.c, http_samples.c), and the dashboard
+ * (http_page.c).
  *
  * May use: protocol/. */
 #ifndef CLOG_NET_HTTP_ADMIN_ADMIN_H

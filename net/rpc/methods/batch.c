@@ -27,6 +27,9 @@ const char *batch_check(const Log__V1__ProduceRequest *request)
 		false_null = false_null || is_false_null(request->records[i]);
 	if (false_null)
 		return "the request is malformed: null_value excludes a value and newline";
+	if (request->n_locks > 2 || (request->n_locks > 0 && request->locks[0] == 0) ||
+	    (request->n_locks > 1 && request->locks[1] == 0))
+		return "the request is malformed: locks has at most two tokens, and none is 0";
 	if (request->session == 0 && (request->session_key != 0 || request->sequence != 0))
 		return "the request is malformed: it has a key or a sequence, and no session";
 	if (request->session != 0 && (request->session_key == 0 || request->sequence == 0))
@@ -41,7 +44,7 @@ static bool is_conditional(const Log__V1__ProduceRequest *request)
 
 static bool is_alone(const Log__V1__ProduceRequest *request)
 {
-	return is_conditional(request) || request->session != 0 || request->record == NULL;
+	return is_conditional(request) || request->session != 0 || request->record == NULL || request->n_locks > 0;
 }
 
 bool batch_fits(const struct batch *batch, const Log__V1__ProduceRequest *request)
@@ -88,6 +91,8 @@ int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 		batch->expected = request->expected_offset;
 	batch->session = (struct service_session){.id = request->session, .key = request->session_key};
 	batch->sequence = request->sequence;
+	for (size_t i = 0; i < request->n_locks; i++)
+		batch->locks[i] = request->locks[i];
 	return 0;
 }
 
@@ -98,7 +103,8 @@ int batch_append(const struct batch *batch, struct service *service, struct serv
 	                                      .expected = batch->expected,
 	                                      .session = batch->session.id != 0 ? &batch->session : NULL,
 	                                      .sequence = batch->sequence,
-	                                      .by_key = batch->by_key};
+	                                      .by_key = batch->by_key,
+	                                      .locks = {batch->locks[0], batch->locks[1]}};
 	return service_append_to(service, append, &target, &batch->records.batch, cb, arg);
 }
 
@@ -108,6 +114,7 @@ void batch_clear(struct batch *batch)
 	batch->alone = batch->answered_once = false;
 	batch->expected = SERVICE_ANYWHERE;
 	batch->session = (struct service_session){0};
+	batch->locks[0] = batch->locks[1] = 0;
 }
 
 void batch_finish(struct batch *batch)

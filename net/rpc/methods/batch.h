@@ -17,12 +17,13 @@
 /* All zero but for expected at first (batch_clear). */
 struct batch {
 	struct service_builder records;
-	/* It is of one request that no other may join: it has a condition, a session, or many records, which are answered as one. */
+	/* It is of one request that no other may join: it has a condition, a lock, a session, or many records, which are answered as one. */
 	bool alone;
 	bool answered_once;
 	uint64_t expected;              /* SERVICE_ANYWHERE: any offset */
 	struct service_session session; /* id 0: none */
 	uint64_t sequence;
+	uint64_t locks[2]; /* as in service_target */
 	uint32_t log; /* set by the caller */
 	bool by_key;  /* likewise: as in service_target */
 };

@@ -114,6 +114,7 @@ static void give(struct call *call, const struct service_command *asked)
 	free(response.holders);
 	free(response.failing);
 	free(response.marks);
+	free(response.locks);
 }
 
 static void on_answered(struct service_command *asked, void *arg)
@@ -328,6 +329,8 @@ static bool about_log(struct call *call, const void *data, size_t size)
 			command->command.on = request->whole_parts;
 		if (call->method == &command_compact)
 			command->command.offset = request->limit_case != 0 ? request->below : UINT64_MAX;
+		if (call->method == &command_locks)
+			command->command.locks = service_shared_rows()->locks;
 		if (command->command.kind == SERVICE_RETAIN && !change_take_retention(call, request, &command->command))
 			return true;
 	} else {
@@ -474,3 +477,4 @@ const struct method command_holders = {COMMAND("ListHolders", about_reader), .le
 const struct method command_failing = {COMMAND("ListFailing", about_reader), .leave = METHOD_ANY};
 const struct method command_skip = {COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY};
 const struct method command_redrive = {COMMAND("Redrive", about_reader), .leave = METHOD_ANY};
+const struct method command_locks = {COMMAND("ListLocks", about_log), .leave = METHOD_LOG, .action = AUTH_READ};

@@ -3,6 +3,7 @@
 
 #include "base/observe/observe.h"
 #include "net/rpc/methods/methods.h"
+#include "service/locks.h"
 #include "service/readers/queue.h"
 #include "service/topics/configs.h"
 
@@ -167,6 +168,30 @@ static int list_failing(const struct service_command *command, Clog__V1__Command
 	return 0;
 }
 
+static int list_locks(const struct service_command *command, Clog__V1__CommandResponse *response)
+{
+	const size_t count = MIN(command->lock_count, SERVICE_LOCK_ROWS_MAX);
+	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
+	if (count == 0)
+		return 0;
+	response->locks = malloc(places_size + count * sizeof(Clog__V1__LockInfo));
+	if (response->locks == NULL)
+		return -ENOMEM;
+	Clog__V1__LockInfo *row = (void *)((char *)response->locks + places_size);
+	for (struct service_lock_row *lock = command->locks; response->n_locks < count; lock++, row++) {
+		clog__v1__lock_info__init(row);
+		row->key = (ProtobufCBinaryData){lock->key_size, (uint8_t *)lock->key};
+		row->mode = (Clog__V1__LockMode)lock->mode;
+		row->held = lock->held;
+		row->member = lock->member;
+		row->since_ns = lock->since_ns;
+		row->user = lock->holder.name;
+		row->pid = lock->holder.pid;
+		response->locks[response->n_locks++] = row;
+	}
+	return 0;
+}
+
 static int list_marks(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
 	if (command->mark_count == 0)
@@ -225,6 +250,8 @@ int list_rows(const struct service_command *command, Clog__V1__CommandResponse *
 {
 	if (command->kind == SERVICE_FIND_HOLDERS)
 		return list_holders(command, response);
+	if (command->kind == SERVICE_FIND_LOCKS)
+		return list_locks(command, response);
 	return command->kind == SERVICE_FIND_FAILING ? list_failing(command, response) : list_marks(command, response);
 }
 

@@ -22,7 +22,7 @@ void list_page_add(struct list_page *page, const struct service_log *log);
 /* Describes the readers that an answered command was about. The caller frees response->readers. -ENOMEM. */
 int list_readers(const struct gate_caller *caller, const struct service_command *command, bool long_names,
                  Clog__V1__CommandResponse *response);
-/* The same for whichever of holders, failing and marks the command has asked for. They borrow its texts. */
+/* The same for whichever of holders, failing, locks and marks the command has asked for. They borrow its texts. */
 int list_rows(const struct service_command *command, Clog__V1__CommandResponse *response);
 /* Whether to name a log or a reader to a client. One of 0.2.0 would refuse the whole message for a name of level 3. */
 bool list_shows(const char *name, bool long_names);

@@ -53,6 +53,9 @@ static const struct method *const methods[] = {
 	&keys_list,
 	&key_change_delete,
 	&key_change_rename,
+	&lock_keys,
+	&command_locks,
+	&produce_fenced,
 };
 
 const struct method *method_find(const char *path)

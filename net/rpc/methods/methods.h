@@ -10,7 +10,7 @@
 /* Returns NULL for an unknown path. */
 const struct method *method_find(const char *path);
 
-extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_stream;
+extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_fenced, produce_stream;
 /* Tries again what waits for room. */
 void produce_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method consume_one, consume_stream;
@@ -42,6 +42,9 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method work_queue;
 /* The same for Work. */
 void work_tick(struct rpc *rpc, uint64_t now_ms);
+extern const struct method lock_keys, command_locks;
+/* The same for Lock. It also ends the locks whose right was revoked. */
+void lock_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method list_logs, topics_method;
 extern const struct method settings_list;
 extern const struct method reflect, reflect_alpha;

@@ -104,7 +104,7 @@ static void take_answer(struct call *call, const struct sent *sent)
 	const int status = sent->append.status;
 	if (status == 0)
 		acknowledge(call, sent);
-	else if (status == -EEXIST && call->method == &produce_by_key)
+	else if (status == -EEXIST && ((const struct produce *)call->state)->batch.by_key)
 		fail(call, status, "a record with one of these keys may have come since the expected offset");
 	else
 		fail(call, status,
@@ -294,7 +294,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (call->done || call->paused || !(same_log || change_log(call, request)))
 		return false;
 	produce->batch.log = call->log.id;
-	produce->batch.by_key = call->method == &produce_by_key;
+	produce->batch.by_key = call->method == &produce_by_key || (call->method == &produce_fenced && request->by_key);
 	/* Its refusal tells that a key has changed. */
 	if (produce->batch.by_key && !allow_action(call, AUTH_READ))
 		return false;
@@ -384,5 +384,6 @@ const struct method produce_one = {.path = "/log.v1.Log/Produce", PRODUCE};
 const struct method produce_to = {.path = "/log.v1.Log/ProduceTo", PRODUCE};
 const struct method produce_attributed = {.path = "/log.v1.Log/ProduceAttributed", PRODUCE};
 const struct method produce_by_key = {.path = "/log.v1.Log/ProduceByKey", PRODUCE};
+const struct method produce_fenced = {.path = "/log.v1.Log/ProduceFenced", PRODUCE};
 const struct method produce_stream = {
 	.path = "/log.v1.Log/ProduceStream", .client_streams = true, .lasts = true, PRODUCE};

@@ -1,0 +1,450 @@
+#include "client/private.h"
+
+#include "proto/clog.pb-c.h"
+
+#include <errno.h>
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/queue.h>
+
+#define ACTION(name) CLOG__V1__LOCK_REQUEST__ACTION__##name
+#define EVENT(name) CLOG__V1__LOCK_RESPONSE__EVENT__##name
+
+#define USUAL_LEASE_MS 3000U /* until a server has told one */
+#define CHECKS 12U           /* in a lease */
+#define RECONNECT_MS 100U    /* the longest pause between attempts, while a held lock has no call */
+#define SETTLED_MS 500U      /* a call that lasted so long was let in */
+#define CLOSE_MS 1000U
+#define ANSWER_SIZE_MAX 1024U
+
+/* A lock, and then its unlock until the leader must have heard of that. */
+struct wish {
+	uint64_t token; /* first: the key */
+	TAILQ_ENTRY(wish) link;
+	struct service_lock *lock; /* NULL: it is an unlock */
+	uint64_t number;           /* of its last request; 0: no server can have the lock */
+	uint64_t deadline_ms;      /* at which a lock is lost or given up, or an unlock forgotten */
+	uint64_t grant, since_ns;  /* as a server last told them */
+	bool granted;              /* the present call has said that it is held */
+	enum service_lock_mode mode;
+	uint32_t log, key_size;
+	uint8_t key[];
+};
+TAILQ_HEAD(wishes, wish);
+
+/* It exists from a client's first lock until its end. */
+struct locker {
+	struct exchange exchange;     /* first */
+	struct wishes locks, unlocks; /* oldest first */
+	size_t lock_count, unlock_count;
+	void *tree;        /* the locks for tsearch, by token */
+	struct wish *walk; /* the next lock of a loop that calls back */
+	uint64_t requests; /* so far */
+	uint64_t asked;    /* the serial of the last server */
+	uint64_t left, left_ms; /* the same of the last one that was of no use, and when that showed */
+	uint64_t checked_ms;    /* when the call last asked for the lease */
+	uint64_t echo_ms;       /* the latest time that it has got back */
+	uint64_t safe_ms;       /* until when its locks are safe */
+	uint64_t lease_ms;      /* the longest that a server has told; 0: none */
+	uint64_t again_ms, wait_ms, close_ms;
+};
+
+static int compare(const void *left, const void *right)
+{
+	const uint64_t *a = left, *b = right;
+	return (*a > *b) - (*a < *b);
+}
+
+static uint64_t whole_lease_ms(const struct locker *locker)
+{
+	return locker->lease_ms != 0 ? locker->lease_ms : USUAL_LEASE_MS;
+}
+
+/* ---- Requests ---- */
+
+static void send_request(struct locker *locker, Clog__V1__LockRequest *request)
+{
+	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_LOCK_KEY_MAX + 96];
+	request->clock = client_now(locker->exchange.client);
+	const size_t size = clog__v1__lock_request__pack(request, body + FRAMING_HEAD_SIZE);
+	framing_head((uint32_t)size, body);
+	exchange_send(&locker->exchange, body, FRAMING_HEAD_SIZE + size);
+}
+
+/* Sends an action, if there is a call and the log still exists. */
+static void say(struct locker *locker, struct wish *wish, Clog__V1__LockRequest__Action action)
+{
+	Clog__V1__LockRequest request = CLOG__V1__LOCK_REQUEST__INIT;
+	struct service_log log;
+	if (locker->exchange.server == NULL || service_log(&locker->exchange.client->service, wish->log, &log) != 0)
+		return;
+	request.action = action;
+	request.token = wish->token;
+	request.log = log.name;
+	request.log_id = log.id;
+	request.key = (ProtobufCBinaryData){wish->key_size, wish->key};
+	request.mode = (Clog__V1__LockMode)wish->mode;
+	request.grant = wish->grant;
+	request.since_ns = wish->since_ns;
+	if (wish->lock != NULL) {
+		request.wait = wish->lock->waits || wish->grant != 0;
+		request.pid = wish->lock->holder.pid;
+	}
+	wish->number = ++locker->requests;
+	send_request(locker, &request);
+}
+
+/* ---- Wishes ---- */
+
+/* Forgets the oldest unlocks: those that were sent before a request, are due, or are too many. */
+static void forget_unlocks(struct locker *locker, uint64_t number, uint64_t now_ms)
+{
+	for (struct wish *wish = TAILQ_FIRST(&locker->unlocks), *next; wish != NULL; wish = next) {
+		next = TAILQ_NEXT(wish, link);
+		if (wish->number >= number && wish->deadline_ms > now_ms && locker->unlock_count <= SERVICE_LOCKS_MAX)
+			return;
+		TAILQ_REMOVE(&locker->unlocks, wish, link);
+		locker->unlock_count--;
+		free(wish);
+	}
+}
+
+/* For a loop over the locks, whose callbacks may end any of them. */
+static struct wish *walk_from(struct locker *locker, struct wish *wish)
+{
+	locker->walk = wish != NULL ? TAILQ_NEXT(wish, link) : NULL;
+	return wish;
+}
+#define EACH_LOCK(locker, wish)                                                                                        \
+	for (struct wish *(wish) = walk_from(locker, TAILQ_FIRST(&(locker)->locks)); (wish) != NULL;                   \
+	     (wish) = walk_from(locker, (locker)->walk))
+
+/* A server that still has the lock keeps it until the caller unlocks, which protects a holder that goes on. */
+static void finish(struct service_lock *lock, int status)
+{
+	if (lock->state == SERVICE_LOCK_OVER)
+		return;
+	const bool has_cause = status == -EACCES || status == -EIDRM || status == -ESHUTDOWN;
+	lock->status = lock->grant != 0 && !has_cause ? -ENOLCK : status;
+	lock->state = SERVICE_LOCK_OVER;
+	lock->cb(lock, lock->arg);
+}
+
+static void finish_all(struct locker *locker, int status)
+{
+	size_t count = locker->lock_count; /* callbacks may go on adding locks */
+	EACH_LOCK(locker, wish) {
+		if (count-- == 0)
+			break;
+		finish(wish->lock, status);
+	}
+	forget_unlocks(locker, UINT64_MAX, UINT64_MAX);
+}
+
+/* Passes on what the call has said of a lock, unless that may be outdated. */
+static void confirm(struct locker *locker, struct wish *wish)
+{
+	struct service_lock *lock = wish->lock;
+	if (!wish->granted || lock->state == SERVICE_LOCK_OVER ||
+	    locker->safe_ms <= client_now(locker->exchange.client) + CLIENT_TICK_MS)
+		return;
+	const bool held = lock->state == SERVICE_LOCK_HELD;
+	wish->deadline_ms = MAX(held ? wish->deadline_ms : 0, locker->safe_ms - CLIENT_TICK_MS);
+	if (held && lock->grant == wish->grant)
+		return;
+	lock->state = SERVICE_LOCK_HELD;
+	lock->grant = wish->grant;
+	lock->since_ns = wish->since_ns;
+	lock->cb(lock, lock->arg);
+}
+
+/* ---- Answers ---- */
+
+static void abandon(struct locker *locker)
+{
+	struct wish *wish;
+	exchange_cancel(&locker->exchange);
+	TAILQ_FOREACH (wish, &locker->locks, link) {
+		wish->granted = false;
+		if (wish->lock->grant == 0) /* the caller never had it, so it cannot lose it */
+			wish->grant = 0;
+	}
+	client_soon(locker->exchange.client);
+}
+
+static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
+{
+	struct wish *const *found = tfind(&response->token, &locker->tree, compare);
+	struct wish *wish = found != NULL ? *found : NULL;
+	locker->echo_ms = MIN(response->clock, client_now(locker->exchange.client));
+	locker->safe_ms = locker->echo_ms + response->lease_ms;
+	locker->lease_ms = MAX(locker->lease_ms, response->lease_ms);
+	locker->wait_ms = 0;
+	if (wish != NULL && response->event == EVENT(HELD)) {
+		forget_unlocks(locker, wish->number, 0);
+		wish->granted = true;
+		wish->grant = response->grant;
+		wish->since_ns = response->since_ns;
+		confirm(locker, wish);
+	} else if (wish != NULL && response->event == EVENT(ENDED)) {
+		const int status = service_error_named(response->error, strlen(response->error))->code;
+		if (wish->granted && wish->lock->grant == 0 && status == -ENOLCK) { /* as in abandon */
+			wish->granted = false;
+			wish->grant = 0;
+			say(locker, wish, ACTION(LOCK));
+			return;
+		}
+		if (status == -EBUSY)
+			wish->number = 0;
+		finish(wish->lock, status != 0 ? status : -EPROTO);
+	}
+}
+
+static void message(struct exchange *exchange, const void *data, size_t size)
+{
+	struct locker *locker = (struct locker *)exchange;
+	Clog__V1__LockResponse *response = clog__v1__lock_response__unpack(NULL, size, data);
+	if (response != NULL && (response->event != EVENT(HELD) || response->grant != 0)) {
+		hear(locker, response);
+	} else {
+		client_say(exchange->client, exchange->server, "it sends what is no LockResponse");
+		abandon(locker);
+		finish_all(locker, -EPROTO);
+	}
+	clog__v1__lock_response__free_unpacked(response, NULL);
+}
+
+static void ended(struct exchange *exchange)
+{
+	struct locker *locker = (struct locker *)exchange;
+	struct client *client = exchange->client;
+	const struct outcome *outcome = &exchange->outcome;
+	/* One such member is enough: it keeps the cluster below the level of locks. */
+	const bool too_old = outcome->status == OUTCOME_UNIMPLEMENTED;
+	const int error = too_old ? -EPROTONOSUPPORT : outcome_error(outcome);
+	/* Its token may have expired, and the file has a new one. */
+	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + SETTLED_MS;
+	if (error != 0)
+		client_say(client, roster_find(client, locker->asked),
+		           too_old                       ? "it runs a version of clog that " CLIENT_NO_LOCKS ": upgrade it"
+		           : outcome->message[0] != '\0' ? outcome->message
+		                                         : strerror(-error));
+	abandon(locker);
+	locker->again_ms = client_now(client) + client_wait(client, &locker->wait_ms, CLIENT_AGAIN_MIN_MS, RECONNECT_MS);
+	if (error == 0 && exchange->sent_all)
+		forget_unlocks(locker, UINT64_MAX, UINT64_MAX);
+	else if (error != 0 && !outcome->broken && !expired && !task_may_pass(error))
+		finish_all(locker, error);
+}
+
+/* ---- The call ---- */
+
+/* Whether a call has anything to do. */
+static bool is_needed(const struct locker *locker)
+{
+	const struct wish *wish;
+	TAILQ_FOREACH (wish, &locker->locks, link)
+		if (wish->lock->state != SERVICE_LOCK_OVER)
+			return true;
+	return locker->unlock_count > 0;
+}
+
+static void start(struct locker *locker)
+{
+	static const struct exchange_kind kind = {.path = "/clog.v1.Clog/Lock",
+	                                          .sends = true,
+	                                          .answer_size_max = ANSWER_SIZE_MAX,
+	                                          .message = message,
+	                                          .ended = ended};
+	struct client *client = locker->exchange.client;
+	struct wish *wish;
+	struct server *server = roster_pick(client, true, locker->wait_ms > 0 ? locker->asked : 0);
+	if (server == NULL || exchange_start(&locker->exchange, &kind, server, NULL, 0, 0) != 0)
+		return;
+	locker->asked = server->serial;
+	locker->checked_ms = locker->echo_ms = client_now(client);
+	locker->safe_ms = 0;
+	TAILQ_FOREACH (wish, &locker->unlocks, link)
+		say(locker, wish, ACTION(UNLOCK));
+	TAILQ_FOREACH (wish, &locker->locks, link)
+		if (wish->lock->state != SERVICE_LOCK_OVER)
+			say(locker, wish, ACTION(LOCK));
+}
+
+void locker_turn(struct client *client)
+{
+	struct locker *locker = client->locker;
+	if (locker != NULL && client->binding.replaced) {
+		exchange_cancel(&locker->exchange);
+		finish_all(locker, -EREMCHG);
+	} else if (locker != NULL && !exchange_active(&locker->exchange) && client_now(client) >= locker->again_ms &&
+	           is_needed(locker)) {
+		start(locker);
+	}
+}
+
+/* A server that is silent or cut off from the leader would lose the locks, so the call leaves it with half of their
+ * lease to spare. Any other server is slower than the leader. */
+static void move(struct locker *locker, uint64_t now_ms, bool holds)
+{
+	struct client *client = locker->exchange.client;
+	const struct server *server = locker->exchange.server;
+	const uint64_t lease_ms = whole_lease_ms(locker);
+	if (now_ms < locker->exchange.begun_ms + lease_ms / 4)
+		return;
+	const bool fails = holds ? now_ms + lease_ms / 2 >= locker->safe_ms : now_ms >= locker->echo_ms + lease_ms;
+	if (!fails && (server->member == client->view.state.leader || !roster_leads(client)))
+		return;
+	const struct server *other = roster_pick(client, true, server->serial);
+	if (other == NULL || other == server || (!fails && other->serial == locker->left && other->heard_ms <= locker->left_ms))
+		return;
+	if (fails) {
+		locker->left = server->serial;
+		locker->left_ms = now_ms;
+	}
+	locker->wait_ms = CLIENT_AGAIN_MIN_MS;
+	abandon(locker);
+}
+
+void locker_tick(struct client *client, uint64_t now_ms)
+{
+	struct locker *locker = client->locker;
+	struct service_log log;
+	bool holds = false;
+	if (locker == NULL)
+		return;
+	log.id = SERVICE_DEFAULT_LOG;
+	EACH_LOCK(locker, wish) {
+		holds = holds || (wish->grant != 0 && wish->lock->state != SERVICE_LOCK_OVER);
+		if (wish->log != log.id && service_log(&client->service, wish->log, &log) != 0)
+			finish(wish->lock, -EIDRM);
+		else if (now_ms >= wish->deadline_ms && !(wish->granted && now_ms + CLIENT_TICK_MS < locker->safe_ms))
+			finish(wish->lock, -EHOSTUNREACH);
+		else
+			confirm(locker, wish);
+	}
+	forget_unlocks(locker, 0, now_ms);
+	if (!locker_is_busy(client) && exchange_active(&locker->exchange))
+		abandon(locker);
+	if (locker->exchange.server != NULL && now_ms >= locker->checked_ms + whole_lease_ms(locker) / CHECKS) {
+		Clog__V1__LockRequest request = CLOG__V1__LOCK_REQUEST__INIT;
+		request.action = ACTION(CHECK);
+		locker->checked_ms = now_ms;
+		send_request(locker, &request);
+	}
+	if (locker->exchange.server != NULL)
+		move(locker, now_ms, holds);
+	else if (holds)
+		roster_hasten(client, now_ms + RECONNECT_MS);
+}
+
+bool locker_is_busy(const struct client *client)
+{
+	return client->locker != NULL && client->locker->lock_count + client->locker->unlock_count > 0;
+}
+
+bool locker_close(struct client *client)
+{
+	struct locker *locker = client->locker;
+	if (locker == NULL)
+		return true;
+	if (locker->close_ms == 0)
+		locker->close_ms = client_now(client) + CLOSE_MS;
+	EACH_LOCK(locker, wish) {
+		struct service_lock *lock = wish->lock;
+		locker_unlock(&client->service, lock, false);
+		finish(lock, -ESHUTDOWN);
+	}
+	exchange_send(&locker->exchange, NULL, 0);
+	if (locker->unlock_count > 0 && client_now(client) < locker->close_ms)
+		return false;
+	forget_unlocks(locker, UINT64_MAX, UINT64_MAX);
+	exchange_cancel(&locker->exchange);
+	exchange_finish(&locker->exchange);
+	free(locker);
+	client->locker = NULL;
+	return true;
+}
+
+/* ---- The service ---- */
+
+static int create_locker(struct client *client)
+{
+	struct locker *locker = client->locker = calloc(1, sizeof *locker);
+	if (locker == NULL)
+		return -ENOMEM;
+	locker->exchange.client = client;
+	TAILQ_INIT(&locker->locks);
+	TAILQ_INIT(&locker->unlocks);
+	return 0;
+}
+
+int locker_lock(struct service *service, struct service_lock *lock)
+{
+	struct client *client = client_of(service);
+	struct service_log log;
+	if (client_refusal(client) != 0)
+		return client_refusal(client);
+	if (service_log(service, lock->log, &log) != 0)
+		return -EIDRM;
+	if (client->locker == NULL && create_locker(client) != 0)
+		return -ENOMEM;
+	struct locker *locker = client->locker;
+	if (locker->lock_count >= SERVICE_LOCKS_MAX)
+		return -EOVERFLOW;
+	struct wish *wish = malloc(sizeof *wish + lock->key.size);
+	if (wish == NULL)
+		return -ENOMEM;
+	*wish = (struct wish){.token = lock->token,
+	                      .lock = lock,
+	                      .deadline_ms = lock->waits && lock->grant == 0 ? UINT64_MAX
+	                                                                     : client_now(client) + client->deadline_ms,
+	                      .grant = lock->grant,
+	                      .since_ns = lock->since_ns,
+	                      .mode = lock->mode,
+	                      .log = lock->log,
+	                      .key_size = lock->key.size};
+	if (lock->key.size > 0)
+		memcpy(wish->key, lock->key.data, lock->key.size);
+	struct wish *const *found = tsearch(wish, &locker->tree, compare);
+	if (found == NULL || *found != wish) {
+		free(wish);
+		return found == NULL ? -ENOMEM : -EINVAL;
+	}
+	TAILQ_INSERT_TAIL(&locker->locks, wish, link);
+	locker->lock_count++;
+	lock->inner = wish;
+	say(locker, wish, ACTION(LOCK));
+	client_soon(client);
+	return 0;
+}
+
+void locker_unlock(struct service *service, struct service_lock *lock, bool stay)
+{
+	struct client *client = client_of(service);
+	struct locker *locker = client->locker;
+	struct wish *wish = lock->inner;
+	if (wish == NULL)
+		return;
+	if (locker->walk == wish)
+		locker->walk = TAILQ_NEXT(wish, link);
+	TAILQ_REMOVE(&locker->locks, wish, link);
+	locker->lock_count--;
+	tdelete(wish, &locker->tree, compare);
+	wish->lock = lock->inner = NULL;
+	stay = stay && lock->grant != 0;
+	const bool known = wish->number != 0 || wish->grant != 0; /* to a server, perhaps from an earlier process */
+	if (known)
+		say(locker, wish, stay ? ACTION(LEAVE) : ACTION(UNLOCK));
+	if (!known || stay) {
+		free(wish);
+		return;
+	}
+	wish->deadline_ms = client_now(client) + client->deadline_ms;
+	TAILQ_INSERT_TAIL(&locker->unlocks, wish, link);
+	locker->unlock_count++;
+	forget_unlocks(locker, 0, 0);
+	client_soon(client);
+}
