@@ -2,13 +2,14 @@
 
 import contextlib
 import queue
+import secrets
 import re
 import shlex
 
 import machines
 from machines import member, until
 from pages import blocks, text
-from stubs import Client, log_pb2
+from stubs import Client, clog_pb2, log_pb2
 
 
 def fenced(page, language):
@@ -97,7 +98,8 @@ class Grpc(member.MemberTest):
 
         program, = [block for block in fenced("docs/reference/grpc.md", "python") if mark in block]
         with contextlib.suppress(Enough):
-            exec(program, {"stub": self.client.log, "log_pb2": log_pb2, "queue": queue, "handle": handle})
+            exec(program, {"stub": self.client.log, "log_pb2": log_pb2, "queue": queue, "handle": handle,
+                           "admin": self.client.clog, "clog_pb2": clog_pb2, "secrets": secrets})
         return handled
 
     def test_keys_and_headers(self):
@@ -111,6 +113,11 @@ class Grpc(member.MemberTest):
         self.example("PutKey")
         record = self.client.log.GetKey(log_pb2.GetKeyRequest(log="cfg", key=b"colour"), timeout=30).record
         self.assertEqual((record.offset, record.value), (1, b"red"))
+
+    def test_a_lock(self):
+        self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; echo 5 > mnt/status/level")
+        self.example("LockRequest")
+        self.assertEqual(self.shell("cat mnt/cfg/keys/nightly"), b"done")
 
     def test_a_named_reader(self):
         self.shell("mkdir mnt/orders mnt/orders/readers/billing; printf 'a\\nb\\nend\\n' >> mnt/orders/lines")

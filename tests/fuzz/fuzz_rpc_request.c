@@ -62,6 +62,9 @@ static const char *const paths[] = {
 	"/clog.v1.Clog/CompactLog",
 	"/clog.v1.Clog/SetFlag",
 	"/clog.v1.Clog/SetCompression",
+	"/clog.v1.Clog/Lock",
+	"/clog.v1.Clog/ListLocks",
+	"/log.v1.Log/ProduceFenced",
 };
 #define PATHS (sizeof paths / sizeof paths[0])
 
@@ -163,7 +166,8 @@ static void check(const struct door *door, const char *path)
 	for (size_t i = 0; i < door->append_count; i++) {
 		const struct service_append *asked = door->appends[i];
 		assert(asked->session == 0 || (asked->session_key != 0 && asked->sequence != 0));
-		assert(asked->expected == SERVICE_ANYWHERE || asked->by_key == (strstr(method, "Key") != NULL));
+		assert(asked->expected == SERVICE_ANYWHERE || asked->by_key == (strstr(method, "Key") != NULL) ||
+		       strcmp(method, "ProduceFenced") == 0);
 	}
 }
 
@@ -178,7 +182,7 @@ static void call(struct door *door, const uint8_t *data, size_t size)
 	door->behind = data[1] >> 3 & 1;
 	door->full = data[1] >> 4 & 1;
 	send_headers(door, path, is_header ? data + 2 : NULL, size - 2);
-	if (!is_header && strcmp(path, "/log.v1.Log/Work") == 0)
+	if (!is_header && (strcmp(path, "/log.v1.Log/Work") == 0 || strcmp(path, "/clog.v1.Clog/Lock") == 0))
 		send_messages(door, data + 2, size - 2);
 	else
 		send_message(door, data + 2, is_header ? 0 : size - 2, true);

@@ -127,6 +127,7 @@ timeouts = {
   'input': 120,
   'grpc_readers': 120,
   'grpc_work': 120,
+  'grpc_locks': 120,
   'jobs_network': 120,
   'clog_readers': 120,
   'clog_exec': 120,

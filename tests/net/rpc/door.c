@@ -332,6 +332,33 @@ static void answer_take(struct door *door, struct service_take *asked)
 	asked->cb(asked, asked->arg);
 }
 
+static int lock(struct service *service, struct service_lock *asked)
+{
+	struct door *door = (struct door *)service;
+	assert(asked->log == SERVICE_DEFAULT_LOG && asked->mode <= SERVICE_LOCK_CREATION);
+	if (door->lock_count == DOOR_LOCKS_MAX)
+		return -EOVERFLOW;
+	asked->inner = &door->locks[door->lock_count];
+	door->locks[door->lock_count++] = asked;
+	return 0;
+}
+
+static void unlock(struct service *service, struct service_lock *asked, bool stay)
+{
+	struct door *door = (struct door *)service;
+	struct service_lock **place = asked->inner;
+	*place = door->locks[--door->lock_count];
+	(*place)->inner = place;
+}
+
+static void answer_lock(struct door *door, struct service_lock *asked)
+{
+	asked->status = door->take_failure;
+	asked->state = asked->status == 0 ? SERVICE_LOCK_HELD : SERVICE_LOCK_OVER;
+	asked->grant++;
+	asked->cb(asked, asked->arg);
+}
+
 static const struct service_ops service_ops = {.append = append,
                                                .ready = ready,
                                                .read = read_record,
@@ -346,6 +373,8 @@ static const struct service_ops service_ops = {.append = append,
                                                .take_answer = take_answer,
                                                .take_working = take_note,
                                                .take_end = take_end,
+                                               .lock = lock,
+                                               .unlock = unlock,
                                                .command = command};
 
 void door_answer(struct door *door)
@@ -357,13 +386,16 @@ void door_answer(struct door *door)
 	}
 	while (door->command_count > 0) {
 		struct service_command *asked = door->commands[--door->command_count];
-		asked->value = asked->kind == SERVICE_FIND_HOLDERS ? 0 : door->count;
+		asked->value = asked->kind == SERVICE_FIND_HOLDERS || asked->kind == SERVICE_FIND_LOCKS ? 0 : door->count;
 		asked->status = door->command_failure;
 		asked->cb(asked, asked->arg);
 	}
 	for (size_t i = door->take_count; i-- > 0;)
 		if (i < door->take_count)
 			answer_take(door, door->takes[i]);
+	for (size_t i = door->lock_count; i-- > 0;)
+		if (i < door->lock_count)
+			answer_lock(door, door->locks[i]);
 	service_tell_more(&door->service);
 }
 
@@ -438,6 +470,7 @@ void door_close(struct door *door)
 	assert(rpc->call_count == 0 && rpc->input_size == 0 && !rpc->awaits_room);
 	assert(rpc->timed == NULL && rpc->blocked == NULL && rpc->watched == NULL);
 	assert(door->service.watches == NULL && door->take_count == 0 && rpc->working == NULL && rpc->job_tree == NULL);
+	assert(door->lock_count == 0 && rpc->locking == NULL && rpc->lock_tree == NULL);
 	http2_finish(&door->rpc);
 	arena_finish(&door->rpc.arena);
 	for (uint64_t i = 0; i < door->count; i++)

@@ -4,9 +4,11 @@
 #define CLOG_TESTS_NET_RPC_DOOR_H
 
 #include "net/rpc/methods/methods.h"
+#include "service/locks.h"
 #include "service/readers/queue.h"
 
 #define DOOR_RECORDS_MAX 4096u
+#define DOOR_LOCKS_MAX 8u
 #define DOOR_HELD_MAX 4096u
 
 struct door {
@@ -35,6 +37,8 @@ struct door {
 	uint64_t taken;
 	int take_failure;                   /* the status that takes end with instead */
 	size_t ends[SERVICE_TAKE_VANISHED + 1]; /* of takes that had a record in hand */
+	struct service_lock *locks[DOOR_LOCKS_MAX]; /* all are granted, or end as takes do */
+	size_t lock_count;
 	uint64_t leader;
 	uint32_t full;            /* so many appends are answered -EAGAIN */
 	int failure;              /* the status that appends are answered with */
@@ -57,7 +61,7 @@ void door_wait(struct door *door, uint64_t ms);
 void door_feed(struct door *door, const void *data, size_t size);
 /* Takes what was written off: the channel has room again, and the connection is told. */
 void door_take(struct door *door);
-/* Answers the appends, commands and takes that are held. */
+/* Answers the appends, commands, takes and locks that are held. */
 void door_answer(struct door *door);
 /* Calls back who waits for room. */
 void door_make_room(struct door *door);

@@ -1,0 +1,250 @@
+"""Locks over gRPC by a stock client, and their listings by gRPC, HTTP and clog."""
+
+import json
+import queue
+import secrets
+import signal
+import subprocess
+import sys
+
+import grpc
+from grpc import StatusCode
+
+import stubs
+from cluster import clog
+from http_client import Door
+from member import MemberTest, main
+from served import ServedTest
+from stubs import clog_pb2, log_pb2
+from wait import until
+
+ADDRESS, HTTP = "127.0.0.1:8400", "127.0.0.1:7480"
+
+
+class Locker:
+    """A call of Lock."""
+
+    def __init__(self, client):
+        self.requests = queue.Queue()
+        self.stream = client.clog.Lock(iter(self.requests.get, None), timeout=100)
+
+    def send(self, **fields):
+        self.requests.put(clog_pb2.LockRequest(**fields))
+
+    def ask(self, key=b"k", **fields):
+        """Gives the fields of the request."""
+        fields = {"token": secrets.randbits(63) + 1, "log": "cfg", "key": key, "mode": "EXCLUSIVE"} | fields
+        self.send(**fields)
+        return fields
+
+    def outcome(self, lock):
+        """The next answer, which is about that lock: HELD or an errno. It notes what resumes the lock."""
+        answer = next(self.stream)
+        assert answer.token == lock["token"], answer
+        if answer.event == answer.HELD:
+            lock.update(grant=answer.grant, since_ns=answer.since_ns)
+        return answer.error or answer.Event.Name(answer.event)
+
+    def attempt(self, key=b"k", **fields):
+        return self.outcome(self.ask(key, **fields))
+
+    def take(self, key=b"k", **fields):
+        lock = self.ask(key, **fields)
+        outcome = self.outcome(lock)
+        assert outcome == "HELD", outcome
+        return lock
+
+    def close(self):
+        self.requests.put(None)
+        return list(self.stream)
+
+    def cancel(self):
+        self.stream.cancel()
+        self.requests.put(None)
+
+
+def failure(call, *arguments):
+    try:
+        call(*arguments)
+    except grpc.RpcError as error:
+        return error.code(), dict(error.trailing_metadata()).get("clog-errno")
+    return None
+
+
+def fenced(client, *locks, **more):
+    record = {"value": b"v", "attributes": {"key": b"k"}}
+    return client.log.ProduceFenced(log_pb2.ProduceRequest(
+        log="cfg", records=[record], locks=[lock["token"] for lock in locks], **more), timeout=60).offset
+
+
+def listed(client):
+    return [(row.key, row.held) for row in client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"), timeout=60).locks]
+
+
+def prepare(client, level=5):
+    client.clog.CreateLog(clog_pb2.LogRequest(log="cfg"))
+    client.clog.SetFlag(clog_pb2.ReaderRequest(log="cfg", flag="compact", on=True))
+    client.clog.RaiseLevel(clog_pb2.RaiseLevelRequest(level=level))
+
+
+class Lockers:
+    def locker(self, client):
+        locker = Locker(client)
+        self.addCleanup(locker.cancel)
+        return locker
+
+
+class OneMember(Lockers, MemberTest):
+    starts = False
+
+    def start(self, level=5):
+        self.member.options = ("--grpc", ADDRESS, "--http", HTTP)
+        self.member.start()
+        self.client = stubs.Client(ADDRESS)
+        self.addCleanup(self.client.close)
+        prepare(self.client, level)
+        return self.locker(self.client), self.locker(self.client)
+
+    def clog(self, *arguments, **options):
+        return self.run_program([clog(), "--server", ADDRESS, "--log", "cfg", "key", "locks", *arguments], **options)
+
+    def test_modes_and_waiting(self):
+        one, other = self.start()
+        first, _ = one.take(mode="SHARED"), other.take(mode="SHARED")
+        self.assertEqual([one.attempt(), one.attempt(mode="CREATION"), other.attempt(mode="CREATION"),
+                          one.attempt(log=""), one.attempt(b"")], ["EBUSY", "HELD", "EBUSY", "HELD", "HELD"])
+        waiter = one.ask(wait=True)
+        one.send(action="UNLOCK", token=first["token"])
+        one.send(action="CHECK", clock=77)
+        answer = next(one.stream)
+        self.assertEqual((answer.event, answer.clock), (answer.LEASE, 77))
+        self.assertLessEqual(answer.lease_ms, 3000)
+        self.assertEqual(other.close(), [])
+        self.assertEqual(one.outcome(waiter), "HELD")
+        for _ in range(50):  # a try does not meet the lock that was ended before it
+            one.send(action="UNLOCK", token=one.take(b"again")["token"])
+
+    def test_refusals(self):
+        one, _ = self.start(level=4)
+        self.assertEqual((one.attempt(), listed(self.client), self.clog()), ("EPROTONOSUPPORT", [], b""))
+        self.assertEqual(self.shell("cat mnt/status/level"), b"4\n")
+        self.shell("echo 5 > mnt/status/level; mkdir mnt/gone")
+        self.assertEqual([one.attempt(log="none"), one.attempt(log_id=9), one.attempt(grant=9), one.attempt(b"k" * 255)],
+                         ["EIDRM", "EIDRM", "ENOLCK", "HELD"])
+        lock = one.take(log="gone")
+        self.assertEqual(one.attempt(token=lock["token"]), "EINVAL")
+        self.shell("rmdir mnt/gone")
+        self.assertEqual(one.outcome(lock), "EIDRM")
+        for flaw in {"token": 0}, {"key": b"k" * 256}, {"mode": 3}, {"mode": -1}, {"action": 4}, {"log": "a/b"}:
+            locker = self.locker(self.client)
+            self.assertEqual(failure(locker.outcome, locker.ask(**flaw)), (StatusCode.INVALID_ARGUMENT, "EINVAL"), flaw)
+
+    def test_the_fence(self):
+        one, _ = self.start()
+        lock, second = one.take(), one.take(b"l")
+        self.assertEqual([fenced(self.client, lock), fenced(self.client, lock, second, expected_offset=1, by_key=True)],
+                         [0, 1])
+        self.assertEqual(failure(lambda: fenced(self.client, lock, expected_offset=0, by_key=True))[1], "EEXIST")
+        one.send(action="UNLOCK", token=lock["token"])
+        one.take()
+        for locks in [lock], [second, lock]:
+            self.assertEqual(failure(fenced, self.client, *locks), (StatusCode.FAILED_PRECONDITION, "ENOLCK"))
+        for locks in [{"token": 0}], [second] * 3:
+            self.assertEqual(failure(fenced, self.client, *locks), (StatusCode.INVALID_ARGUMENT, "EINVAL"))
+        self.assertEqual(fenced(self.client, second), 2)
+
+    def test_listings(self):
+        one, other = self.start()
+        one.take(b'b \n"\xff', pid=7)
+        one.take(b"a", mode="SHARED", pid=8)
+        other.ask(b"a", wait=True, pid=9)
+        until(lambda: listed(self.client) == [(b"a", True), (b"a", False), (b'b \n"\xff', True)])
+        rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json()
+        self.assertEqual(rows, {"locks": list(map(json.loads, self.clog("--json").splitlines())), "omitted": 0})
+        self.assertEqual([[row[name] for name in ("name", "mode", "state", "member", "user", "pid")] for row in rows["locks"]],
+                         [["a", "shared", "held", "one", "user:0", 8], ["a", "exclusive", "waiting", "one", "user:0", 9],
+                          ['b %0A"%FF', "exclusive", "held", "one", "user:0", 7]])
+        self.assertEqual(self.clog().decode().splitlines(), [
+            "mode={mode} state={state} member={member} user={user} pid={pid} since={since} key={name}".format(**row)
+            for row in rows["locks"]])
+
+    def test_the_limits(self):
+        one, other = self.start()
+        locks = [one.ask(b"%04d" % number + b"\n" * 251) for number in range(4096)]
+        self.assertEqual({answer.event for answer, _ in zip(one.stream, locks[1:])}, {clog_pb2.LockResponse.HELD})
+        self.assertEqual(other.attempt(), "EOVERFLOW")
+        answer = self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"))
+        self.assertEqual(([row.key for row in answer.locks], answer.value), ([lock["key"] for lock in locks[:1024]], 4096))
+        rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json()
+        self.assertEqual((len(rows["locks"]), rows["omitted"]), (1024, 3072))
+        self.assertEqual(len(self.clog(quiet=False).splitlines()), 1024)
+        self.assertEqual(self.complaint, "clog: these are the first 1024 of 4096 locks\n")
+
+    def test_a_lock_is_resumed_after_a_hand_over(self):
+        one, _ = self.start()
+        lock = one.take()
+        self.member.hand_over()
+        self.assertEqual(failure(next, one.stream), (StatusCode.UNAVAILABLE, "ESHUTDOWN"))
+        client = stubs.Client(ADDRESS)
+        self.addCleanup(client.close)
+        self.assertEqual(self.locker(client).attempt(**lock), "HELD")
+        self.assertEqual(fenced(client, lock), 0)
+
+    def test_a_silent_client_loses_its_lock(self):
+        one, _ = self.start()
+        program = "import stubs, grpc_locks as g; l = g.Locker(stubs.Client(g.ADDRESS)); l.take(); input()"
+        holder = self.spawn([sys.executable, "-Bc", program], cwd=sys.path[0], stdin=subprocess.PIPE)
+        self.addCleanup(holder.stdin.close)
+        until(lambda: listed(self.client), 60)
+        holder.send_signal(signal.SIGSTOP)
+        self.assertEqual([one.attempt(), one.attempt(wait=True)], ["EBUSY", "HELD"])
+
+
+class ThreeMembers(Lockers, ServedTest):
+    def setUp(self):
+        super().setUp()
+        prepare(self.clients[0])
+
+    def test_a_lock_moves_between_calls_and_members(self):
+        one, two, three = map(self.locker, self.clients)
+        lock = two.take()
+        self.assertEqual(one.attempt(), "EBUSY")
+        two.cancel()
+        self.assertEqual([three.attempt(**lock), one.attempt()], ["HELD", "EBUSY"])
+        beside = self.locker(self.clients[2])
+        self.assertEqual([beside.attempt(**lock), three.outcome(lock)], ["HELD", "ENOLCK"])
+        beside.send(action="LEAVE", token=lock["token"])
+        self.assertEqual(beside.close(), [])
+        self.assertEqual([one.attempt(), one.attempt(**lock | {"grant": 0})], ["EBUSY", "HELD"])  # as if HELD was lost
+        self.assertEqual(fenced(self.clients[1], lock), 0)
+        one.cancel()
+        three.send(action="UNLOCK", **lock)
+        self.assertEqual(three.attempt(), "HELD")
+
+    def test_a_vanished_client_loses_its_lock_for_good(self):
+        one, two, three = map(self.locker, self.clients)
+        lock = two.take()
+        two.cancel()
+        self.assertEqual(three.attempt(wait=True), "HELD")
+        three.close()
+        self.assertEqual(one.attempt(**lock), "ENOLCK")
+        self.assertEqual(failure(fenced, self.clients[1], lock)[1], "ENOLCK")
+
+    def test_revoking_the_right_ends_the_locks_in_that_log(self):
+        self.cert("client", self.authority.name + "/ca", "job", "--out", self.folder("job"))
+        rules = b"p, app, *, *\np, job, log, consume\n"
+        self.set("acl", rules + b"p, job, cfg, produce\n")
+        job, other = self.locker(self.client(1, "job")), self.locker(self.clients[1])
+        lock, kept = job.take(), job.take(log="log")
+        self.assertEqual([row.user for row in self.clients[2].clog.ListLocks(clog_pb2.LogRequest(log="cfg")).locks],
+                         ["cert:job"])
+        self.set("acl", rules + b"p, job, cfg, read\n")
+        self.assertEqual([job.outcome(lock), job.attempt(**lock), job.attempt(log="none")], ["EACCES"] * 3)
+        self.assertEqual([other.attempt(wait=True), other.attempt(log="log")], ["HELD", "EBUSY"])
+        self.set("acl", b"p, app, *, *\n")
+        self.assertIn(failure(job.outcome, kept), [None, (StatusCode.PERMISSION_DENIED, "EACCES")])
+        self.assertEqual(other.attempt(log="log", wait=True), "HELD")
+
+
+if __name__ == "__main__":
+    main()
