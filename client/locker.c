@@ -12,10 +12,11 @@
 #define ACTION(name) CLOG__V1__LOCK_REQUEST__ACTION__##name
 #define EVENT(name) CLOG__V1__LOCK_RESPONSE__EVENT__##name
 
-#define USUAL_LEASE_MS 3000U /* until a server has told one */
+#define USUAL_LEASE_MS 5000U /* until a server has told one */
 #define CHECKS 12U           /* in a lease */
 #define RECONNECT_MS 100U    /* the longest pause between attempts, while a held lock has no call */
 #define SETTLED_MS 500U      /* a call that lasted so long was let in */
+#define SILENCE_MS 5000U     /* after which a server leaves the locks of a call to their lease */
 #define CLOSE_MS 1000U
 #define ANSWER_SIZE_MAX 1024U
 
@@ -39,10 +40,10 @@ struct locker {
 	struct exchange exchange;     /* first */
 	struct wishes locks, unlocks; /* oldest first */
 	size_t lock_count, unlock_count;
-	void *tree;        /* the locks for tsearch, by token */
-	struct wish *walk; /* the next lock of a loop that calls back */
-	uint64_t requests; /* so far */
-	uint64_t asked;    /* the serial of the last server */
+	void *tree;             /* the locks for tsearch, by token */
+	struct wish *walk;      /* the next lock of a loop that calls back */
+	uint64_t requests;      /* so far */
+	uint64_t asked;         /* the serial of the last server */
 	uint64_t left, left_ms; /* the same of the last one that was of no use, and when that showed */
 	uint64_t checked_ms;    /* when the call last asked for the lease */
 	uint64_t echo_ms;       /* the latest time that it has got back */
@@ -118,7 +119,7 @@ static struct wish *walk_from(struct locker *locker, struct wish *wish)
 	return wish;
 }
 #define EACH_LOCK(locker, wish)                                                                                        \
-	for (struct wish *(wish) = walk_from(locker, TAILQ_FIRST(&(locker)->locks)); (wish) != NULL;                   \
+	for (struct wish * (wish) = walk_from(locker, TAILQ_FIRST(&(locker)->locks)); (wish) != NULL;                  \
 	     (wish) = walk_from(locker, (locker)->walk))
 
 /* A server that still has the lock keeps it until the caller unlocks, which protects a holder that goes on. */
@@ -135,7 +136,8 @@ static void finish(struct service_lock *lock, int status)
 static void finish_all(struct locker *locker, int status)
 {
 	size_t count = locker->lock_count; /* callbacks may go on adding locks */
-	EACH_LOCK(locker, wish) {
+	EACH_LOCK(locker, wish)
+	{
 		if (count-- == 0)
 			break;
 		finish(wish->lock, status);
@@ -166,7 +168,8 @@ static void abandon(struct locker *locker)
 {
 	struct wish *wish;
 	exchange_cancel(&locker->exchange);
-	TAILQ_FOREACH (wish, &locker->locks, link) {
+	TAILQ_FOREACH(wish, &locker->locks, link)
+	{
 		wish->granted = false;
 		if (wish->lock->grant == 0) /* the caller never had it, so it cannot lose it */
 			wish->grant = 0;
@@ -228,11 +231,12 @@ static void ended(struct exchange *exchange)
 	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + SETTLED_MS;
 	if (error != 0)
 		client_say(client, roster_find(client, locker->asked),
-		           too_old                       ? "it runs a version of clog that " CLIENT_NO_LOCKS ": upgrade it"
+		           too_old ? "it runs a version of clog that " CLIENT_NO_LOCKS ": upgrade it"
 		           : outcome->message[0] != '\0' ? outcome->message
 		                                         : strerror(-error));
 	abandon(locker);
-	locker->again_ms = client_now(client) + client_wait(client, &locker->wait_ms, CLIENT_AGAIN_MIN_MS, RECONNECT_MS);
+	locker->again_ms = client_now(client) +
+	                   client_wait(client, &locker->wait_ms, CLIENT_AGAIN_MIN_MS, RECONNECT_MS);
 	if (error == 0 && exchange->sent_all)
 		forget_unlocks(locker, UINT64_MAX, UINT64_MAX);
 	else if (error != 0 && !outcome->broken && !expired && !task_may_pass(error))
@@ -245,9 +249,9 @@ static void ended(struct exchange *exchange)
 static bool is_needed(const struct locker *locker)
 {
 	const struct wish *wish;
-	TAILQ_FOREACH (wish, &locker->locks, link)
-		if (wish->lock->state != SERVICE_LOCK_OVER)
-			return true;
+	TAILQ_FOREACH(wish, &locker->locks, link)
+	if (wish->lock->state != SERVICE_LOCK_OVER)
+		return true;
 	return locker->unlock_count > 0;
 }
 
@@ -266,11 +270,11 @@ static void start(struct locker *locker)
 	locker->asked = server->serial;
 	locker->checked_ms = locker->echo_ms = client_now(client);
 	locker->safe_ms = 0;
-	TAILQ_FOREACH (wish, &locker->unlocks, link)
-		say(locker, wish, ACTION(UNLOCK));
-	TAILQ_FOREACH (wish, &locker->locks, link)
-		if (wish->lock->state != SERVICE_LOCK_OVER)
-			say(locker, wish, ACTION(LOCK));
+	TAILQ_FOREACH(wish, &locker->unlocks, link)
+	say(locker, wish, ACTION(UNLOCK));
+	TAILQ_FOREACH(wish, &locker->locks, link)
+	if (wish->lock->state != SERVICE_LOCK_OVER)
+		say(locker, wish, ACTION(LOCK));
 }
 
 void locker_turn(struct client *client)
@@ -298,7 +302,8 @@ static void move(struct locker *locker, uint64_t now_ms, bool holds)
 	if (!fails && (server->member == client->view.state.leader || !roster_leads(client)))
 		return;
 	const struct server *other = roster_pick(client, true, server->serial);
-	if (other == NULL || other == server || (!fails && other->serial == locker->left && other->heard_ms <= locker->left_ms))
+	if (other == NULL || other == server ||
+	    (!fails && other->serial == locker->left && other->heard_ms <= locker->left_ms))
 		return;
 	if (fails) {
 		locker->left = server->serial;
@@ -316,7 +321,8 @@ void locker_tick(struct client *client, uint64_t now_ms)
 	if (locker == NULL)
 		return;
 	log.id = SERVICE_DEFAULT_LOG;
-	EACH_LOCK(locker, wish) {
+	EACH_LOCK(locker, wish)
+	{
 		holds = holds || (wish->grant != 0 && wish->lock->state != SERVICE_LOCK_OVER);
 		if (wish->log != log.id && service_log(&client->service, wish->log, &log) != 0)
 			finish(wish->lock, -EIDRM);
@@ -352,7 +358,8 @@ bool locker_close(struct client *client)
 		return true;
 	if (locker->close_ms == 0)
 		locker->close_ms = client_now(client) + CLOSE_MS;
-	EACH_LOCK(locker, wish) {
+	EACH_LOCK(locker, wish)
+	{
 		struct service_lock *lock = wish->lock;
 		locker_unlock(&client->service, lock, false);
 		finish(lock, -ESHUTDOWN);
@@ -442,7 +449,7 @@ void locker_unlock(struct service *service, struct service_lock *lock, bool stay
 		free(wish);
 		return;
 	}
-	wish->deadline_ms = client_now(client) + client->deadline_ms;
+	wish->deadline_ms = client_now(client) + SILENCE_MS + 2 * whole_lease_ms(locker);
 	TAILQ_INSERT_TAIL(&locker->unlocks, wish, link);
 	locker->unlock_count++;
 	forget_unlocks(locker, 0, 0);

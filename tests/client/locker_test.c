@@ -39,8 +39,8 @@ static struct row rows[MANY + 8];
 static size_t row_count;
 static uint64_t grants, tokens, fence[2];
 static uint32_t leases_ms[FAR_SERVERS_MAX];
-static unsigned questions;  /* for a lease */
-static bool loses_unlocks;  /* the first server does */
+static unsigned questions; /* for a lease */
+static bool loses_unlocks; /* the first server does */
 static bool fenced_by_key;
 
 /* ---- The leader ---- */
@@ -71,7 +71,8 @@ static void decide(uv_timer_t *timer)
 	for (size_t i = 0; i < row_count; i++) {
 		struct row *row = &rows[i];
 		struct service_lock *lock = row->lock;
-		if (lock == NULL || lock->state != SERVICE_LOCK_WAITING || (is_taken(row) && lock->waits && lock->grant == 0))
+		if (lock == NULL || lock->state != SERVICE_LOCK_WAITING ||
+		    (is_taken(row) && lock->waits && lock->grant == 0))
 			continue;
 		lock->status = lock->grant != 0 && row->grant == 0 ? -ENOLCK : is_taken(row) ? -EBUSY : 0;
 		lock->state = lock->status == 0 ? SERVICE_LOCK_HELD : SERVICE_LOCK_OVER;
@@ -138,7 +139,8 @@ static void resume(struct mine *mine)
 
 static void ask(struct mine *mine, char key, bool waits)
 {
-	*mine = (struct mine){{.key = {&mine->key, 1}, .mode = SERVICE_LOCK_EXCLUSIVE, .token = ++tokens, .waits = waits}, key};
+	*mine = (struct mine){
+		{.key = {&mine->key, 1}, .mode = SERVICE_LOCK_EXCLUSIVE, .token = ++tokens, .waits = waits}, key};
 	resume(mine);
 }
 

@@ -30,7 +30,8 @@ static void a_row_names_the_lock_and_its_holder(void **state)
 
 static void keys_and_users_stay_text(void **state)
 {
-	const struct service_lock_row row = {"a\n\"\\\0\x1b\xff \xc3\xa9", 10, SERVICE_LOCK_SHARED, false, 8, 0, {"\" \n"}};
+	const struct service_lock_row row = {
+		"a\n\"\\\0\x1b\xff \xc3\xa9", 10, SERVICE_LOCK_SHARED, false, 8, 0, {"\" \n"}};
 	service_lock_print(&service, &row, text);
 	assert_string_equal(text, "mode=shared state=waiting member=8 user=??? pid=0 since=1970-01-01T00:00:00Z "
 	                          "key=a%0A\"\\%00%1B%FF \xc3\xa9");

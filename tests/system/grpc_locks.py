@@ -118,7 +118,7 @@ class OneMember(Lockers, MemberTest):
         one.send(action="CHECK", clock=77)
         answer = next(one.stream)
         self.assertEqual((answer.event, answer.clock), (answer.LEASE, 77))
-        self.assertLessEqual(answer.lease_ms, 3000)
+        self.assertIn(answer.lease_ms, range(1, 6001))
         self.assertEqual(other.close(), [])
         self.assertEqual(one.outcome(waiter), "HELD")
         for _ in range(50):  # a try does not meet the lock that was ended before it

@@ -128,6 +128,7 @@ timeouts = {
   'grpc_readers': 120,
   'grpc_work': 120,
   'grpc_locks': 120,
+  'clog_mount_locks': 240,
   'jobs_network': 120,
   'clog_readers': 120,
   'clog_exec': 120,

@@ -159,6 +159,16 @@ class Clients(From040):
                                     "{ cat; echo ok >&0; } <> far/jobs/readers/crew/take;"
                                     "cat mnt/jobs/readers/crew/offset"), b"green\nhopeless\n1\n")
 
+    def test_a_new_clog_mount_locks_for_itself_at_an_old_member(self):
+        self.start(OLD)
+        self.script(OLD, SESSION)
+        self.spawn([program(NEW), "--server", SERVER, "mount", "far"])
+        until(lambda: mounts(self.member.folder + "/far"), 60, "clog has mounted")
+        self.assertEqual(self.shell("k=far/cfg/keys/colour; flock $k sh -c \"flock -n $k true || echo green > $k\";"
+                                    "cat mnt/cfg/keys/colour"), b"green\n")
+        self.run_program([program(NEW), "--server", SERVER, "--log", "cfg", "key", "locks"], status=1)
+        self.assertIn("has no locks: upgrade it", self.complaint)
+
     def test_a_program_that_was_built_for_its_library_runs_with_either(self):
         source, printed, symbols = released.source("0.4.0"), [], []
         self.run_program(["cc", "-o", "example", source + "/docs/client_example.c", "-I", source + "/client/lib",

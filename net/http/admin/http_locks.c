@@ -20,7 +20,8 @@ static void on_found(struct service_command *command, void *arg)
 	const size_t count = service_lock_rows(command);
 	char *text = command->status == 0 ? malloc((count + 1) * SERVICE_LOCK_TEXT_SIZE) : NULL;
 	if (text == NULL) {
-		http_answer_error(request, command->status != 0 ? http_status_of_lookup(command->status) : -ENOMEM, NULL);
+		http_answer_error(request, command->status != 0 ? http_status_of_lookup(command->status) : -ENOMEM,
+		                  NULL);
 		return;
 	}
 	char *end = stpcpy(text, "{\"locks\":[");

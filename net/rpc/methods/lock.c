@@ -26,8 +26,8 @@ struct claim {
 /* The state of a call. Its call->log has no name, so the call itself needs only the right on some log. */
 struct locker {
 	struct claim *claims;
-	uint64_t clock;     /* of the last request */
-	uint64_t judged_ms; /* when the rights on its locks were last checked */
+	uint64_t clock;                    /* of the last request */
+	uint64_t judged_ms;                /* when the rights on its locks were last checked */
 	char asked[SERVICE_LOG_NAME_SIZE]; /* the log that the leader is asked about */
 };
 
