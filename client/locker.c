@@ -127,6 +127,8 @@ static void finish(struct service_lock *lock, int status)
 {
 	if (lock->state == SERVICE_LOCK_OVER)
 		return;
+	if (status == -EBUSY || status == -EPROTONOSUPPORT)
+		((struct wish *)lock->inner)->number = 0;
 	const bool has_cause = status == -EACCES || status == -EIDRM || status == -ESHUTDOWN;
 	lock->status = lock->grant != 0 && !has_cause ? -ENOLCK : status;
 	lock->state = SERVICE_LOCK_OVER;
@@ -199,8 +201,6 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 			say(locker, wish, ACTION(LOCK));
 			return;
 		}
-		if (status == -EBUSY)
-			wish->number = 0;
 		finish(wish->lock, status != 0 ? status : -EPROTO);
 	}
 }
@@ -224,9 +224,11 @@ static void ended(struct exchange *exchange)
 	struct locker *locker = (struct locker *)exchange;
 	struct client *client = exchange->client;
 	const struct outcome *outcome = &exchange->outcome;
-	/* One such member is enough: it keeps the cluster below the level of locks. */
+	/* One such server keeps the cluster below the level of locks, unless it has been left behind. */
 	const bool too_old = outcome->status == OUTCOME_UNIMPLEMENTED;
-	const int error = too_old ? -EPROTONOSUPPORT : outcome_error(outcome);
+	const int error = !too_old                                          ? outcome_error(outcome)
+	                  : client->view.state.level >= SERVICE_LOCKS_LEVEL ? -EHOSTUNREACH
+	                                                                    : -EPROTONOSUPPORT;
 	/* Its token may have expired, and the file has a new one. */
 	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + SETTLED_MS;
 	if (error != 0)
