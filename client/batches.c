@@ -38,8 +38,8 @@ struct batch {
 	size_t stream_size; /* bytes that its records take in the log's stream */
 	uint32_t count;     /* records */
 	enum content content;
-	bool by_key;       /* as in service_target */
-	uint64_t locks[2]; /* likewise */
+	bool by_key; /* as in service_target */
+	uint64_t locks[SERVICE_APPEND_LOCKS]; /* likewise */
 	uint32_t log;
 	uint64_t expected;
 	uint64_t session, session_key, sequence, ordinal; /* 0: it was never sent */
@@ -70,7 +70,7 @@ enum {
 	TAG_BY_KEY = 26 << 3 | 0,
 };
 
-static bool is_fenced(const uint64_t locks[2])
+static bool is_fenced(const uint64_t locks[SERVICE_APPEND_LOCKS])
 {
 	return locks[0] != 0 || locks[1] != 0;
 }
@@ -85,7 +85,7 @@ static void prepare(struct task *task)
 	at = framing_put_varint(framing_put_varint(at, TAG_SEQUENCE), batch->sequence);
 	if (batch->expected != SERVICE_ANYWHERE)
 		at = framing_put_varint(framing_put_varint(at, TAG_EXPECTED), batch->expected);
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < SERVICE_APPEND_LOCKS; i++)
 		if (batch->locks[i] != 0)
 			at = put_fixed(framing_put_varint(at, TAG_LOCKS), batch->locks[i]);
 	if (is_fenced(batch->locks) && batch->by_key)

@@ -27,7 +27,7 @@ const char *batch_check(const Log__V1__ProduceRequest *request)
 		false_null = false_null || is_false_null(request->records[i]);
 	if (false_null)
 		return "the request is malformed: null_value excludes a value and newline";
-	if (request->n_locks > 2 || (request->n_locks > 0 && request->locks[0] == 0) ||
+	if (request->n_locks > SERVICE_APPEND_LOCKS || (request->n_locks > 0 && request->locks[0] == 0) ||
 	    (request->n_locks > 1 && request->locks[1] == 0))
 		return "the request is malformed: locks has at most two tokens, and none is 0";
 	if (request->session == 0 && (request->session_key != 0 || request->sequence != 0))

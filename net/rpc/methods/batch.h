@@ -23,7 +23,7 @@ struct batch {
 	uint64_t expected;              /* SERVICE_ANYWHERE: any offset */
 	struct service_session session; /* id 0: none */
 	uint64_t sequence;
-	uint64_t locks[2]; /* as in service_target */
+	uint64_t locks[SERVICE_APPEND_LOCKS]; /* as in service_target */
 	uint32_t log; /* set by the caller */
 	bool by_key;  /* likewise: as in service_target */
 };

@@ -178,9 +178,8 @@ static bool ask(struct call *call, const Clog__V1__LockRequest *request)
 	int rc = judge(call, name);
 	if (rc == 0)
 		rc = take_over(call, request, name);
-	/* This member may not know yet of a new log or level. */
-	if ((rc == -EIDRM || rc == -EPROTONOSUPPORT) &&
-	    !lookup_current(call, memcpy(locker->asked, name, strlen(name) + 1)))
+	/* This member may not know yet of a new log. */
+	if (rc == -EIDRM && !lookup_current(call, memcpy(locker->asked, name, strlen(name) + 1)))
 		return false;
 	call->log.current = false;
 	if (rc != 0 && request->action == ACTION(LOCK))
