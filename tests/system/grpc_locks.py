@@ -1,6 +1,7 @@
 """Locks over gRPC by a stock client, and their listings by gRPC, HTTP and clog."""
 
 import json
+import os
 import queue
 import secrets
 import signal
@@ -192,10 +193,11 @@ class OneMember(Lockers, MemberTest):
 
     def test_a_silent_client_loses_its_lock(self):
         one, _ = self.start()
-        program = "import stubs, grpc_locks as g; l = g.Locker(stubs.Client(g.ADDRESS)); l.take(); input()"
-        holder = self.spawn([sys.executable, "-Bc", program], cwd=sys.path[0], stdin=subprocess.PIPE)
-        self.addCleanup(holder.stdin.close)
-        until(lambda: listed(self.client), 60)
+        program = "import stubs, grpc_locks as g; l = g.Locker(stubs.Client(g.ADDRESS)); l.take(); input(0)"
+        holder = self.spawn([sys.executable, "-Bc", program], cwd=os.path.dirname(os.path.realpath(__file__)),
+                            stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.enterContext(holder.stdin)
+        self.assertEqual(self.enterContext(holder.stdout).read(1), b"0")
         holder.send_signal(signal.SIGSTOP)
         self.assertEqual([one.attempt(), one.attempt(wait=True)], ["EBUSY", "HELD"])
 
