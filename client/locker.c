@@ -147,15 +147,21 @@ static void finish_all(struct locker *locker, int status)
 	forget_unlocks(locker, UINT64_MAX, UINT64_MAX);
 }
 
+/* Whether the call has said that the lock is held, and its lease still lasts beyond the next tick. */
+static bool is_safe(const struct locker *locker, const struct wish *wish)
+{
+	return wish->granted && client_now(locker->exchange.client) + CLIENT_TICK_MS < locker->safe_ms;
+}
+
 /* Passes on what the call has said of a lock, unless that may be outdated. */
 static void confirm(struct locker *locker, struct wish *wish)
 {
 	struct service_lock *lock = wish->lock;
-	if (!wish->granted || lock->state == SERVICE_LOCK_OVER ||
-	    locker->safe_ms <= client_now(locker->exchange.client) + CLIENT_TICK_MS)
-		return;
 	const bool held = lock->state == SERVICE_LOCK_HELD;
-	wish->deadline_ms = MAX(held ? wish->deadline_ms : 0, locker->safe_ms - CLIENT_TICK_MS);
+	if (lock->state != SERVICE_LOCK_OVER && is_safe(locker, wish))
+		wish->deadline_ms = MAX(held ? wish->deadline_ms : 0, locker->safe_ms - CLIENT_TICK_MS);
+	else if (!held)
+		return;
 	if (held && lock->grant == wish->grant)
 		return;
 	lock->state = SERVICE_LOCK_HELD;
@@ -328,7 +334,7 @@ void locker_tick(struct client *client, uint64_t now_ms)
 		holds = holds || (wish->grant != 0 && wish->lock->state != SERVICE_LOCK_OVER);
 		if (wish->log != log.id && service_log(&client->service, wish->log, &log) != 0)
 			finish(wish->lock, -EIDRM);
-		else if (now_ms >= wish->deadline_ms && !(wish->granted && now_ms + CLIENT_TICK_MS < locker->safe_ms))
+		else if (now_ms >= wish->deadline_ms && !is_safe(locker, wish))
 			finish(wish->lock, -EHOSTUNREACH);
 		else
 			confirm(locker, wish);

@@ -26,7 +26,7 @@ class Locker:
     """A call of Lock."""
 
     def __init__(self, client):
-        self.requests = queue.Queue()
+        self.requests, self.held = queue.Queue(), {}
         self.stream = client.clog.Lock(iter(self.requests.get, None), timeout=100)
 
     def send(self, **fields):
@@ -38,11 +38,20 @@ class Locker:
         self.send(**fields)
         return fields
 
+    def news(self):
+        """The answers, without those that only change a grant."""
+        for answer in self.stream:
+            if answer.event == answer.HELD and answer.token in self.held:
+                self.held[answer.token]["grant"] = answer.grant
+            else:
+                yield answer
+
     def outcome(self, lock):
         """The next answer, which is about that lock: HELD or an errno. It notes what resumes the lock."""
-        answer = next(self.stream)
+        answer = next(self.news())
         assert answer.token == lock["token"], answer
         if answer.event == answer.HELD:
+            self.held[answer.token] = lock
             lock.update(grant=answer.grant, since_ns=answer.since_ns)
         return answer.error or answer.Event.Name(answer.event)
 
@@ -57,7 +66,7 @@ class Locker:
 
     def close(self):
         self.requests.put(None)
-        return list(self.stream)
+        return list(self.news())
 
     def cancel(self):
         self.stream.cancel()
@@ -117,7 +126,7 @@ class OneMember(Lockers, MemberTest):
         waiter = one.ask(wait=True)
         one.send(action="UNLOCK", token=first["token"])
         one.send(action="CHECK", clock=77)
-        answer = next(one.stream)
+        answer = next(one.news())
         self.assertEqual((answer.event, answer.clock), (answer.LEASE, 77))
         self.assertIn(answer.lease_ms, range(1, 6001))
         self.assertEqual(other.close(), [])
@@ -160,7 +169,7 @@ class OneMember(Lockers, MemberTest):
         one.take(b"a", mode="SHARED", pid=8)
         other.ask(b"a", wait=True, pid=9)
         until(lambda: listed(self.client) == [(b"a", True), (b"a", False), (b'b \n"\xff', True)])
-        rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json()
+        rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json
         self.assertEqual(rows, {"locks": list(map(json.loads, self.clog("--json").splitlines())), "omitted": 0})
         self.assertEqual([[row[name] for name in ("name", "mode", "state", "member", "user", "pid")] for row in rows["locks"]],
                          [["a", "shared", "held", "one", "user:0", 8], ["a", "exclusive", "waiting", "one", "user:0", 9],
@@ -176,7 +185,7 @@ class OneMember(Lockers, MemberTest):
         self.assertEqual(other.attempt(), "EOVERFLOW")
         answer = self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"))
         self.assertEqual(([row.key for row in answer.locks], answer.value), ([lock["key"] for lock in locks[:1024]], 4096))
-        rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json()
+        rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json
         self.assertEqual((len(rows["locks"]), rows["omitted"]), (1024, 3072))
         self.assertEqual(len(self.clog(quiet=False).splitlines()), 1024)
         self.assertEqual(self.complaint, "clog: these are the first 1024 of 4096 locks\n")
@@ -185,7 +194,7 @@ class OneMember(Lockers, MemberTest):
         one, _ = self.start()
         lock = one.take()
         self.member.hand_over()
-        self.assertEqual(failure(next, one.stream), (StatusCode.UNAVAILABLE, "ESHUTDOWN"))
+        self.assertEqual(failure(next, one.news()), (StatusCode.UNAVAILABLE, "ESHUTDOWN"))
         client = stubs.Client(ADDRESS)
         self.addCleanup(client.close)
         self.assertEqual(self.locker(client).attempt(**lock), "HELD")
