@@ -6,6 +6,7 @@ with it. The harness's process never touches a mount of a log: it asks by childr
 
 import fcntl
 import os
+import signal
 import struct
 import subprocess
 import sys
@@ -179,6 +180,15 @@ class Machine:
         self.process = None
         if status != 0:
             raise AssertionError(f"{self.name}: clogd ended with status {status} when it was asked to")
+
+    def hand_over(self):
+        """It starts its program again, and keeps its mount."""
+        def starts():
+            with open(f"{self.folder}/said", "rb") as said:
+                return said.read().count(b"event=started")
+        before = starts()
+        self.process.send_signal(signal.SIGUSR2)
+        until(lambda: starts() > before and self.shows(), 60, f"{self.name} has handed over")
 
     def lose_power(self):
         """What was not synced is gone. Kill it afterwards, then restore."""
