@@ -86,15 +86,22 @@ def etcd(folder):
     with servers(commands) as peers:
         for number, peer in enumerate(peers):
             peer.address = f"127.0.0.1:{ETCD_PORT + number}"
-        until(lambda: any(map(leads, peers)), 30, "an etcd leads")
+        until(etcd_leader, 30, "an etcd leads")
         yield sorted(peers, key=leads, reverse=True)
 
 
+def etcd_leader() -> str:
+    """The address of the etcd that says that it leads, or an empty text."""
+    for address in (f"127.0.0.1:{ETCD_PORT + number}" for number in range(3)):
+        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/metrics", timeout=3) as metrics:
+            if b"\netcd_server_is_leader 1\n" in metrics.read():
+                return address
+    return ""
+
+
 def leads(peer):
-    """Whether an etcd says so."""
-    with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{peer.address}/metrics", timeout=3) as metrics:
-        return b"\netcd_server_is_leader 1\n" in metrics.read()
-    return False
+    """Whether that etcd does."""
+    return peer.address == etcd_leader()
 
 
 @contextlib.contextmanager

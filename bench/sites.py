@@ -52,3 +52,4 @@ class Row(NamedTuple):
     setup: Callable[[Site], object]
     measure: Callable[[Site], float]
     baseline: Callable[[Site], float] | None
+    has_records: bool = True  # otherwise there is no processor time for each

@@ -13,6 +13,7 @@ from typing import Any, Callable, Iterator
 import compression
 import consumers
 import disk
+import locks
 import logs
 import network
 import peers
@@ -315,6 +316,7 @@ def rows() -> Iterator[Row]:
                   bind(kafka, PARTITIONS), bind(kafka, 1))
     yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
+    yield from locks.rows()
     yield from consumers.rows()
     yield from compression.rows()
     for ms in 1, 20:
@@ -366,7 +368,7 @@ class Turns:
                              for figure in (self.values[turn], self.bases[turn]))
         return [f"{figures} {self.row.unit}" if self.row.baseline else "",
                 f"**{ratio:.2f}** ({min(ratios):.2f} to {max(ratios):.2f})", target + (", missed" if missed else ""),
-                f"{self.cpu_s / self.records * 1e6:,.2f}" if self.records else ""]
+                f"{self.cpu_s / self.records * 1e6:,.2f}" if self.records and self.row.has_records else ""]
 
 
 def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int) -> None:
