@@ -133,13 +133,15 @@ static bool propose(struct cluster *cluster, uint64_t entry)
 	return rc == 0;
 }
 
-/* A floor of 0 spares the next leader its grace, which matters most to the next process of this member. */
+/* A floor of 0 spares the next leader its grace, which matters most to the next process of this member. A full
+ * disk saves the entries. */
 static bool should_clear(const struct cluster *cluster)
 {
 	const struct lock_floor *floor = &cluster->locks.floor;
 	return floor_of(cluster) != 0 && !floor->grace && TAILQ_EMPTY(&cluster->locks.table.all) &&
 	       (floor_of(cluster) <= floor->revoked || cluster->stopping ||
-	        cluster_now(cluster) >= floor->used_ms + (uint64_t)LOCKS_IDLE * cluster->election_ms);
+	        (cluster_now(cluster) >= floor->used_ms + (uint64_t)LOCKS_IDLE * cluster->election_ms &&
+	         !room_is_short(cluster)));
 }
 
 void lock_floor_propose(struct cluster *cluster)

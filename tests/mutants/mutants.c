@@ -363,5 +363,6 @@ const struct mutant mutants[] = {
          .bound = 2000},
 #include "tests/mutants/mutants_logs.def"
 #include "tests/mutants/mutants_keys.def"
+#include "tests/mutants/mutants_locks.def"
 };
 const size_t mutant_count = sizeof mutants / sizeof mutants[0];

@@ -93,6 +93,7 @@ static void begin(struct sim *sim)
 	coordinator_start(sim);
 	configs_start(sim);
 	keys_life_start(sim);
+	lockers_start(sim);
 	space_start(sim);
 	operator_start(sim);
 	refusals_start(sim);

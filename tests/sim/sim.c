@@ -202,6 +202,11 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_COMPRESSED] = "compressed",
                                                          [SIM_PART_TRIMMED] = "part_trimmed",
                                                          [SIM_PART_COMPACTED] = "part_compacted",
+                                                         [SIM_INCREMENTED] = "incremented",
+                                                         [SIM_LOCK_BUSY] = "lock_busy",
+                                                         [SIM_LOCK_RESUMED] = "lock_resumed",
+                                                         [SIM_LOCK_LOST] = "lock_lost",
+                                                         [SIM_LOCK_FENCED] = "lock_fenced",
                                                          [SIM_CAPPED] = "capped"};
 
 static void check_coverage(struct runner_result *result)

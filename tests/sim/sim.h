@@ -15,6 +15,7 @@
 #include "tests/sim/goals.h"
 #include "tests/sim/holder.h"
 #include "tests/sim/keys/keys.h"
+#include "tests/sim/keys/lockers.h"
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
 #include "tests/sim/producer.h"
@@ -79,6 +80,11 @@ enum sim_event {
 	SIM_CAPPED,      /* an append was refused for its log's cap */
 	SIM_PART_TRIMMED,   /* a trim has stopped at the beginning of a part */
 	SIM_PART_COMPACTED, /* a pass has */
+	SIM_INCREMENTED,    /* a counter, under a lock */
+	SIM_LOCK_BUSY,
+	SIM_LOCK_RESUMED,
+	SIM_LOCK_LOST,
+	SIM_LOCK_FENCED, /* a change was refused for its lock */
 	SIM_EVENT_COUNT
 };
 
@@ -127,6 +133,8 @@ struct sim {
 	bool many;  /* logs are created in this life */
 	struct features features;
 	struct keys_life keys;
+	struct locker lockers[LOCKERS_MAX];
+	unsigned locker_count;
 	struct space_life space;
 	struct client clients[SIM_CLIENTS_MAX];
 	unsigned client_count;

@@ -107,9 +107,10 @@ static void locks_work_on_a_full_disk(void **state)
 {
 	static char record[8000];
 	struct sent sent = {0};
+	several.options.segment_size = 256U << 10;
 	locked_found(1);
 	struct member *member = several_member(&several, 0);
-	memory_disk_set_capacity(member->memory, memory_disk_used(member->memory));
+	memory_disk_set_capacity(member->memory, CLUSTER_RESERVE_SIZE + 16 * several.options.segment_size);
 	do
 		member_send_one(member, &sent, record, sizeof record);
 	while (several_answer(&several, &sent) == 0);

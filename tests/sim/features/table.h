@@ -31,7 +31,8 @@
 	FEATURE(CONFIGS, "configs", 250, CONFIGS, 5) /* of topics */                                                   \
 	FEATURE(BACKUPS, "backups", 500, BACKUPS, 1)                                                                   \
 	FEATURE(LEVELS, "levels", 250, LEVELS, SERVICE_LEVEL_MAX) /* they are also raised by command */                \
-	FEATURE(MISTAKES, "mistakes", 400, MISTAKES, 1)           /* commands that must be refused */
+	FEATURE(MISTAKES, "mistakes", 400, MISTAKES, 1)           /* commands that must be refused */                  \
+	FEATURE(LOCKS, "locks", 600, COMPACT, 5)
 
 #define FEATURE_KIND(kind, ...) FEATURE_##kind,
 enum feature { FEATURES(FEATURE_KIND) FEATURE_COUNT };

@@ -99,6 +99,8 @@ void keys_check_changes(struct sim *sim)
 		for (uint64_t at = check_end_at(log, sim->check.last - 1); at < log->next_offset; at++) {
 			if (!log->records[at].changed)
 				continue;
+			if (sim->locker_count > 0 && log->records[at].key == LOCKERS_COUNTER)
+				lockers_check_count(sim, log, at);
 			if (is_explained(&sim->keys, log, at, true))
 				log->records[++at].claimed = true;
 			else if (!is_explained(&sim->keys, log, at, false))
@@ -191,6 +193,8 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 		return space_may_refuse(node->sim, log) &&
 		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
 		        keys_was_off(log, call->since));
+	case -ENOLCK:
+		return call->change.lock != 0 && (!node->sim->schedule.mild || !lockers_are_sure(node->sim, call->change.lock));
 	case -ENOSPC:
 		return schedule_was_full(node->sim);
 	case -EPROTONOSUPPORT:
@@ -222,5 +226,6 @@ void keys_check_answer(struct keys_change *call, int status)
 		            node->name, (int)change->action, call->key, change->log, status, (int64_t)change->offset);
 	sim->counts.events[SIM_SWAPPED] += status == 0 && change->version < SERVICE_VERSION_SOME;
 	sim->counts.events[SIM_RENAMED] += status == 0 && change->action == SERVICE_KEY_RENAME;
+	sim->counts.events[SIM_LOCK_FENCED] += status == -ENOLCK;
 	sim->counts.events[SIM_CONFLICT] += status == -EEXIST;
 }

@@ -9,6 +9,8 @@
 #include "tests/sim/check.h"
 #include "tests/sim/net.h"
 
+struct locker;
+
 /* Keys are numbered from 1. Ordinary appends have even keys and renames go to odd ones, so that the checker never takes
  * a renamed record for an append that was committed twice. */
 #define KEYS_NAME_SIZE_MAX 4U
@@ -35,6 +37,7 @@ struct keys_read {
 	unsigned key, prefix;
 	uint64_t since; /* the answer takes in at least this entry */
 	bool audits;
+	struct locker *locker; /* that gets the answer, or NULL */
 	unsigned char names[2][KEYS_NAME_SIZE_MAX];
 };
 
@@ -66,6 +69,9 @@ void keys_life_finish(struct sim *sim);
 void keys_dress(struct check_append *append);
 /* Reads at the node, and checks the answer. */
 void keys_read(struct node *node, struct keys_read wanted);
+/* Sets a key at the node without a condition, under the lock with that token. The call lasts as long as the life. */
+const struct keys_change *keys_put(struct node *node, uint32_t log, unsigned key, struct service_bytes value,
+                                   uint64_t lock);
 /* Whether the log is compacted up to the offset, or as far as a pass can go. If not, asks the node, unless it is
  * NULL. */
 bool keys_compacted(struct sim *sim, struct node *node, uint32_t log, uint64_t offset);

@@ -55,6 +55,8 @@ static void end_read(struct keys_read *asked, int status, bool answered)
 		keys_check_read(asked, status);
 	if (asked->audits)
 		audited(asked, node_mute(node) ? -ESHUTDOWN : status);
+	if (asked->locker != NULL)
+		lockers_take_read(asked->locker, &asked->read, node_mute(node) ? -ESHUTDOWN : status);
 	if (answered)
 		service_read_end(node->service, &asked->read);
 	node->sim->keys.out--;
@@ -135,16 +137,21 @@ static uint64_t any_condition(struct sim *sim, uint32_t id, unsigned key)
 	return keys_version(log, key, 0, dice < 90 ? log->next_offset : keys_last_below(log, key, log->next_offset));
 }
 
-static struct keys_change *new_change(struct node *node, uint32_t log, enum service_key_action action)
+static uint32_t any_size(struct sim *sim, enum service_key_action action)
 {
-	struct sim *sim = node->sim;
-	struct keys_life *keys = &sim->keys;
 	uint32_t size = 0;
 	if (action == SERVICE_KEY_PUT && !world_chance(&sim->world, 50))
 		size = (uint32_t)world_between(&sim->world, 1,
 		                               world_chance(&sim->world, 100) ? KEYS_VALUE_SIZE_MAX : 60);
 	if (action == SERVICE_KEY_APPEND)
 		size = (uint32_t)world_between(&sim->world, 2, 20);
+	return size;
+}
+
+static struct keys_change *new_change(struct node *node, uint32_t log, enum service_key_action action, uint32_t size)
+{
+	struct sim *sim = node->sim;
+	struct keys_life *keys = &sim->keys;
 	struct keys_change *call = world_allocate(NULL, sizeof *call + size);
 	*call = (struct keys_change){.change = {.action = action, .log = log, .value = {call->value, size}},
 	                             .node = node,
@@ -157,12 +164,26 @@ static struct keys_change *new_change(struct node *node, uint32_t log, enum serv
 	return keys->changes[keys->change_count++] = call;
 }
 
+static void give_change(struct keys_change *call)
+{
+	struct node *node = call->node;
+	struct service_key_change *change = &call->change;
+	world_trace(&node->sim->world, "change %d of key %u (%" PRId64 ") to key %u (%" PRId64 ") at %s, log %u",
+	            (int)change->action, call->key, (int64_t)change->version, call->to, (int64_t)change->to_version,
+	            node->name, change->log);
+	node->sim->keys.out++;
+	const int rc = service_key_change(node->service, change, on_change, call);
+	if (rc != SERVICE_PENDING)
+		end_change(call, rc == SERVICE_DONE ? change->status : rc);
+}
+
 static void send_change(struct node *node, uint32_t log, unsigned key)
 {
 	static const enum service_key_action actions[] = {SERVICE_KEY_PUT, SERVICE_KEY_PUT, SERVICE_KEY_APPEND,
 	                                                  SERVICE_KEY_REMOVE, SERVICE_KEY_RENAME};
 	struct sim *sim = node->sim;
-	struct keys_change *call = new_change(node, log, actions[world_between(&sim->world, 0, 4)]);
+	const enum service_key_action action = actions[world_between(&sim->world, 0, 4)];
+	struct keys_change *call = new_change(node, log, action, any_size(sim, action));
 	struct service_key_change *change = &call->change;
 	call->key = key;
 	change->key = keys_name(key, call->names[0]);
@@ -173,13 +194,20 @@ static void send_change(struct node *node, uint32_t log, unsigned key)
 		change->to = keys_name(call->to, call->names[1]);
 		change->to_version = any_condition(sim, log, call->to);
 	}
-	world_trace(&sim->world, "change %d of key %u (%" PRId64 ") to key %u (%" PRId64 ") at %s, log %u",
-	            (int)change->action, key, (int64_t)change->version, call->to, (int64_t)change->to_version,
-	            node->name, log);
-	sim->keys.out++;
-	const int rc = service_key_change(node->service, change, on_change, call);
-	if (rc != SERVICE_PENDING)
-		end_change(call, rc == SERVICE_DONE ? change->status : rc);
+	give_change(call);
+}
+
+const struct keys_change *keys_put(struct node *node, uint32_t log, unsigned key, struct service_bytes value,
+                                   uint64_t lock)
+{
+	struct keys_change *call = new_change(node, log, SERVICE_KEY_PUT, value.size);
+	memcpy(call->value, value.data, value.size);
+	call->key = key;
+	call->change.key = keys_name(key, call->names[0]);
+	call->change.version = SERVICE_VERSION_ANY;
+	call->change.lock = lock;
+	give_change(call);
+	return call;
 }
 
 /* Often several users want the same key at the same moment. */
@@ -325,6 +353,7 @@ static bool audit_member(struct node *node)
 void keys_audit_again(struct sim *sim)
 {
 	memset(sim->keys.audits, 0, sizeof sim->keys.audits);
+	lockers_again(sim);
 }
 
 bool keys_settled(struct sim *sim, const char **why)
@@ -332,6 +361,9 @@ bool keys_settled(struct sim *sim, const char **why)
 	bool done = true;
 	if (sim->keys.count == 0)
 		return true;
+	*why = "a locker does not get its lock";
+	if (!lockers_settled(sim))
+		return false;
 	*why = "a pass that was asked for does not finish";
 	for (uint32_t id = 0; id < sim->check.log_count; id++)
 		done = keys_compacted(sim, trial_any_member(sim), id, sim->check.logs[id].pass_asked) && done;
@@ -350,6 +382,8 @@ void keys_life_start(struct sim *sim)
 	if (!features_on(sim, FEATURE_COMPACT))
 		return;
 	sim->keys.count = (unsigned)world_between(world, 3, world_chance(world, 500) ? 7 : CHECK_KEYS_MAX - 1);
+	if (features_on(sim, FEATURE_LOCKS)) /* a rename may go to the key after the last */
+		sim->keys.count = MIN(sim->keys.count, LOCKERS_COUNTER - 2);
 	sim->keys.cold = world_chance(world, 400) && schedule_happens(sim, FAULT_SLOW);
 	sim->keys.blows = world_chance(world, 400) && !sim->schedule.mild ? 30 : 0;
 	sim->keys.pause_us = world_between(world, 15, 100) * WORLD_MS;
