@@ -7,12 +7,12 @@
 #include <string.h>
 
 static const struct service_level levels[] = {
-	[1] = {"0.1.0", "one log", "no log", true},
-	[2] = {"0.2.0", "more logs, readers", "only one log", true},
-	[3] = {"0.3.0", "work queues, keys, Kafka's producers and groups", "no work queues, keys or long names", true},
+	[1] = {"0.1.0", "one log", "no log"},
+	[2] = {"0.2.0", "more logs, readers", "only one log"},
+	[3] = {"0.3.0", "work queues, keys, Kafka's producers and groups", "no work queues, keys or long names"},
 	[4] = {"0.4.0", "retries, delays and pauses of work queues, compaction, compression, caps",
-               "no retries, delays, pauses, compaction, compression or caps", true},
-	[5] = {"0.5.0", "the read-only right", "no read-only right", true},
+               "no retries, delays, pauses, compaction, compression or caps"},
+	[5] = {"0.5.0", "the read-only right", "no read-only right", "locks across machines"},
 };
 static_assert(sizeof levels / sizeof levels[0] == SERVICE_LEVEL_MAX + 1, "each level has a row");
 static_assert(sizeof CLOG_VERSION <= SERVICE_VERSION_SIZE, "other members show all of the version");
@@ -51,40 +51,43 @@ static const char *blame(const struct service_member *member, unsigned level, ch
 	return text;
 }
 
-/* Lists what the levels above one add. Returns whether all of them come by first use. */
-static bool list_gains(unsigned above, char text[SERVICE_REASON_SIZE])
+/* Lists the gains of the levels above one, or their extras. */
+static void list_gains(unsigned above, bool extras, char text[SERVICE_REASON_SIZE])
 {
-	bool automatic = true;
 	text[0] = '\0';
 	for (unsigned level = above + 1; level <= SERVICE_LEVEL_MAX; level++) {
 		const size_t size = strlen(text);
-		snprintf(text + size, SERVICE_REASON_SIZE - size, "%s%s", size > 0 ? ", " : "", levels[level].gains);
-		automatic = automatic && levels[level].automatic;
+		const char *more = extras ? levels[level].extras : levels[level].gains;
+		if (more != NULL)
+			snprintf(text + size, SERVICE_REASON_SIZE - size, "%s%s", size > 0 ? ", " : "", more);
 	}
-	return automatic;
 }
 
 const char *service_level_outlook(struct service *service, char text[SERVICE_LEVEL_TEXT_SIZE])
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
-	char gains[SERVICE_REASON_SIZE], cause[SERVICE_REASON_SIZE];
+	char gains[SERVICE_REASON_SIZE], extras[SERVICE_REASON_SIZE], cause[SERVICE_REASON_SIZE];
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	service_state(service, &state);
 	if (state.level == 0 || state.level >= SERVICE_LEVEL_MAX)
 		return NULL;
-	const bool automatic = list_gains(state.level, gains);
+	list_gains(state.level, false, gains);
+	list_gains(state.level, true, extras);
+	const bool more = extras[0] != '\0';
 	bool known = count > 0;
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		if (members[i].state == SERVICE_UNREACHABLE || is_too_old(&members[i], SERVICE_LEVEL_MAX)) {
-			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u for %.200s: %s",
-			         SERVICE_LEVEL_MAX, gains, blame(&members[i], SERVICE_LEVEL_MAX, cause));
+			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u for %.180s%s%.40s: %s",
+			         SERVICE_LEVEL_MAX, gains, more ? ", " : "", extras,
+			         blame(&members[i], SERVICE_LEVEL_MAX, cause));
 			return text;
 		}
 		known = known && members[i].level != 0;
 	}
-	snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "can be raised to %u%s %s", SERVICE_LEVEL_MAX,
-	         automatic ? ", and rises by itself at the first use of" : " with clog cluster raise, for", gains);
+	snprintf(text, SERVICE_LEVEL_TEXT_SIZE,
+	         "can be raised to %u, and rises by itself at the first use of %s%s%.40s", SERVICE_LEVEL_MAX, gains,
+	         more ? "; clog cluster raise also enables " : "", extras);
 	return known ? text : NULL;
 }
 

@@ -17,9 +17,9 @@ struct service;
 
 struct service_level {
 	const char *since; /* the first version that understands it */
-	const char *gains; /* what it adds to the level below, separated by commas */
+	const char *gains; /* what it adds to the level below, separated by commas. Their first use raises the cluster */
 	const char *lack;  /* completes "a version below it has ..." */
-	bool automatic;    /* the first use of any of its gains raises the cluster to it, so nobody has to */
+	const char *extras; /* further gains, which only work once the cluster has been raised; NULL: none */
 };
 /* The static row of a level from 1 to SERVICE_LEVEL_MAX; NULL for any other number. */
 const struct service_level *service_level(uint64_t level);

@@ -17,6 +17,7 @@ from wait import until
 RAISED = b"level 5: members need clog 0.5.0 or later, so there is no way back to 0.4.0\n"
 JOBS = "retries, delays and pauses of work queues, compaction, compression, caps, the read-only right"
 GAINS = "more logs, readers, work queues, keys, Kafka's producers and groups, " + JOBS
+LOCKS = "locks across machines"
 
 
 class Steps:
@@ -59,15 +60,15 @@ class Alone(Steps, MemberTest):
     def test_a_new_cluster_needs_no_command(self):
         self.member.start()
         self.assert_level(1)
-        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 5, and rises by itself at the first use of {GAINS})"
-                      "\n\nNAME ", self.clog("status").decode())
+        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 5, and rises by itself at the first use of {GAINS}; "
+                      f"clog cluster raise also enables {LOCKS})\n\nNAME ", self.clog("status").decode())
         self.assertEqual(self.clog("cluster", "raise", "1"), b"level 1\n")
         os.mkdir(self.member.path("orders"))
         self.assert_level(2)
         self.assertIn(b"first use of work queues", self.clog("status"))
         self.clog("append", "--key", "k", feed=b"x")
         self.assert_level(3)
-        self.assertIn(f"first use of {JOBS})", self.clog("status").decode())
+        self.assertIn(f"first use of {JOBS}; ", self.clog("status").decode())
         self.shell("mkdir mnt/log/readers/r && echo retry=1s > mnt/log/readers/r/delivery")
         self.shell("echo 'p, read, *, *' > mnt/acl")
         self.assert_level(4)
@@ -180,7 +181,7 @@ class Three(Steps, ClusterTest):
         cause = "member n3 cannot be reached, and raising the level needs every member"
         until(lambda: all(read(one.path("cluster/n3/state")) == b"unreachable\n" for one in (first, second)), 60,
               "n3 is missed")
-        self.assertIn(f"level    1 (cannot be raised to 5 for {GAINS}: {cause}", self.clog("status").decode())
+        self.assertIn(f"level    1 (cannot be raised to 5 for {GAINS}, {LOCKS}: {cause}", self.clog("status").decode())
         self.clog("cluster", "raise", status=1)
         self.assertIn("nothing was changed: ", self.complaint)
         self.assertIn(cause, self.complaint)

@@ -44,7 +44,8 @@ static void each_is_heard_on_what_it_may_say(void **state)
 		[MESSAGE_CHANGE] = 'm',        [MESSAGE_RESULT] = 'l',       [MESSAGE_LEADER] = 's',
 		[MESSAGE_FETCH] = 'm',         [MESSAGE_FETCH_RESULT] = 'm', [MESSAGE_REMOVED] = 'l',
 		[MESSAGE_ALIVE] = 'm',         [MESSAGE_REFILL] = 'm',       [MESSAGE_REFILL_RESULT] = 's',
-		[MESSAGE_TAKES] = 'm',         [MESSAGE_TAKES_RESULT] = 'l'};
+		[MESSAGE_TAKES] = 'm',         [MESSAGE_TAKES_RESULT] = 'l', [MESSAGE_LOCKS] = 'm',
+		[MESSAGE_LOCKS_RESULT] = 'l'};
 	found();
 	struct cluster *cluster = several_cluster(&several, 1);
 	uint64_t member = several.nodes[2].id, stranger = several.nodes[STRANGER].id, leader = cluster->leader;

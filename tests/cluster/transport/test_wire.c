@@ -45,12 +45,7 @@ static struct message example(enum message_type type)
 	case MESSAGE_TIMEOUT_NOW:
 		message.timeout_now = (struct message_timeout_now){26, 27};
 		break;
-	case MESSAGE_ECHO:
-	case MESSAGE_ECHO_RESULT:
-	case MESSAGE_REFILL:
-	case MESSAGE_REFILL_RESULT:
-	case MESSAGE_TAKES:
-	case MESSAGE_TAKES_RESULT:
+	default: /* the others have only a round */
 		message.round = 28;
 		break;
 	case MESSAGE_FORWARD:
@@ -59,7 +54,7 @@ static struct message example(enum message_type type)
 	case MESSAGE_JOIN:
 	case MESSAGE_CHANGE:
 		message.request = (struct message_request){
-			29, 30, 31, MESSAGE_ANYWHERE, 33, CHANGE_TRANSFER, UINT64_MAX - 1};
+			29, 30, 31, MESSAGE_ANYWHERE, 33, CHANGE_TRANSFER, UINT64_MAX - 1, {46, UINT64_MAX - 2}};
 		if (type == MESSAGE_FORWARD) {
 			message.request.traces_size = sizeof message.request.traces;
 			memset(message.request.traces, 45, sizeof message.request.traces);
@@ -123,6 +118,8 @@ static void assert_body_equal(const struct message *a, const struct message *b)
 	case MESSAGE_REFILL_RESULT:
 	case MESSAGE_TAKES:
 	case MESSAGE_TAKES_RESULT:
+	case MESSAGE_LOCKS:
+	case MESSAGE_LOCKS_RESULT:
 		SAME(round);
 		break;
 	case MESSAGE_FORWARD:
@@ -132,6 +129,7 @@ static void assert_body_equal(const struct message *a, const struct message *b)
 	case MESSAGE_CHANGE:
 		SAME(request.number), SAME(request.session), SAME(request.sequence), SAME(request.expected);
 		SAME(request.member), SAME(request.change), SAME(request.key), SAME(request.traces_size);
+		SAME(request.locks[0]), SAME(request.locks[1]);
 		assert_memory_equal(a->request.traces, b->request.traces, a->request.traces_size);
 		break;
 	case MESSAGE_RESULT:
@@ -168,7 +166,7 @@ static void assert_hello_equal(const struct wire_hello *a, const struct wire_hel
 
 static void every_message_comes_out_as_it_went_in(void **state)
 {
-	for (int type = MESSAGE_VOTE; type <= MESSAGE_TAKES_RESULT; type++) {
+	for (int type = MESSAGE_VOTE; type <= MESSAGE_LOCKS_RESULT; type++) {
 		struct message out = example((enum message_type)type), in;
 		unsigned char head[WIRE_HEAD_SIZE_MAX];
 		size_t size = wire_encode_message(&out, head);
@@ -180,7 +178,7 @@ static void every_message_comes_out_as_it_went_in(void **state)
 
 static void a_header_that_is_cut_or_of_another_type_is_refused(void **state)
 {
-	for (int type = MESSAGE_VOTE; type <= MESSAGE_TAKES_RESULT; type++) {
+	for (int type = MESSAGE_VOTE; type <= MESSAGE_LOCKS_RESULT; type++) {
 		struct message message = example((enum message_type)type), in;
 		unsigned char head[WIRE_HEAD_SIZE_MAX];
 		size_t size = wire_encode_message(&message, head) - PREFIX_SIZE;
@@ -188,7 +186,7 @@ static void a_header_that_is_cut_or_of_another_type_is_refused(void **state)
 		assert_int_equal(wire_decode_message(head + PREFIX_SIZE, size - 1, &in), -EBADMSG);
 		head[PREFIX_SIZE + 1] = type == MESSAGE_APPEND ? MESSAGE_VOTE : MESSAGE_APPEND;
 		assert_int_equal(wire_decode_message(head + PREFIX_SIZE, size, &in), -EBADMSG);
-		head[PREFIX_SIZE + 1] = MESSAGE_TAKES_RESULT + 1;
+		head[PREFIX_SIZE + 1] = MESSAGE_LOCKS_RESULT + 1;
 		assert_int_equal(wire_decode_message(head + PREFIX_SIZE, size, &in), -EBADMSG);
 	}
 }
@@ -196,7 +194,7 @@ static void a_header_that_is_cut_or_of_another_type_is_refused(void **state)
 static void flipped_bits_break_nothing(void **state)
 {
 	size_t refused = 0;
-	for (int type = MESSAGE_VOTE; type <= MESSAGE_TAKES_RESULT; type++) {
+	for (int type = MESSAGE_VOTE; type <= MESSAGE_LOCKS_RESULT; type++) {
 		struct message message = example((enum message_type)type), in;
 		unsigned char head[WIRE_HEAD_SIZE_MAX];
 		size_t size = wire_encode_message(&message, head) - PREFIX_SIZE;
@@ -209,7 +207,7 @@ static void flipped_bits_break_nothing(void **state)
 			int rc = wire_decode_message(copy, size, &in);
 			assert_true(rc == 0 || rc == -EBADMSG);
 			if (rc == 0)
-				assert_in_range(in.type, MESSAGE_VOTE, MESSAGE_TAKES_RESULT);
+				assert_in_range(in.type, MESSAGE_VOTE, MESSAGE_LOCKS_RESULT);
 			refused += rc != 0;
 			free(copy);
 		}

@@ -217,7 +217,7 @@ static void go_without(struct locker *locker, struct node *node)
 {
 	struct sim *sim = locker->sim;
 	const bool lost = locker->lock.state == SERVICE_LOCK_OVER && locker->lock.status != -ESHUTDOWN;
-	if (locker->step == LOCKER_DONE || sim->schedule.calm || world_chance(&sim->world, lost ? 400 : 30)) {
+	if (sim->schedule.calm || (lost && world_chance(&sim->world, 400))) {
 		leave(locker, false);
 		return;
 	}
@@ -235,9 +235,9 @@ static void go_on(struct locker *locker, struct node *node)
 	struct sim *sim = locker->sim;
 	struct world *world = &sim->world;
 	const bool counts = locker->lock.mode == SERVICE_LOCK_EXCLUSIVE && locker->step != LOCKER_DONE;
-	if (!sim->schedule.calm && world_chance(world, 40)) {
+	if (!sim->schedule.calm && world_chance(world, 60)) {
 		/* Its connection breaks, or it is suspended. */
-		locker->away_us = world->now_us + (world_chance(world, 150) ? world_between(world, 0, AWAY_US) : 0);
+		locker->away_us = world->now_us + (world_chance(world, 120) ? world_between(world, 0, AWAY_US) : 0);
 		leave(locker, true);
 	} else if (locker->lock.state != SERVICE_LOCK_HELD) {
 		return;
