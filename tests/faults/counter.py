@@ -61,9 +61,13 @@ class Client:
         until(lambda: os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG), STUCK_S, f"{self} gets the lock")
 
     def thaw(self):
-        """Lets it write, and gives the attempt once that has ended."""
-        name = list(self.attempts())[-1]
         os.killpg(self.process.pid, signal.SIGCONT)
+
+    def last_name(self):
+        return list(self.attempts())[-1]
+
+    def await_answer(self, name):
+        """Gives that attempt once it has ended."""
         until(lambda: self.attempts()[name].outcome != counter_check.BEGUN, STUCK_S, f"{self} has an answer")
         return self.attempts()[name]
 
@@ -97,47 +101,56 @@ def survived(fault):
     """Makes a fault that a lock has to survive."""
     def meet(test):
         holder = test.freeze()
+        name = holder.last_name()
         fault(test)
-        if (attempt := holder.thaw()).outcome != DONE:
+        holder.thaw()
+        if (attempt := holder.await_answer(name)).outcome != DONE:
             raise AssertionError(f"{holder} has lost its lock: {attempt.error}")
     return meet
 
 
-def outlast(test, begin, end):
-    """The holder's member is away until others have added. Then the holder writes what it has computed before.
-    It is a shell, because a write in place would fail without any fence."""
-    holder = test.freeze(counter_client.SHELL_KINDS)
-    begin(holder.machine)
+def outlast(test, begin, end, kinds=(*counter_client.SHELL_KINDS, "replace")):
+    """The holder's member is away until others have added, and the holder's write must fail. No such holder writes in
+    place, since that would fail without any fence."""
+    holder = test.freeze(kinds)
+    name = holder.last_name()
+    begin(holder)
     since_ns = time.monotonic_ns()
     for client in test.adders:
         if client.machine is not holder.machine:
             client.await_success(since_ns)
-    end(holder.machine)
-    if (attempt := holder.thaw()).outcome == DONE:
+    end(holder)
+    holder.thaw()
+    if (attempt := holder.await_answer(name)).outcome == DONE:
         raise AssertionError(f"{holder} has written without its lock")
     test.say(f"{holder} was told: {attempt.error}")
 
 
+def isolate(test, machine):
+    """None heals all links."""
+    for one in test.members():
+        one.cut_from([other for other in test.members() if (other is machine) != (one is machine)])
+
+
 def isolate_holder(test):
-    def cut(machine):
-        for one in test.members():
-            one.cut_from([other for other in test.members() if (other is machine) != (one is machine)])
+    outlast(test, lambda holder: isolate(test, holder.machine), lambda _: isolate(test, None))
 
-    def heal(_):
-        for one in test.members():
-            one.cut_from([])
 
-    outlast(test, cut, heal)
+def delay_holder(test):
+    """Its member takes the write while it still believes in the lock, so only the leader can refuse it."""
+    def begin(holder):
+        isolate(test, holder.machine)
+        holder.thaw()
+    outlast(test, begin, lambda _: isolate(test, None), ("replace",))
 
 
 def pause_holder(test):
-    """The member wakes up together with the holder, so it may not know yet that the lock is lost."""
-    outlast(test, lambda machine: machine.process.send_signal(signal.SIGSTOP),
-            lambda machine: machine.process.send_signal(signal.SIGCONT))
+    outlast(test, lambda holder: holder.machine.process.send_signal(signal.SIGSTOP),
+            lambda holder: holder.machine.process.send_signal(signal.SIGCONT))
 
 
 def crash_holder(test):
-    outlast(test, lambda machine: machine.kill(), lambda machine: machine.start())
+    outlast(test, lambda holder: holder.machine.kill(), lambda holder: holder.machine.start())
 
 
 FAULTS = {kind: nemesis.FAULTS[kind] for kind in ("kill", "kill_leader", "kill_all", "pause", "divide", "deafen",
@@ -145,7 +158,8 @@ FAULTS = {kind: nemesis.FAULTS[kind] for kind in ("kill", "kill_leader", "kill_a
 FAULTS |= {"hand_over": hand_over, "kill_clients": kill_clients, "kill_holder": kill_holder,
            "stop_holder": survived(lambda test: test.wait(test.dice.uniform(1, 15))),
            "transfer_holder": survived(nemesis.transfer), "hand_over_holder": survived(hand_over),
-           "isolate_holder": isolate_holder, "pause_holder": pause_holder, "crash_holder": crash_holder}
+           "isolate_holder": isolate_holder, "delay_holder": delay_holder, "pause_holder": pause_holder,
+           "crash_holder": crash_holder}
 
 
 class Harness(harness.Harness):

@@ -2,9 +2,10 @@
 
     counter_client.py KIND KEYS FOLDER CLIENT
 
-The kinds cp and tee run a shell under flock(1), and write with that program. The others keep one descriptor, write in
-place, and commit by the call that they are named after. The client ends when FOLDER/stop is there. If it finds
-FOLDER/CLIENT.trap, it removes that and stops its process group, with the lock held, between the read and the write.
+The kinds cp and tee run a shell under flock(1), and write with that program. The others lock a descriptor that they
+keep: fsync, unlock and close write in place and commit by that call, and replace opens the key again with O_TRUNC.
+The client ends when FOLDER/stop is there. If it finds FOLDER/CLIENT.trap, it removes that and stops its process
+group, with the lock held, between the read and the write.
 """
 
 import contextlib
@@ -20,7 +21,7 @@ from counter_check import BEGUN, DONE, REFUSED, UNKNOWN
 from machine import until
 
 SHELL_KINDS = {"cp": 'cp "$1.value" n', "tee": 'tee n < "$1.value" > /dev/null'}
-KINDS = (*SHELL_KINDS, "fsync", "unlock", "close")
+KINDS = (*SHELL_KINDS, "fsync", "unlock", "close", "replace")
 REFUSALS = (errno.ENOLCK, errno.EEXIST)  # of a write, after the lock was lost
 WRITE_FAILED = 3
 SCRIPT = f"""value=$(cat n) || exit 2
@@ -31,14 +32,14 @@ PAUSE_S = 0.2  # after a failure
 
 
 class Client:
-    """Its methods that add give the outcome and the error's text."""
+    """Its methods that add give the outcome and the error's text. They work in the folder, because after a crash a
+    path leads to a new mount, which knows nothing of the lock."""
 
     def __init__(self, kind, keys, own):
         self.kind, self.keys, self.own = kind, keys, own
         self.file = None
 
     def by_shell(self, name):
-        """It runs in the folder: after a crash a path leads to a new mount, which knows nothing of the lock."""
         command = ["flock", "n", "sh", "-c", SCRIPT.replace("WRITE", SHELL_KINDS[self.kind]), "sh", self.own, name]
         try:
             result = subprocess.run(command, cwd=self.keys, env=os.environ | {"LC_ALL": "C"}, stderr=subprocess.PIPE,
@@ -55,34 +56,44 @@ class Client:
         if file is not None:
             os.close(file)
 
+    def stop_if_trapped(self):
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(f"{self.own}.trap")
+            os.killpg(0, signal.SIGSTOP)
+
+    def write(self, value):
+        if self.kind == "replace":
+            with open("n", "wb") as file:
+                file.write(value)
+                file.flush()
+                self.stop_if_trapped()
+            return
+        self.stop_if_trapped()
+        os.pwrite(self.file, value, 0)
+        if self.kind == "fsync":
+            os.fsync(self.file)
+        elif self.kind == "unlock":
+            fcntl.flock(self.file, fcntl.LOCK_UN)
+        else:
+            self.close()
+
     def by_descriptor(self, name):
-        written = False
+        outcome = REFUSED
         try:
             if self.file is None:
-                self.file = os.open(f"{self.keys}/n", os.O_RDWR)
+                os.chdir(self.keys)
+                self.file = os.open("n", os.O_RDWR)
             fcntl.flock(self.file, fcntl.LOCK_EX)
             count = int(os.pread(self.file, 100, 0).split()[0])
-            with contextlib.suppress(FileNotFoundError):
-                os.unlink(f"{self.own}.trap")
-                os.killpg(0, signal.SIGSTOP)
-            written = True
-            os.pwrite(self.file, f"{count + 1:9} {name}\n".encode(), 0)
-            if self.kind == "fsync":
-                os.fsync(self.file)
-            elif self.kind == "unlock":
+            outcome = UNKNOWN
+            self.write(f"{count + 1:9} {name}\n".encode())
+            outcome = DONE
+            if self.kind in ("fsync", "replace"):
                 fcntl.flock(self.file, fcntl.LOCK_UN)
-            else:
-                self.close()
         except OSError as error:
             with contextlib.suppress(OSError):
                 self.close()
-            return UNKNOWN if written and error.errno not in REFUSALS else REFUSED, error.strerror
-        if self.kind == "fsync":
-            try:
-                fcntl.flock(self.file, fcntl.LOCK_UN)
-            except OSError:
-                with contextlib.suppress(OSError):
-                    self.close()
+            return REFUSED if outcome == UNKNOWN and error.errno in REFUSALS else outcome, error.strerror
         return DONE, ""
 
 
