@@ -58,12 +58,12 @@ class Locks(ServedTest):
         prepare(self.clients[0])
         self.let_lead(self.member)
         self.first = next(self.clients[0].clog.Watch(clog_pb2.WatchRequest())).leader
-        self.a, self.b = self.mount("a"), self.mount("b")
+        self.a, self.b = self.new_mount("a"), self.new_mount("b")
         write(self.a.key, b"0")
 
-    def mount(self, name):
+    def new_mount(self, name):
         one = Mount(name, ",".join(map(self.served, (1, 2, 3))), self.folder("app"))
-        self.addCleanup(one.close)
+        self.members.append(one)
         one.launch()
         until(lambda: mounts(one.mount), 60, "clog has mounted")
         return one
