@@ -191,8 +191,9 @@ ROWS = {
               log("ProduceByKey", records=[{"attributes": {"key": b"new"}}]),
               log("ProduceFenced", records=[{"attributes": {"key": b"new"}}], by_key=True)],
         clog=on_log("key put new v --if-absent", "key rename k new")),
-    "lock a key": Row(given="compact", grpc=[log("Lock", token=7, key=b"k")]),
-    "list the locks": Row(given="compact", http=get(L, "/locks"), grpc=[log("ListLocks")], clog=on_log("key locks")),
+    "lock a key": Row(given="compact", mount=[("flock", "LOG/keys/k")], grpc=[log("Lock", token=7, key=b"k")]),
+    "list the locks": Row(given="compact", mount=cat("LOG/", "locks"), http=get(L, "/locks"), grpc=[log("ListLocks")],
+                          clog=on_log("key locks")),
 
     "list readers and groups, with their offsets and settings": Row(
         mount=[("ls", "LOG/readers"), *cat(FOLDER, "offset lag skipped delivery keep paused")],

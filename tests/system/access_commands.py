@@ -2,6 +2,7 @@
 
 import contextlib
 import errno
+import fcntl
 import http.client
 import os
 import pathlib
@@ -77,6 +78,13 @@ def use_file(verb, path, text=""):
             if verb == "poll" and select.select([file], [], [], 0)[0]:
                 raise OSError(errno.EACCES, "woken")
             file.read(1 if verb == "cat" else 0)
+    elif verb == "flock":
+        try:
+            file = open(path, "rb")
+        except OSError:  # a producer can only create a key
+            file = open(path + "2", "wb")
+        with file:
+            fcntl.flock(file, fcntl.LOCK_EX)
     elif verb == "mv":
         os.rename(path, path + "2")
     else:

@@ -61,8 +61,8 @@ class Locks(ServedTest):
         self.a, self.b = self.new_mount("a"), self.new_mount("b")
         write(self.a.key, b"0")
 
-    def new_mount(self, name):
-        one = Mount(name, ",".join(map(self.served, (1, 2, 3))), self.folder("app"))
+    def new_mount(self, name, servers=None):
+        one = Mount(name, servers or ",".join(map(self.served, (1, 2, 3))), self.folder("app"))
         self.members.append(one)
         one.launch()
         until(lambda: mounts(one.mount), 60, "clog has mounted")
@@ -141,6 +141,10 @@ class Locks(ServedTest):
     def test_they_outlast_a_silent_leader(self):
         self.addCleanup(self.members[0].process.send_signal, signal.SIGCONT)
         self.outlast(lambda: (self.members[0].process.send_signal(signal.SIGSTOP), self.served_by_another(self.clients[2])))
+
+    def test_they_outlast_a_restart_of_their_only_server(self):
+        self.a, self.b = self.new_mount("c", "local/n2"), self.new_mount("d", "local/n2")
+        self.outlast(lambda: (self.members[1].stop(), self.members[1].start()))
 
     def test_they_outlast_hand_overs_of_both_mounts(self):
         self.outlast(lambda: (self.a.hand_over(), self.b.hand_over()))
