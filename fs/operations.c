@@ -89,7 +89,7 @@ static void on_init(void *userdata, struct fuse_conn_info *connection)
 	connection->want &= ~(uint32_t)(FUSE_CAP_ASYNC_DIO | FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_READDIRPLUS |
 	                                FUSE_CAP_READDIRPLUS_AUTO | FUSE_CAP_SPLICE_READ | FUSE_CAP_SPLICE_WRITE |
 	                                FUSE_CAP_SPLICE_MOVE);
-	/* The link append rotates (alias.h), and mount/connection.c asks for flock(2) by itself. */
+	/* The link append rotates (alias.h), and mount/handshake.c asks for flock(2) by itself. */
 	connection->want &= ~(uint32_t)(FUSE_CAP_CACHE_SYMLINKS | FUSE_CAP_FLOCK_LOCKS);
 }
 

@@ -7,6 +7,7 @@
 #include "fs/keys/keys.h"
 #include "fs/locks/locks.h"
 #include "fs/mount/answers.h"
+#include "fs/mount/handshake.h"
 #include "fs/mount/kernel.h"
 #include "fs/mount/mounts.h"
 
@@ -39,7 +40,7 @@ __attribute__((format(printf, 2, 0))) static void log_line(enum fuse_log_level l
 	              OBSERVE_TEXT("text", complaint));
 }
 
-/* ---- The kernel's first request ---- */
+/* ---- libfuse's reads and writes ---- */
 
 static ssize_t receive(int fd, void *buffer, size_t size, void *userdata)
 {
@@ -71,74 +72,6 @@ static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userda
 	}
 	fs->first_answer_size = (uint32_t)size;
 	return (ssize_t)size;
-}
-
-/* libfuse asks for as many pages as make FS_PIECE_SIZE bytes: only 16 of 64 KiB. Returns false if the answer lets the
- * kernel cut records all the same, as one before Linux 4.20 does. */
-static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
-{
-	char *const place = answer + sizeof(struct fuse_out_header);
-	struct fuse_init_out init;
-	if (size < sizeof(struct fuse_out_header) + sizeof init)
-		return false;
-	memcpy(&init, place, sizeof init);
-	init.max_pages = KERNEL_PIECE_PAGES;
-	memcpy(place, &init, sizeof init);
-	return (init.flags & FUSE_MAX_PAGES) != 0 && init.max_write == FS_PIECE_SIZE;
-}
-
-/* Gives libfuse the first request, and its answer in *answer. Returns the answer's size, or 0 if it is of no use. */
-static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char answer[static KEEP_REQUEST_SIZE])
-{
-	fs->first_answer = answer;
-	fs->first_answer_size = 0;
-	fuse_session_process_buf(fs->session, request);
-	fs->first_answer = NULL;
-	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
-}
-
-/* Gives the flags of an answer to the first request, after adding some. */
-static uint32_t add_flags(char answer[static KEEP_REQUEST_SIZE], uint32_t more)
-{
-	char *const place = answer + sizeof(struct fuse_out_header) + offsetof(struct fuse_init_out, flags);
-	uint32_t flags;
-	memcpy(&flags, place, sizeof flags);
-	flags |= more;
-	memcpy(place, &flags, sizeof flags);
-	return flags;
-}
-
-/* Asks for flock(2), and lets several lookups into a folder at a time, which libfuse 3.14 never asks for: otherwise those
- * behind one that waits cannot be killed. The kept answer has neither, so that an older clogd can go on with the mount. */
-static bool send_first(const struct fs *fs)
-{
-	struct keep_head *const head = fs->keep.head;
-	char answer[KEEP_REQUEST_SIZE];
-	memcpy(answer, head->answer, sizeof answer);
-	add_flags(answer, FUSE_PARALLEL_DIROPS | FUSE_FLOCK_LOCKS);
-	head->sends_flock = true;
-	return write(fuse_session_fd(fs->session), answer, head->answer_size) == (ssize_t)head->answer_size;
-}
-
-static int begin(struct fs *fs, struct clog_error *err)
-{
-	struct keep_head *const head = fs->keep.head;
-	int size;
-	do
-		size = fuse_session_receive_buf(fs->session, &fs->request);
-	while (size == -EINTR);
-	if (size <= 0 || (size_t)size > sizeof head->init)
-		return clog_error_set(err, -EPROTO, "/dev/fuse: the kernel has not begun the mount as it should");
-	memcpy(head->init, fs->request.mem, (size_t)size);
-	head->init_size = (uint32_t)size;
-	head->answer_size = answer_first(fs, &(struct fuse_buf){.mem = fs->request.mem, .size = (size_t)size},
-	                                 head->answer);
-	if (head->answer_size == 0)
-		return clog_error_set(err, -EINVAL, "/dev/fuse: this kernel would cut writes below 1 MiB");
-	if (!send_first(fs))
-		return clog_error_set(err, -EPROTO,
-		                      "/dev/fuse: the kernel does not take the answer to its first request");
-	return 0;
 }
 
 /* ---- Mounting ---- */
@@ -235,7 +168,7 @@ int connection_make(struct fs *fs, const struct fs_options *options, struct clog
 	if (rc == 0)
 		rc = mount_session(fs, options, err);
 	if (rc == 0)
-		rc = begin(fs, err);
+		rc = handshake_begin(fs, err);
 	if (rc == 0)
 		return 0;
 	if (fs->session != NULL) {
@@ -265,18 +198,10 @@ void connection_end(struct fs *fs)
 
 static int take_session(struct fs *fs, const struct fs_options *options)
 {
-	struct keep_head *const head = fs->keep.head;
-	char request[KEEP_REQUEST_SIZE], answer[KEEP_REQUEST_SIZE] = {0};
 	int rc = new_session(fs, options);
 	if (rc == 0)
 		rc = use_descriptor(fs, options->left->device);
-	if (rc != 0)
-		return rc;
-	memcpy(request, head->init, head->init_size);
-	const uint32_t size = answer_first(fs, &(struct fuse_buf){.mem = request, .size = head->init_size}, answer);
-	add_flags(answer, add_flags(head->answer, 0) & FUSE_FLOCK_LOCKS);
-	/* What the kernel was told holds for the life of the mount: one with fewer pages is not continued. */
-	return size == head->answer_size && memcmp(answer, head->answer, size) == 0 ? 0 : -EPROTO;
+	return rc != 0 ? rc : handshake_repeat(fs);
 }
 
 /* After a crash the kernel must send again what the dead process has read, or its callers would wait for ever. */
@@ -392,9 +317,8 @@ void connection_process(struct fs *fs, const struct fuse_buf *request)
 void connection_serve(struct fs *fs, const struct fuse_buf *request)
 {
 	const uint32_t opcode = ((const struct fuse_in_header *)request->mem)->opcode;
-	/* 0.4.0 would forget the locks, and fail every flock(2). From now on it makes a new mount instead. */
 	if (opcode == FUSE_SETLK || opcode == FUSE_SETLKW)
-		add_flags(fs->keep.head->answer, FUSE_FLOCK_LOCKS);
+		handshake_note_flock(fs);
 	fs->at_hand = request->mem;
 	fuse_session_process_buf(fs->session, request);
 	fs->at_hand = NULL;

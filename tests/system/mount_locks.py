@@ -160,14 +160,25 @@ class OtherFiles(Locking, member.MemberTest):
     def test_they_outlast_a_crash(self):
         self.try_restart(self.paths[0], lambda: self.crash(self.member))
 
+    def test_a_lock_is_free_when_its_close_returns(self):
+        """Also behind many other closes, which the kernel reports later."""
+        with open(self.paths[0], "rb", buffering=0) as next_one:
+            for _ in range(20):
+                files = [os.open(self.paths[0], os.O_RDONLY) for _ in range(200)]
+                fcntl.flock(files[-1], EX)
+                for file in files:
+                    os.close(file)
+                self.assertEqual([outcome(fcntl.flock, next_one, one) for one in (EX | NB, UN)], [0, 0])
+
     def test_their_number_is_limited(self):
         lockers = self.lockers(self.paths[0], LOCAL_SHARE // 2048)
-        for locker in lockers:
-            locker.send(f"[libc.flock(os.open({self.member.path('log/append')!r}, 0), {SH}) for _ in range(2048)]")
+        for offset, locker in enumerate(lockers):
+            write(self.member.path("log/append"))
+            locker.send(f"[libc.flock(os.open('{self.mount}/records/{offset}', 0), {SH}) for _ in range(2048)]")
         self.assertEqual({locker.outcome() for locker in lockers}, {0})
         self.assertEqual(lockers[0].flock(SH), errno.ENOLCK)
         lockers[1].kill()
-        until(lambda: lockers[0].flock(SH) == 0, what="the locks of the killed process have ended")
+        self.assertEqual(lockers[0].flock(SH), 0)
 
     def test_a_waiter_does_not_hold_up_a_stop(self):
         holder, waiter = self.lockers(self.paths[0], 2)

@@ -1,0 +1,98 @@
+#include "fs/mount/handshake.h"
+
+#include "base/error/error.h"
+#include "fs/mount/kernel.h"
+
+#include <errno.h>
+#include <linux/fuse.h>
+#include <string.h>
+#include <unistd.h>
+
+/* libfuse asks for as many pages as make FS_PIECE_SIZE bytes: only 16 of 64 KiB. Returns false if the answer lets the
+ * kernel cut records all the same, as one before Linux 4.20 does. */
+static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
+{
+	char *const place = answer + sizeof(struct fuse_out_header);
+	struct fuse_init_out init;
+	if (size < sizeof(struct fuse_out_header) + sizeof init)
+		return false;
+	memcpy(&init, place, sizeof init);
+	init.max_pages = KERNEL_PIECE_PAGES;
+	memcpy(place, &init, sizeof init);
+	return (init.flags & FUSE_MAX_PAGES) != 0 && init.max_write == FS_PIECE_SIZE;
+}
+
+/* Gives libfuse the first request, and its answer in *answer. Returns the answer's size, or 0 if it is of no use. */
+static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char answer[static KEEP_REQUEST_SIZE])
+{
+	fs->first_answer = answer;
+	fs->first_answer_size = 0;
+	fuse_session_process_buf(fs->session, request);
+	fs->first_answer = NULL;
+	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
+}
+
+/* Gives the flags of an answer to the first request, after adding some. */
+static uint32_t add_flags(char answer[static KEEP_REQUEST_SIZE], uint32_t more)
+{
+	char *const place = answer + sizeof(struct fuse_out_header) + offsetof(struct fuse_init_out, flags);
+	uint32_t flags;
+	memcpy(&flags, place, sizeof flags);
+	flags |= more;
+	memcpy(place, &flags, sizeof flags);
+	return flags;
+}
+
+/* Sends the kept answer with some additions. The kept one lacks them, so that an older clogd can go on with the mount. */
+static bool send_first(const struct fs *fs)
+{
+	struct keep_head *const head = fs->keep.head;
+	char answer[KEEP_REQUEST_SIZE];
+	struct fuse_init_out init;
+	memcpy(answer, head->answer, sizeof answer);
+	memcpy(&init, answer + sizeof(struct fuse_out_header), sizeof init);
+	/* libfuse 3.14 never asks for parallel lookups. Without them, those behind one that waits cannot be killed. */
+	init.flags |= FUSE_PARALLEL_DIROPS | FUSE_FLOCK_LOCKS;
+	/* Past this number the kernel holds back the last closes, and a flock(2) could overtake the end of a lock. It
+	 * lowers the number for a mount without privileges. */
+	init.max_background = UINT16_MAX;
+	memcpy(answer + sizeof(struct fuse_out_header), &init, sizeof init);
+	head->sends_flock = true;
+	return write(fuse_session_fd(fs->session), answer, head->answer_size) == (ssize_t)head->answer_size;
+}
+
+int handshake_begin(struct fs *fs, struct clog_error *err)
+{
+	struct keep_head *const head = fs->keep.head;
+	int size;
+	do
+		size = fuse_session_receive_buf(fs->session, &fs->request);
+	while (size == -EINTR);
+	if (size <= 0 || (size_t)size > sizeof head->init)
+		return clog_error_set(err, -EPROTO, "/dev/fuse: the kernel has not begun the mount as it should");
+	memcpy(head->init, fs->request.mem, (size_t)size);
+	head->init_size = (uint32_t)size;
+	head->answer_size = answer_first(fs, &(struct fuse_buf){.mem = fs->request.mem, .size = (size_t)size},
+	                                 head->answer);
+	if (head->answer_size == 0)
+		return clog_error_set(err, -EINVAL, "/dev/fuse: this kernel would cut writes below 1 MiB");
+	if (!send_first(fs))
+		return clog_error_set(err, -EPROTO,
+		                      "/dev/fuse: the kernel does not take the answer to its first request");
+	return 0;
+}
+
+int handshake_repeat(struct fs *fs)
+{
+	struct keep_head *const head = fs->keep.head;
+	char request[KEEP_REQUEST_SIZE], answer[KEEP_REQUEST_SIZE] = {0};
+	memcpy(request, head->init, head->init_size);
+	const uint32_t size = answer_first(fs, &(struct fuse_buf){.mem = request, .size = head->init_size}, answer);
+	add_flags(answer, add_flags(head->answer, 0) & FUSE_FLOCK_LOCKS);
+	return size == head->answer_size && memcmp(answer, head->answer, size) == 0 ? 0 : -EPROTO;
+}
+
+void handshake_note_flock(struct fs *fs)
+{
+	add_flags(fs->keep.head->answer, FUSE_FLOCK_LOCKS);
+}
