@@ -48,6 +48,15 @@ class Member(member.MemberTest):
         self.assertEqual(self.shell(f"mkdir mnt/cfg; echo 1 > mnt/cfg/compact; {get}; echo theirs > {key}\n"
                                     f"{put} > /dev/null; cat {key}"), b"theirs\n")
 
+    def test_a_fencing_token_is_the_version_of_the_holders_own_write(self):
+        script, = [script for script, _ in at_a_member("docs/guide/values.md") if "token=" in script]
+        self.member = self.new_member("myhost", "--grpc", "127.0.0.1:8400")
+        self.member.start()
+        self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; clog cluster raise")
+        rival = "echo theirs | clog --log cfg key put nightly > /dev/null && cat mnt/cfg/keys/nightly > /dev/null"
+        for token in 0, 2:
+            self.assertIn(b" token = %d " % token, self.shell(script.replace("token=", f"{rival} && token=")))
+
 
 if __name__ == "__main__":
     machines.main()
