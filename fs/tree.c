@@ -109,7 +109,8 @@ static int attributes(struct fs *fs, uint64_t node, struct stat *attr)
 		rc = text_render(fs, node, &text, &size);
 		if (rc == 0)
 			free(text);
-		/* grep takes a file that shrinks between its fstat(2) and its lseek(2) for one with a hole, and so for binary. */
+		/* grep takes a file that shrinks between its fstat(2) and its lseek(2) for one with a hole, and
+		 * so for binary. */
 		if (rc == 0 && kind == NODE_METRICS)
 			size = fs->metrics_size = size > fs->metrics_size ? size : fs->metrics_size;
 	} else if (kind == NODE_READER_FOLLOW) {

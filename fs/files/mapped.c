@@ -234,11 +234,12 @@ static void look_at(struct fs *fs, struct mapped_file *file, void *now_ms)
 
 bool mapped_look(struct fs *fs, uint64_t now_ms)
 {
-	if (fs->mapped == NULL || !fs->mapped->has_idle || fs->draining || fs->leaving)
+	struct mapped *const mapped = fs->mapped;
+	if (mapped == NULL || !mapped->has_idle || fs->draining || fs->leaving)
 		return false;
-	fs->mapped->has_idle = false;
+	mapped->has_idle = false;
 	visit_all(fs, look_at, &now_ms);
-	return fs->mapped->has_idle;
+	return mapped->has_idle;
 }
 
 /* ---- Requests ---- */

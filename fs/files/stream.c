@@ -1,7 +1,7 @@
 /* stream: all records joined.
  *
- * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is fetched and
- * checked right after the answer, while the caller wakes up and works on it. */
+ * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is
+ * fetched and checked right after the answer, while the caller wakes up and works on it. */
 #include "fs/files/stream_inode.h"
 
 #include <errno.h>

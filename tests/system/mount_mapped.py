@@ -1,5 +1,6 @@
 """Programs that have mapped a part or a record while the log is trimmed."""
 
+import contextlib
 import hashlib
 import mmap
 import os
@@ -92,6 +93,18 @@ class Mapped(member.MemberTest):
             write(self.member.path("log/first"), b"%d" % offset)
             watcher.wait_for(f"delete {removed:020}.log")
 
+    @contextlib.contextmanager
+    def events_held(self):
+        """Stops the member's child that raises inotify events."""
+        pid = self.member.process.pid
+        children = map(int, read(f"/proc/{pid}/task/{pid}/children").split())
+        toucher, = (child for child in children if read(f"/proc/{child}/comm") == b"clog-inotify\n")
+        os.kill(toucher, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.kill(toucher, signal.SIGCONT)
+
     def served(self):
         return int(read(self.member.path("status/metrics")).split(b"\nclog_read_bytes_total ")[1].split()[0])
 
@@ -179,7 +192,13 @@ class Mapped(member.MemberTest):
         cached, cold = self.touched(0, 279), self.touched(0, 279)
         self.assertTrue(cached.reads())
         self.assertLess(self.member.anonymous_kib() - before, 72 << 10)
-        self.trim(100, 0)
+        with Watcher(os.path.dirname(self.part(0))) as watcher:
+            self.shell("echo more >> mnt/log/lines")
+            watcher.wait_for(f"modify {borders[-1]:020}.log")  # the first event starts that child
+            with self.events_held():  # so that the kernel drops the name first, and the event needs a lookup
+                write(self.member.path("log/first"), b"100")
+                until(lambda: not os.path.exists(self.part(0)))
+            watcher.wait_for(f"delete {0:020}.log")
         self.assertTrue(cached.reads(cache="warm"))
         cached.close()
         self.assertTrue(cold.reads(page_after(100 * SIZE)))
