@@ -46,10 +46,11 @@ def case(script, records=None, **more):
     CASES.append(Case(script, records, **more))
 
 
-def in_shells(script, records=None, **more):
+def in_shells(script, records=None, without=None, **more):
     """A case for each shell. $SH starts another shell of that kind."""
     for shell in SHELLS:
-        case(script, records, shell=shell, **more)
+        if shell != without:
+            case(script, records, shell=shell, **more)
 
 
 def by_rename(temporary, value, key="a"):

@@ -12,9 +12,9 @@ NGINX = """echo "pid pid; events {} include $PWD/keys/*.conf;" > conf; echo '# s
 try() { nginx -p . -e errors -c conf -qT 2> /dev/null | grep site || echo refused; }; try; pause; try; pause; try"""
 
 
-def killed(command):
+def killed(command, **more):
     in_shells(f"exec 2> /dev/null; {command} || echo failed; head -qn 1 keys/* other/*", [],
-              output="failed\nold\nold\n")
+              output="failed\nold\nold\n", **more)
 
 
 def cut(script, output, records=(), options=()):
@@ -30,7 +30,11 @@ killed("$SH -c 'echo half; cat pause; kill -9 $$' > keys/a")
 killed("$SH -c 'exec > keys/b; cat text pause; kill -9 $$'")
 killed("$SH -c '{ echo half; cat pause; kill -9 $$; } >> keys/a'")
 killed("$SH -c 'cat text pause; kill -9 $$' > keys/a")
-killed(f"/usr/bin/timeout 5m $SH -c 'cat text pause; {EXPIRE}' > keys/a")  # not busybox's own
+TIMEOUT = f"/usr/bin/timeout 5m $SH -c 'cat text pause; {EXPIRE}' > keys/a"  # not busybox's own
+killed(TIMEOUT, without="mksh")
+# A shell that catches the signal and exits has finished, as on ext4. mksh always does so.
+case(TIMEOUT + "; echo $?", shell="mksh")
+in_shells("$SH -c 'trap \"exit 1\" TERM; echo half; kill $$; echo more' > keys/a; echo $?")
 case("mkfifo in; tee keys/a keys/b < in > seen & exec 3> in; echo half >&3; await grep -qs half seen; echo more >&3; "
      "await grep -q more seen; pause; kill $!; wait; ls keys", [], output="a\n")
 case(f"exec 2> /dev/null; {CREATING}; pause; kill $!; wait; {CREATE}", [("b", NEW)], output="")

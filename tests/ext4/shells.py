@@ -1,6 +1,6 @@
 """Redirections, in each shell."""
 
-from cases import NEW, OLD, TEXT, by_rename, in_shells
+from cases import NEW, OLD, TEXT, by_rename, case, in_shells
 
 INNER = "{ echo one; echo note >&2; echo two; } > keys/a"
 
@@ -47,9 +47,10 @@ seen("$SH -c 'echo one; echo note >&2; cat pause; echo two' > keys/a", like=INNE
 seen("{ echo note >&2; pause; echo one; } > keys/a")
 
 # Descriptors that stay open
-seen("exec 3> keys/a; echo one >&3; pause; echo two >&3; exec 3>&-", like=INNER)
-seen("exec 3>> keys/a; cat text >&3; pause; cat text >&3; exec 3>&-", like=INNER)
-seen("exec 3<> keys/a; pause; printf N >&3; exec 3>&-")
+for opening in ("exec 3> keys/a; echo one >&3; pause; echo two >&3",
+                "exec 3>> keys/a; cat text >&3; pause; cat text >&3", "exec 3<> keys/a; pause; printf N >&3"):
+    seen(opening + "; exec 3>&-", like=INNER, without="mksh")
+    case(opening + "; exec 3>&-", like=INNER, shell="mksh")  # it keeps a duplicate until it exits
 in_shells("exec 3> keys/a; exec 4>&3 3>&-; pause; echo one >&4")
 in_shells("exec > keys/a; echo one; cat text; pause; echo two")
 in_shells("exec 3< keys/a; echo new > other/b; mv other/b other/a; pause; cat - keys/a <&3", by_rename("b", NEW))

@@ -96,7 +96,9 @@ class Thread:
             getattr(self, name)()
         except OSError as error:
             if error.errno not in ALLOWED[name]:
-                print(name, errno.errorcode[error.errno])
+                print(name, error)
+        except AssertionError as error:
+            print(name, error)
 
     def run(self, halfway):
         for step in range(STEPS):
@@ -116,7 +118,6 @@ def main():
     barrier = threading.Barrier(THREADS, pause)
     threads = [threading.Thread(target=Thread(f"{sys.argv[1]} {number}").run, args=(barrier.wait,))
                for number in range(THREADS)]
-    threading.excepthook = lambda failure: (print(repr(failure.exc_value)), barrier.abort())
     for thread in threads:
         thread.start()
     for thread in threads:
