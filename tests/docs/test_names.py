@@ -37,7 +37,7 @@ WORDS = set(re.findall(r"\w+", "\n".join([*CODE.values(), *STEMS]))) | {
     stem.removesuffix("_test").replace("/", "_") for stem in STEMS}
 FOREIGN = {"sys_admin", "linux_immutable",
            "CMOCKA_TEST_ABORT", "ec_paramgen_curve", "--cpp", "--gdb", "--cert", "--key", "group_wait", "--from-file",
-           "--reset-then-reuse-values", "--set-json", "--raw", "--ignore-not-found",
+           "--reset-then-reuse-values", "--set-json", "--raw", "--ignore-not-found", "--no-mmap",
            "--wait", "--replicas", "--for", "--timeout", "--strip-components",
            "--no-overwrite-dir", "--force-confold", "--branch", "--enable-static", "--disable-shared", "--disable-uv",
            "--subnet", "--network", "--rm", "--now", "--only-values", "SASL_PLAINTEXT",

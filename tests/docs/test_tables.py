@@ -50,6 +50,7 @@ LIMITS = {
         "writes waiting": "COUNT_MAX_DEFERRED SIZE_MAX_DEFERRED SIZE_MAX_DEFERRED*LONG_TIMEOUT_FACTOR",
         "files open": "KEEP_FILES_MAX",
         "open `stream`": "STREAM_OPENS_MAX",
+        "copies of": "MAPPED_SIZE_MAX MAPPED_FILES_MAX",
         "open `take`": "JOB_SLOTS_MAX",
         "readers of": "STREAM_AHEAD_COUNT AHEAD_MS",
         "versions of": "WATCHED_FILES_MAX-2",
