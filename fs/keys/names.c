@@ -174,12 +174,6 @@ static void reply_node(struct fs *fs, fuse_req_t req, struct key_node *node, str
 	reply_entry(req, node->state.id, &attr);
 }
 
-static void refuse(struct fs *fs, fuse_req_t req, int error)
-{
-	visits_end(fs, req, NULL);
-	reply_error(req, error);
-}
-
 /* source: how the lookup has learnt the version, if not from the leader. */
 enum source { FROM_LEADER, FROM_LISTING, FROM_MEMORY };
 
@@ -188,7 +182,7 @@ static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const str
 {
 	struct key_node *const node = visits_choose(fs, req, log, name, &stamp);
 	if (node == NULL) {
-		refuse(fs, req, -ENOMEM);
+		reply_error(req, -ENOMEM);
 		return;
 	}
 	node->visits.confirmed = source == FROM_LEADER;
@@ -210,7 +204,7 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 	else if (hidden && caller != NULL && caller->written == keys_hash_name(log, name))
 		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size}, FROM_MEMORY);
 	else
-		refuse(fs, req, hidden ? move_absence(fs, req, log, name) : -ENOENT);
+		reply_error(req, hidden ? move_absence(fs, req, log, name) : -ENOENT);
 }
 
 static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
@@ -230,7 +224,7 @@ static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	} else if (status == -ENOENT || keys_is_blind(status)) {
 		reply_absent(fs, req, log, &query->name, status != -ENOENT);
 	} else {
-		refuse(fs, req, status);
+		reply_error(req, status);
 	}
 }
 

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #define VISITS_COUNT 8192U  /* that are remembered. Without its visit a request counts as direct */
-#define RETRIES_COUNT 1024U /* threads that retry an open. Past that an open may mix a node's files */
+#define RETRIES_COUNT 8192U /* threads that retry an open. Past that an open may mix a node's files */
 #define CALL_MS 1000U       /* that the requests of one system call are taken to span */
 #define STAT_MS 10000U      /* between a stat(2) and the open that gets its generation */
-#define RETRY_MS 60000U     /* after which another thread may take a retry's place */
+#define RETRY_MS 30000U     /* until a retry is over that has come to no open, as when the key is gone */
 #define GENERATIONS 64U     /* that are used again. Further ones follow the version */
 
 struct visit {
@@ -67,7 +67,8 @@ static struct retry *retry_of(const struct fs *fs, fuse_req_t req)
 
 bool visits_is_retry(const struct fs *fs, fuse_req_t req)
 {
-	return keys_pid(req) != 0 && retry_of(fs, req)->thread == keys_pid(req);
+	const struct retry *const retry = retry_of(fs, req);
+	return retry->thread == keys_pid(req) && now_of(fs) < retry->until_ms;
 }
 
 void visits_retry(struct fs *fs, fuse_req_t req)
@@ -105,8 +106,7 @@ static uint32_t wanted_by(const struct fs *fs, fuse_req_t req, uint64_t hash)
 	const struct visit *const visit = visit_of(fs, req, hash);
 	if (visit == NULL || now_of(fs) - visit->since_ms >= STAT_MS)
 		return 0;
-	/* A lookup that gives another node is repeated, and a refused open has asked for attributes, too. */
-	return visit->shown == 0 || visits_is_retry(fs, req) ? visit->wanted : visit->shown;
+	return visit->shown != 0 ? visit->shown : visit->wanted; /* the kernel repeats a lookup that gives another node */
 }
 
 /* ---- Lookups and attributes ---- */
@@ -233,6 +233,7 @@ bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool wri
 	if (keys_pid(req) == 0 || visits_is_retry(fs, req) || visits_is_direct(fs, req, node) ||
 	    fits(fs, req, node, writes, version))
 		return true;
+	visit_of(fs, req, node->hash)->shown = 0; /* that was the check of its mode, and no stat(2) */
 	visits_retry(fs, req);
 	if (node->visits.visitor == keys_pid(req))
 		node->visits.visitor_until_ms = 0;
