@@ -53,9 +53,9 @@ static void tell_lost(const struct lock *lock, int status)
 /* Without a leader, those behind the lock would only wait for the same answer, one after another. */
 static void refuse_followers(const struct lock *first)
 {
-	for (struct lock *lock = TAILQ_FIRST(&first->name->locks), *next; lock != NULL; lock = next) {
+	for (struct lock *lock = TAILQ_FIRST(&first->name->queue), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_name);
-		if (lock->state == LOCK_QUEUED && lock->reach != LOCK_LOCAL && !lock->call->waits)
+		if (lock->reach != LOCK_LOCAL && !lock->call->waits)
 			flock_queue_end(lock, -EHOSTUNREACH);
 	}
 }

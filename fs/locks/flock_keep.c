@@ -104,6 +104,7 @@ static int load(struct fs *fs, struct keep_file *file)
 	if (rc != 0)
 		return rc;
 	lock->kept = file;
+	flock_table_admit(lock);
 	lock->state = kept->state == KEEP_LOCK_LOST ? LOCK_LOST : LOCK_HELD;
 	lock->claim.token = kept->token;
 	lock->claim.grant = kept->grant;

@@ -26,6 +26,8 @@ struct obstacles {
 
 void flock_queue_move(struct lock *lock, enum lock_state state)
 {
+	if (lock->state == LOCK_QUEUED)
+		flock_table_admit(lock);
 	STATE_MOVE(moves, lock->state, state);
 	assert((lock->call != NULL) == (state == LOCK_ASKED));
 	assert(state != LOCK_LOST || lock->reach == LOCK_LOCAL);
@@ -119,13 +121,13 @@ static bool try_lock(struct lock *lock, struct obstacles *obstacles)
 static void advance(struct lock_name *name)
 {
 	struct obstacles obstacles = {0};
-	struct lock *lock, *next;
-	TAILQ_FOREACH(lock, &name->locks, in_name)
-	if (lock->state != LOCK_QUEUED)
+	/* One lasting lock of flock(2) stands for all the rest, which may be thousands. */
+	for (const struct lock *lock = TAILQ_FIRST(&name->admitted);
+	     lock != NULL && (obstacles.lasting & ~STATE(SERVICE_LOCK_CREATION)) == 0; lock = TAILQ_NEXT(lock, in_name))
 		note(&obstacles, lock);
-	for (lock = TAILQ_FIRST(&name->locks); lock != NULL; lock = next) {
+	for (struct lock *lock = TAILQ_FIRST(&name->queue), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_name);
-		if (lock->state == LOCK_QUEUED && !try_lock(lock, &obstacles))
+		if (!try_lock(lock, &obstacles))
 			return; /* the name has changed, and gets another turn */
 	}
 }

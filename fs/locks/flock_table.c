@@ -54,7 +54,8 @@ static struct lock_name *name_for(struct fs *fs, const struct lock_plan *plan)
 	*name = (struct lock_name){.node = plan->node, .log = plan->log, .key_size = plan->key.size};
 	if (plan->key.size > 0)
 		memcpy(name->key, plan->key.data, plan->key.size);
-	TAILQ_INIT(&name->locks);
+	TAILQ_INIT(&name->queue);
+	TAILQ_INIT(&name->admitted);
 	LIST_INSERT_HEAD(&fs->locks->names[bucket_of(plan->node + plan->log, plan->key)], name, link);
 	return name;
 }
@@ -92,17 +93,27 @@ int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, s
 		gate_init(&caller, "mount", fs->service, fs->auth, &plan->user, NULL);
 		gate_worker(&caller, plan->pid, &lock->claim.holder);
 	}
-	TAILQ_INSERT_TAIL(&lock->name->locks, lock, in_name);
+	TAILQ_INSERT_TAIL(&lock->name->queue, lock, in_name);
 	TAILQ_INSERT_TAIL(&fs->locks->all, lock, in_all);
 	LIST_INSERT_HEAD(&fs->locks->owners[lock->owner % LOCKS_BUCKETS], lock, in_owner);
 	*added = lock;
 	return 0;
 }
 
+void flock_table_admit(struct lock *lock)
+{
+	TAILQ_REMOVE(&lock->name->queue, lock, in_name);
+	if (lock->claim.mode == SERVICE_LOCK_CREATION)
+		TAILQ_INSERT_HEAD(&lock->name->admitted, lock, in_name);
+	else
+		TAILQ_INSERT_TAIL(&lock->name->admitted, lock, in_name);
+}
+
 void flock_table_remove(struct lock *lock)
 {
+	struct lock_list *const list = lock->state == LOCK_QUEUED ? &lock->name->queue : &lock->name->admitted;
 	flock_table_note_change(lock->fs, lock->name);
-	TAILQ_REMOVE(&lock->name->locks, lock, in_name);
+	TAILQ_REMOVE(list, lock, in_name);
 	TAILQ_REMOVE(&lock->fs->locks->all, lock, in_all);
 	LIST_REMOVE(lock, in_owner);
 	assert(lock->pins == 0);
@@ -119,7 +130,7 @@ void flock_table_note_change(struct fs *fs, struct lock_name *name)
 
 void flock_table_tidy(struct lock_name *name)
 {
-	if (name->changed || !TAILQ_EMPTY(&name->locks))
+	if (name->changed || !TAILQ_EMPTY(&name->queue) || !TAILQ_EMPTY(&name->admitted))
 		return;
 	LIST_REMOVE(name, link);
 	free(name);

@@ -62,8 +62,8 @@ static void take(struct fs *fs, fuse_req_t req, const struct lock_plan *plan, co
 	}
 	/* The kernel lets no waiter in between. */
 	if (converts && plan->node != 0) {
-		TAILQ_REMOVE(&lock->name->locks, lock, in_name);
-		TAILQ_INSERT_HEAD(&lock->name->locks, lock, in_name);
+		TAILQ_REMOVE(&lock->name->queue, lock, in_name);
+		TAILQ_INSERT_HEAD(&lock->name->queue, lock, in_name);
 	}
 	if (plan->reach != LOCK_LOCAL || fs->patience_ms != 0)
 		session_look(fs);
@@ -143,7 +143,7 @@ int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uin
 	*token = 0;
 	if (name == NULL)
 		return 0;
-	TAILQ_FOREACH(lock, &name->locks, in_name)
+	TAILQ_FOREACH(lock, &name->admitted, in_name)
 	{
 		if (lock->claim.mode == SERVICE_LOCK_CREATION || lock->ended)
 			continue;

@@ -20,13 +20,16 @@ enum lock_reach {
 	LOCK_OFFERED, /* the service has it */
 };
 
+TAILQ_HEAD(lock_list, lock);
+
 /* What is locked: a key, or the node of another file. It exists while it has locks, or has changed. */
 struct lock_name {
 	LIST_ENTRY(lock_name) link;
 	STAILQ_ENTRY(lock_name) change;
-	TAILQ_HEAD(, lock) locks; /* in the order of arrival */
-	bool changed;             /* it is in locks.changes */
-	uint64_t node;            /* 0: it is a key */
+	struct lock_list queue;    /* the QUEUED ones, in the order of arrival */
+	struct lock_list admitted; /* all others, of which no two conflict. A creation comes first */
+	bool changed;              /* it is in locks.changes */
+	uint64_t node;             /* 0: it is a key */
 	uint32_t log;
 	uint32_t key_size;
 	char key[];
@@ -68,7 +71,7 @@ struct locks {
 	LIST_HEAD(, lock_name) names[LOCKS_BUCKETS];
 	LIST_HEAD(, lock) owners[LOCKS_BUCKETS];
 	LIST_HEAD(, lock) pinned;
-	TAILQ_HEAD(, lock) all;            /* in the order of arrival */
+	struct lock_list all;              /* in the order of arrival */
 	STAILQ_HEAD(, lock_name) changes;  /* names whose queues have to be looked at */
 	STAILQ_HEAD(, lock_call) answers;  /* calls that are decided */
 	struct quota local_pool, key_pool; /* of LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
@@ -98,6 +101,8 @@ struct lock *flock_table_next(const struct fs *fs, uint64_t node, uint64_t owner
 struct lock *flock_table_owned(const struct fs *fs, uint64_t node, uint64_t owner, bool creation);
 /* Adds a QUEUED lock at the end of its name's queue. With `limited`, -ENOLCK past its user's share. -ENOMEM. */
 int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, struct lock **added);
+/* Moves a lock out of its name's queue, as its state ceases to be QUEUED. */
+void flock_table_admit(struct lock *lock);
 /* Frees a lock, and leaves its name changed. */
 void flock_table_remove(struct lock *lock);
 void flock_table_note_change(struct fs *fs, struct lock_name *name);

@@ -25,7 +25,7 @@ def put(value):
     os.pwrite(fd, value, 0)
     os.fsync(fd)
 def open_file(path, flags):
-    opened = os.open(path, flags)
+    opened = os.open(path, flags, 0o644)
     os.dup2(opened, fd)
     os.close(opened)
 fd = {DESCRIPTOR}

@@ -172,9 +172,8 @@ class OtherFiles(Locking, member.MemberTest):
 
     def test_their_number_is_limited(self):
         lockers = self.lockers(self.paths[0], LOCAL_SHARE // 2048)
-        for offset, locker in enumerate(lockers):
-            write(self.member.path("log/append"))
-            locker.send(f"[libc.flock(os.open('{self.mount}/records/{offset}', 0), {SH}) for _ in range(2048)]")
+        for locker in lockers:
+            locker.send(f"[libc.flock(os.open({self.paths[1]!r}, 0), {SH}) for _ in range(2048)]")
         self.assertEqual({locker.outcome() for locker in lockers}, {0})
         self.assertEqual(lockers[0].flock(SH), errno.ENOLCK)
         lockers[1].kill()
@@ -234,6 +233,18 @@ class AtAMember(Locking, member.MemberTest):
         self.assert_listed(self.second, ("k", "exclusive", "held", holder.pid))
         self.run_program(["flock", "-n", self.second + "/cfg/keys/k", "true"], status=1)
         self.assertEqual(holder.put(b"newer"), 0)
+
+    def test_a_creation_and_a_flock_do_not_exclude_each_other(self):
+        self.create()
+        path = self.keys.path("new")
+        creator = Locker(self, path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
+        self.assertEqual(creator.flock(EX | NB), 0)
+        self.member.hand_over()
+        self.assert_listed(self.second, ("new", "creation", "held", creator.pid), ("new", "exclusive", "held", creator.pid))
+        for mount in self.mount, self.second:
+            self.assertEqual(outcome(write, mount + "/cfg/keys/new", b"", os.O_CREAT | os.O_EXCL), errno.EEXIST)
+        creator.kill()
+        self.assert_listed(self.second)
 
     def test_a_user_gets_only_a_share_of_the_locks(self):
         path = self.create()
