@@ -167,7 +167,8 @@ static bool is_served(void *arg)
 
 static bool is_elsewhere(void *arg)
 {
-	return is_served(arg) && row_of(((struct mine *)arg)->lock.token)->server != &world->servers[0];
+	const struct row *row = row_of(((struct mine *)arg)->lock.token);
+	return row != NULL && is_served(arg) && row->server != &world->servers[0];
 }
 
 static bool is_unserved(void *arg)
@@ -192,11 +193,17 @@ static void take(struct mine *mine, char key)
 	assert_int_equal(outcome(mine), 0);
 }
 
+static uint64_t grant_of(const struct mine *mine)
+{
+	const struct row *row = row_of(mine->lock.token);
+	return row != NULL ? row->grant : 0;
+}
+
 static void assert_still_held(const struct mine *mine)
 {
 	assert_int_equal(mine->lock.state, SERVICE_LOCK_HELD);
 	assert_int_equal(mine->calls, 1);
-	assert_int_equal(row_of(mine->lock.token)->grant, mine->lock.grant);
+	assert_int_equal(grant_of(mine), mine->lock.grant);
 }
 
 static int set_up(void **state)
@@ -312,7 +319,7 @@ static void a_grant_counts_only_with_a_lease(void **state)
 	set_leases(0);
 	ask(&a, 'k', true);
 	far_until(world, was_asked, &(unsigned){questions + 3});
-	assert_int_not_equal(row_of(a.lock.token)->grant, 0);
+	assert_int_not_equal(grant_of(&a), 0);
 	assert_int_equal(a.calls, 0);
 	set_leases(LONG_MS);
 	assert_int_equal(outcome(&a), 0);
@@ -322,7 +329,7 @@ static void a_lock_that_the_leader_has_given_away_is_not_resumed(void **state)
 {
 	take(&a, 'k');
 	far_cut(&world->servers[0]);
-	remove_row(row_of(a.lock.token));
+	row_count = 0;
 	far_until(world, is_over, &a);
 	assert_int_equal(a.lock.status, -ENOLCK);
 }

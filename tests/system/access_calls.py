@@ -114,8 +114,8 @@ ROWS = {
         mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x")],
         http=['POST / {"record":{"value":"eA=="}}', f'POST {L}/records [{{"value":"eA=="}}]', f"POST {L}/lines {{}}"],
         grpc=[("OpenSession", {"key": 7}),
-              *(log(method, record=ONE) for method in ("Produce", "ProduceTo", "ProduceAttributed", "ProduceStream",
-                                                      "ProduceFenced"))],
+              *(log(method, record=ONE)
+                for method in ("Produce", "ProduceTo", "ProduceAttributed", "ProduceFenced", "ProduceStream"))],
         kafka=[("produce", "LOG", batch(record(b"x"))), ("new_producer",)], clog=on_log("append")),
     "read records, and ask for a log's ends or retention alone": Row(
         mount=[*cat("LOG/", "first next retention stream records/1"), ("poll", "LOG/follow"),

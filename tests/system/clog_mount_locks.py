@@ -105,8 +105,8 @@ class Locks(ServedTest):
     def test_locks_exclude_each_other_and_are_listed(self):
         shared = [self.hold(one, fcntl.LOCK_SH) for one in (self.a, self.b)]
         self.assertEqual(outcome(self.hold, self.members[1]), "EAGAIN")
-        self.assertRegex(read(self.b.mount + "/cfg/locks").decode(),
-                         rf"^(mode=shared state=held member=n\d user=cert:app pid={os.getpid()} since=\S+ key=k\n){{2}}$")
+        line = rf"mode=shared state=held member=n\d user=cert:app pid={os.getpid()} since=\S+ key=k\n"
+        self.assertRegex(read(self.b.mount + "/cfg/locks").decode(), f"^{line}{line}$")
         for file in shared:
             fcntl.flock(file, fcntl.LOCK_UN)
         until(lambda: not listed(self.clients[0]))
@@ -140,7 +140,8 @@ class Locks(ServedTest):
 
     def test_they_outlast_a_silent_leader(self):
         self.addCleanup(self.members[0].process.send_signal, signal.SIGCONT)
-        self.outlast(lambda: (self.members[0].process.send_signal(signal.SIGSTOP), self.served_by_another(self.clients[2])))
+        self.outlast(lambda: (self.members[0].process.send_signal(signal.SIGSTOP),
+                              self.served_by_another(self.clients[2])))
 
     def test_they_outlast_a_restart_of_their_only_server(self):
         self.a, self.b = self.new_mount("c", "local/n2"), self.new_mount("d", "local/n2")

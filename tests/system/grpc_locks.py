@@ -139,8 +139,8 @@ class OneMember(Lockers, MemberTest):
         self.assertEqual((one.attempt(), listed(self.client), self.clog()), ("EPROTONOSUPPORT", [], b""))
         self.assertEqual(self.shell("cat mnt/status/level"), b"4\n")
         self.shell("echo 5 > mnt/status/level; mkdir mnt/gone")
-        self.assertEqual([one.attempt(log="none"), one.attempt(log_id=9), one.attempt(grant=9), one.attempt(b"k" * 255)],
-                         ["EIDRM", "EIDRM", "ENOLCK", "HELD"])
+        self.assertEqual([one.attempt(log="none"), one.attempt(log_id=9), one.attempt(grant=9),
+                          one.attempt(b"k" * 255)], ["EIDRM", "EIDRM", "ENOLCK", "HELD"])
         lock = one.take(log="gone")
         self.assertEqual(one.attempt(token=lock["token"]), "EINVAL")
         self.shell("rmdir mnt/gone")
@@ -171,8 +171,9 @@ class OneMember(Lockers, MemberTest):
         until(lambda: listed(self.client) == [(b"a", True), (b"a", False), (b'b \n"\xff', True)])
         rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json
         self.assertEqual(rows, {"locks": list(map(json.loads, self.clog("--json").splitlines())), "omitted": 0})
-        self.assertEqual([[row[name] for name in ("name", "mode", "state", "member", "user", "pid")] for row in rows["locks"]],
-                         [["a", "shared", "held", "one", "user:0", 8], ["a", "exclusive", "waiting", "one", "user:0", 9],
+        self.assertEqual([list(row.values())[:-1] for row in rows["locks"]],
+                         [["a", "shared", "held", "one", "user:0", 8],
+                          ["a", "exclusive", "waiting", "one", "user:0", 9],
                           ['b %0A"%FF', "exclusive", "held", "one", "user:0", 7]])
         self.assertEqual(self.clog().decode().splitlines(), [
             "mode={mode} state={state} member={member} user={user} pid={pid} since={since} key={name}".format(**row)
@@ -184,7 +185,8 @@ class OneMember(Lockers, MemberTest):
         self.assertEqual({answer.event for answer, _ in zip(one.stream, locks[1:])}, {clog_pb2.LockResponse.HELD})
         self.assertEqual(other.attempt(), "EOVERFLOW")
         answer = self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"))
-        self.assertEqual(([row.key for row in answer.locks], answer.value), ([lock["key"] for lock in locks[:1024]], 4096))
+        self.assertEqual(([row.key for row in answer.locks], answer.value),
+                         ([lock["key"] for lock in locks[:1024]], 4096))
         rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json
         self.assertEqual((len(rows["locks"]), rows["omitted"]), (1024, 3072))
         self.assertEqual(len(self.clog(quiet=False).splitlines()), 1024)

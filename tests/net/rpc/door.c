@@ -386,7 +386,8 @@ void door_answer(struct door *door)
 	}
 	while (door->command_count > 0) {
 		struct service_command *asked = door->commands[--door->command_count];
-		asked->value = asked->kind == SERVICE_FIND_HOLDERS || asked->kind == SERVICE_FIND_LOCKS ? 0 : door->count;
+		const bool has_rows = asked->kind == SERVICE_FIND_HOLDERS || asked->kind == SERVICE_FIND_LOCKS;
+		asked->value = has_rows ? 0 : door->count;
 		asked->status = door->command_failure;
 		asked->cb(asked, asked->arg);
 	}
