@@ -172,16 +172,20 @@ static void confirm(struct locker *locker, struct wish *wish)
 
 /* ---- Answers ---- */
 
+/* The lock has to be asked for again. */
+static void doubt(struct wish *wish)
+{
+	wish->granted = false;
+	if (wish->lock->grant == 0) /* the caller never had it, so it cannot lose it */
+		wish->grant = 0;
+}
+
 static void abandon(struct locker *locker)
 {
 	struct wish *wish;
 	exchange_cancel(&locker->exchange);
-	TAILQ_FOREACH(wish, &locker->locks, link)
-	{
-		wish->granted = false;
-		if (wish->lock->grant == 0) /* the caller never had it, so it cannot lose it */
-			wish->grant = 0;
-	}
+	TAILQ_FOREACH (wish, &locker->locks, link)
+		doubt(wish);
 	client_soon(locker->exchange.client);
 }
 
@@ -201,13 +205,14 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 		confirm(locker, wish);
 	} else if (wish != NULL && response->event == EVENT(ENDED)) {
 		const int status = service_error_named(response->error, strlen(response->error))->code;
-		if (wish->granted && wish->lock->grant == 0 && status == -ENOLCK) { /* as in abandon */
-			wish->granted = false;
-			wish->grant = 0;
-			say(locker, wish, ACTION(LOCK));
+		const bool resuming = !wish->granted && wish->grant != 0;
+		if (status != -ENOLCK || resuming || wish->lock->state == SERVICE_LOCK_OVER) {
+			finish(wish->lock, status != 0 ? status : -EPROTO);
 			return;
 		}
-		finish(wish->lock, status != 0 ? status : -EPROTO);
+		/* The leader may still have it: a former server may have read an old request, and taken it over. */
+		doubt(wish);
+		say(locker, wish, ACTION(LOCK));
 	}
 }
 

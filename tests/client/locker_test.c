@@ -334,6 +334,30 @@ static void a_lock_that_the_leader_has_given_away_is_not_resumed(void **state)
 	assert_int_equal(a.lock.status, -ENOLCK);
 }
 
+static void take_from_its_server(struct mine *mine)
+{
+	for (struct row *row = rows; row < rows + row_count; row++) {
+		if (row->token != mine->lock.token)
+			continue;
+		row->lock->state = SERVICE_LOCK_OVER;
+		row->lock->status = -ENOLCK;
+		row->lock->cb(row->lock, row->lock->arg);
+		break;
+	}
+	far_until(world, is_served, mine);
+}
+
+static void locks_that_only_their_server_has_lost_are_asked_for_again(void **state)
+{
+	take(&a, 'k');
+	ask(&b, 'k', true);
+	far_until(world, is_served, &b);
+	take_from_its_server(&a);
+	take_from_its_server(&b);
+	assert_still_held(&a);
+	assert_int_equal(b.calls, 0);
+}
+
 static void a_lock_that_stays_is_resumed_by_the_next_client_and_others_end(void **state)
 {
 	take(&a, 'k');
@@ -433,6 +457,7 @@ int main(void)
 		TEST(a_lock_that_nobody_confirms_is_lost),
 		TEST(a_grant_counts_only_with_a_lease),
 		TEST(a_lock_that_the_leader_has_given_away_is_not_resumed),
+		TEST(locks_that_only_their_server_has_lost_are_asked_for_again),
 		TEST(a_lock_that_stays_is_resumed_by_the_next_client_and_others_end),
 		TEST(only_a_lock_that_does_not_wait_gives_up_without_a_server),
 		TEST(a_cluster_without_locks_says_so),

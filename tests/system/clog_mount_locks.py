@@ -8,7 +8,7 @@ import subprocess
 
 import unit_user
 from cluster import clog
-from grpc_locks import listed, prepare
+from grpc_locks import Lockers, listed, prepare
 from member import Member, main, mounts, read
 from served import ServedTest
 from stubs import clog_pb2
@@ -48,7 +48,7 @@ def write(path, text):
         file.write(text)
 
 
-class Locks(ServedTest):
+class Locks(Lockers, ServedTest):
     limit_s = 110
 
     def setUp(self):
@@ -142,6 +142,17 @@ class Locks(ServedTest):
         self.addCleanup(self.members[0].process.send_signal, signal.SIGCONT)
         self.outlast(lambda: (self.members[0].process.send_signal(signal.SIGSTOP),
                               self.served_by_another(self.clients[2])))
+
+    def test_a_server_that_wakes_up_does_not_take_a_lock_back(self):
+        """It then reads the request that the mount has since repeated elsewhere."""
+        file = self.open(self.a)
+        self.addCleanup(self.member.process.send_signal, signal.SIGCONT)
+        self.member.process.send_signal(signal.SIGSTOP)
+        fcntl.flock(file, fcntl.LOCK_EX)
+        self.member.process.send_signal(signal.SIGCONT)
+        until(lambda: self.leader(self.member) in ("n2", "n3"), 60, "n1 follows")
+        self.assertEqual(self.locker(self.clients[0]).attempt(), "EBUSY")  # behind all that n1 has told the leader
+        write(self.a.key, b"1")
 
     def test_they_outlast_a_restart_of_their_only_server(self):
         self.a, self.b = self.new_mount("c", "local/n2"), self.new_mount("d", "local/n2")
