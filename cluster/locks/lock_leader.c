@@ -256,7 +256,7 @@ void lock_leader_receive(struct cluster *cluster, const struct message *message)
 		take_row(cluster, session, &row);
 	if (begins)
 		end_orphans(cluster);
-	if (session->echo == 0 && session->count > 0) {
+	if (session->echo == 0 && (head.flags & LOCK_ASKS) != 0) {
 		session->stamp_ms = head.stamp_ms;
 		session->echo = echo_want(cluster);
 	}

@@ -343,7 +343,8 @@ void lock_member_advance(struct cluster *cluster)
 	else if (!lock_rows_pending(&member->rows) && now_ms < member->sent_ms + cluster->election_ms)
 		return;
 	const bool complete = now_ms >= cluster->start_ms + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
+	const uint64_t flags = (complete ? LOCK_COMPLETE : 0) | (member->count > 0 ? LOCK_ASKS : 0);
 	member->sent_ms = now_ms;
 	locking_send(cluster, member->leader, &(struct message){.type = MESSAGE_LOCKS, .round = member->epoch},
-	             &member->rows, &(struct lock_head){++member->sent, now_ms, complete ? LOCK_COMPLETE : 0});
+	             &member->rows, &(struct lock_head){++member->sent, now_ms, flags});
 }

@@ -10,6 +10,7 @@
 #include "service/locks.h"
 
 #define LOCK_COMPLETE 1U /* the member has run so long that no lock of its previous process can still be resumed */
+#define LOCK_ASKS 2U     /* it has locks, and wants an answer: that renews its lease, or shows that it has missed one */
 
 struct lock_head {
 	uint64_t number;   /* 0 from the leader: the member has to begin a new epoch */

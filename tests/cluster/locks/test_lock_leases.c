@@ -95,6 +95,20 @@ static void a_lock_moves_to_another_member_whose_former_one_cannot_end_it(void *
 	assert_int_equal(second.status, -ENOLCK);
 }
 
+static void a_member_that_a_waiter_has_left_does_not_take_its_lock_back(void **state)
+{
+	locked_found(3);
+	locked_take(0, &first);
+	ASK(1, &second, "k", EXCLUSIVE, .waits = true);
+	several_settle(&several);
+	several_lose(&several, 0, MESSAGE_LOCKS_RESULT, 1);
+	ASK(2, &third, "k", EXCLUSIVE, .waits = true, .token = second.token);
+	locked_end(0, &first);
+	assert_true(second.state == SERVICE_LOCK_WAITING && third.state == SERVICE_LOCK_HELD);
+	several_pass(&several, LOCKED_LEASE_MS);
+	assert_true(second.status == -ENOLCK && third.state == SERVICE_LOCK_HELD);
+}
+
 static void a_lock_that_stays_outlasts_an_election_and_ends_after_a_lease(void **state)
 {
 	locked_found(3);
@@ -145,6 +159,23 @@ static void a_new_leader_waits_for_the_lease_of_the_old_one(void **state)
 	locked_found(3);
 	locked_take(0, &first);
 	ASK(locked_lead_without(0), &second, "k", EXCLUSIVE, .waits = true);
+	expect_passed_on(&first, &second);
+}
+
+static bool lose_answers_to_1(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 1 && message->type == MESSAGE_LOCKS_RESULT;
+}
+
+static void a_holder_that_has_missed_its_new_grant_is_told_before_the_lock_passes_on(void **state)
+{
+	locked_found(3);
+	locked_take(1, &first);
+	several.filter = lose_answers_to_1;
+	several_elect(&several, 2);
+	several_settle(&several);
+	several_elect(&several, 0);
+	ASK(2, &second, "k", EXCLUSIVE, .waits = true);
 	expect_passed_on(&first, &second);
 }
 
@@ -255,10 +286,12 @@ int main(void)
 		several_test(the_next_process_of_any_member_resumes_a_lock),
 		several_test(a_member_that_stops_without_locks_leaves_no_grace),
 		several_test(a_lock_moves_to_another_member_whose_former_one_cannot_end_it),
+		several_test(a_member_that_a_waiter_has_left_does_not_take_its_lock_back),
 		several_test(a_lock_that_stays_outlasts_an_election_and_ends_after_a_lease),
 		several_test(a_change_waits_for_its_lock_to_be_resumed_and_holds_up_no_other),
 		several_test(a_member_that_is_cut_off_tells_its_holder_before_the_lock_passes_on),
 		several_test(a_new_leader_waits_for_the_lease_of_the_old_one),
+		several_test(a_holder_that_has_missed_its_new_grant_is_told_before_the_lock_passes_on),
 		several_test(a_lock_ends_when_its_member_is_removed),
 		several_test(a_deposed_leader_grants_nothing),
 		several_test(no_later_leader_adopts_a_lock_that_has_expired),

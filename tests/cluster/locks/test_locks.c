@@ -101,6 +101,8 @@ static void lost_messages_only_delay_a_lock(void **state)
 	several_lose(&several, 0, MESSAGE_LOCKS_RESULT, 3);
 	several_pass(&several, LOCKED_LEASE_MS / 2);
 	assert_int_equal(second.state, SERVICE_LOCK_HELD);
+	several_lose(&several, 0, MESSAGE_LOCKS_RESULT, 3);
+	assert_int_equal(locked_try(1, "k", SERVICE_LOCK_SHARED), -EBUSY);
 }
 
 static void locks_work_on_a_full_disk(void **state)
