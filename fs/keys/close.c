@@ -14,6 +14,8 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#define STANDARD_DESCRIPTORS 3U
+
 bool close_is_shell(pid_t caller)
 {
 	return process_is_shell(caller);
@@ -91,6 +93,9 @@ static enum process_answer is_still_open(pid_t caller, uint64_t command)
 /* For a shell that has written, and whose files cannot be seen. */
 static bool seems_closed(const struct key_file *file, const struct process_facts *facts)
 {
+	/* It has closed its output and kept no copy, as timeout(1) does at its end. */
+	if (facts->descriptors != 0 && facts->descriptors < STANDARD_DESCRIPTORS)
+		return true;
 	/* A script that was started with this file as its output closes it by exiting. */
 	if (facts->command != file->state.command)
 		return false;

@@ -310,11 +310,19 @@ static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	report(fs, req, change, status);
 }
 
+static bool is_spoiled(const struct key_node *node)
+{
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->handle.starters.interrupted && file->handle.kept->dirty)
+			return true;
+	return node->state.spoiled;
+}
+
 /* Renames a file that is only in this mount. */
 static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const struct service_key_name *to,
                     uint64_t expected, uint64_t replaced)
 {
-	if (node->state.spoiled || node->is_sent) {
+	if (is_spoiled(node) || node->is_sent) {
 		reply_error(req, node->is_sent ? -EBUSY : -EIO);
 		return;
 	}

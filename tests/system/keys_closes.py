@@ -22,7 +22,7 @@ from wait import stretched, until
 SHELLS = ("dash", "bash", "busybox", "zsh", "ksh", "mksh")
 KILLED = "was killed before it had closed the file"
 # Writes the first half of a file, says so, and hangs.
-RENDER = "/bin/echo head; echo > begun; sleep 600; /bin/echo tail\n"
+RENDER = "/bin/echo head; sh -c 'echo > begun; exec sleep 600'; /bin/echo tail\n"
 # Runs the lines of its input, and answers each with 0 or an errno.
 PUPPET = """
 import os, sys
@@ -50,7 +50,7 @@ class Closes(member.MemberTest):
         self.folder = self.member.folder
         self.keys = Keys(self.mount, "cfg").create()
         self.jobs = Keys(self.mount, "jobs").create(compact=False)
-        self.shell("ln -s mnt/cfg/keys keys; ln -s mnt/jobs/keys jobs; mkfifo begun go")
+        self.shell("ln -s mnt/cfg/keys keys; ln -s mnt/jobs/keys jobs; mkfifo go")
         self.keys.put("a", b"old")
         self.keys.news()
 
@@ -103,7 +103,8 @@ class Shells(Closes):
                 self.assertEqual(self.run_program([*command, "-c", script], quiet=False), b"1\n")
                 self.assertEqual(self.keys.news(), [("plain", b"1\n"), ("empty", b""), ("child", b"1\n"), *halves,
                                                     ("inner", both), ("child", None)])
-                self.assertEqual(self.jobs.news(), [(name, both) for name in ("inner", "open", "all", "only")])
+                # mksh keeps a duplicate after `exec 3>&-`, so that file comes last.
+                self.assertCountEqual(self.jobs.news(), [(name, both) for name in ("inner", "open", "all", "only")])
                 self.run_program(["sh", "-c", 'exec "$@" > keys/script', "-", *command, "inner"], quiet=False)
                 self.assertEqual(self.keys.news(), [("script", both)])
 
@@ -114,10 +115,9 @@ class Shells(Closes):
         self.keys.put("a", b"other")
         self.assertEqual(run("file.close()"), errno.EEXIST)
         if unit_user.WANTED and os.stat("/proc/self/fd").st_size == 0:
-            return  # before Linux 6.2 its job is appended after the close
+            return  # before Linux 6.2 the following are committed after their close
+        self.shell("timeout 600 sh -c 'echo 1; echo 2 > keys/a' > keys/a@1", status=125)
         self.assertEqual(run("file = open('jobs/a', 'wb', 0); file.write(b'x')"), 0)
-        write(self.jobs.log + "/first", b"0")
-        write(self.member.path("acl"), b"")
         os.rmdir(self.jobs.log)
         self.assertEqual(run("file.close()"), errno.EIDRM)
 
@@ -134,12 +134,15 @@ class Kills(Closes):
         super().setUp()
         write(self.folder + "/render", RENDER.encode(), os.O_CREAT)
 
+    def await_render(self):
+        until(lambda: outcome(os.unlink, self.folder + "/begun") == 0, what="the script has begun")
+
     def interrupt(self, script, shell="bash", meanwhile=lambda: None):
         """Runs a script in which timeout(1) expires once `render` has begun. `limit` stands for it."""
         limit = 'echo $$ > pid; exec timeout "$@"'
         write(self.folder + "/limit", limit.encode(), os.O_CREAT)
         child = self.spawn([shell, "-c", script.replace("limit", "sh limit")], stderr=subprocess.DEVNULL)
-        read(self.folder + "/begun")
+        self.await_render()
         meanwhile()
         os.kill(int(read(self.folder + "/pid")), signal.SIGALRM)
         return child.wait(stretched(30))
@@ -199,7 +202,7 @@ class Kills(Closes):
     def test_fsync_fails_and_a_close_waits_for_the_script(self):
         with open(self.keys.path("a"), "wb") as file:
             script = self.spawn(["sh", "render"], stdout=file, start_new_session=True)
-            read(self.folder + "/begun")
+            self.await_render()
             os.close(os.dup(file.fileno()))
             os.killpg(script.pid, signal.SIGKILL)
             script.wait()
@@ -207,8 +210,8 @@ class Kills(Closes):
         self.assert_dropped(1)
 
     def test_a_threaded_parent_counts_as_killed_only_if_it_was(self):
-        parent = ("import os, signal, subprocess, threading; subprocess.run(['echo', 'new']);"
-                  "threading.Thread(target=lambda: {}).start(); signal.pause()")
+        parent = ("import os, signal, subprocess, threading;"
+                  "threading.Thread(target=lambda: (subprocess.run(['echo', 'new']), {})).start(); signal.pause()")
         for end in ["os._exit(0)"] * 5 + ["os.kill(os.getpid(), 15)"]:
             self.run_program(["dash", "-c", '"$@" > keys/a; true', "-", sys.executable, "-c", parent.format(end)],
                              quiet=False)
@@ -290,6 +293,27 @@ class Removals(Closes):
         self.assertEqual([run_reader("os.unlink('mnt/log/retention')"), run_reader("os.unlink('mnt/acl')")],
                          [errno.EPERM, 0])
         self.assert_told(self.member, "list=no")
+
+
+class Renames(Closes):
+    def test_a_new_file_that_appends_replaces_its_target(self):
+        for value in b"new", b"":
+            with open(self.keys.path("b"), "ab", buffering=0) as file:
+                file.write(value)
+                os.rename(self.keys.path("b"), self.keys.path("a"))
+            self.assertEqual(self.keys.news(), [("a", value)])
+
+    def test_a_rename_takes_the_name_from_the_callers_draft(self):
+        for source, target, mode in ("a", "b", "wb"), ("b", "c", "xb"):
+            with open(self.keys.path(target), mode, buffering=0) as file:
+                file.write(b"draft")
+                os.rename(self.keys.path(source), self.keys.path(target))
+            self.assertEqual(self.keys.news(), [(target, b"old"), (source, None)])
+        with open(self.keys.path("c"), "wb") as displaced, open(self.keys.path("d"), "wb") as file:
+            displaced.write(b"draft")
+            file.write(b"new")
+            os.rename(self.keys.path("d"), self.keys.path("c"))
+        self.assertEqual(self.keys.news(), [("c", b"new")])
 
 
 class Rights(Closes):
