@@ -13,6 +13,7 @@
 #define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
 #define STAT_START_TIME 22
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
+#define FLAG_FORKED 0x40U    /* the kernel's PF_FORKNOEXEC */
 #define FLAG_SIGNALED 0x400U /* the kernel's PF_SIGNALED: a signal has ended this thread */
 #define DESCRIPTORS_MAX 1024U /* of a process, that are searched for a file */
 
@@ -139,6 +140,8 @@ static int run(const void *data, size_t size, struct buffer *answer)
 			find_exit(&facts);
 		return buffer_add(answer, &facts, sizeof facts);
 	}
+	if (question->name[0] == '\0')
+		facts.is_fork = (read_stat(facts.caller, STAT_FLAGS) & FLAG_FORKED) != 0;
 	if (question->start)
 		facts.start_ticks = read_stat(process_of(facts.caller), STAT_START_TIME);
 	if (question->inode != 0 || question->name[0] != '\0')

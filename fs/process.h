@@ -82,6 +82,7 @@ struct process_facts {
 	bool has_file_as_output;
 	enum process_answer shows_files; /* whether a probe can tell which files it has */
 	uint32_t descriptors;            /* how many are open; 0: unknown, as before Linux 6.2 */
+	bool is_fork;                    /* it has executed nothing since it was created */
 	bool duplicates;                 /* see process_note_duplicate */
 	bool killed;     /* it is exiting because a signal has ended its process */
 	int exit_status; /* as wait(2) gives it, but any signal may appear as SIGKILL; -1: unknown */
@@ -107,7 +108,10 @@ bool process_runs(pid_t caller, enum program_habit habit);
 uint64_t process_command(pid_t caller);
 /* Whether the caller is closing its files because a signal has ended its process. */
 bool process_was_killed(pid_t caller);
-/* After that: whether the signal may be the one by which exit(3) ends the other threads of a process. */
+/* Whether it is a shell that exits with 128 plus the number of a signal which asks it to end. mksh does that in place of
+ * dying by the signal. Only those who may trace it can see the status. */
+bool process_gives_way(pid_t caller);
+/* After process_was_killed: whether the signal may be the one by which exit(3) ends the other threads of a process. */
 bool process_may_have_exited(pid_t caller);
 
 #endif

@@ -16,9 +16,12 @@
 
 #define STANDARD_DESCRIPTORS 3U
 
+/* bash's child restores the signals before it redirects. */
 bool close_is_shell(pid_t caller)
 {
-	return process_is_shell(caller);
+	struct process_status status;
+	return process_is_shell(caller) ||
+	       (process_facts(caller)->is_fork && process_status(caller, &status) && process_is_shell(status.parent));
 }
 
 void close_spoil(struct key_file *file, int error, const char *reason)
@@ -109,7 +112,7 @@ static bool completes(const struct key_file *file, pid_t caller)
 	const struct key_file_state *const state = &file->state;
 	if (file->handle.kept->value > 0 || !writers_done(&state->writers, &file->handle.starters, caller))
 		return false;
-	const bool shell = process_is_shell(caller);
+	const bool shell = state->written ? process_is_shell(caller) : close_is_shell(caller);
 	if (state->written && !shell)
 		return true;
 	const enum process_answer open = is_still_open(caller, process_command(caller));

@@ -172,7 +172,7 @@ static void removed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	struct key_file *const draft = (struct key_file *)change->handle;
 	if (draft != NULL && status != 0 && status != -ENOENT)
 		draft->state.unlinked = false;
-	report(fs, req, change, status);
+	report(fs, req, change, draft != NULL && status == -ENOENT ? 0 : status);
 }
 
 static void remove_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
@@ -226,6 +226,13 @@ static bool is_unstored(struct fs *fs, fuse_req_t req, const struct key_file *dr
 	return caller != NULL && caller->is_unstored != 0;
 }
 
+/* Whether a new file was renamed over its present name. The key of that name has to go when the file leaves it. */
+static bool covers_key(const struct key_file *draft)
+{
+	return draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE && draft->state.exclusive &&
+	       draft->state.expected == SERVICE_VERSION_ANY && !draft->state.blind;
+}
+
 void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	struct key_node *const temporary = temporary_find(fs, req, log, name);
@@ -234,6 +241,8 @@ void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 	if (temporary != NULL) {
 		temporary_remove(fs, temporary);
 		reply_error(req, 0);
+	} else if (covers_key(draft)) {
+		remove_key(fs, req, log, name);
 	} else if (conditional && !is_unstored(fs, req, draft)) {
 		reply_error(req, -EPERM);
 	} else if (conditional || (draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE)) {
@@ -349,21 +358,35 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	calls_change(fs, req, change);
 }
 
+static void uncovered(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct key_node *const node = nodes_find(fs, change->node);
+	if (req == NULL || (status != 0 && status != -ENOENT))
+		report(fs, req, change, status);
+	else if (node == NULL || !temporary_is_incomplete(node))
+		reply_error(req, -EBUSY); /* it was committed under its old name meanwhile */
+	else
+		publish(fs, req, node, &change->to, change->change.to_version, change->replaced);
+}
+
+/* Renames a key; or removes one that a draft covers, and renames the draft. */
 static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
                        const struct service_key_name *to, uint64_t expected, uint64_t replaced)
 {
 	const struct key_file *const draft = names_draft(fs, req, log, from);
-	struct key_change *const change = calls_prepare(SERVICE_KEY_RENAME, log, NULL, 0);
+	const bool uncovers = covers_key(draft) && draft->handle.kept->dirty && draft->commit == NULL;
+	struct key_change *const change = calls_prepare(uncovers ? SERVICE_KEY_REMOVE : SERVICE_KEY_RENAME, log, NULL, 0);
 	if (change == NULL) {
 		reply_error(req, -ENOMEM);
 		return;
 	}
+	change->change.version = uncovers ? SERVICE_VERSION_SOME : SERVICE_VERSION_ANY;
 	change->change.to_version = expected;
 	change->name = *from;
 	change->to = *to;
 	change->node = draft != NULL ? draft->node->state.id : 0;
 	change->replaced = replaced;
-	change->answered = renamed;
+	change->answered = uncovers ? uncovered : renamed;
 	change_key(fs, req, change);
 }
 
@@ -389,7 +412,7 @@ void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 		return;
 	}
 	const uint64_t replaced_id = replaced != NULL ? replaced->state.id : 0;
-	if (local != NULL)
+	if (local != NULL && !covers_key(draft))
 		publish(fs, req, local, to, expected, replaced_id);
 	else
 		rename_key(fs, req, log, from, to, expected, replaced_id);

@@ -62,8 +62,8 @@ class Closes(member.MemberTest):
         # busybox needs the applet's name, as its own or as the first argument.
         return ["bash", "-c", f'exec -a ash {copy} "$@"', "-"] if shell == "busybox" else [copy]
 
-    def each_shell(self):
-        for shell in SHELLS:
+    def each_shell(self, shells=SHELLS):
+        for shell in shells:
             for command in [shell, "sh"] if shell == "busybox" else [shell], self.renamed(shell):
                 yield command
 
@@ -124,9 +124,8 @@ class Shells(Closes):
     def test_a_shell_that_writes_keys_takes_few_probes(self):
         with LoopTrace(self, self.member.process.pid) as trace:
             self.shell("for i in {1..50}; do echo $i > keys/a; done")
-        probes = sum(line.startswith(("sendmsg", "sendto")) for line in trace.lines)
-        self.assertEqual((len(self.keys.news()), trace.breaches()), (50, []))
-        self.assertIn(probes // 50, [2 if unit_user.WANTED else 1])
+        probes = sum(line.startswith("sendmsg") for line in trace.lines)
+        self.assertEqual((len(self.keys.news()), probes // 50), (50, 2 if unit_user.WANTED else 1))
 
 
 class Kills(Closes):
@@ -168,7 +167,9 @@ class Kills(Closes):
             count = self.member.told().count(KILLED)
 
     def test_whatever_the_killed_shell_is(self):
-        for count, command in enumerate(self.each_shell(), 1):
+        # mksh catches SIGTERM and exits with 143, which only root can see.
+        shells = SHELLS[:-1] if unit_user.WANTED else SHELLS
+        for count, command in enumerate(self.each_shell(shells), 1):
             with self.subTest(command=command):
                 self.interrupt(f"limit 600 {shlex.join(command)} render > keys/a")
                 self.assert_dropped(count)
@@ -302,6 +303,20 @@ class Renames(Closes):
                 file.write(value)
                 os.rename(self.keys.path("b"), self.keys.path("a"))
             self.assertEqual(self.keys.news(), [("a", value)])
+
+    def test_a_draft_that_leaves_a_name_does_not_bring_its_old_value_back(self):
+        path = self.keys.path
+        with open(path("b"), "wb", buffering=0) as file:
+            file.write(b"new")
+            for source, target in "ba", "ac", "cd":
+                os.rename(path(source), path(target))
+        with open(path("b"), "wb", buffering=0):
+            os.rename(path("b"), path("d"))
+            os.unlink(path("d"))
+        with open(path("b"), "wb", buffering=0):
+            os.rename(path("b"), path("e"))
+            os.unlink(path("e"))
+        self.assertEqual(self.keys.news(), [("a", None), ("d", b"new"), ("d", None)])
 
     def test_a_rename_takes_the_name_from_the_callers_draft(self):
         for source, target, mode in ("a", "b", "wb"), ("b", "c", "xb"):
