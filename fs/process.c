@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 #include <uv.h>
@@ -21,7 +20,6 @@
 #define KNOWN_SETS 256U
 #define KNOWN_WAYS 8U  /* callers in a set */
 #define KNOWN_MS 1000U /* for which facts are trusted: an id may be given to another process */
-#define SHELL_SIGNAL_BASE 128
 #define SIGNAL(number) (UINT64_C(1) << ((number) - 1))
 
 /* The kernel's struct pidfd_info, which older headers lack. */
@@ -311,14 +309,6 @@ uint64_t process_command(pid_t caller)
 bool process_was_killed(pid_t caller)
 {
 	return process_is_exiting(caller) && process_facts(caller)->killed;
-}
-
-bool process_gives_way(pid_t caller)
-{
-	const uint64_t requests = SIGNAL(SIGHUP) | SIGNAL(SIGINT) | SIGNAL(SIGQUIT) | SIGNAL(SIGTERM);
-	const int status = process_is_exiting(caller) ? process_facts(caller)->exit_status : -1;
-	const int number = status > 0 && WIFEXITED(status) ? WEXITSTATUS(status) - SHELL_SIGNAL_BASE : 0;
-	return number > 0 && number <= SIGTERM && (requests & SIGNAL(number)) != 0 && process_is_shell(caller);
 }
 
 bool process_may_have_exited(pid_t caller)

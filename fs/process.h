@@ -108,9 +108,6 @@ bool process_runs(pid_t caller, enum program_habit habit);
 uint64_t process_command(pid_t caller);
 /* Whether the caller is closing its files because a signal has ended its process. */
 bool process_was_killed(pid_t caller);
-/* Whether it is a shell that exits with 128 plus the number of a signal which asks it to end. mksh does that in place of
- * dying by the signal. Only those who may trace it can see the status. */
-bool process_gives_way(pid_t caller);
 /* After process_was_killed: whether the signal may be the one by which exit(3) ends the other threads of a process. */
 bool process_may_have_exited(pid_t caller);
 

@@ -52,7 +52,7 @@ void writers_wrote(struct writers *writers, struct starters *starters, pid_t cal
 
 bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller)
 {
-	if (!process_was_killed(caller) && !process_gives_way(caller))
+	if (!process_was_killed(caller))
 		return false;
 	const pid_t process = process_of(caller);
 	if (process == writers->opener)

@@ -62,8 +62,8 @@ class Closes(member.MemberTest):
         # busybox needs the applet's name, as its own or as the first argument.
         return ["bash", "-c", f'exec -a ash {copy} "$@"', "-"] if shell == "busybox" else [copy]
 
-    def each_shell(self, shells=SHELLS):
-        for shell in shells:
+    def each_shell(self):
+        for shell in SHELLS:
             for command in [shell, "sh"] if shell == "busybox" else [shell], self.renamed(shell):
                 yield command
 
@@ -167,11 +167,10 @@ class Kills(Closes):
             count = self.member.told().count(KILLED)
 
     def test_whatever_the_killed_shell_is(self):
-        # mksh catches SIGTERM and exits with 143, which only root can see.
-        shells = SHELLS[:-1] if unit_user.WANTED else SHELLS
-        for count, command in enumerate(self.each_shell(shells), 1):
+        for count, command in enumerate(self.each_shell(), 1):
             with self.subTest(command=command):
-                self.interrupt(f"limit 600 {shlex.join(command)} render > keys/a")
+                is_mksh = command in (["mksh"], self.renamed("mksh"))  # it catches SIGTERM, and exits by itself
+                self.interrupt(f"limit -s {'USR1' if is_mksh else 'TERM'} 600 {shlex.join(command)} render > keys/a")
                 self.assert_dropped(count)
 
     def test_the_file_counts_if_the_script_carries_on(self):
