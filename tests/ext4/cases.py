@@ -38,6 +38,9 @@ class Case:
     # The member of `keys` has these options, and is cut off from the first pause to the second.
     cut: tuple = None
 
+    def pauses(self):
+        return re.search(r"pause|threads-go|\$PROGRAMS", self.script) is not None
+
     def __str__(self):
         return f"{self.shell}: {self.script}"
 

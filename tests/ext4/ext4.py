@@ -218,7 +218,7 @@ class HandOver(Comparison, cluster.ClusterTest):
     election_ms = None
 
     def takes(self, case):
-        return super().takes(case) and re.search(r"pause|threads|\$PROGRAMS", case.script)
+        return super().takes(case) and case.pauses()
 
     def at_pause(self, number):
         for one in self.members:

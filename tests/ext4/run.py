@@ -4,6 +4,7 @@ import contextlib
 import errno
 import os
 import pathlib
+import select
 import signal
 import subprocess
 
@@ -13,7 +14,7 @@ from wait import until
 
 STEP_S = int(os.environ.get("CLOG_STEP_S", 40))  # from one pause to the next
 PRELUDE = """pause() { read -r nothing < pause || :; }
-await() { until "$@"; do read -rt 0.01 nothing <> idle; done; }
+await() { ms=0; until "$@"; do ms=$((ms < 500 ? ms + 5 : ms)); read -rt "$(printf 0.%03d $ms)" <> idle; done; }
 """
 
 
@@ -65,7 +66,11 @@ class Run:
         return self.paused is not None
 
     def has_ended(self):
-        return os.waitid(os.P_PID, self.child.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT) is not None
+        """Waits a moment for that, and does not reap the shell."""
+        with open(os.pidfd_open(self.child.pid), "rb", buffering=0) as process:
+            waiter = select.poll()
+            waiter.register(process, select.POLLIN)
+            return bool(waiter.poll(20 if self.case.pauses() else 1000))
 
     def has_paused(self):
         try:

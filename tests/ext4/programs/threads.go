@@ -78,7 +78,6 @@ func locked(path string) bool {
 func lockfile(path string) bool {
 	file, err := os.OpenFile(path+".lock", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if os.IsExist(err) {
-		<-time.After(5 * time.Millisecond)
 		return false
 	}
 	check(err)
@@ -109,9 +108,9 @@ func main() {
 	}
 	add := map[string]func(string) bool{"locked": locked, "lockfile": lockfile, "compare": compare}[os.Args[1]]
 	together(func(i int) {
-		for done := 0; done < turns; {
-			if add([]string{"keys/n", "other/n"}[i%2]) {
-				done++
+		for turn := 0; turn < turns; turn++ {
+			for tries := 0; !add([]string{"keys/n", "other/n"}[i%2]); tries++ {
+				<-time.After(time.Duration(5*tries) * time.Millisecond)
 			}
 		}
 	})

@@ -15,9 +15,9 @@ async function write() {
 }
 
 async function add(path) {
-  let file;
+  let file, tries = 0;
   while (!(file = await fs.open(`${path}.lock`, "wx").catch(error => { if (error.code != "EEXIST") throw error; })))
-    await timers.setTimeout(5);
+    await timers.setTimeout(5 * ++tries);
   const number = Number(await fs.readFile(path, "utf8"));
   if (number == 9) await fs.readFile("pause");
   await file.write(`${number + 1}\n`);

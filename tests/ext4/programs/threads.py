@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import itertools
 import mmap
 import os
 import subprocess
@@ -65,11 +66,11 @@ def locked():
 
 def lockfile():
     def add(path):
-        while True:
+        for tries in itertools.count(1):
             with contextlib.suppress(FileExistsError), open(path + ".lock", "xb") as file:
                 file.write(following(contents(path)))
                 break
-            threading.Event().wait(0.005)
+            threading.Event().wait(0.005 * tries)
         os.rename(path + ".lock", path)
     count(add)
 
