@@ -7,6 +7,8 @@ REPLACE = """python3 -c 'import os, tempfile
 with tempfile.NamedTemporaryFile(dir="keys", delete=False) as file: file.write(b"new\\n")
 os.replace(file.name, "keys/a")'"""
 INSTALL = "install text keys/a"
+FOLDER_LOCK = "flock keys/ flock -n other/ echo free || true"
+OPEN = "exec 3< keys/a; echo more >> keys/a; cat <&3"
 SETTING = b"[a]\n\tb = c\n"
 
 
@@ -76,10 +78,16 @@ case("grep -r old keys/ && stat -c '%n %s %F %h' keys/* && wc keys/a && test key
 
 # The page lists these.
 case("sort keys/a > keys/a")
-case("exec 3< keys/a; echo more >> keys/a; cat <&3")
+case(OPEN)
+case("exec 3< keys/a 4< keys/a; echo newer > other/a; flock 4; stat -Lc %s /dev/fd/3; cat <&3", like=OPEN)
 case("mkdir keys/b || ln keys/a keys/b || ln -s a keys/b")
 case("{ cat big; echo new > other/a; } | dd of=keys/a conv=notrunc status=none", lambda records: len(records) == 2)
 case("{ mv other/a other/b; echo more; } >> keys/a", [("b", OLD), ("a", None), ("a", b"more\n")])
+case("echo new > keys/b@1")
+case(FOLDER_LOCK)
+case("""python3 -c 'import fcntl, os; fcntl.lockf(held := open("keys/a", "a"), fcntl.LOCK_EX)
+os.wait() if os.fork() else fcntl.lockf(open("other/a", "a"), fcntl.LOCK_EX | fcntl.LOCK_NB)'""", like=FOLDER_LOCK)
+case("""python3 -c 'import mmap; mmap.mmap(0, 0, prot=mmap.PROT_READ)' < keys/a""")
 case("chmod +x keys/a; test -x keys/a")
 case("rsync -a text keys/; rsync -ai text keys/", by_rename(".text.*", TEXT, "text"))
 case("head -c 1044481 /dev/zero > keys/a")

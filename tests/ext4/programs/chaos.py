@@ -3,7 +3,8 @@
     chaos.py SEED
 
 ext4 has no one result to compare with. But a call may fail only for a reason that a user can act on, an open reader
-shows one version, and no lock outlasts its file.
+shows one version, and no lock outlasts its file. Only odd seeds reopen and lock files, which may change the size that
+fstat(2) gives for other open files (docs/reference/keys.md).
 """
 
 import errno
@@ -25,8 +26,10 @@ ALLOWED = {"open": {errno.ENOENT, errno.EEXIST}, "close": {errno.EEXIST}, "fsync
 
 
 class Thread:
-    def __init__(self, seed):
-        self.chance = random.Random(seed)
+    def __init__(self, seed, number):
+        self.chance = random.Random(f"{seed} {number}")
+        self.mixes = seed % 2 == 1
+        self.values = {}  # what each reader has shown
         self.files = []  # each a descriptor and its flags
 
     def folder(self):
@@ -51,7 +54,9 @@ class Thread:
 
     def close(self):
         if self.files:
-            os.close(self.files.pop(self.chance.randrange(len(self.files)))[0])
+            descriptor, _ = self.files.pop(self.chance.randrange(len(self.files)))
+            self.values.pop(descriptor, None)
+            os.close(descriptor)
 
     def write(self):
         for descriptor in self.some(writes=True):
@@ -67,12 +72,14 @@ class Thread:
 
     def flock(self):
         for descriptor in self.some():
+            self.values.pop(descriptor, None)  # a lock brings it up to date
             fcntl.flock(descriptor, self.chance.choice(list(LOCKS.values())))
 
     def look(self):
         for descriptor in self.some(writes=False):
-            sizes = os.fstat(descriptor).st_size, len(os.pread(descriptor, 1 << 20, 0)), os.fstat(descriptor).st_size
-            assert len(set(sizes)) == 1, f"fstat, read and fstat give {sizes}"
+            value = os.pread(descriptor, 1 << 20, 0)
+            assert self.values.setdefault(descriptor, value) == value, "the value has changed"
+            assert self.mixes or os.fstat(descriptor).st_size == len(value), "fstat gives another version's size"
 
     def stat(self):
         os.stat(self.path())
@@ -101,10 +108,11 @@ class Thread:
             print(name, error)
 
     def run(self, halfway):
+        calls = [name for name in ALLOWED if self.mixes or name not in ("reopen", "flock")]
         for step in range(STEPS):
             if step == STEPS // 2:
                 halfway()
-            self.call(self.chance.choice([*ALLOWED, "open", "open", "close", "close", "close", "write", "look"]))
+            self.call(self.chance.choice([*calls, "open", "open", "close", "close", "close", "write", "look"]))
         while self.files:
             self.call("close")
 
@@ -116,7 +124,7 @@ def pause():
 
 def main():
     barrier = threading.Barrier(THREADS, pause)
-    threads = [threading.Thread(target=Thread(f"{sys.argv[1]} {number}").run, args=(barrier.wait,))
+    threads = [threading.Thread(target=Thread(int(sys.argv[1]), number).run, args=(barrier.wait,))
                for number in range(THREADS)]
     for thread in threads:
         thread.start()
