@@ -1,6 +1,6 @@
 """Eight processes on three members add to one counter under flock, through faults. No increment may be lost.
 
-    counter.py BUILD [--seconds N] [--seed S] [--faults KIND,...] [--keep FOLDER]
+    counter.py BUILD [--seconds N] [--seed S] [--faults KIND,...] [--elsewhere] [--keep FOLDER]
 
 The members and most faults are those of run.py. The faults named *_holder first stop a client between its read and
 its write, so that they certainly meet a lock. After each fault every client must succeed again. counter_check.py
@@ -20,16 +20,17 @@ import counter_client
 import harness
 import nemesis
 from counter_check import DONE
-from machine import GRPC_PORT, ask, run, until
+from machine import GRPC_PORT, Elsewhere, ask, run, until
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LOG, CLIENTS = "counter", 8
+ELSEWHERE_KINDS = ("tee", "replace")
 STUCK_S = 120
 SHOWN_MAX = 20
 
 
 class Client:
-    """A process group that adds through one member's mount."""
+    """A process group that adds through one mount."""
 
     def __init__(self, number, kind, machine, folder):
         self.number, self.kind, self.machine, self.folder = number, kind, machine, folder
@@ -88,7 +89,7 @@ def hand_over(test):
 
 def kill_clients(test):
     """Wherever they are: most wait for the lock."""
-    for client in test.dice.sample(test.adders, CLIENTS):
+    for client in test.dice.sample(test.adders, len(test.adders)):
         test.wait(test.dice.uniform(0, 0.2))
         client.kill()
 
@@ -112,7 +113,7 @@ def survived(fault):
 def outlast(test, begin, end, kinds=(*counter_client.SHELL_KINDS, "replace")):
     """The holder's member is away until others have added, and the holder's write must fail. No such holder writes in
     place, since that would fail without any fence."""
-    holder = test.freeze(kinds)
+    holder = test.freeze(lambda client: client.kind in kinds and client.machine in test.machines)
     name = holder.last_name()
     begin(holder)
     since_ns = time.monotonic_ns()
@@ -185,6 +186,11 @@ class Harness(harness.Harness):
         for number, kind, machine in zip(range(1, CLIENTS + 1), itertools.cycle(counter_client.KINDS),
                                          itertools.cycle(self.machines)):
             self.adders.append(Client(number, kind, machine, f"{self.folder}/clients"))
+        if self.options.elsewhere:
+            addresses = ",".join(f"{machine.address}:{GRPC_PORT}" for machine in self.machines)
+            self.elsewhere = Elsewhere(self.folder, self.programs, addresses)
+            for number, kind in enumerate(ELSEWHERE_KINDS, CLIENTS + 1):
+                self.adders.append(Client(number, kind, self.elsewhere, f"{self.folder}/clients"))
         self.after_fault()
         if errors := {attempt.error for attempt in self.attempts().values()} - {""}:
             raise AssertionError(f"errors without a fault: {errors}")
@@ -192,9 +198,9 @@ class Harness(harness.Harness):
     def attempts(self):
         return {name: attempt for client in self.adders for name, attempt in client.attempts().items()}
 
-    def freeze(self, kinds=counter_client.KINDS):
-        """Gives a client of these kinds that is stopped while it holds the lock."""
-        holder = self.dice.choice([client for client in self.adders if client.kind in kinds])
+    def freeze(self, fits=lambda client: True):
+        """Gives a client that is stopped while it holds the lock."""
+        holder = self.dice.choice(list(filter(fits, self.adders)))
         holder.freeze()
         return holder
 
@@ -223,7 +229,7 @@ class Harness(harness.Harness):
         for attempt, count in collections.Counter(attempts.values()).most_common():
             print(f"{count:8} {attempt.outcome} {attempt.error}")
         print(f"the counter is {values[-1].split()[0]}; {len(broken)} promises broken", *broken[:SHOWN_MAX], sep="\n  ")
-        for machine in self.members():
+        for machine in filter(None, (self.elsewhere, *self.members())):
             machine.stop()
         return len(broken)
 
@@ -232,7 +238,9 @@ class Harness(harness.Harness):
 
 
 def main():
-    options = harness.parser(__doc__, FAULTS).parse_args()
+    parser = harness.parser(__doc__, FAULTS)
+    parser.add_argument("--elsewhere", action="store_true", help="two more processes, at a `clog mount`")
+    options = parser.parse_args()
     options.kafka = False
     if not options.inside:
         print(f"seed {options.seed}", flush=True)

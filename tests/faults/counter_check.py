@@ -8,7 +8,7 @@ import collections
 import re
 
 BEGUN, DONE, REFUSED, UNKNOWN = "begun", "done", "refused", "unknown"  # the outcome of a killed attempt stays BEGUN
-FIRST = f"{0:9} 0-{0:020}\n"
+FIRST = f"{0:9} 00-{0:020}\n"
 Attempt = collections.namedtuple("Attempt", "outcome error")
 
 

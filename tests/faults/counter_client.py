@@ -103,7 +103,7 @@ def main():
     add = client.by_shell if kind in SHELL_KINDS else client.by_descriptor
     with open(f"{client.own}.history", "a", buffering=1, encoding="utf-8") as history:
         while not os.path.exists(f"{folder}/stop"):
-            name = f"{number}-{time.monotonic_ns():020}"  # all have one length, for writes in place
+            name = f"{number:0>2}-{time.monotonic_ns():020}"  # all have one length, for writes in place
             history.write(f"{name} {BEGUN}\n")
             outcome, why = add(name)
             history.write(f"{name} {outcome} {why}\n")

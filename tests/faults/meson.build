@@ -25,5 +25,5 @@ counter_run = ['-B', files('counter.py'), meson.project_build_root()]
 test('faults_counter', python,
   args: [counter_run, '--faults', 'kill_leader,kill_holder,transfer_holder,hand_over_holder,delay_holder'],
   suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
-test('faults_counter_all', python, args: [counter_run, '--seconds', '240'], suite: ['faults', 'slow'], priority: 2,
+test('faults_counter_all', python, args: [counter_run, '--elsewhere'], suite: ['faults', 'slow'], priority: 2,
   timeout: 1200, depends: [clogd, clog])
