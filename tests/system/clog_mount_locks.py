@@ -61,6 +61,10 @@ class Locks(Lockers, ServedTest):
         self.a, self.b = self.new_mount("a"), self.new_mount("b")
         write(self.a.key, b"0")
 
+    def add_member(self, number, *more):
+        """At the local socket, a mount that runs as the unit's user is not the owner."""
+        return super().add_member(number, "--allow-other", "--mode", "666", *more)
+
     def new_mount(self, name, servers=None):
         one = Mount(name, servers or ",".join(map(self.served, (1, 2, 3))), self.folder("app"))
         self.members.append(one)
