@@ -308,7 +308,8 @@ uint64_t process_command(pid_t caller)
 
 bool process_was_killed(pid_t caller)
 {
-	return process_is_exiting(caller) && process_facts(caller)->killed;
+	const struct process_facts *const facts = place_of(caller);
+	return caller != 0 && (facts->caller != caller || facts->killed) && process_is_exiting(caller);
 }
 
 bool process_may_have_exited(pid_t caller)

@@ -418,7 +418,7 @@ static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 		return false;
 	if (starters->interrupted)
 		spoil_killed(draft);
-	return !draft->spoiled;
+	return !starters->interrupted;
 }
 
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
