@@ -151,11 +151,15 @@ void roster_members(struct client *client)
 
 /* ---- Whom to ask ---- */
 
-static bool is_spare(const struct client *client, uint64_t member)
+/* Whether a member gets no entries: it is a spare, or the leader says that it is cut off. Such a one may still answer
+ * this client, but only after it has waited for a leader in vain. */
+static bool is_left_out(const struct view *view, uint64_t member)
 {
-	for (size_t i = 0; i < client->view.member_count; i++)
-		if (client->view.members[i].id == member)
-			return client->view.members[i].role == SERVICE_SPARE;
+	const bool by_leader = view->state.leader != 0 && view->state.self == view->state.leader;
+	for (size_t i = 0; i < view->member_count; i++)
+		if (view->members[i].id == member)
+			return view->members[i].role == SERVICE_SPARE ||
+			       (by_leader && view->members[i].state == SERVICE_UNREACHABLE);
 	return false;
 }
 
@@ -166,7 +170,7 @@ static unsigned rank(const struct client *client, const struct server *server, b
 		return 0;
 	if (server->serial == avoid)
 		return 1;
-	if (server->member == 0 || is_spare(client, server->member))
+	if (server->member == 0 || is_left_out(&client->view, server->member))
 		return 2;
 	return leader && server->member == client->view.state.leader ? 4 : 3;
 }

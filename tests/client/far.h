@@ -68,6 +68,7 @@ struct far {
 	int append_refusal;  /* what the call of an append returns */
 	int read_failure;    /* the status that reads are answered with */
 	int command_failure; /* and commands */
+	bool cut_off;        /* the others list it as unreachable */
 	uint64_t behind;     /* so many records are not here yet */
 };
 

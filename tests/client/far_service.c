@@ -283,6 +283,8 @@ static size_t members_op(struct service *service, struct service_member *members
 		members[i] = (struct service_member){
 			.id = world->servers[i].id,
 			.state = world->servers[i].id == world->log.leader ? SERVICE_LEADER : SERVICE_FOLLOWER};
+		if (world->servers[i].cut_off)
+			members[i].state = SERVICE_UNREACHABLE;
 		snprintf(members[i].name, sizeof members[i].name, "n%zu", i + 1);
 	}
 	return world->count;
