@@ -26,6 +26,7 @@
 
 #define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
 #define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
+#define NOT_RECREATED "the program that deleted it has written no new one, so it stays"
 
 /* Invariants, which are asserted when a write begins to wait and when a close applies the text:
  *
@@ -124,7 +125,7 @@ void draft_expire(struct fs *fs, uint64_t now_ms)
 			observe_event(OBSERVE_WARNING, "admin_refused",
 			              OBSERVE_TEXT("file", name_of(fs, mover->state.node, path)),
 			              OBSERVE_NUMBER("size", 0), OBSERVE_NUMBER("uid", mover->state.uid),
-			              OBSERVE_TEXT("reason", "the program that deleted it has written no new one, so it stays"));
+			              OBSERVE_TEXT("reason", NOT_RECREATED));
 		movers_remove(mover);
 	}
 }
@@ -432,8 +433,8 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		return;
 	}
 	if (draft == NULL || !is_whole(draft, caller(req), end)) {
-		const bool in_vain = end == DRAFT_SYNCED && draft != NULL && draft->spoiled && draft->handle.kept->dirty;
-		reply_error(req, in_vain ? -EIO : 0);
+		const bool is_dropped = draft != NULL && draft->spoiled && draft->handle.kept->dirty;
+		reply_error(req, is_dropped && end == DRAFT_SYNCED ? -EIO : 0);
 		return;
 	}
 	assert(!draft->spoiled && !draft->lost);

@@ -4,8 +4,8 @@
  * whenever it redirects, and any program may close one before its first write. For these /proc is asked whether the
  * process still has the file open.
  *
- * Where in doubt, the commit is *late*: it waits until the kernel releases the file. That is always
- * the right moment, but the close has returned by then, and only the event reports a failure. */
+ * Where in doubt, the commit is *late*: it waits until the kernel releases the file. That is always the right moment,
+ * but the close has returned by then, and only the event reports a failure. */
 #include "fs/keys/private.h"
 
 #include "fs/probe.h"
@@ -16,7 +16,7 @@
 
 #define STANDARD_DESCRIPTORS 3U
 
-/* bash's child restores the signals before it redirects. */
+/* A shell's child counts until it executes a program: bash restores its signals before it redirects. */
 bool close_is_shell(pid_t caller)
 {
 	struct process_status status;

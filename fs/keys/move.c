@@ -375,7 +375,8 @@ static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct
 {
 	const struct key_file *const draft = names_draft(fs, req, log, from);
 	const bool uncovers = covers_key(draft) && draft->handle.kept->dirty && draft->commit == NULL;
-	struct key_change *const change = calls_prepare(uncovers ? SERVICE_KEY_REMOVE : SERVICE_KEY_RENAME, log, NULL, 0);
+	const enum service_key_action action = uncovers ? SERVICE_KEY_REMOVE : SERVICE_KEY_RENAME;
+	struct key_change *const change = calls_prepare(action, log, NULL, 0);
 	if (change == NULL) {
 		reply_error(req, -ENOMEM);
 		return;

@@ -121,6 +121,14 @@ class Shells(Closes):
         os.rmdir(self.jobs.log)
         self.assertEqual(run("file.close()"), errno.EIDRM)
 
+    def test_an_execve_that_closes_the_file_commits_it_without_a_wait(self):
+        program = ("import os, signal; signal.signal(signal.SIGCHLD, print);"
+                   "os.write(os.open('keys/a', os.O_WRONLY | os.O_TRUNC), b'new'); os.execvp('true', ['true'])")
+        self.run_program([sys.executable, "-c", program])
+        self.shell("exec 3> keys/b; /bin/echo new >&3; exec /bin/true", "mksh")
+        self.assertEqual(self.keys.news(), [("a", b"new"), ("b", b"new\n")])
+        self.assertNotIn("caller_unknown", self.member.told())
+
     def test_a_shell_that_writes_keys_takes_few_probes(self):
         with LoopTrace(self, self.member.process.pid) as trace:
             self.shell("for i in {1..50}; do echo $i > keys/a; done")
@@ -337,7 +345,8 @@ class Rights(Closes):
 
     def test_a_removal_or_a_rename_without_the_rights_fails(self):
         rights = {61011: "produce", 61012: "consume", 61013: "read", 61014: "observe"}
-        write(self.member.path("acl"), "".join(f"p, user:{uid}, *, {right}\n" for uid, right in rights.items()).encode())
+        rules = "".join(f"p, user:{uid}, *, {right}\n" for uid, right in rights.items())
+        write(self.member.path("acl"), rules.encode())
         for uid, right in rights.items():
             for script in ("rm -f keys/a", "rm -rf keys/a", "busybox rm -f keys/a", "unlink keys/a", "rm -f keys/a@0",
                            "mv -f keys/a keys/b", "mv -f keys/a keys/b@none"):

@@ -13,6 +13,8 @@ from keys_closes import PUPPET
 from keys_folder import Keys
 from versions import NEW, OLD
 
+SCRIPT = "sh -c '/bin/echo 1; echo >&2; read x; /bin/echo 2' 2>&1 > mnt/cfg/keys/b"
+
 
 class Mounts(from_040.From040):
     def test_tar_and_a_script_go_on_over_a_hand_over_in_both_directions(self):
@@ -23,8 +25,7 @@ class Mounts(from_040.From040):
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
         for version in NEW, OLD, NEW:
             tar = self.spawn(["./tar", "-c", PUPPET], env={"PYTHONHOME": sys.base_prefix}, **pipes)
-            script = self.spawn(["sh", "-c", "sh -c '/bin/echo 1; echo >&2; read x; /bin/echo 2' 2>&1 > mnt/cfg/keys/b"],
-                                **pipes)
+            script = self.spawn(["sh", "-c", SCRIPT], **pipes)
             print("os.unlink('mnt/cfg/keys/a')", file=tar.stdin, flush=True)
             self.assertEqual((tar.stdout.readline(), script.stdout.readline()), ("0\n", "\n"))
             self.member.put(version)
