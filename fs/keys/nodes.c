@@ -253,11 +253,6 @@ static int add_saved(struct buffer *all, const struct key_node *node)
 	return buffer_add(all, node->content.data, node->content.size);
 }
 
-int nodes_save_bytes(struct fs *fs, uint32_t mark, const struct buffer *bytes)
-{
-	return keep_put(&fs->keep, mark, bytes->data, bytes->size);
-}
-
 int keys_save(struct fs *fs)
 {
 	struct buffer all = {0};
@@ -267,7 +262,7 @@ int keys_save(struct fs *fs)
 		     node = TAILQ_NEXT(node, link))
 			rc = add_saved(&all, node);
 	if (rc == 0 && all.size > sizeof fs->keys->callers)
-		rc = nodes_save_bytes(fs, KEEP_KEYS, &all);
+		rc = keep_put(&fs->keep, KEEP_KEYS, all.data, all.size);
 	buffer_finish(&all);
 	rc = rc != 0 ? rc : movers_save(fs);
 	return rc != 0 ? rc : visits_save(fs);

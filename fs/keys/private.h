@@ -205,9 +205,7 @@ int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charg
 /* Fills an empty content with what the previous process had, whatever its user's share. */
 int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
 void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge);
-/* Leave bytes to the next process under a mark of keep.h; and pass those of the last process to load(), if there are
- * any. */
-int nodes_save_bytes(struct fs *fs, uint32_t mark, const struct buffer *bytes);
+/* Passes the table that the last process has left under a mark of keep.h to load(), if there is one. */
 int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, const char *bytes, size_t size));
 
 /* ---- calls.c ---- */

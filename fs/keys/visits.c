@@ -270,7 +270,7 @@ int visits_save(struct fs *fs)
 		     node = TAILQ_NEXT(node, link))
 			rc = buffer_add(&all, &(struct saved){node->state.id, node->visits}, sizeof(struct saved));
 	if (rc == 0 && all.size > sizeof *fs->keys->visits)
-		rc = nodes_save_bytes(fs, KEEP_VISITS, &all);
+		rc = keep_put(&fs->keep, KEEP_VISITS, all.data, all.size);
 	buffer_finish(&all);
 	return rc;
 }
