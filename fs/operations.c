@@ -276,6 +276,8 @@ static void change_reader(fuse_req_t req, fuse_ino_t folder, const char *name, b
 static void on_mkdir(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode)
 {
 	(void)mode;
+	if (inotify_mkdir(req, folder, name))
+		return;
 	if (node_kind(folder) == NODE_READERS)
 		change_reader(req, folder, name, true);
 	else if (node_kind(folder) != NODE_ROOT)
@@ -287,6 +289,8 @@ static void on_mkdir(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t
 static void on_rmdir(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const bool of_log = node_kind(folder) == NODE_ROOT && node_find(NODE_ROOT, name) == NODE_NONE;
+	if (inotify_rmdir(req, folder, name))
+		return;
 	if (node_kind(folder) == NODE_READERS) {
 		change_reader(req, folder, name, false);
 		return;

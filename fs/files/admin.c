@@ -6,6 +6,7 @@
 #include "base/observe/observe.h"
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
+#include "fs/inotify/inotify.h"
 #include "service/text/retention.h"
 #include "service/gate/gate.h"
 #include "service/text/reader_text.h"
@@ -51,9 +52,12 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	const struct gate_file file = {admin->file, admin->text, reply_errno(status),
 	                               reason_for(admin, status, sentence)};
 	gate_record(&admin->caller, &command->command, status, &file);
+	const bool creates = command->command.kind == SERVICE_CREATE_LOG;
+	if (status == 0 && req != NULL && (creates || command->command.kind == SERVICE_REMOVE_LOG))
+		inotify_note_log(fuse_req_userdata(req), admin->file, (uint32_t)command->command.id, creates);
 	if (status == 0 && admin->size > 0)
 		reply_written(req, admin->size);
-	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_LOG)
+	else if (status == 0 && req != NULL && creates)
 		logs_reply_entry(req, (uint32_t)command->command.id);
 	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_READER)
 		readers_reply_entry(req, command->command.log, (uint32_t)command->command.id);

@@ -11,12 +11,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-static bool may_list(const struct fs *fs, uint64_t user, uint32_t log)
+static bool may_list(const struct fs *fs, uint64_t user, const char *log)
 {
 	const struct auth_principal principal = access_unpack(user);
-	struct service_log known;
-	return service_log(fs->service, log, &known) == 0 &&
-	       auth_authorize(fs->auth, &principal, node_type(NODE_KEYS)->action, known.name) == 0;
+	return log[0] != '\0' && auth_authorize(fs->auth, &principal, node_type(NODE_KEYS)->action, log) == 0;
 }
 
 /* Remembers a user who may not list the keys, also for the next process. */
@@ -29,10 +27,11 @@ static void set_blind(struct watched_log *log, uint64_t user)
 static int join(struct inotify *inotify, uint64_t node, uint64_t user)
 {
 	const uint32_t id = node_log(&inotify->fs->keep, node);
-	const bool blind = !may_list(inotify->fs, user, id);
+	struct service_log now;
+	const bool blind = service_log(inotify->fs->service, id, &now) != 0 || !may_list(inotify->fs, user, now.name);
 	watched_note(inotify, node);
-	struct watched_log *const log = inotify->logs[id % SERVICE_LOG_SLOTS];
-	if (log == NULL || log->id != id || log->keys == NULL)
+	struct watched_log *const log = watched_find(inotify, id);
+	if (log == NULL || log->keys == NULL)
 		return blind ? -ESTALE : 0;
 	if (blind)
 		set_blind(log, user);
@@ -55,17 +54,17 @@ int audience_admit(struct fs *fs, struct auth_principal caller, uint64_t node)
 static bool has_blind_user(struct watched_log *log)
 {
 	const uint64_t *const users = log->audience.data;
-	if (log->keys->blind_user != 0 && !may_list(log->inotify->fs, log->keys->blind_user, log->id))
+	if (log->keys->blind_user != 0 && !may_list(log->inotify->fs, log->keys->blind_user, log->name))
 		return true;
 	for (size_t i = 0; i < log->audience.size / sizeof *users; i++)
-		if (!may_list(log->inotify->fs, users[i], log->id)) {
+		if (!may_list(log->inotify->fs, users[i], log->name)) {
 			set_blind(log, users[i]);
 			return true;
 		}
 	return false;
 }
 
-bool audience_gets_names(struct watched_log *log, const struct service_log *now)
+bool audience_gets_names(struct watched_log *log)
 {
 	const bool hides = has_blind_user(log);
 	if (hides && !log->told_nameless) {
@@ -73,7 +72,7 @@ bool audience_gets_names(struct watched_log *log, const struct service_log *now)
 		snprintf(reason, sizeof reason,
 		         "events of %s/keys have no names, because user %u may be watching and may not list the keys: "
 		         "give that user another mount",
-		         now->name, (unsigned)access_unpack(log->keys->blind_user).uid);
+		         log->name, (unsigned)access_unpack(log->keys->blind_user).uid);
 		inotify_warn(log->inotify->fs, reason);
 	}
 	log->told_nameless = hides;

@@ -1,13 +1,15 @@
-/* changes: reads the new records of a compacted log, and gives the jobs that tell the watchers of keys/.
+/* changes: finds out which keys of a log have changed, and makes their entries due.
  *
- * A turn takes one batch of records, and of each key only the last. For a value the toucher creates the name, unless
- * watchers know it, and then opens, touches and closes the file. For a tombstone it unlinks it. Further nodes of the
- * key, which an open file or a watch keeps alive, are reached by hidden names.
+ * It usually reads the new records, a batch in each turn. Other changes have no record to read:
  *
- * Where a name could reach a user who may not list the keys (audience.c), the toucher touches the folder itself, once
- * for a batch, and reaches all nodes by hidden names.
+ *     a trim                   removes the keys below the log's start. The sweep waits until the records from before
+ *                              the trim were read, since one of them may renew a key
+ *     too many records, or     a listing takes their place: a key with a newer version has changed, and one that is
+ *     a pass has dropped some  not listed was removed
+ *     no compaction, no log    all keys are removed; and they are all created if compaction comes back
  *
- * For a change through this mount the kernel has raised the events itself, but its IN_MODIFY came before the commit. */
+ * The table is filled by a first listing. Where it is incomplete, or a key may have come and gone unseen, the folder
+ * also gets an event without a name. */
 #include "fs/inotify/private.h"
 
 #include "fs/keys/keys.h"
@@ -15,191 +17,343 @@
 #include "service/text/key_name.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
+#include <sys/param.h>
 
-#define BATCH_SIZE (64U << 10) /* bytes that are read at once, about */
-#define BATCH_COUNT_MAX 256U   /* records of them that are taken */
-#define TOMBSTONE 1U           /* as the size of a row */
+#define BATCH_SIZE (64U << 10)    /* bytes of records that are read at once, about */
+#define LISTING_SIZE (128U << 10) /* and of keys */
 
-static bool row_at(const struct watched_changes *changes, uint32_t *position, struct service_key *row)
+/* ---- The table ---- */
+
+static void lose_key(struct watched_changes *changes)
 {
-	const struct service_read rows = {.data = changes->rows.data, .data_size = (uint32_t)changes->rows.size};
-	return service_keys_next(&rows, position, row);
+	changes->state.owes_nameless |= changes->state.complete;
+	changes->state.complete = false;
+	changes->has_lost_key = true;
+}
+
+static struct folder_entry *add(struct watched_changes *changes, const char *name, bool announced)
+{
+	struct folder_entry *const entry = entries_add(&changes->entries, name);
+	if (entry != NULL) {
+		entry->state.announced = announced;
+		return entry;
+	}
+	lose_key(changes);
+	changes->state.owes_nameless = true;
+	return NULL;
+}
+
+void changes_settle(struct watched_changes *changes, struct folder_entry *entry)
+{
+	struct entries *const entries = &changes->entries;
+	const bool fits = *entries->total <= WATCHED_KEYS_SIZE_MAX / (entries->size > WATCHED_KEYS_SMALL ? 2 : 1);
+	entry->state.announced = true;
+	if (entry->state.exists && !fits)
+		lose_key(changes);
+	if (entry->state.exists && fits)
+		entries_set_due(entries, entry, false);
+	else
+		entries_remove(entries, entry);
+}
+
+/* A key has a record that watchers may not know of. */
+static void take_change(struct watched_log *log, struct service_bytes key, uint64_t version, bool exists)
+{
+	const struct fs *const fs = log->inotify->fs;
+	struct watched_changes *const changes = &log->changes;
+	char name[SERVICE_KEY_NAME_MAX + 1];
+	if (!service_key_name_print(key, name))
+		return;
+	struct folder_entry *entry = entries_find(&changes->entries, name);
+	const bool creation_waits = entry != NULL && entry->state.due && !entry->state.announced && entry->state.exists;
+	if (entry == NULL)
+		entry = add(changes, name,
+		            !changes->state.complete && keys_is_announced(fs, log->id, key, log->keys->value));
+	if (entry == NULL)
+		return;
+	entry->pass = changes->entries.pass;
+	if (entry->state.version != ENTRY_NO_VERSION && entry->state.version >= version)
+		return;
+	/* The kernel has raised IN_CREATE or IN_DELETE for a change through this mount. */
+	if (keys_is_local(fs, log->id, version) && !creation_waits)
+		entry->state.announced = exists;
+	entry->state.version = version;
+	entry->state.exists = exists;
+	entries_set_due(&changes->entries, entry, true);
+}
+
+/* A program may have looked up, and be watching, a key that the table does not have. */
+static void adopt(void *arg, struct service_bytes key, uint64_t version)
+{
+	struct watched_log *const log = arg;
+	char name[SERVICE_KEY_NAME_MAX + 1];
+	if (service_key_name_print(key, name) && entries_find(&log->changes.entries, name) == NULL)
+		add(&log->changes, name, !log->changes.state.complete && version < log->keys->value);
+}
+
+/* The keys that this pass does not find were removed. */
+static void begin_pass(struct watched_log *log)
+{
+	keys_each_seen(log->inotify->fs, log->id, adopt, log);
+	log->changes.entries.pass++;
+	log->changes.has_lost_key = false;
 }
 
 /* ---- Reading ---- */
 
-static int take_batch(struct watched_changes *changes, const struct service_read *read)
-{
-	char name[SERVICE_KEY_NAME_MAX + 1];
-	struct service_record record;
-	const void *value;
-	uint32_t position = 0;
-	int rc = 0;
-	for (uint32_t count = 0;
-	     count < BATCH_COUNT_MAX && rc == 0 && service_read_next(read, &position, &record, &value); count++) {
-		bool null = false;
-		const struct service_bytes key = service_attributes_key(record.attributes, &null);
-		if (key.data != NULL && service_key_name_print(key, name))
-			rc = service_keys_add(&changes->rows, &(struct service_key){.name = key,
-			                                                            .version = record.offset,
-			                                                            .size = null ? TOMBSTONE : 0});
-		changes->end = rc == 0 ? record.offset + 1 : changes->end;
-	}
-	return rc;
-}
-
-static void take_read(struct watched_log *log, int status)
+static void take_records(struct watched_log *log, int status)
 {
 	struct watched_changes *const changes = &log->changes;
-	changes->end = changes->read.offset;
-	if (status == 0)
-		status = take_batch(changes, &changes->read);
-	/* A damaged record is passed over. After other errors the log's next change starts another attempt. */
-	if (status == -EIO || status == -EBADMSG)
-		changes->end++;
-	service_read_end(log->inotify->fs->service, &changes->read);
+	struct service_record record;
+	const void *value;
+	for (uint32_t position = 0; status == 0 && service_read_next(&changes->read, &position, &record, &value);) {
+		bool null = false;
+		const struct service_bytes key = service_attributes_key(record.attributes, &null);
+		if (key.data != NULL)
+			take_change(log, key, record.offset, !null);
+		changes->end = record.offset + 1;
+	}
+	/* A damaged record is passed over. */
+	if (status == -EIO || status == -EBADMSG) {
+		changes->end = changes->read.offset + 1;
+		changes->state.owes_nameless = true;
+	}
 	if (changes->end > changes->read.offset || status == -ESTALE || status == -EIDRM)
 		inotify_queue(log);
+	else if (status != -EACCES)
+		inotify_retry(log);
+}
+
+static void take_listed(struct watched_log *log, const struct service_key *key)
+{
+	struct watched_changes *const changes = &log->changes;
+	const bool is_old = key->version < log->keys->value;
+	char name[SERVICE_KEY_NAME_MAX + 1];
+	if (!is_old && changes->listing == LISTING_FOR_RECORDS) {
+		take_change(log, key->name, key->version, true);
+		return;
+	}
+	if (!service_key_name_print(key->name, name))
+		return;
+	struct folder_entry *entry = entries_find(&changes->entries, name);
+	/* An old key that a complete table lacks has come back with compaction. */
+	if (entry == NULL && is_old)
+		entry = add(changes, name, !changes->state.complete);
+	if (entry == NULL)
+		return;
+	entry->pass = changes->entries.pass;
+	if (!is_old)
+		return;
+	entry->state.version = key->version;
+	if (entry->state.announced || !changes->state.complete)
+		changes_settle(changes, entry);
+	else
+		entries_set_due(&changes->entries, entry, true);
+}
+
+/* The keys cannot be listed, so all records are read that there are. */
+static void give_up_listing(struct watched_log *log)
+{
+	struct watched_changes *const changes = &log->changes;
+	lose_key(changes);
+	changes->listing = LISTING_NONE;
+	changes->unlisted_end = changes->listing_end;
+}
+
+static void end_listing(struct watched_log *log)
+{
+	struct watched_changes *const changes = &log->changes;
+	const bool skips = changes->listing == LISTING_FOR_RECORDS;
+	changes->listing = LISTING_NONE;
+	changes->sweep = SWEEP_UNLISTED;
+	changes->sweep_offset = skips ? 0 : changes->read.as_of;
+	changes->end = skips ? changes->listing_end : 0;
+	changes->state.owes_nameless |= skips;
+}
+
+static void take_listing(struct watched_log *log, int status)
+{
+	struct watched_changes *const changes = &log->changes;
+	struct service_key key, last = {0};
+	const bool lasts = status == -ENOBUFS || status == -EIO || status == -EBADMSG || status == -EACCES;
+	if (!lasts && (status != 0 || changes->read.as_of < changes->listing_end)) {
+		inotify_retry(log);
+		return;
+	}
+	inotify_queue(log);
+	if (lasts) {
+		give_up_listing(log);
+		return;
+	}
+	if (changes->read.key.data == NULL)
+		begin_pass(log);
+	for (uint32_t position = 0; service_keys_next(&changes->read, &position, &key); last = key)
+		take_listed(log, &key);
+	changes->last_key.size = 0;
+	if (!changes->read.more)
+		end_listing(log);
+	else if (buffer_add(&changes->last_key, last.name.data, last.name.size) != 0)
+		give_up_listing(log);
+}
+
+static void take_read(struct watched_log *log)
+{
+	struct service_read *const read = &log->changes.read;
+	(read->kind == SERVICE_KEYS ? take_listing : take_records)(log, read->status);
+	service_read_end(log->inotify->fs->service, read);
 }
 
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct watched_log *const log = arg;
-	struct fs *const fs = log->inotify->fs;
+	(void)read;
 	log->changes.reading = false;
-	take_read(log, read->status);
-	session_answered(fs);
+	take_read(log);
+	session_answered(log->inotify->fs);
 }
 
-static void read_batch(struct watched_log *log, uint64_t offset)
+static void start_read(struct watched_log *log, struct service_read question)
 {
 	struct fs *const fs = log->inotify->fs;
 	struct watched_changes *const changes = &log->changes;
-	changes->read = (struct service_read){
-		.kind = SERVICE_RANGE, .log = log->id, .offset = offset, .size = BATCH_SIZE, .kept = true};
+	changes->read = question;
+	changes->read.log = log->id;
 	const int rc = service_read(fs->service, &changes->read, read_answered, log);
 	changes->reading = rc == SERVICE_PENDING;
 	if (changes->reading)
 		session_wait(fs);
 	else if (rc == SERVICE_DONE)
-		take_read(log, changes->read.status);
+		take_read(log);
+	else
+		inotify_retry(log);
 }
 
-/* ---- Jobs ---- */
+/* ---- Steps ---- */
 
-static bool is_superseded(const struct watched_changes *changes, uint32_t position, struct service_bytes key)
+static void begin_listing(struct watched_changes *changes, const struct service_log *now, enum watched_listing listing)
 {
-	struct service_key row;
-	while (row_at(changes, &position, &row))
-		if (row.name.size == key.size && memcmp(row.name.data, key.data, key.size) == 0)
-			return true;
-	return false;
+	changes->listing = listing;
+	changes->listing_end = now->next_offset;
+	changes->state.wants_listing = false;
+	buffer_finish(&changes->last_key);
 }
 
-/* Without a row the job is for the folder itself. */
-static bool folder_job(struct watched_log *log, const struct service_log *now, const struct service_key *row,
-                       enum toucher_call call, struct touch *job)
+static void sweep(struct watched_changes *changes)
 {
-	job->message.call = call;
-	snprintf(job->message.folder, sizeof job->message.folder, "%s/%s", now->name, node_type(NODE_KEYS)->name);
-	job->folder = job->node = log->keys->node;
-	job->known = log->keys;
-	if (row == NULL) {
-		snprintf(job->message.name, sizeof job->message.name, ".");
-		return true;
-	}
-	service_key_name_print(row->name, job->message.name);
-	job->node = keys_some_node(log->inotify->fs, log->id, row->name);
-	return job->node != 0;
+	const bool listed = changes->sweep == SWEEP_UNLISTED;
+	entries_sweep(&changes->entries, listed ? 0 : changes->sweep_start, listed);
+	if (listed)
+		changes->state.complete = !changes->has_lost_key;
+	else
+		changes->state.start = MAX(changes->state.start, changes->sweep_start);
+	changes->sweep = SWEEP_NONE;
 }
 
-/* Gives the next job for a row. False: it has had them all. */
-static bool next_of_row(struct watched_log *log, const struct service_log *now, const struct service_key *row,
-                        struct touch *job)
-{
-	struct fs *const fs = log->inotify->fs;
-	const bool own = keys_is_own(fs, log->id, row->version), removes = row->size == TOMBSTONE;
-	const bool first = log->changes.touched == 0;
-	/* The kernel has already told all watchers the name of a local change. */
-	const bool named = first && (keys_is_local(fs, log->id, row->version) || audience_gets_names(log, now));
-	if (named && removes)
-		return !own && folder_job(log, now, row, TOUCHER_DELETE, job);
-	if (named && !own && !keys_is_announced(fs, log->id, row->name, log->keys->value))
-		return folder_job(log, now, row, TOUCHER_CREATE, job);
-	if (named)
-		return folder_job(log, now, row, own ? TOUCHER_MODIFY : TOUCHER_WRITE, job);
-	if (first && !log->changes.folder_touched)
-		return folder_job(log, now, NULL, TOUCHER_MODIFY, job);
-	job->node = keys_next_node(fs, log->id, row->name, log->changes.touched);
-	job->message.call = removes ? TOUCHER_DELETE : TOUCHER_WRITE;
-	job->folder = INOTIFY_HIDDEN;
-	job->known = log->keys;
-	snprintf(job->message.folder, sizeof job->message.folder, TOUCHER_FOLDER);
-	snprintf(job->message.name, sizeof job->message.name, "%" PRIu64, job->node);
-	return job->node != 0;
-}
-
-static bool next_of_batch(struct watched_log *log, const struct service_log *now, struct touch *job)
+/* Begins a listing or a sweep, if one is needed. */
+static void plan(struct watched_log *log, const struct service_log *now)
 {
 	struct watched_changes *const changes = &log->changes;
-	struct service_key row;
-	for (uint32_t next = changes->position; row_at(changes, &next, &row); changes->position = next) {
-		if (is_superseded(changes, next, row.name))
-			continue;
-		if (next_of_row(log, now, &row, job))
-			return true;
-		keys_announce(log->inotify->fs, log->id, row.name, row.size != TOMBSTONE);
-		changes->touched = 0;
+	const uint64_t told = log->keys->value;
+	const bool behind = told < now->first_offset || told + WATCHED_LAG_MAX < now->next_offset;
+	if (behind && told >= changes->unlisted_end) {
+		changes->sweep = SWEEP_NONE;
+		begin_listing(changes, now, LISTING_FOR_RECORDS);
+	} else if (changes->sweep == SWEEP_NONE && changes->state.wants_listing) {
+		begin_listing(changes, now, LISTING_FOR_TABLE);
+	} else if (changes->sweep == SWEEP_NONE && changes->state.start < service_log_start(now)) {
+		changes->sweep = SWEEP_TRIMMED;
+		changes->sweep_start = service_log_start(now);
+		changes->sweep_offset = now->next_offset;
 	}
-	return false;
+}
+
+static void read_records(struct watched_log *log, const struct service_log *now)
+{
+	const uint64_t told = log->keys->value;
+	/* Only if the keys cannot be listed. */
+	if (told < service_log_start(now)) {
+		log->changes.end = service_log_start(now);
+		log->changes.state.owes_nameless = true;
+		inotify_queue(log);
+	} else if (told < now->next_offset) {
+		log->changes.state.owes_nameless |= told < now->first_offset;
+		start_read(log, (struct service_read){
+					.kind = SERVICE_RANGE, .offset = told, .size = BATCH_SIZE, .kept = true});
+	}
+}
+
+static void follow(struct watched_log *log, const struct service_log *now)
+{
+	struct watched_changes *const changes = &log->changes;
+	struct watched_keys_state *const state = &changes->state;
+	state->wants_listing |= !state->shown;
+	state->shown = true;
+	if (!state->complete && state->start < service_log_start(now)) {
+		state->start = service_log_start(now);
+		state->wants_listing = state->owes_nameless = true;
+		inotify_queue(log);
+	}
+	if (changes->listing == LISTING_NONE &&
+	    (changes->sweep == SWEEP_NONE || log->keys->value < changes->sweep_offset))
+		plan(log, now);
+	if (changes->listing != LISTING_NONE) {
+		const struct service_bytes after = {changes->last_key.data, (uint32_t)changes->last_key.size};
+		start_read(log, (struct service_read){.kind = SERVICE_KEYS, .size = LISTING_SIZE, .key = after});
+	} else if (changes->sweep != SWEEP_NONE && log->keys->value >= changes->sweep_offset) {
+		sweep(changes);
+		inotify_queue(log);
+	} else {
+		read_records(log, now);
+	}
+}
+
+static void remove_all(struct watched_log *log)
+{
+	struct watched_changes *const changes = &log->changes;
+	begin_pass(log);
+	entries_sweep(&changes->entries, 0, true);
+	changes->state = (struct watched_keys_state){.begun = true, .complete = true, .owes_nameless = true};
+	changes->listing = LISTING_NONE;
+	changes->sweep = SWEEP_NONE;
+	inotify_queue(log);
 }
 
 void changes_clear(struct watched_changes *changes)
 {
-	buffer_finish(&changes->rows);
-	changes->position = 0;
-	changes->touched = 0;
-	changes->end = 0;
-	changes->folder_touched = false;
+	size_t *const total = changes->entries.total;
+	entries_clear(&changes->entries);
+	buffer_finish(&changes->last_key);
+	*changes = (struct watched_changes){0};
+	entries_init(&changes->entries, total);
 }
 
-bool changes_next_job(struct watched_log *log, const struct service_log *now, struct touch *job)
+void changes_begin(struct watched_log *log, const struct service_log *now)
 {
+	log->changes.state = (struct watched_keys_state){.start = service_log_start(now),
+	                                                 .begun = true,
+	                                                 .shown = now->compact,
+	                                                 .complete = !now->compact,
+	                                                 .wants_listing = now->compact};
+	watched_set(log->inotify, log->keys, now->next_offset);
+	if (now->compact)
+		inotify_queue(log);
+}
+
+void changes_step(struct watched_log *log, const struct service_log *now)
+{
+	const struct fs *const fs = log->inotify->fs;
 	struct watched_changes *const changes = &log->changes;
-	struct watched *const folder = log->keys;
-	if (changes->reading || (changes->end > folder->value && next_of_batch(log, now, job)))
-		return !changes->reading;
-	if (changes->end > folder->value)
-		watched_set(log->inotify, folder, changes->end);
-	changes_clear(changes);
-	if (folder->value >= now->next_offset)
-		return false;
-	const bool known = watched_in_kernel(log->inotify->fs, folder->node);
-	const bool overrun = folder->value < service_log_start(now) ||
-	                     now->next_offset - folder->value > WATCHED_LAG_MAX;
-	if (now->compact && known && !overrun) {
-		read_batch(log, folder->value);
-		return false;
+	if (!keys_has_nodes(fs, log->id) && !watched_in_kernel(fs, log->keys->node)) {
+		changes_clear(changes);
+		watched_expire(log, log->keys);
+		return;
 	}
-	if (now->compact && known)
-		inotify_warn(log->inotify->fs, "keys have changed faster than their events could be raised");
-	watched_set(log->inotify, folder, now->next_offset);
-	if (!known)
-		watched_expire(log, folder);
-	return false;
-}
-
-void changes_done(struct watched_log *log, const struct touch *job)
-{
-	struct service_key row;
-	uint32_t position = log->changes.position;
-	if (job->node == job->folder)
-		log->changes.folder_touched = true;
-	else if (job->message.call != TOUCHER_CREATE)
-		log->changes.touched = job->node;
-	else if (row_at(&log->changes, &position, &row))
-		keys_announce(log->inotify->fs, log->id, row.name, true);
+	if (now != NULL && !changes->state.begun)
+		changes_begin(log, now);
+	if (now != NULL && now->compact)
+		follow(log, now);
+	else if (changes->state.shown)
+		remove_all(log);
+	else if (now != NULL)
+		watched_set(log->inotify, log->keys, now->next_offset);
 }

@@ -13,14 +13,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define PAUSE_MS 15u      /* between rounds */
 #define FAILURES_QUICK 8u /* in a row, after which a warning goes out */
-#define RETRY_MS 1000u    /* the pause from then on */
+#define RETRY_MS 1000u    /* the pause from then on, and after a failed read */
 #define EVICT_MS 1000u    /* between evictions of the hidden names */
-#define GROUPS_MAX 1024   /* of the mount's owner */
+#define TOP_JOBS_A_ROUND 256u
+#define GROUPS_MAX 1024 /* of the mount's owner */
 
 static void run(struct inotify *inotify);
 
@@ -32,9 +34,24 @@ void inotify_warn(const struct fs *fs, const char *reason)
 
 /* ---- Rounds ---- */
 
+static void queue_retries(struct inotify *inotify)
+{
+	inotify->retry_ms = 0;
+	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
+		for (struct watched_log *log = inotify->logs[slot]; log != NULL; log = log->next) {
+			if (log->retries)
+				inotify_queue(log);
+			log->retries = false;
+		}
+}
+
 static void begin_round(uv_timer_t *timer)
 {
 	struct inotify *const inotify = timer->data;
+	inotify->dozing = false;
+	if (inotify->retry_ms != 0 && uv_now(timer->loop) >= inotify->retry_ms)
+		queue_retries(inotify);
+	inotify->top_jobs = TOP_JOBS_A_ROUND;
 	inotify->turns = inotify->queued;
 	run(inotify);
 }
@@ -42,9 +59,19 @@ static void begin_round(uv_timer_t *timer)
 void inotify_wake(struct inotify *inotify)
 {
 	const uint64_t now_ms = uv_now(inotify->timer.loop);
-	if (!inotify->busy && !uv_is_active((const uv_handle_t *)&inotify->timer))
-		uv_timer_start(&inotify->timer, begin_round, inotify->next_ms > now_ms ? inotify->next_ms - now_ms : 0,
-		               0);
+	if (inotify->busy || (uv_is_active((const uv_handle_t *)&inotify->timer) && !inotify->dozing))
+		return;
+	inotify->dozing = false;
+	uv_timer_start(&inotify->timer, begin_round, inotify->next_ms > now_ms ? inotify->next_ms - now_ms : 0, 0);
+}
+
+void inotify_retry(struct watched_log *log)
+{
+	struct inotify *const inotify = log->inotify;
+	log->retries = true;
+	if (inotify->retry_ms == 0)
+		inotify->retry_ms = uv_now(inotify->timer.loop) + RETRY_MS;
+	inotify_wake(inotify);
 }
 
 void inotify_queue(struct watched_log *log)
@@ -76,8 +103,17 @@ static bool next_event(struct inotify *inotify)
 		log->queued = false;
 		inotify->queued--;
 		inotify->turns--;
+		inotify->turn_keys = 0;
 		inotify->horizon = service_log(service, log->id, &now) == 0 ? now.stream_end : 0;
 	}
+}
+
+static bool next_at_top(struct inotify *inotify)
+{
+	if (inotify->top_jobs == 0)
+		return false;
+	inotify->top_jobs--;
+	return top_next(inotify, &inotify->job);
 }
 
 /* Gives a name to evict from the kernel's cache. After that, only a watch or an open file keeps its node known. */
@@ -112,10 +148,17 @@ static bool next_eviction(struct inotify *inotify)
 
 static void end_round(struct inotify *inotify)
 {
+	const uint64_t now_ms = uv_now(inotify->timer.loop);
 	uv_timer_stop(&inotify->timer);
-	inotify->next_ms = uv_now(inotify->timer.loop) + (inotify->failures >= FAILURES_QUICK ? RETRY_MS : PAUSE_MS);
-	if (inotify->queued > 0)
+	inotify->next_ms = now_ms + (inotify->failures >= FAILURES_QUICK ? RETRY_MS : PAUSE_MS);
+	const uint64_t due_ms = MIN(inotify->retry_ms != 0 ? inotify->retry_ms : UINT64_MAX,
+	                            inotify->hidden_in_use ? inotify->evicted_ms + EVICT_MS : UINT64_MAX);
+	if (inotify->queued > 0 || top_has_work(&inotify->top)) {
 		inotify_wake(inotify);
+	} else if (due_ms != UINT64_MAX) {
+		inotify->dozing = true;
+		uv_timer_start(&inotify->timer, begin_round, MAX(due_ms, inotify->next_ms) - now_ms, 0);
+	}
 }
 
 /* ---- The toucher ---- */
@@ -134,13 +177,15 @@ static void stop_toucher(struct inotify *inotify)
 		toucher_stop(&inotify->toucher);
 }
 
-/* The log's turn is over, and comes again in the next round. */
+/* The turn of the log, or of the top folder, is over, and comes again in the next round. */
 static void fail(struct inotify *inotify, int error)
 {
 	if (++inotify->failures == FAILURES_QUICK)
 		inotify_warn(inotify->fs, error == -EXDEV ? "the mount is not at that path" : strerror(-error));
 	if (inotify->log != NULL)
 		inotify_queue(inotify->log);
+	else
+		inotify->top_jobs = 0;
 	inotify->log = NULL;
 }
 
@@ -162,12 +207,18 @@ static void answered(uv_poll_t *poll, int status, int events)
 	/* A node that the kernel has forgotten meanwhile has no watchers. */
 	if (result == -ENOENT && inotify->job.folder == INOTIFY_HIDDEN && node_kind(inotify->job.node) == NODE_KEY)
 		result = 0;
+	/* A folder with a mount on it cannot be removed. */
+	const bool at_top = toucher_is_at_top(inotify->job.message.call);
+	if (at_top && (result == -EBUSY || !top_needs(inotify, &inotify->job)))
+		result = 0;
 	if (result != 0) {
 		fail(inotify, result);
 	} else {
 		inotify->failures = 0;
 		if (inotify->log != NULL)
 			touches_done(inotify->log, &inotify->job);
+		else if (at_top)
+			top_done(inotify, &inotify->job);
 	}
 	run(inotify);
 }
@@ -203,6 +254,7 @@ static void run(struct inotify *inotify)
 {
 	const struct fs *const fs = inotify->fs;
 	inotify->job.known = NULL;
+	inotify->job.has_decoy = false;
 	if (fs->draining || fs->leaving || fs->over)
 		return;
 	/* Until the state is settled, logs may seem shorter than they are, or gone. */
@@ -210,7 +262,7 @@ static void run(struct inotify *inotify)
 		end_round(inotify);
 		return;
 	}
-	if (!next_event(inotify) && !next_eviction(inotify)) {
+	if (!next_event(inotify) && !next_at_top(inotify) && !next_eviction(inotify)) {
 		end_round(inotify);
 		return;
 	}
@@ -222,7 +274,7 @@ static void run(struct inotify *inotify)
 	}
 	uv_timer_stop(&inotify->timer);
 	inotify->busy = true;
-	inotify->hidden_in_use |= inotify->job.folder == INOTIFY_HIDDEN;
+	inotify->hidden_in_use |= strncmp(inotify->job.message.folder, TOUCHER_FOLDER, strlen(TOUCHER_FOLDER)) == 0;
 }
 
 /* ---- Start and stop ---- */
@@ -264,10 +316,14 @@ void inotify_start(struct fs *fs, bool wanted)
 		snprintf(inotify->job.message.mount, sizeof inotify->job.message.mount, "%s", fs->folder.path);
 		TAILQ_INIT(&inotify->queue);
 		TAILQ_INIT(&inotify->names);
+		entries_init(&inotify->top.entries, &inotify->top.size);
 		uv_timer_init(fs->poll.loop, &inotify->timer);
 		inotify->timer.data = inotify;
 	}
 	watched_load(fs);
+	const bool loaded = saved_load(fs);
+	if (inotify != NULL)
+		top_start(inotify, loaded);
 }
 
 static void closed(uv_handle_t *timer)
@@ -282,6 +338,9 @@ void inotify_stop(struct fs *fs)
 		return;
 	fs->inotify = NULL;
 	stop_toucher(inotify);
+	if (fs->leaving)
+		saved_store(inotify);
+	top_stop(inotify);
 	watched_finish(inotify);
 	uv_close((uv_handle_t *)&inotify->timer, closed);
 }

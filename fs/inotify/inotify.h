@@ -1,16 +1,20 @@
-/* inotify: events for watchers of stream, since/WHEN, parts/ and keys/.
+/* inotify: events for watchers of stream, since/WHEN, parts/, keys/ and the top folder.
  *
  * The kernel raises no event for what a FUSE server changes, only for system calls on its mount. So a child process,
  * the toucher, makes such calls, and the mount lets them succeed without any effect:
  *
  *     IN_MODIFY   utimensat on the file; on a hidden name if the node has lost its own, or never had a lasting one
- *     IN_CREATE   mknod of a part, whose name the toucher alone does not find
- *     IN_DELETE   unlink of a trimmed part, whose name the toucher alone still finds
+ *     IN_CREATE   mknod of a part or a key, or mkdir of a log, whose name the toucher alone does not find
+ *     IN_DELETE   unlink or rmdir of one that is gone, whose name the toucher alone still finds
  *
  *     inotify.c    runs the toucher's jobs in rounds, one job at a time
  *     watched.c    the files that the kernel knows, and so may have watchers; kept for the next process
  *     touches.c    the next job of a log
- *     changes.c    the same for its keys
+ *     key_events.c the same for its keys
+ *     changes.c    finds the keys that have changed
+ *     top.c        the next job of the top folder
+ *     entries.c    the names in keys/ and at the top, as watchers know them
+ *     saved.c      hands those to the next process
  *     audience.c   who may watch a folder, and whether its events may have names
  *     requests.c   answers the toucher's requests
  *     toucher.c    the process
@@ -34,6 +38,8 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry);
 bool inotify_admits(fuse_req_t req, uint64_t node);
 /* A valid name in since/ is looked up. */
 void inotify_note_since(struct fs *fs, uint64_t folder, const char *name);
+/* A user's mkdir or rmdir of a log has succeeded, so the kernel raises its event. */
+void inotify_note_log(struct fs *fs, const char *name, uint32_t id, bool created);
 
 /* These answer a request of the toucher at once. They return false for all others, which are still to be answered. */
 bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name);
@@ -41,6 +47,8 @@ bool inotify_attr(fuse_req_t req, uint64_t node); /* getattr and setattr */
 bool inotify_touch_folder(fuse_req_t req, uint64_t node);
 bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name);
+bool inotify_mkdir(fuse_req_t req, uint64_t folder, const char *name);
+bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name);
 /* Whether the request is the toucher's open of a key, which the caller lets succeed. */
 bool inotify_opens(fuse_req_t req, uint64_t node);
 

@@ -9,9 +9,11 @@
 #include "fs/inotify/private.h"
 
 #include "fs/keys/keys.h"
+#include "fs/process.h"
 #include "service/text/key_name.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* The kernel drops a name for all users when its lookup fails, except with this error. */
@@ -32,6 +34,15 @@ static bool is_named(const struct touch *job, uint64_t folder, const char *name)
 	return folder == job->folder && strcmp(name, job->message.name) == 0;
 }
 
+/* Whether only the toucher finds the folder: the hidden one, a decoy, or keys/ of a removed log. */
+static bool is_hidden(const struct inotify *inotify, uint64_t node)
+{
+	struct service_log log;
+	if (node_kind(node) == NODE_KEYS)
+		return logs_of(inotify->fs, node, &log) != 0;
+	return node_kind(node) == NODE_SINCE && node_is_plain(node) && node_number(node) != 0;
+}
+
 /* The kernel lets only the owner set a time, and checks a folder's mode itself. Another user's check may see these
  * attributes if it runs at the same moment. It has the same result (see may_lend), except that it may pass on a change
  * of a folder that this process then refuses. The toucher's own user may get a stat through, but no open. */
@@ -50,9 +61,13 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 {
 	const struct fs *const fs = fuse_req_userdata(req);
 	const struct inotify *const inotify = of_toucher(req);
+	if (fs->inotify == NULL)
+		return;
+	/* Otherwise the toucher's rmdir could find this folder in the cache, in place of the decoy. */
+	if (fs->inotify->busy && fs->inotify->job.message.call == TOUCHER_RMDIR && node_kind(entry->ino) == NODE_LOG)
+		entry->entry_timeout = 0;
 	if (inotify == NULL) {
-		if (fs->inotify != NULL)
-			watched_note(fs->inotify, entry->ino);
+		watched_note(fs->inotify, entry->ino);
 		return;
 	}
 	if (entry->ino == INOTIFY_HIDDEN) {
@@ -60,7 +75,7 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 		entry->attr.st_mode = S_IFDIR | S_IRWXU;
 		entry->attr.st_size = inotify->toucher.pid;
 	}
-	if (entry->ino == INOTIFY_HIDDEN ||
+	if (is_hidden(inotify, entry->ino) ||
 	    (entry->ino == inotify->job.node && inotify->job.message.call == TOUCHER_DELETE))
 		entry->entry_timeout = 0;
 	lend(inotify, entry);
@@ -86,7 +101,7 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	struct service_log log;
 	struct stat attr;
 	const bool of_key = node_kind(job->node) == NODE_KEY;
-	if (logs_of(inotify->fs, job->node, &log) != 0 || (of_key && !keys_node_attr(inotify->fs, job->node, &attr))) {
+	if (of_key ? !keys_node_attr(inotify->fs, job->node, &attr) : logs_of(inotify->fs, job->node, &log) != 0) {
 		reply_error(req, -ENOENT);
 		return;
 	}
@@ -105,6 +120,28 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	if (job->message.call == TOUCHER_DELETE)
 		watched_in_kernel(inotify->fs, job->node);
 	reply(req, job->node, &attr);
+}
+
+/* Answers with a folder whose log may be gone. */
+static void reply_folder(const struct inotify *inotify, fuse_req_t req, uint64_t node,
+                         void (*reply)(fuse_req_t req, uint64_t node, const struct stat *attr))
+{
+	struct service_state state;
+	struct stat attr;
+	service_state(inotify->fs->service, &state);
+	tree_attr_begin(inotify->fs, node, state.start_ns, &attr);
+	reply(req, node, &attr);
+}
+
+static void look_up_at_top(struct inotify *inotify, fuse_req_t req)
+{
+	struct touch *const job = &inotify->job;
+	const bool needed = top_needs(inotify, job);
+	job->has_decoy = needed && job->message.call == TOUCHER_RMDIR;
+	if (job->has_decoy)
+		reply_folder(inotify, req, job->node, reply_entry);
+	else
+		reply_error(req, needed ? -ENOENT : NOT_NOW);
 }
 
 /* The kernel may have forgotten a key's node since the job began, and the job's own lookup can cause that. */
@@ -148,9 +185,13 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 	/* A new log may have taken the name of the job's. If the kernel cached its parts/ now, a watcher would need no
 	 * lookup, and would never be noted. */
 	const bool is_own_folder = (kind == NODE_PARTS || kind == NODE_KEYS) &&
-	                          node_in(node_log(&fs->keep, folder), kind, 0) == inotify->job.folder;
-	if (is_named(&inotify->job, folder, name))
+	                           node_in(node_log(&fs->keep, folder), kind, 0) == inotify->job.folder;
+	if (is_named(&inotify->job, folder, name) && toucher_is_at_top(inotify->job.message.call))
+		look_up_at_top(inotify, req);
+	else if (is_named(&inotify->job, folder, name))
 		look_up_named(inotify, req);
+	else if (folder == INOTIFY_HIDDEN && strtoull(name, NULL, 10) == inotify->job.folder)
+		reply_folder(inotify, req, inotify->job.folder, reply_entry);
 	else if (is_own_folder || kind == NODE_SINCE || kind == NODE_LOG)
 		tree_entry(fs, req, node_in(node_log(&fs->keep, folder), kind, 0));
 	else if (node_kind(folder) == NODE_ROOT && strcmp(name, TOUCHER_FOLDER) == 0)
@@ -165,9 +206,11 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 bool inotify_attr(fuse_req_t req, uint64_t node)
 {
 	const struct inotify *const inotify = of_toucher(req);
-	if (inotify == NULL || S_ISDIR(node_type(node_kind(node))->mode))
+	if (inotify == NULL || (S_ISDIR(node_type(node_kind(node))->mode) && !is_hidden(inotify, node)))
 		return false;
-	if (node == inotify->job.node)
+	if (is_hidden(inotify, node))
+		reply_folder(inotify, req, node, reply_attr);
+	else if (node == inotify->job.node)
 		reply_file(inotify, req, reply_attr);
 	else
 		reply_error(req, NOT_NOW);
@@ -178,7 +221,7 @@ bool inotify_touch_folder(fuse_req_t req, uint64_t node)
 {
 	const struct inotify *const inotify = of_toucher(req);
 	const bool ours = inotify != NULL && node == inotify->job.node;
-	if (ours)
+	if (ours && !inotify_attr(req, node))
 		tree_attr(inotify->fs, req, node);
 	return ours;
 }
@@ -207,6 +250,36 @@ bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
 	if (ours)
 		reply_error(req, 0);
 	return ours;
+}
+
+/* A toucher that was killed, or whose clogd was, may still make its call. That must not reach a real log. */
+static bool refuses_stray(fuse_req_t req)
+{
+	char name[PROCESS_NAME_SIZE];
+	process_name(fuse_req_ctx(req)->pid, name);
+	const bool stray = of_toucher(req) != NULL || strcmp(name, TOUCHER_NAME) == 0;
+	if (stray)
+		reply_error(req, -EPERM);
+	return stray;
+}
+
+bool inotify_mkdir(fuse_req_t req, uint64_t folder, const char *name)
+{
+	const struct inotify *const inotify = of_job(req, TOUCHER_MKDIR, folder, name);
+	if (inotify == NULL)
+		return refuses_stray(req);
+	reply_folder(inotify, req, inotify->job.node, reply_entry);
+	return true;
+}
+
+bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name)
+{
+	const struct inotify *const inotify = of_job(req, TOUCHER_RMDIR, folder, name);
+	if (inotify == NULL)
+		return refuses_stray(req);
+	/* ESTALE makes the kernel look the name up. */
+	reply_error(req, inotify->job.has_decoy ? 0 : -ESTALE);
+	return true;
 }
 
 bool inotify_opens(fuse_req_t req, uint64_t node)

@@ -100,6 +100,10 @@ static int call(int folder, const struct toucher_job *job, bool again)
 		return mknodat(folder, job->name, S_IFREG, 0) == 0 ? 0 : -errno;
 	case TOUCHER_DELETE:
 		return unlinkat(folder, job->name, 0) == 0 ? 0 : -errno;
+	case TOUCHER_MKDIR:
+		return mkdirat(folder, job->name, 0) == 0 ? 0 : -errno;
+	case TOUCHER_RMDIR:
+		return unlinkat(folder, job->name, AT_REMOVEDIR) == 0 ? 0 : -errno;
 	default:
 		return fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) == 0 || errno == ENOENT ? 0 : -errno;
 	}

@@ -8,6 +8,7 @@
 #include "service/logs.h"
 
 #include <limits.h>
+#include <stdbool.h>
 #include <sys/types.h>
 
 #define TOUCHER_NAME "clog-inotify"
@@ -21,7 +22,14 @@ enum toucher_call {
 	TOUCHER_DELETE,
 	TOUCHER_EVICT, /* looks the name up and gets ENOENT, so the kernel drops it from its cache */
 	TOUCHER_WRITE, /* TOUCHER_MODIFY while the file is open for writing, which adds IN_CLOSE_WRITE */
+	TOUCHER_MKDIR,
+	TOUCHER_RMDIR,
 };
+
+static inline bool toucher_is_at_top(enum toucher_call call)
+{
+	return call == TOUCHER_MKDIR || call == TOUCHER_RMDIR;
+}
 
 /* One message on the socket. The answer is an int: 0 or a negative errno. During an upgrade of the tarball, the toucher
  * may be the next version: that must understand this layout. */

@@ -157,16 +157,19 @@ static bool next_of_streams(struct watched_log *log, const struct service_log *n
 bool touches_next(struct watched_log *log, struct touch *job)
 {
 	struct service_log now;
-	return service_log(log->inotify->fs->service, log->id, &now) == 0 &&
-	       (next_of_streams(log, &now, job) || (log->folder != NULL && next_of_parts(log, &now, job)) ||
-	        (log->keys != NULL && changes_next_job(log, &now, job)));
+	if (service_log(log->inotify->fs->service, log->id, &now) != 0)
+		return log->keys != NULL && key_events_next(log, NULL, job);
+	if (log->name[0] == '\0')
+		snprintf(log->name, sizeof log->name, "%s", now.name);
+	return next_of_streams(log, &now, job) || (log->folder != NULL && next_of_parts(log, &now, job)) ||
+	       (log->keys != NULL && key_events_next(log, &now, job));
 }
 
 void touches_done(struct watched_log *log, const struct touch *job)
 {
 	struct watched *file;
 	if (job->known == log->keys) {
-		changes_done(log, job);
+		key_events_done(log, job);
 	} else if (job->message.call == TOUCHER_DELETE) {
 		watched_remove(log, job->known);
 	} else if (job->message.call == TOUCHER_CREATE) {

@@ -50,18 +50,29 @@ static void changed(void *arg)
 	inotify_queue(arg);
 }
 
-/* NULL: no memory, or a removed log still has the slot. */
+struct watched_log *watched_find(const struct inotify *inotify, uint32_t id)
+{
+	struct watched_log *log = inotify->logs[id % SERVICE_LOG_SLOTS];
+	while (log != NULL && log->id != id)
+		log = log->next;
+	return log;
+}
+
+/* NULL: no memory. */
 static struct watched_log *log_of(struct inotify *inotify, uint64_t node)
 {
 	const uint32_t id = node_log(&inotify->fs->keep, node);
 	struct watched_log **const place = &inotify->logs[id % SERVICE_LOG_SLOTS];
-	if (*place != NULL)
-		return (*place)->id == id ? *place : NULL;
-	struct watched_log *const log = calloc(1, sizeof *log);
+	struct watched_log *log = watched_find(inotify, id);
+	if (log != NULL)
+		return log;
+	log = calloc(1, sizeof *log);
 	if (log == NULL)
 		return NULL;
 	log->inotify = inotify;
 	log->id = id;
+	log->next = *place;
+	entries_init(&log->changes.entries, &inotify->keys_size);
 	TAILQ_INIT(&log->files);
 	TAILQ_INIT(&log->parts);
 	service_watch_log(inotify->fs->service, &log->watch, id, changed, log);
@@ -190,13 +201,17 @@ static void destroy(struct watched_log *log, bool keep)
 	changes_clear(&log->changes);
 	buffer_finish(&log->audience);
 	service_unwatch(inotify->fs->service, &log->watch);
-	inotify->logs[log->id % SERVICE_LOG_SLOTS] = NULL;
+	struct watched_log **place = &inotify->logs[log->id % SERVICE_LOG_SLOTS];
+	while (*place != log)
+		place = &(*place)->next;
+	*place = log->next;
 	free(log);
 }
 
 void watched_tidy(struct watched_log *log, bool gone)
 {
-	if (!log->waiter.waits && !log->changes.reading && (gone || log->file_count == 0))
+	const bool told = !log->changes.state.owes_nameless && TAILQ_EMPTY(&log->changes.entries.due);
+	if (!log->waiter.waits && !log->changes.reading && ((gone && told) || log->file_count == 0))
 		destroy(log, false);
 }
 
@@ -224,6 +239,9 @@ static void note(struct watched_log *log, uint64_t node)
 	TAILQ_FOREACH(file, &log->files, link)
 	if (file->node == node) {
 		file->noted_ms = now_ms(log->inotify);
+		if (file == log->keys && !log->changes.state.begun &&
+		    service_log(log->inotify->fs->service, log->id, &now) == 0)
+			changes_begin(log, &now);
 		return;
 	}
 	if (service_log(log->inotify->fs->service, log->id, &now) != 0 ||
@@ -233,7 +251,10 @@ static void note(struct watched_log *log, uint64_t node)
 	if (file == NULL)
 		return;
 	file->span_ns = service_part_span_ns(&now);
-	watched_set(log->inotify, file, file == log->keys ? now.next_offset : now.stream_end);
+	if (file == log->keys)
+		changes_begin(log, &now);
+	else
+		watched_set(log->inotify, file, now.stream_end);
 	if (file == log->folder) {
 		watched_add_part(log, now.first_offset, now.stream_begin, false);
 		inotify_queue(log); /* to learn the other parts' names before a trim */
@@ -301,6 +322,10 @@ void watched_load(struct fs *fs)
 		known->blind_user = file->opener;
 		if (node_kind(known->node) == NODE_PART)
 			log->walked = MAX(log->walked, node_log_number(&fs->keep, known->node));
+		/* Unless saved_load knows better. */
+		if (known == log->keys)
+			log->changes.state = (struct watched_keys_state){
+				.begun = true, .shown = true, .wants_listing = true, .owes_nameless = true};
 		known->kept = number + 1;
 		fs->inotify->kept_count++;
 		inotify_queue(log);
@@ -310,7 +335,7 @@ void watched_load(struct fs *fs)
 void watched_finish(struct inotify *inotify)
 {
 	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
-		if (inotify->logs[slot] != NULL)
+		while (inotify->logs[slot] != NULL)
 			destroy(inotify->logs[slot], true);
 	for (struct watched_name *name = TAILQ_FIRST(&inotify->names), *next; name != NULL; name = next) {
 		next = TAILQ_NEXT(name, link);

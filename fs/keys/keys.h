@@ -58,9 +58,13 @@ bool keys_is_local(const struct fs *fs, uint32_t log, uint64_t offset);
 bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset);
 /* Gives the lowest of a key's nodes above `after`, or 0. */
 uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after);
+/* The same among those that were last seen with a version below this one. */
+uint64_t keys_next_older_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after,
+                              uint64_t version);
 /* Whether watchers know that the key exists, if they were told of the records below that offset. */
 bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told);
-void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists);
+/* They have been told of the key's value or removal at that version; UINT64_MAX: of a removal without a record. */
+void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists, uint64_t version);
 /* Gives a node of the key, which is made if there is none. 0: no memory. */
 uint64_t keys_some_node(struct fs *fs, uint32_t log, struct service_bytes key);
 /* Gives the attributes of a key's node, with the owner that the kernel has: a user's utimensat(2) may be about to check

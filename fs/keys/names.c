@@ -111,6 +111,8 @@ void names_attr(const struct fs *fs, const struct key_node *node, struct key_fil
 		size = keys_content(file)->size;
 	tree_attr_begin(fs, node->state.id, stamp->time_ns, attr);
 	attr->st_ino = names_ino(node->hash, node->visits.generation);
+	/* Otherwise an fstat(2) would cancel the IN_DELETE_SELF that the kernel raises at the last close. */
+	attr->st_nlink = LIST_EMPTY(&node->files) || stamp->version >= node->removed_end;
 	attr->st_size = (off_t)size;
 	attr->st_blocks = (blkcnt_t)((size + 511) / 512);
 }

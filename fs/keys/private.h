@@ -64,6 +64,7 @@ struct key_node {
 	uint32_t key_size;
 	uid_t owner;  /* that a user was last shown, or 0 */
 	bool is_sent; /* a temporary file that is being appended */
+	uint64_t removed_end; /* watchers were told that the key's versions below this one are gone */
 	struct buffer content; /* of a temporary file, and afterwards for as long as that is open */
 	struct quota_charge charge;
 	LIST_HEAD(, key_file) files;

@@ -2,10 +2,17 @@
 #include "fs/keys/private.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 static bool is_plain(const struct key_node *node)
 {
 	return node->state.condition == SERVICE_VERSION_ANY && node->state.list != KEY_TEMPORARY;
+}
+
+/* Whether it was seen with a version below that offset, of whose removal watchers were not told. */
+static bool was_seen(const struct key_node *node, uint64_t end)
+{
+	return node->state.stamp.version >= node->removed_end && node->state.stamp.version < end;
 }
 
 uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after)
@@ -17,20 +24,29 @@ uint64_t keys_next_node(const struct fs *fs, uint32_t log, struct service_bytes 
 	return lowest;
 }
 
+uint64_t keys_next_older_node(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t after,
+                              uint64_t version)
+{
+	uint64_t id = keys_next_node(fs, log, key, after);
+	while (id != 0 && nodes_find(fs, id)->state.stamp.version >= version)
+		id = keys_next_node(fs, log, key, id);
+	return id;
+}
+
 bool keys_is_announced(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t told)
 {
 	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;)
-		if (is_plain(node) && (node->state.announced || node->state.stamp.version < told))
+		if (is_plain(node) && (node->state.announced || was_seen(node, told)))
 			return true;
 	return false;
 }
 
-void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists)
+void keys_announce(struct fs *fs, uint32_t log, struct service_bytes key, bool exists, uint64_t version)
 {
 	for (struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;) {
 		node->state.announced = exists;
-		if (!exists && LIST_EMPTY(&node->files))
-			node->state.stamp.version = SERVICE_VERSION_NONE;
+		const bool is_removed = !exists && node->state.stamp.version < MIN(version, SERVICE_VERSION_NONE);
+		node->removed_end = is_removed ? node->state.stamp.version + 1 : 0;
 	}
 }
 
@@ -71,7 +87,7 @@ void keys_each_seen(const struct fs *fs, uint32_t log, void (*cb)(void *arg, str
 			continue;
 		for (const struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]); node != NULL;
 		     node = TAILQ_NEXT(node, link))
-			if (node->state.log == log && is_plain(node) && node->state.stamp.version != SERVICE_VERSION_NONE)
+			if (node->state.log == log && is_plain(node) && was_seen(node, SERVICE_VERSION_NONE))
 				cb(arg, (struct service_bytes){node->key, node->key_size}, node->state.stamp.version);
 	}
 }

@@ -156,6 +156,8 @@ timeouts = {
   'notify': 120,
   'tracing': 120,
   'watchers': 180,
+  'watched_keys': 180,
+  'watched_logs': 120,
 }
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
@@ -182,6 +184,10 @@ test('compression_unit_user', python, args: ['-B', files('compression.py'), clog
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['compression'])
 test('watchers_unit_user', python, args: ['-B', files('watchers.py'), clogd, 'Unprivileged', 'Restarts.test_watchers_outlast_kills'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['watchers'])
+foreach name, tests : {'watched_keys': 'AtAMember', 'watched_logs': 'AtAMember'}
+  test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd, tests], env: {'CLOG_TEST_UNIT': '1'},
+    suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
+endforeach
 test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_service'])
 test('mount_locks_unit_user', python, args: ['-B', files('mount_locks.py'), clogd, 'AtAMember'],

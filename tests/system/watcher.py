@@ -5,8 +5,12 @@ import os
 import select
 import struct
 
+from wait import stretched
+
 KINDS = {0x2: "modify", 0x100: "create", 0x200: "delete"}
 IN_ISDIR = 0x40000000
+# For watchers that also want to know when their own file goes, and when folders come and go.
+ALL_KINDS = KINDS | {0x400: "gone", IN_ISDIR | 0x100: "mkdir", IN_ISDIR | 0x200: "rmdir"}
 HEAD = struct.Struct("iIII")
 LIBC = ctypes.CDLL(None, use_errno=True)
 
@@ -14,10 +18,12 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 class Watcher:
     """Watches one file or folder. An event is a kind, followed in a folder by a blank and the name."""
 
-    def __init__(self, path):
+    def __init__(self, path, kinds=None):
         self.path = path
+        self.kinds = kinds or KINDS
+        mask = sum(kind for kind in self.kinds if not kind & IN_ISDIR)
         self.descriptor = LIBC.inotify_init1(os.O_CLOEXEC)
-        if self.descriptor < 0 or LIBC.inotify_add_watch(self.descriptor, os.fsencode(path), sum(KINDS)) < 0:
+        if self.descriptor < 0 or LIBC.inotify_add_watch(self.descriptor, os.fsencode(path), mask) < 0:
             raise OSError(ctypes.get_errno(), "inotify", path)
 
     def __enter__(self):
@@ -36,8 +42,8 @@ class Watcher:
             name = data[position - size:position].rstrip(b"\0").decode()
             if not name:  # it may be the folder's own event
                 mask &= ~IN_ISDIR
-            if mask in KINDS:
-                events.append(f"{KINDS[mask]} {name}".strip())
+            if mask in self.kinds:
+                events.append(f"{self.kinds[mask]} {name}".strip())
         return events
 
     def wait_for(self, event):
@@ -49,3 +55,14 @@ class Watcher:
                 raise AssertionError(f"{self.path}: waited in vain for {event!r}, after {events}")
             events += more
         return list(dict.fromkeys(events))
+
+    def wait_for_all(self, expected):
+        """Takes events until all these have come, and gives them in their order."""
+        events, missing = [], set(expected)
+        while missing:
+            more = self.take(stretched(30))
+            if not more:
+                raise AssertionError(f"{self.path}: waited in vain for {sorted(missing)[:9]}, after {events[-30:]}")
+            events += more
+            missing -= set(more)
+        return events

@@ -1,0 +1,134 @@
+/* key_events: gives the jobs that tell the watchers of keys/ about the entries that are due.
+ *
+ * For a value the toucher creates the name, unless watchers know it, and then opens, touches and closes the file. For
+ * a removal it unlinks it. Further nodes of the key, which an open file or a watch keeps alive, are reached by hidden
+ * names, and so is the folder of a removed log.
+ *
+ * Where a name could reach a user who may not list the keys (audience.c), the toucher touches the folder itself, once
+ * for a batch, and reaches all nodes by hidden names.
+ *
+ * For a change through this mount the kernel has raised the events itself, but its IN_MODIFY came before the commit. */
+#include "fs/inotify/private.h"
+
+#include "fs/keys/keys.h"
+#include "service/text/key_name.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define KEYS_A_TURN 256U /* that get their events before other logs do */
+
+/* "." stands for the folder itself. */
+static void folder_job(struct watched_log *log, const struct service_log *now, const char *name, enum toucher_call call,
+                       struct touch *job)
+{
+	struct toucher_job *const message = &job->message;
+	message->call = call;
+	if (now != NULL)
+		snprintf(message->folder, sizeof message->folder, "%s/%s", now->name, node_type(NODE_KEYS)->name);
+	else
+		snprintf(message->folder, sizeof message->folder, TOUCHER_FOLDER "/%" PRIu64, log->keys->node);
+	snprintf(message->name, sizeof message->name, "%s", name);
+	job->folder = job->node = log->keys->node;
+	job->known = log->keys;
+}
+
+/* Reaches a node without an event on the folder. False if the node is 0. */
+static bool other_job(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
+                      uint64_t node, struct touch *job)
+{
+	/* The kernel may delay IN_DELETE_SELF until the node has lost all its names. */
+	if (node != 0 && !entry->state.exists && log->changes.touched == 0 && !log->changes.evicted) {
+		folder_job(log, now, entry->name, TOUCHER_EVICT, job);
+		return true;
+	}
+	job->message.call = entry->state.exists ? TOUCHER_WRITE : TOUCHER_DELETE;
+	snprintf(job->message.folder, sizeof job->message.folder, TOUCHER_FOLDER);
+	snprintf(job->message.name, sizeof job->message.name, "%" PRIu64, node);
+	job->folder = INOTIFY_HIDDEN;
+	job->node = node;
+	job->known = log->keys;
+	return node != 0;
+}
+
+static enum toucher_call call_for(const struct folder_entry *entry, bool own)
+{
+	if (!entry->state.exists)
+		return TOUCHER_DELETE;
+	if (own)
+		return TOUCHER_MODIFY;
+	return entry->state.announced ? TOUCHER_WRITE : TOUCHER_CREATE;
+}
+
+/* Gives the next job for an entry. False: it has had them all. */
+static bool next_of_entry(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
+                          struct service_bytes key, struct touch *job)
+{
+	struct fs *const fs = log->inotify->fs;
+	const uint64_t version = entry->state.version;
+	const bool is_new = version != ENTRY_NO_VERSION && version >= log->keys->value;
+	const bool own = is_new && keys_is_own(fs, log->id, version), first = log->changes.touched == 0;
+	/* The kernel has told the folder, and the node that had the name. Later nodes are those of a new key. */
+	if (own && !entry->state.exists)
+		return other_job(log, now, entry, keys_next_older_node(fs, log->id, key, log->changes.touched, version),
+		                 job);
+	/* The kernel has already told all watchers the name of a local change. */
+	if (first && ((is_new && keys_is_local(fs, log->id, version)) || audience_gets_names(log))) {
+		folder_job(log, now, entry->name, call_for(entry, own), job);
+		job->node = keys_some_node(fs, log->id, key);
+		return job->node != 0;
+	}
+	if (first && !log->changes.folder_touched) {
+		folder_job(log, now, ".", TOUCHER_MODIFY, job);
+		return true;
+	}
+	return other_job(log, now, entry, keys_next_node(fs, log->id, key, log->changes.touched), job);
+}
+
+bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *job)
+{
+	struct watched_changes *const changes = &log->changes;
+	struct service_key_name name;
+	if (changes->reading)
+		return false;
+	for (struct folder_entry *entry; (entry = TAILQ_FIRST(&changes->entries.due)) != NULL;
+	     log->inotify->turn_keys++) {
+		if (log->inotify->turn_keys == KEYS_A_TURN) {
+			inotify_queue(log);
+			return false;
+		}
+		const bool valid = service_key_name_parse(&name, entry->name) == 0;
+		const struct service_bytes key = {name.key, name.size};
+		if (valid && next_of_entry(log, now, entry, key, job))
+			return true;
+		if (valid)
+			keys_announce(log->inotify->fs, log->id, key, entry->state.exists, entry->state.version);
+		changes_settle(changes, entry);
+		changes->touched = 0;
+		changes->evicted = false;
+	}
+	if (changes->state.owes_nameless) {
+		folder_job(log, now, ".", TOUCHER_MODIFY, job);
+		return true;
+	}
+	if (changes->end > log->keys->value)
+		watched_set(log->inotify, log->keys, changes->end);
+	changes->folder_touched = false;
+	changes_step(log, now);
+	return false;
+}
+
+void key_events_done(struct watched_log *log, const struct touch *job)
+{
+	struct watched_changes *const changes = &log->changes;
+	if (job->message.call == TOUCHER_EVICT) {
+		changes->evicted = true;
+	} else if (job->node == job->folder) {
+		changes->folder_touched = true;
+		changes->state.owes_nameless = false;
+	} else if (job->message.call == TOUCHER_CREATE) {
+		TAILQ_FIRST(&changes->entries.due)->state.announced = true;
+	} else {
+		changes->touched = job->node;
+	}
+}
