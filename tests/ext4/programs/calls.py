@@ -2,9 +2,9 @@
 
     calls.py SEED
 
-A call is left out where a listed difference would show: if it could see a write that is not closed or synced yet, read a
-file that has changed since the open, or write beside another writer. Locks belong to names, so a file that has lost its
-name is not locked, and a locked one keeps its name.
+A call is left out where a listed difference would show: if it could see a write that is not closed or synced yet, read
+a file that has changed since the open, or write beside another writer. Locks belong to names, so a file that has lost
+its name is not locked, and a locked one keeps its name.
 """
 
 import errno
@@ -95,7 +95,8 @@ class Process:
 
     def open(self, slot, folder, name, mode):
         flags = FLAGS[mode]
-        need(slot not in self.slots and self.is_clean(name) and not (flags & (O_WRONLY | O_RDWR) and self.writers(name)))
+        need(slot not in self.slots and self.is_clean(name))
+        need(not (flags & (O_WRONLY | O_RDWR) and self.writers(name)))
         descriptor, is_new = os.open(f"{folder}/{name}", flags, 0o644), name not in self.names
         file = File(self.names.setdefault(name, Inode()), folder, flags)
         self.slots[slot] = descriptor, file
