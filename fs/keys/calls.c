@@ -58,8 +58,8 @@ static void end_query(struct fs *fs, struct key_query *query, int status, bool h
 
 static void send_read(struct fs *fs, struct key_query *query);
 
-/* Whether there is a last known state to ask. After a start it may be older than what this mount has shown, which only a
- * listing can bear. */
+/* Whether there is a last known state to ask. After a start it may be older than what this mount has shown. An old
+ * listing is still better than none. */
 static bool has_stale_answer(const struct fs *fs, const struct key_query *query)
 {
 	struct service_state state;

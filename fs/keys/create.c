@@ -110,11 +110,11 @@ static struct key_file *new_file(struct fs *fs, fuse_req_t req, const struct key
 	return NULL;
 }
 
-/* A shell opens only to write, with the mode that the umask leaves. mkstemp(3) in a program that looks like one does not. */
+/* `set -C` opens only to write, with the mode that the umask leaves. rsync looks like a shell, but uses mkstemp(3). */
 static bool is_noclobber(fuse_req_t req, const struct key_query *query)
 {
-	return (query->file.flags & O_ACCMODE) == O_WRONLY && query->number % 01000 == (0666 & ~fuse_req_ctx(req)->umask) &&
-	       close_is_shell(keys_pid(req));
+	return (query->file.flags & O_ACCMODE) == O_WRONLY &&
+	       query->number % 01000 == (0666 & ~fuse_req_ctx(req)->umask) && close_is_shell(keys_pid(req));
 }
 
 static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening,

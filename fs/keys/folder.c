@@ -33,14 +33,14 @@ struct folder_state {
 struct key_folder {
 	struct handle handle;
 	struct folder_state state;
-	struct buffer page;    /* as the answer of SERVICE_KEYS */
-	uint32_t found;        /* the position of the key that a lookup has found last */
-	pid_t process;         /* that lists it */
-	uint64_t confirmed_ms; /* when the leader was last asked */
-	uint64_t page_ms;      /* when the page was asked for, */
-	uint64_t change_count; /* and this mount's changes by then */
-	bool asking;           /* list_from is reading a page, */
-	bool has_page;         /* and it has come at once */
+	struct buffer page;         /* as the answer of SERVICE_KEYS */
+	uint32_t found;             /* the position of the key that a lookup has found last */
+	pid_t process;              /* that lists it */
+	uint64_t confirmed_ms;      /* when the leader was last asked */
+	uint64_t page_ms;           /* when the page was asked for, */
+	uint64_t change_count;      /* and this mount's changes by then */
+	bool asking;                /* list_from is reading a page, */
+	bool has_page;              /* and it has come at once */
 	struct quota_charge charge; /* for the page */
 	LIST_ENTRY(key_folder) link;
 };
@@ -237,8 +237,9 @@ static int take_answer(struct key_folder *folder, const struct key_query *query,
 	}
 	if (first && keys_is_outage(status) && query->may_consume && last->log == read->log && last->keys.size > 0)
 		return take_page(folder,
-		                 &(struct service_read){
-					 .data = last->keys.data, .data_size = (uint32_t)last->keys.size, .more = last->more},
+		                 &(struct service_read){.data = last->keys.data,
+		                                        .data_size = (uint32_t)last->keys.size,
+		                                        .more = last->more},
 		                 false);
 	return status == 0 || status == -EMEDIUMTYPE ? take_page(folder, read, status != 0) : status;
 }
@@ -268,17 +269,17 @@ static void read_page(struct key_folder *folder, fuse_req_t req, size_t size, ui
 	folder->confirmed_ms = first ? folder->page_ms : folder->confirmed_ms;
 	folder->change_count = fs->keys->change_count;
 	calls_ask(fs, req,
-	           &(struct key_query){.read = {.kind = SERVICE_KEYS,
-	                                        .log = log,
-	                                        .size = PAGE_SIZE_ASKED,
-	                                        .key = last.name,
-	                                        .fresh = first},
-	                               .answered = page_read,
-	                               .handle = &folder->handle,
-	                               .number = number,
-	                               .size = size,
-	                               .may_consume = names_may_consume(fs, folder->handle.opener, log),
-	                               .accepts_stale = first});
+	          &(struct key_query){.read = {.kind = SERVICE_KEYS,
+	                                       .log = log,
+	                                       .size = PAGE_SIZE_ASKED,
+	                                       .key = last.name,
+	                                       .fresh = first},
+	                              .answered = page_read,
+	                              .handle = &folder->handle,
+	                              .number = number,
+	                              .size = size,
+	                              .may_consume = names_may_consume(fs, folder->handle.opener, log),
+	                              .accepts_stale = first});
 }
 
 static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number)

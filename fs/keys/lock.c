@@ -1,7 +1,7 @@
 /* lock: what flock(2) does to the open file of a key. fs/locks/ has the locks themselves.
  *
- * A program opens the file before it has the lock, and may unlock before it closes. So a file without changes of its own
- * is brought to the current version when it gets the lock, and one with changes is committed before it gives it up. */
+ * A program opens the file before it has the lock, and may unlock before it closes. So a file without changes is
+ * brought to the current version when it gets the lock, and one with changes is committed before it gives it up. */
 #include "fs/keys/private.h"
 
 #include <errno.h>
@@ -101,7 +101,8 @@ void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operatio
 		if (file->commit == NULL)
 			close_commit(fs, NULL, file, false);
 		calls_wait(fs, req,
-		           &(struct key_query){.answered = committed, .handle = &file->handle, .number = (unsigned)operation},
+		           &(struct key_query){
+				   .answered = committed, .handle = &file->handle, .number = (unsigned)operation},
 		           file->commit);
 	} else if (operation & LOCK_UN) {
 		locks_unlock(&file->handle);

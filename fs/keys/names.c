@@ -204,7 +204,8 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 	else if (drafted)
 		reply_node(fs, req, draft->node, draft);
 	else if (hidden && caller != NULL && caller->written == keys_hash_name(log, name))
-		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size}, FROM_MEMORY);
+		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size},
+		              FROM_MEMORY);
 	else
 		reply_error(req, hidden ? move_absence(fs, req, log, name) : -ENOENT);
 }
@@ -218,11 +219,11 @@ static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, in
 		              query->number != KEY_UNLISTED ? FROM_LISTING : source);
 	} else if (query->number == KEY_RECENT) {
 		calls_ask(fs, req,
-		           &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
-		                               .answered = looked_up,
-		                               .name = query->name,
-		                               .may_consume = query->may_consume,
-		                               .accepts_stale = true});
+		          &(struct key_query){.read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = true},
+		                              .answered = looked_up,
+		                              .name = query->name,
+		                              .may_consume = query->may_consume,
+		                              .accepts_stale = true});
 	} else if (status == -ENOENT || keys_is_blind(status)) {
 		reply_absent(fs, req, log, &query->name, status != -ENOENT);
 	} else {
@@ -250,11 +251,11 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 		reply_version(fs, req, log, name, stamp, FROM_LISTING);
 	else
 		calls_ask(fs, req,
-		           &(struct key_query){
-				   .read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = listing != KEY_RECENT},
-				   .answered = looked_up,
-				   .name = *name,
-				   .number = listing,
-				   .may_consume = may_consume,
-				   .accepts_stale = listing != KEY_RECENT});
+		          &(struct key_query){
+				  .read = {.kind = SERVICE_KEY_STAT, .log = log, .fresh = listing != KEY_RECENT},
+				  .answered = looked_up,
+				  .name = *name,
+				  .number = listing,
+				  .may_consume = may_consume,
+				  .accepts_stale = listing != KEY_RECENT});
 }

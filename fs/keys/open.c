@@ -91,7 +91,8 @@ static struct key_file_state first_state(fuse_req_t req, const struct opening *o
 
 void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creates)
 {
-	struct fuse_file_info info = {.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !file->state.writes};
+	struct fuse_file_info info = {
+		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !file->state.writes};
 	struct stat attr;
 	if (!creates) {
 		handle_open(req, &info, &file->handle);
@@ -233,7 +234,8 @@ static struct key_file *reopened_draft(struct fs *fs, fuse_req_t req, const stru
 
 static void reopen(struct fs *fs, fuse_req_t req, struct key_file *file, int flags)
 {
-	const struct fuse_file_info info = {.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !writes(flags)};
+	const struct fuse_file_info info = {
+		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !writes(flags)};
 	const int rc = flags & O_TRUNC ? write_resize(fs, file, 0) : 0;
 	visits_end(fs, req, file->node);
 	if (rc != 0)

@@ -62,9 +62,9 @@ struct key_node {
 	uint64_t hash; /* of its log and key */
 	char *key;
 	uint32_t key_size;
-	uid_t owner;  /* that a user was last shown, or 0 */
-	bool is_sent; /* a temporary file that is being appended */
-	uint64_t removed_end; /* watchers were told that the key's versions below this one are gone */
+	uid_t owner;           /* that a user was last shown, or 0 */
+	bool is_sent;          /* a temporary file that is being appended */
+	uint64_t removed_end;  /* watchers were told that the key's versions below this one are gone */
 	struct buffer content; /* of a temporary file, and afterwards for as long as that is open */
 	struct quota_charge charge;
 	LIST_HEAD(, key_file) files;
@@ -240,9 +240,9 @@ struct key_change {
 	void (*answered)(struct fs *fs, fuse_req_t req, struct key_change *change, int status);
 	struct handle *handle; /* kept as long as this; may be NULL */
 	struct service_key_name name, to;
-	uint64_t node; /* for answered() */
-	uint64_t replaced; /* likewise */
-	bool late;     /* its caller's close(2) has returned, so reads on this mount wait for it */
+	uint64_t node;              /* for answered() */
+	uint64_t replaced;          /* likewise */
+	bool late;                  /* its caller's close(2) has returned, so reads on this mount wait for it */
 	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
 	/* Private. */
 	bool queued; /* it waits for room */

@@ -91,7 +91,8 @@ static uint32_t generation_for(const struct fs *fs, uint32_t log, struct service
 	uint64_t same = 0, other = 0;
 	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, key, node)) != NULL;) {
 		const uint64_t bit = node->visits.generation < GENERATIONS ? UINT64_C(1) << node->visits.generation : 0;
-		for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
+		for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL;
+		     file = LIST_NEXT(file, link)) {
 			same |= file->state.stamp.version == version ? bit : 0;
 			other |= file->state.stamp.version != version && awaits_changes(file) ? bit : 0;
 		}
@@ -106,7 +107,8 @@ static uint32_t wanted_by(const struct fs *fs, fuse_req_t req, uint64_t hash)
 	const struct visit *const visit = visit_of(fs, req, hash);
 	if (visit == NULL || now_of(fs) - visit->since_ms >= STAT_MS)
 		return 0;
-	return visit->shown != 0 ? visit->shown : visit->wanted; /* the kernel repeats a lookup that gives another node */
+	/* The kernel repeats a lookup that gives another node. */
+	return visit->shown != 0 ? visit->shown : visit->wanted;
 }
 
 /* ---- Lookups and attributes ---- */

@@ -89,13 +89,15 @@ static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *quer
 
 void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size)
 {
-	struct key_query question = {.answered = truncate_value, .node = node->state.id, .number = size, .file = {.flags = O_WRONLY}};
+	struct key_query question = {
+		.answered = truncate_value, .node = node->state.id, .number = size, .file = {.flags = O_WRONLY}};
 	if (file == NULL && node->state.list != KEY_TEMPORARY) {
 		nodes_name(node, &question.name);
 		open_ask(fs, req, node->state.log, &question);
 		return;
 	}
-	const int rc = file != NULL ? write_resize(fs, file, size) : nodes_resize(fs, &node->content, &node->charge, size);
+	const int rc = file != NULL ? write_resize(fs, file, size)
+	                            : nodes_resize(fs, &node->content, &node->charge, size);
 	if (rc != 0)
 		reply_error(req, rc);
 	else
