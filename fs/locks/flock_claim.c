@@ -126,6 +126,7 @@ void flock_claim_ask(struct lock *lock)
 	struct service_lock *const claim = &lock->claim;
 	while (claim->token == 0)
 		arc4random_buf(&claim->token, sizeof claim->token);
+	flock_keep_update(lock);
 	claim->waits = lock->call == NULL || lock->call->waits;
 	const int rc = lock->fs->draining ? -ESHUTDOWN : service_lock(lock->fs->service, claim, changed, lock);
 	if (rc == 0)
@@ -139,7 +140,7 @@ void flock_claim_withdraw(struct lock *lock, bool stay)
 {
 	if (lock->reach != LOCK_OFFERED)
 		return;
-	service_unlock(lock->fs->service, &lock->claim, stay && lock->kept->lock.grant != 0);
+	service_unlock(lock->fs->service, &lock->claim, stay);
 	lock->reach = LOCK_WANTED;
 }
 

@@ -129,8 +129,8 @@ void locks_resume(struct fs *fs)
 {
 	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_all);
-		/* Also one that ends now: otherwise it would stay for its lease. */
-		if (lock->reach == LOCK_WANTED && lock->claim.grant != 0)
+		/* Also one that ends now: the leader may have granted it, and would keep it for its lease. */
+		if (lock->reach == LOCK_WANTED && (lock->released ? lock->claim.token : lock->claim.grant) != 0)
 			flock_claim_ask(lock);
 		if (lock->released)
 			flock_queue_end(lock, 0);
@@ -176,6 +176,10 @@ int locks_save(struct fs *fs)
 			continue;
 		const int saved = save_request(fs, lock, rc == 0);
 		rc = rc != 0 ? rc : saved;
+		/* An unlock may not get out any more, so the next process ends the claim. */
+		flock_keep_update(lock);
+		flock_claim_withdraw(lock, true);
+		lock->kept = NULL;
 		flock_queue_end(lock, -EINTR);
 	}
 	flock_queue_settle(fs);
