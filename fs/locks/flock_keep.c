@@ -1,7 +1,7 @@
 /* flock_keep: takes locks and their waiters to the next process.
  *
- * Each lock is a keep_file marked KEEP_LOCK, and its key fills further ones. They are written as the lock changes, so it
- * survives a crash. A waiter does not: the next process gets its request again, from this one or from the kernel. */
+ * Each lock is a keep_file marked KEEP_LOCK, and its key fills further ones. They are written as the lock changes, so
+ * it survives a crash. A waiter does not: the next process gets its request again, from this one or the kernel. */
 #include "fs/locks/private.h"
 
 #include "fs/mount/connection.h"

@@ -1,7 +1,7 @@
 /* locks: flock(2) for all files of the mount, and the names that O_EXCL holds in keys/.
  *
- * A lock on a key belongs to its name. It is first taken in this mount, and then in the cluster (service/locks.h). If the
- * cluster has no locks, or the log is not compacted, the first step is all. A lock that the cluster has taken back is
+ * A lock on a key belongs to its name. It is first taken in this mount, and then in the cluster (service/locks.h). If
+ * the cluster has no locks, or the log is not compacted, the first step is all. A lock that the cluster takes back is
  * *lost*: it still excludes others in this mount, and keeps the mount from changing that key, until its owner ends it.
  * A lock on any other file belongs to its node, and covers this mount.
  *
@@ -31,8 +31,8 @@ struct locks_request {
 	enum service_lock_mode mode;
 	bool waits;
 	bool local; /* it covers only this mount, as for a temporary file */
-	/* Answers the request. req is NULL if a signal has ended the wait, and the lock is then not taken. A conflict is
-	 * -EWOULDBLOCK. A hand-over ends a wait in the same way, and the next process gets the request from the start. */
+	/* Answers the request. A conflict is -EWOULDBLOCK. req is NULL if a signal or a hand-over has ended the wait,
+	 * and the lock is then not taken. The next process gets such a request from the start. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
 };
 
@@ -48,8 +48,8 @@ void locks_note_released(struct handle *owner);
 /* Whether the owner has a lock of flock(2), held or lost. */
 bool locks_is_owner(const struct handle *owner);
 /* Gives the token that a change of the key has to carry, or 0 if this mount holds no lock of flock(2) on it in the
- * cluster. -ENOLCK: it has lost one. The lock is pinned until locks_unfence: if its owner ends it, it stays like that of
- * a released owner, and fences no further change. */
+ * cluster. -ENOLCK: it has lost one. The lock is pinned until locks_unfence: if its owner ends it, it stays like that
+ * of a released owner, and fences no further change. */
 int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t *token);
 /* The change has ended. Does nothing for the token 0. */
 void locks_unfence(struct fs *fs, uint64_t token);

@@ -43,7 +43,7 @@ static uint32_t add_flags(char answer[static KEEP_REQUEST_SIZE], uint32_t more)
 	return flags;
 }
 
-/* Sends the kept answer with some additions. The kept one lacks them, so that an older clogd can go on with the mount. */
+/* Sends the kept answer with additions. They are not kept, so that an older clogd can go on with the mount. */
 static bool send_first(const struct fs *fs)
 {
 	struct keep_head *const head = fs->keep.head;

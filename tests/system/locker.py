@@ -10,7 +10,7 @@ from member import read
 from wait import until
 
 SH, EX, NB, UN = fcntl.LOCK_SH, fcntl.LOCK_EX, fcntl.LOCK_NB, fcntl.LOCK_UN
-DESCRIPTOR = 99
+DESCRIPTOR = 3
 
 # It calls the C library, because Python would repeat a flock after a signal.
 PROGRAM = f"""
@@ -25,9 +25,7 @@ def put(value):
     os.pwrite(fd, value, 0)
     os.fsync(fd)
 def open_file(path, flags):
-    opened = os.open(path, flags, 0o644)
-    os.dup2(opened, fd)
-    os.close(opened)
+    assert os.open(path, flags, 0o644) == fd
 fd = {DESCRIPTOR}
 for line in sys.stdin:
     try:

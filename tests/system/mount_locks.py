@@ -240,7 +240,7 @@ class AtAMember(Locking, member.MemberTest):
         creator = Locker(self, path, os.O_WRONLY | os.O_CREAT | os.O_EXCL)
         self.assertEqual(creator.flock(EX | NB), 0)
         self.member.hand_over()
-        self.assert_listed(self.second, ("new", "creation", "held", creator.pid), ("new", "exclusive", "held", creator.pid))
+        self.assert_listed(self.second, *[("new", mode, "held", creator.pid) for mode in ("creation", "exclusive")])
         for mount in self.mount, self.second:
             self.assertEqual(outcome(write, mount + "/cfg/keys/new", b"", os.O_CREAT | os.O_EXCL), errno.EEXIST)
         creator.kill()
