@@ -73,8 +73,8 @@ bool keys_node_attr(const struct fs *fs, uint64_t node, struct stat *attr);
 /* Whether the log may have nodes of keys. A watch on one does not keep keys/ itself in the kernel. */
 bool keys_has_nodes(const struct fs *fs, uint32_t log);
 /* Calls cb, which must not add or drop nodes, for each node of the log with the version that it was last seen with. */
-void keys_each_seen(const struct fs *fs, uint32_t log, void (*cb)(void *arg, struct service_bytes key, uint64_t version),
-                    void *arg);
+void keys_each_seen(const struct fs *fs, uint32_t log,
+                    void (*cb)(void *arg, struct service_bytes key, uint64_t version), void *arg);
 /* The kernel is given a key's node, and will forget it once more. */
 void keys_count_lookup(struct fs *fs, uint64_t id);
 

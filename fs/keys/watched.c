@@ -79,8 +79,8 @@ bool keys_has_nodes(const struct fs *fs, uint32_t log)
 	return false;
 }
 
-void keys_each_seen(const struct fs *fs, uint32_t log, void (*cb)(void *arg, struct service_bytes key, uint64_t version),
-                    void *arg)
+void keys_each_seen(const struct fs *fs, uint32_t log,
+                    void (*cb)(void *arg, struct service_bytes key, uint64_t version), void *arg)
 {
 	for (int list = 0; list < KEY_LIST_COUNT; list++) {
 		if (fs->keys->log_counts[log % SERVICE_LOG_SLOTS][list] == 0)

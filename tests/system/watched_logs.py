@@ -144,7 +144,8 @@ input(type="imfile" File="/mnt/app-*/parts/*.log" Tag="log" ruleset="ship")
             self.clog("--log", log, "append", feed=line)
             until(lambda: line in read(shipped), 30, f"rsyslog ships {line}")
         rsyslog = self.spawn(["unshare", "-m", "sh", "-c", "mount --bind mnt /mnt && "
-                              f"exec rsyslogd -n -f {folder}/rsyslog.conf -i {folder}/out/pid"], stderr=subprocess.DEVNULL)
+                              f"exec rsyslogd -n -f {folder}/rsyslog.conf -i {folder}/out/pid"],
+                             stderr=subprocess.DEVNULL)
         ship("app-1", b"first\n")
         self.clog("log", "create", "app-again")
         ship("app-2", b"new\n")
