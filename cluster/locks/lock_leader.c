@@ -87,6 +87,8 @@ static void attach(struct cluster *cluster, struct lock_session *session, struct
 	/* Other members may have claims with its old grant, which would outlast its unlock. */
 	if (item->held && (moves || row->kind == LOCK_RESUMES))
 		lock_floor_revoke(cluster);
+	if (moves || item->id != row->id)
+		item->inherited = item->held && !claims_grant(row);
 	lock_table_attach(item, session);
 	item->member = session->member;
 	item->id = row->id;
@@ -120,13 +122,29 @@ static struct lock_item *create(struct cluster *cluster, const struct lock_sessi
 	return item;
 }
 
+/* A held item ends at due_ms unless a claim comes, an inherited one after a whole lease, and a waiter at once. */
+static void make_orphan(const struct cluster *cluster, struct lock_item *item, uint64_t due_ms)
+{
+	item->due_ms = item->inherited ? cluster_now(cluster) + lease_ms(cluster) : item->held ? due_ms : 0;
+	lock_table_attach(item, NULL);
+}
+
+static void end_claim(struct cluster *cluster, struct lock_item *item, bool leaves)
+{
+	if (leaves && item->inherited)
+		make_orphan(cluster, item, 0);
+	else
+		lock_table_remove(&cluster->locks.table, item);
+}
+
 static void take_row(struct cluster *cluster, struct lock_session *session, const struct lock_row *row)
 {
 	struct locking *locks = &cluster->locks;
 	struct lock_item *item = lock_table_find(&locks->table, row->token);
 	enum lock_kind refusal = LOCK_LOST;
-	if (row->kind == LOCK_UNLOCKS && item != NULL && item->session == session && item->id == row->id)
-		lock_table_remove(&locks->table, item);
+	if ((row->kind == LOCK_UNLOCKS || row->kind == LOCK_LEAVES) && item != NULL && item->session == session &&
+	    item->id == row->id)
+		end_claim(cluster, item, row->kind == LOCK_LEAVES);
 	if (row->kind >= LOCK_UNLOCKS)
 		return;
 	if (item == NULL) {
@@ -145,15 +163,13 @@ static void take_row(struct cluster *cluster, struct lock_session *session, cons
 
 /* ---- Sessions ---- */
 
-/* Makes orphans of a session's items, which end at due_ms unless a claim comes. No waiter is resumed. */
+/* Makes orphans of a session's items. */
 static void close_session(struct cluster *cluster, struct lock_session *session, uint64_t due_ms)
 {
 	struct locking *locks = &cluster->locks;
 	for (struct lock_item *item = TAILQ_FIRST(&locks->table.all); item != NULL; item = TAILQ_NEXT(item, link))
-		if (item->session == session) {
-			item->due_ms = item->held ? due_ms : 0;
-			lock_table_attach(item, NULL);
-		}
+		if (item->session == session)
+			make_orphan(cluster, item, due_ms);
 	lock_rows_finish(&session->rows);
 	*session = (struct lock_session){.member = session->member, .epoch = session->epoch};
 }

@@ -88,7 +88,8 @@ static void release(struct cluster *cluster, struct lock_claim *claim, bool stay
 		claim->due_ms = cluster_now(cluster) + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
 		return;
 	}
-	report(cluster, &(struct lock_row){.kind = LOCK_UNLOCKS, .id = claim->row.id, .token = claim->row.token});
+	const enum lock_kind kind = stay ? LOCK_LEAVES : LOCK_UNLOCKS;
+	report(cluster, &(struct lock_row){.kind = kind, .id = claim->row.id, .token = claim->row.token});
 	destroy(&cluster->locks.member, claim);
 }
 
@@ -194,7 +195,7 @@ static void look_at(struct cluster *cluster, struct lock_claim *claim)
 		release(cluster, claim, true);
 		tell_over(caller, -ENOLCK);
 	} else if (refused == -EIDRM || (refused != 0 && caller != NULL) || (due && !granted)) {
-		release(cluster, claim, refused == -ESHUTDOWN);
+		release(cluster, claim, refused != -EIDRM);
 		tell_over(caller, refused != 0 ? refused : -EHOSTUNREACH);
 	} else if (!has_level(cluster) && claim->row.id <= member->refreshed_id) {
 		drop(member, claim, -EPROTONOSUPPORT);

@@ -25,6 +25,7 @@ enum lock_kind {
 	LOCK_RESUMES, /* it has a grant from its caller, which no leader has confirmed to this member */
 	LOCK_HAS,
 	LOCK_UNLOCKS,
+	LOCK_LEAVES, /* it has ended without a grant, and its caller may hold the lock through another claim */
 	/* From the leader. */
 	LOCK_GRANTED,
 	LOCK_REGRANTED, /* a lock that has a grant gets a new one */
@@ -36,7 +37,7 @@ enum lock_kind {
 	LOCK_HOLDER,
 	LOCK_WAITER,
 };
-_Static_assert(LOCK_WAITER == 13, "other versions use these numbers: add new ones at the end");
+_Static_assert(LOCK_WAITER == 14, "other versions use these numbers: add new ones at the end");
 
 struct lock_row {
 	enum lock_kind kind;

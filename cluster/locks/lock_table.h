@@ -33,6 +33,7 @@ struct lock_item {
 	struct lock_session *session; /* NULL: it is an orphan, whose process has ended */
 	uint64_t due_ms;              /* when an orphan ends */
 	uint64_t member, id;
+	bool inherited; /* it was held before this claim came, which had no grant and may be a late request */
 	uint64_t former_member, former_id; /* of the claim at another member that had it last */
 };
 

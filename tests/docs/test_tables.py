@@ -20,6 +20,13 @@ LIMITS = {
         "time that a read": "REFRESH_ELECTIONS CLIENT_REFRESH_MS",
         "a member's requests": "REFRESH_BURST 1000/REFRESH_GAP_MS",
     },
+    "Keys": {
+        "[locks]": "SERVICE_LOCKS_MAX",
+        "the name of a locked key": "SERVICE_LOCK_KEY_MAX",
+        "rows in a listing of locks": "SERVICE_LOCK_ROWS_MAX",
+        "time for which a member keeps its locks": "LOCKS_LEASE_AT_MEMBER LOCKS_LEASE_AT_MEMBER*CLUSTER_ELECTION_MS",
+        "wait for a new lock": "LOCKS_LEASE_AT_LEADER LOCKS_LEASE_AT_LEADER*CLUSTER_ELECTION_MS",
+    },
     "Readers and producers": {
         "named readers": "SERVICE_READERS_MAX",
         "processes that hold": "SERVICE_HOLDS_MAX",

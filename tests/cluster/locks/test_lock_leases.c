@@ -18,6 +18,11 @@ static void expect_passed_on(const struct service_lock *holder, const struct ser
 	assert_int_equal(holder->status, -ENOLCK);
 }
 
+static bool lose_answers_to_1(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 1 && message->type == MESSAGE_LOCKS_RESULT;
+}
+
 /* ---- Surviving ---- */
 
 static void a_lock_survives_the_death_of_the_leader(void **state)
@@ -109,6 +114,30 @@ static void a_member_that_a_waiter_has_left_does_not_take_its_lock_back(void **s
 	assert_true(second.status == -ENOLCK && third.state == SERVICE_LOCK_HELD);
 }
 
+static void a_late_request_that_is_given_up_does_not_end_the_lock(void **state)
+{
+	static struct service_lock late;
+	for (unsigned lost = 0; lost < 2; lost++) {
+		locked_found(3);
+		locked_take(2, &first);
+		ASK(0, &second, "k", EXCLUSIVE, .waits = true);
+		several_settle(&several);
+		several.filter = lost > 0 ? lose_answers_to_1 : NULL;
+		ASK(1, &late, "k", EXCLUSIVE, .waits = true, .token = first.token);
+		if (lost > 0) {
+			several_settle(&several);
+			several_lose(&several, 1, MESSAGE_LOCKS, 1);
+		}
+		assert_int_equal(late.state, SERVICE_LOCK_WAITING);
+		service_unlock(many_service(1), &late, true);
+		several_pass(&several, LOCKED_LEASE_MS / 2);
+		assert_int_equal(second.state, SERVICE_LOCK_WAITING);
+		assert_int_equal(locked_resume(2, &third, first), 0);
+		several_finish(&several);
+		several_init(&several);
+	}
+}
+
 static void a_lock_that_stays_outlasts_an_election_and_ends_after_a_lease(void **state)
 {
 	locked_found(3);
@@ -160,11 +189,6 @@ static void a_new_leader_waits_for_the_lease_of_the_old_one(void **state)
 	locked_take(0, &first);
 	ASK(locked_lead_without(0), &second, "k", EXCLUSIVE, .waits = true);
 	expect_passed_on(&first, &second);
-}
-
-static bool lose_answers_to_1(struct several *all, size_t from, size_t to, struct message *message)
-{
-	return to == 1 && message->type == MESSAGE_LOCKS_RESULT;
 }
 
 static void a_holder_that_has_missed_its_new_grant_is_told_before_the_lock_passes_on(void **state)
@@ -287,6 +311,7 @@ int main(void)
 		several_test(a_member_that_stops_without_locks_leaves_no_grace),
 		several_test(a_lock_moves_to_another_member_whose_former_one_cannot_end_it),
 		several_test(a_member_that_a_waiter_has_left_does_not_take_its_lock_back),
+		several_test(a_late_request_that_is_given_up_does_not_end_the_lock),
 		several_test(a_lock_that_stays_outlasts_an_election_and_ends_after_a_lease),
 		several_test(a_change_waits_for_its_lock_to_be_resumed_and_holds_up_no_other),
 		several_test(a_member_that_is_cut_off_tells_its_holder_before_the_lock_passes_on),
