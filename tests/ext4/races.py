@@ -9,6 +9,7 @@ FIRST_SEED = int(os.environ.get("CLOG_SEED", "1"))
 SEEDS = range(FIRST_SEED, FIRST_SEED + (40 if soak() else 2))
 PROGRAMS = ("threads-go", "node $PROGRAMS/threads.js", "python3 -IS $PROGRAMS/threads.py")
 GO, NODE, PYTHON = PROGRAMS
+EXCLUSIVE = "dd if=text of=keys/b conv=excl status=none"
 TRY = "try() { flock -n $1 other/a true && echo free || echo held; }; "
 
 
@@ -46,7 +47,8 @@ in_shells("echo 0 > keys/n; " + at_both("for i in 1 2; do (flock 9; read -r n < 
 
 # O_EXCL
 in_shells(at_both("(set -C; echo new > $k/b) 2> /dev/null && echo won"), [("b", b""), ("b", NEW)])
-case(at_both("dd if=text of=$k/b conv=excl 2> /dev/null && echo won"))
+case(at_both("dd if=text of=$k/b conv=excl 2> /dev/null && echo won"), like=EXCLUSIVE)
+case(EXCLUSIVE)
 case(at_both("for i in 1 2 3; do await git config --file $k/ini a.b$w$i c 2> /dev/null; done") +
      "; git config --file keys/ini --list | sort; rm keys/ini",
      lambda records: records[-1:] == [("ini", None)] and grows_by_a_setting(records[:-1]))
