@@ -234,6 +234,15 @@ class ThreeMembers(Lockers, ServedTest):
         three.send(action="UNLOCK", **lock)
         self.assertEqual(three.attempt(), "HELD")
 
+    def test_a_late_copy_of_a_request_does_not_free_the_lock(self):
+        one, two, three = map(self.locker, self.clients)
+        three.take(b"other")
+        lock = two.take(wait=True)
+        three.ask(**lock | {"grant": 0})
+        three.send(action="LEAVE", token=lock["token"])  # as the end of its call would
+        three.take(b"behind it")
+        self.assertEqual([one.attempt(), self.locker(self.clients[0]).attempt(**lock)], ["EBUSY", "HELD"])
+
     def test_a_vanished_client_loses_its_lock_for_good(self):
         one, two, three = map(self.locker, self.clients)
         lock = two.take()
