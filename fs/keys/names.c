@@ -54,14 +54,15 @@ struct key_file *names_own_file(const struct key_node *node, fuse_req_t req)
 	const pid_t process = LIST_EMPTY(&node->files) ? 0 : process_of(keys_pid(req));
 	struct key_file *newest = NULL;
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
-		if (file->state.writers.opener == process && locks_is_owner(&file->handle))
+		if (file->is_released || file->state.writers.opener != process)
+			continue;
+		if (locks_is_owner(&file->handle))
 			return file;
-		if (file->state.writers.opener == process && newest == NULL)
-			newest = file;
+		newest = newest != NULL ? newest : file;
 	}
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL && newest == NULL;
 	     file = LIST_NEXT(file, link))
-		if (file->state.writes && is_inherited(file, keys_pid(req)))
+		if (file->state.writes && !file->is_released && is_inherited(file, keys_pid(req)))
 			return file;
 	return newest;
 }

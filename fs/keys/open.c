@@ -227,7 +227,8 @@ static struct key_file *reopened_draft(struct fs *fs, fuse_req_t req, const stru
 	struct key_file *file = LIST_FIRST(&node->files);
 	if (file == NULL || node->state.list == KEY_TEMPORARY || !visits_is_direct(fs, req, node))
 		return NULL;
-	if (node->visits.bound || LIST_NEXT(file, link) != NULL || file->handle.opener.uid != fuse_req_ctx(req)->uid)
+	if (node->visits.bound || LIST_NEXT(file, link) != NULL || file->is_released ||
+	    file->handle.opener.uid != fuse_req_ctx(req)->uid)
 		file = names_own_file(node, req);
 	return file != NULL && file->state.writes && (writes(flags) || file->handle.kept->dirty) ? file : NULL;
 }

@@ -340,6 +340,7 @@ static void on_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 		reply_error(req, 0);
 		return;
 	}
+	file->is_released = true;
 	locks_note_released(&file->handle);
 	close_key(fs_of(req), req, file, DRAFT_RELEASED);
 	handle_destroy(&file->handle);

@@ -107,6 +107,7 @@ struct key_file {
 	struct buffer content;
 	struct quota_charge charge;
 	struct key_change *commit; /* under way, or NULL */
+	bool is_released; /* the kernel has closed it for good, and only its commit still uses it */
 	bool awaits_lock;
 	bool is_made_at_open; /* see create.c */
 	struct close_hints hints;

@@ -21,7 +21,8 @@ int write_resize(struct fs *fs, struct key_file *file, uint64_t size)
 	if (file->state.appends && size < file->state.committed) {
 		file->state.appends = false;
 		file->state.committed = 0;
-		file->state.expected = file->state.blind ? SERVICE_VERSION_ANY : file->state.stamp.version;
+		if (!file->state.blind && file->state.expected == SERVICE_VERSION_ANY)
+			file->state.expected = file->state.stamp.version;
 	}
 	assert(keys_is_consistent(file));
 	return 0;

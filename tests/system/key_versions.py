@@ -143,6 +143,23 @@ class Versions(member.MemberTest):
             self.assertEqual((read(again), read(self.path)), (b"new value", b"one"))
         self.assertEqual(self.keys.news(), [("a", b"new value")])
 
+    def test_a_draft_that_was_closed_is_not_reopened(self):
+        """A child keeps an unwritten draft from being committed at its close, so the commit is still under way."""
+        self.spawn(["sleep", "infinity"])
+        again = f"/proc/self/fd/{self.open()}"
+        for number in range(200):
+            os.close(os.open(again, os.O_WRONLY | os.O_TRUNC))
+            with open(again, "wb", buffering=0) as file:
+                self.keys.names()  # waits for that commit
+                file.write(b"%d" % number)
+            self.assertEqual(self.keys.get("a"), b"%d" % number)
+
+    def test_an_appender_can_truncate_the_key_that_it_has_renamed(self):
+        with open(self.path, "ab") as file:
+            os.rename(self.path, self.keys.path("b"))
+            file.truncate(2)
+        self.assertEqual(self.keys.get("b"), b"on")
+
     def test_threads_that_create_one_name_have_a_draft_each(self):
         self.keys.news()
         with open(self.keys.path("b"), "wb", buffering=0) as first:
