@@ -7,7 +7,7 @@ EXPIRE = "until grep -q ^State:.S /proc/$PPID/status; do :; done; kill -ALRM $PP
 # cp has opened keys/b with O_EXCL and written to it, and goes on until descriptor 3 is closed.
 CREATING = "mkfifo in; cp in keys/b & exec 3> in; cat big >&3"
 CREATE = "echo new > new; await cp new other/b"
-CHANGES = ("echo > keys/a", "echo >> keys/b", "rm -f keys/a", "mv keys/a keys/b", "flock keys/a true")
+CHANGES = ("echo > keys/a", "echo >> keys/b", "rm -f keys/a", "mv keys/a keys/b", "flock -n keys/a true")
 NGINX = """echo "pid pid; events {} include $PWD/keys/*.conf;" > conf; echo '# site' > keys/b.conf
 try() { nginx -p . -e errors -c conf -qT 2> /dev/null | grep site || echo refused; }; try; pause; try; pause; try"""
 
