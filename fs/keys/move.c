@@ -360,20 +360,21 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 
 static void uncovered(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
-	struct key_node *const node = nodes_find(fs, change->node);
+	struct key_file *const draft = (struct key_file *)change->handle;
+	draft->commit = NULL;
 	if (req == NULL || (status != 0 && status != -ENOENT))
 		report(fs, req, change, status);
-	else if (node == NULL || !temporary_is_incomplete(node))
-		reply_error(req, -EBUSY); /* it was committed under its old name meanwhile */
+	else if (!draft->handle.kept->dirty)
+		reply_error(req, -EIO); /* it was dropped meanwhile */
 	else
-		publish(fs, req, node, &change->to, change->change.to_version, change->replaced);
+		publish(fs, req, draft->node, &change->to, change->change.to_version, change->replaced);
 }
 
 /* Renames a key; or removes one that a draft covers, and renames the draft. */
 static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
                        const struct service_key_name *to, uint64_t expected, uint64_t replaced)
 {
-	const struct key_file *const draft = names_draft(fs, req, log, from);
+	struct key_file *const draft = names_draft(fs, req, log, from);
 	const bool uncovers = covers_key(draft) && draft->handle.kept->dirty && draft->commit == NULL;
 	const enum service_key_action action = uncovers ? SERVICE_KEY_REMOVE : SERVICE_KEY_RENAME;
 	struct key_change *const change = calls_prepare(action, log, NULL, 0);
@@ -388,6 +389,10 @@ static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct
 	change->node = draft != NULL ? draft->node->state.id : 0;
 	change->replaced = replaced;
 	change->answered = uncovers ? uncovered : renamed;
+	if (uncovers) { /* a close has to wait for the new name */
+		change->handle = &draft->handle;
+		draft->commit = change;
+	}
 	change_key(fs, req, change);
 }
 
