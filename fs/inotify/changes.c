@@ -66,9 +66,10 @@ static void take_change(struct watched_log *log, struct service_bytes key, uint6
 		return;
 	struct folder_entry *entry = entries_find(&changes->entries, name);
 	const bool creation_waits = entry != NULL && entry->state.due && !entry->state.announced && entry->state.exists;
+	/* A client may read the record of a key that it has created before it knows that record as its own. */
 	if (entry == NULL)
 		entry = add(changes, name,
-		            !changes->state.complete && keys_is_announced(fs, log->id, key, log->keys->value));
+		            keys_is_announced(fs, log->id, key, changes->state.complete ? 0 : log->keys->value));
 	if (entry == NULL)
 		return;
 	entry->pass = changes->entries.pass;

@@ -153,6 +153,7 @@ int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct
 static void drop_draft(struct key_file *draft)
 {
 	draft->state.unlinked = true;
+	draft->node->state.announced = false;
 	locks_end_creation(&draft->handle);
 }
 

@@ -33,6 +33,7 @@ class Keys:
         if expire:
             write(self.member.path("cfg/expire_keys"), b"1")
         self.put(*names)
+        read(self.here + "/cfg/first")  # brings that mount up to date, or the keys would be news to it
         self.folder = self.watch("cfg/keys")
         self.expect()
 
