@@ -97,7 +97,7 @@ void process_learn(const struct process_facts *facts);
 /* Takes the caller's name for its program, for one request. That is right for all but scripts, and returns false for
  * busybox. */
 bool process_learn_name(pid_t caller);
-/* It has closed a file before any write and kept a duplicate, as a shell does that redirects. Renewed facts keep that. */
+/* It has closed a file before any write and kept a duplicate, as shells do to redirect. Renewed facts keep that. */
 void process_note_duplicate(pid_t caller);
 /* At a new request: whether the caller's program is known. Forgets what it had open. */
 bool process_is_known(pid_t caller);

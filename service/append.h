@@ -101,8 +101,8 @@ struct service_target {
 	 * -EEXIST then says that there may be one. The same append with the log's new end is refused only by newer
 	 * records. */
 	bool by_key;
-	/* Tokens of locks in that log (locks.h), or 0. Unless they are still held, the append fails with -ENOLCK. Excludes
-	 * a producer. */
+	/* Tokens of locks in that log (locks.h), or 0. Unless they are still held, the append fails with -ENOLCK.
+	 * Excludes a producer. */
 	uint64_t locks[SERVICE_APPEND_LOCKS];
 };
 /* The records of an append. */

@@ -17,7 +17,7 @@ struct service;
 
 struct service_level {
 	const char *since; /* the first version that understands it */
-	const char *gains; /* what it adds to the level below, separated by commas. Their first use raises the cluster */
+	const char *gains; /* what it adds to the level below, with commas. Their first use raises the cluster */
 	const char *lack;  /* completes "a version below it has ..." */
 	const char *extras; /* further gains, which only work once the cluster has been raised; NULL: none */
 };

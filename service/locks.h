@@ -61,8 +61,8 @@ struct service_lock {
 	enum service_lock_state state;
 	/* Once it is OVER. -EBUSY: it does not wait, and there is a conflict. -ENOLCK: it was held, and is lost.
 	 * -EHOSTUNREACH: it does not wait, and no leader has answered in time. -EPROTONOSUPPORT: the cluster is below
-	 * SERVICE_LOCKS_LEVEL, or the server is too old. -EIDRM, -ESHUTDOWN, -EOVERFLOW, -ENOMEM, -EACCES (of a client),
-	 * -EUCLEAN (damage at the leader). After -ESHUTDOWN a lock that was held can be resumed, as after `stay`. */
+	 * SERVICE_LOCKS_LEVEL, or the server is too old. -EIDRM, -ESHUTDOWN, -EOVERFLOW, -ENOMEM, -EACCES (of a
+	 * client), -EUCLEAN (damage at the leader). After -ESHUTDOWN a held lock can be resumed, as after `stay`. */
 	int status;
 	/* Private to the service. */
 	service_lock_cb cb;

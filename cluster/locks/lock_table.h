@@ -1,5 +1,5 @@
-/* The leader's table of locks, for the files of this folder. Each key that is in use has a queue of *items*: its holders
- * and waiters, in the order in which they came. */
+/* The leader's table of locks, for the files of this folder. Each key that is in use has a queue of *items*: its
+ * holders and waiters, in the order in which they came. */
 #ifndef CLOG_CLUSTER_LOCKS_LOCK_TABLE_H
 #define CLOG_CLUSTER_LOCKS_LOCK_TABLE_H
 

@@ -278,7 +278,8 @@ void connection_resume(struct fs *fs)
 	job_resume(fs);
 	if (!head->sends_flock)
 		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
-		              OBSERVE_TEXT("advice", "flock protects no key until you stop this program and start it again"));
+		              OBSERVE_TEXT("advice",
+		                           "flock protects no key until you stop this program and start it again"));
 	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
 		process_saved(fs, requests, head->waiting_size);
 	free(requests);

@@ -160,7 +160,7 @@ struct keep_head {
 	uint32_t flags;                 /* KEEP_ALLOW_OTHER, KEEP_READ_ONLY */
 	uint32_t made, guarded, placed; /* as in struct folder */
 	uint32_t init_size, answer_size;
-	char init[KEEP_REQUEST_SIZE - sizeof(uint32_t)]; /* the kernel's first request, in which it says what it can do */
+	char init[KEEP_REQUEST_SIZE - sizeof(uint32_t)]; /* the kernel's first request, which says what it can do */
 	uint32_t sends_flock;           /* the kernel leaves flock(2) to the mount; 0 if 0.4.0 or older has made it */
 	char answer[KEEP_REQUEST_SIZE]; /* to the first request: this holds for as long as the mount */
 	char asked[KEEP_PATH_SIZE];     /* the mount's folder, as its options name it */

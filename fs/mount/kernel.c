@@ -58,6 +58,7 @@ uint32_t kernel_patience_ms(void)
 	observe_event(
 		OBSERVE_WARNING, "requests_time_out", OBSERVE_TEXT("setting", by_most ? longest : of_all),
 		OBSERVE_NUMBER("seconds", timeout_s),
-		OBSERVE_TEXT("effect", "reads of log/follow that wait for half of that end with EINTR, and flock with ENOLCK; set it to 0"));
+		OBSERVE_TEXT("effect", "reads of log/follow that wait for half of that end with EINTR, "
+		                       "and flock with ENOLCK; set it to 0"));
 	return timeout_s * 1000 / 2;
 }

@@ -82,7 +82,8 @@ bool lookup_name(struct call *call, const char *name)
 
 bool lookup_same(const struct call *call, const char *name, uint32_t id)
 {
-	return call->log.known && strcmp(call->log.name, lookup_or_default(name)) == 0 && (id == 0 || id == call->log.id);
+	return call->log.known && strcmp(call->log.name, lookup_or_default(name)) == 0 &&
+	       (id == 0 || id == call->log.id);
 }
 
 bool lookup_here(struct call *call, const char *name, uint32_t id)

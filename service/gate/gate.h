@@ -12,7 +12,7 @@
 #define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
 #define GATE_READERS (AUTH_ACTION_COUNT + 1) /* consume or admin: which one a change takes depends on the reader */
 #define GATE_SEE_READERS (AUTH_ACTION_COUNT + 2) /* read or admin: lists readers and groups, with their settings */
-#define GATE_LOCK (AUTH_ACTION_COUNT + 3) /* consume or produce: takes a lock on a key (service/locks.h), and keeps it */
+#define GATE_LOCK (AUTH_ACTION_COUNT + 3) /* consume or produce: takes and keeps a lock (service/locks.h) */
 
 /* The caller of one request. Must not be copied: the principal's name points into it. */
 struct gate_caller {

@@ -60,8 +60,8 @@ class Alone(Steps, MemberTest):
     def test_a_new_cluster_needs_no_command(self):
         self.member.start()
         self.assert_level(1)
-        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 5, and rises by itself at the first use of {GAINS}; "
-                      f"clog cluster raise also enables {LOCKS})\n\nNAME ", self.clog("status").decode())
+        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 5, and rises by itself at the first use of "
+                      f"{GAINS}; clog cluster raise also enables {LOCKS})\n\nNAME ", self.clog("status").decode())
         self.assertEqual(self.clog("cluster", "raise", "1"), b"level 1\n")
         os.mkdir(self.member.path("orders"))
         self.assert_level(2)

@@ -194,7 +194,8 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
 		        keys_was_off(log, call->since));
 	case -ENOLCK:
-		return call->change.lock != 0 && (!node->sim->schedule.mild || !lockers_are_sure(node->sim, call->change.lock));
+		return call->change.lock != 0 &&
+		       (!node->sim->schedule.mild || !lockers_are_sure(node->sim, call->change.lock));
 	case -ENOSPC:
 		return schedule_was_full(node->sim);
 	case -EPROTONOSUPPORT:
