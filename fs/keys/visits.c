@@ -6,6 +6,7 @@
 
 #define VISITS_COUNT 8192U  /* that are remembered. Without its visit a request counts as direct */
 #define RETRIES_COUNT 8192U /* threads that retry an open. Past that an open may mix a node's files */
+#define WAYS 8U             /* places that each of these may take, so that a neighbour does not displace it */
 #define CALL_MS 1000U       /* that the requests of one system call are taken to span */
 #define STAT_MS 10000U      /* between a stat(2) and the open that gets its generation */
 #define RETRY_MS 30000U     /* until a retry is over that has come to no open, as when the key is gone */
@@ -46,35 +47,59 @@ static uint64_t now_of(const struct fs *fs)
 	return uv_now(fs->poll.loop);
 }
 
-static struct visit *place_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
+static struct visit *way_of(const struct fs *fs, fuse_req_t req, uint64_t hash, unsigned way)
 {
-	return &fs->keys->visits->visits[(hash + (uint64_t)keys_pid(req)) % VISITS_COUNT];
+	return &fs->keys->visits->visits[(hash + (uint64_t)keys_pid(req) * WAYS + way) % VISITS_COUNT];
 }
 
 /* The caller's last visit of a key, unless an open has ended it; else NULL. */
 static struct visit *visit_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
 {
-	struct visit *const visit = place_of(fs, req, hash);
-	return visit->node != 0 && visit->hash == hash && visit->thread == keys_pid(req) ? visit : NULL;
+	for (unsigned way = 0; way < WAYS; way++) {
+		struct visit *const visit = way_of(fs, req, hash, way);
+		if (visit->node != 0 && visit->hash == hash && visit->thread == keys_pid(req))
+			return visit;
+	}
+	return NULL;
+}
+
+/* Where its next visit goes: in place of that, or else of the oldest. */
+static struct visit *place_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
+{
+	struct visit *const last = visit_of(fs, req, hash), *oldest = way_of(fs, req, hash, 0);
+	for (unsigned way = 1; last == NULL && way < WAYS; way++)
+		if (way_of(fs, req, hash, way)->since_ms < oldest->since_ms)
+			oldest = way_of(fs, req, hash, way);
+	return last != NULL ? last : oldest;
 }
 
 /* ---- Retries ---- */
 
+/* The caller's retry, or else a free place; NULL if there is neither. */
 static struct retry *retry_of(const struct fs *fs, fuse_req_t req)
 {
-	return &fs->keys->visits->retries[(size_t)keys_pid(req) % RETRIES_COUNT];
+	struct retry *vacant = NULL;
+	for (unsigned way = 0; way < WAYS; way++) {
+		const size_t place = ((size_t)keys_pid(req) * WAYS + way) % RETRIES_COUNT;
+		struct retry *const retry = &fs->keys->visits->retries[place];
+		if (now_of(fs) >= retry->until_ms)
+			vacant = retry;
+		else if (retry->thread == keys_pid(req))
+			return retry;
+	}
+	return vacant;
 }
 
 bool visits_is_retry(const struct fs *fs, fuse_req_t req)
 {
 	const struct retry *const retry = retry_of(fs, req);
-	return retry->thread == keys_pid(req) && now_of(fs) < retry->until_ms;
+	return retry != NULL && now_of(fs) < retry->until_ms;
 }
 
 void visits_retry(struct fs *fs, fuse_req_t req)
 {
 	struct retry *const retry = retry_of(fs, req);
-	if (keys_pid(req) != 0 && now_of(fs) >= retry->until_ms)
+	if (keys_pid(req) != 0 && retry != NULL)
 		*retry = (struct retry){.until_ms = now_of(fs) + RETRY_MS, .thread = keys_pid(req)};
 }
 
@@ -186,11 +211,12 @@ static void note_visitor(const struct fs *fs, fuse_req_t req, struct visits_node
 
 void visits_look_up(struct fs *fs, fuse_req_t req, struct key_node *node)
 {
-	*place_of(fs, req, node->hash) = (struct visit){.hash = node->hash,
-	                                                .node = node->state.id,
-	                                                .since_ms = now_of(fs),
-	                                                .thread = keys_pid(req),
-	                                                .wanted = wanted_by(fs, req, node->hash)};
+	const struct visit visit = {.hash = node->hash,
+	                            .node = node->state.id,
+	                            .since_ms = now_of(fs),
+	                            .thread = keys_pid(req),
+	                            .wanted = wanted_by(fs, req, node->hash)};
+	*place_of(fs, req, node->hash) = visit;
 	note_visitor(fs, req, &node->visits);
 }
 
@@ -244,8 +270,9 @@ bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool wri
 
 void visits_end(struct fs *fs, fuse_req_t req, struct key_node *node)
 {
-	if (visits_is_retry(fs, req))
-		*retry_of(fs, req) = (struct retry){0};
+	struct retry *const retry = retry_of(fs, req);
+	if (retry != NULL)
+		*retry = (struct retry){0};
 	if (node == NULL)
 		return;
 	struct visit *const visit = visit_of(fs, req, node->hash);

@@ -47,6 +47,11 @@ def view(file):
         return size, int(os.getxattr(file, "user.clog.offset")), os.pread(file, 99, 0), mapped[:]
 
 
+def inode_at_open(path):
+    with open(path, "rb") as file:
+        return os.fstat(file.fileno()).st_ino
+
+
 def in_thread(call, *arguments):
     with ThreadPoolExecutor(1) as pool:
         return pool.submit(call, *arguments).result()
@@ -70,6 +75,10 @@ class Versions(member.MemberTest):
         """Behind the mount's back."""
         request = urllib.request.Request(f"http://{HTTP}/v1/logs/cfg/keys/{key}", value, method="PUT")
         urllib.request.urlopen(request, timeout=60).close()
+
+    def put_all(self, keys):
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(lambda key: self.put(b"new", key), keys))
 
     def open(self, path=None, flags=os.O_RDONLY):
         file = os.open(path or self.path, flags)
@@ -115,6 +124,17 @@ class Versions(member.MemberTest):
                 inode = os.stat(self.path).st_ino
                 self.put(b"changed")
                 self.assertEqual(os.fstat(self.open(flags=flags)).st_ino, inode)
+
+    def test_other_lookups_between_a_stat_and_its_open_do_not_disturb_them(self):
+        """Among so many keys, some have the same place in the mount's table of recent lookups."""
+        names = [f"k{number}" for number in range(300)]
+        paths = [self.keys.path(name) for name in names]
+        self.put_all(names)
+        for path in paths:
+            self.open(path)
+        shown = [os.stat(path).st_ino for path in paths]
+        self.put_all(names)
+        self.assertEqual([inode_at_open(path) for path in paths], shown)
 
     def test_threads_get_exact_versions_beside_a_writer_and_hand_overs(self):
         self.keys.put("a", b"\1")
