@@ -240,7 +240,9 @@ static void go_on(struct locker *locker, struct node *node)
 		locker->away_us = world->now_us + (world_chance(world, 120) ? world_between(world, 0, AWAY_US) : 0);
 		leave(locker, true);
 	} else if (locker->lock.state != SERVICE_LOCK_HELD) {
-		return;
+		/* A member that was removed unawares waits for a leader for ever. The lock is still owed. */
+		if (sim->schedule.calm && !check_has_log(locker->node))
+			leave(locker, false);
 	} else if (sim->schedule.calm || (locker->step != LOCKER_HAS_READ && world_chance(world, counts ? 250 : 500))) {
 		leave(locker, false);
 	} else if (counts && world_chance(world, 700)) {
