@@ -193,10 +193,12 @@ class Kills(Closes):
         """The script's last command never runs, whatever the one before writes."""
         waits = "echo > begun; read x < go"
         for count, orphan in enumerate([f"echo 1; {waits}; echo 2", f"{waits}; echo 2", f"{waits}; /bin/echo 2; :"], 1):
-            for redirection in ">", ">>":
+            for redirection, left in (">", 1), (">>", 0):
                 self.interrupt(f"limit --foreground 600 sh -c '({orphan}); echo 3' {redirection} keys/a")
                 write(self.folder + "/go", b"\n")
-            self.assert_dropped(2 * count)
+                self.assert_dropped(2 * count - left)
+                until(lambda: outcome(write, self.folder + "/go", b"", os.O_NONBLOCK) == errno.ENXIO,
+                      what="the orphan has closed the FIFO, and cannot take the next one's line")
 
     def test_a_temporary_file_of_a_killed_script_cannot_be_renamed(self):
         self.interrupt("limit 600 sh render > jobs/a.tmp")
