@@ -238,7 +238,7 @@ class ThreeMembers(Lockers, ServedTest):
         one, two, three = map(self.locker, self.clients)
         three.take(b"other")
         lock = two.take(wait=True)
-        three.ask(**lock | {"grant": 0})
+        three.held[lock["token"]] = three.ask(**lock | {"grant": 0})  # it may be granted before it is left
         three.send(action="LEAVE", token=lock["token"])  # as the end of its call would
         three.take(b"behind it")
         self.assertEqual([one.attempt(), self.locker(self.clients[0]).attempt(**lock)], ["EBUSY", "HELD"])
