@@ -170,25 +170,28 @@ void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question,
 
 /* ---- Changes ---- */
 
+/* Each log begins at a place of its own, or logs of the same length would displace each other's records. */
+static struct key_own *own_place(const struct fs *fs, uint32_t log, uint64_t offset)
+{
+	return &fs->keys->own[(log * UINT64_C(61) + offset) % KEYS_OWN_COUNT];
+}
+
 bool keys_is_local(const struct fs *fs, uint32_t log, uint64_t offset)
 {
-	const size_t place = offset % KEYS_OWN_COUNT;
-	return fs->keys->own[place].end == offset + 1 && fs->keys->own[place].log == log;
+	const struct key_own *const own = own_place(fs, log, offset);
+	return own->end == offset + 1 && own->log == log;
 }
 
 bool keys_is_own(const struct fs *fs, uint32_t log, uint64_t offset)
 {
-	return keys_is_local(fs, log, offset) && !fs->keys->own[offset % KEYS_OWN_COUNT].late;
+	return keys_is_local(fs, log, offset) && !own_place(fs, log, offset)->late;
 }
 
-static void note_own(struct keys *keys, const struct service_key_change *change, bool late)
+static void note_own(const struct fs *fs, const struct service_key_change *change, bool late)
 {
 	const uint64_t end = change->offset + (change->action == SERVICE_KEY_RENAME ? 2 : 1);
-	for (uint64_t offset = change->offset; offset < end; offset++) {
-		keys->own[offset % KEYS_OWN_COUNT].end = offset + 1;
-		keys->own[offset % KEYS_OWN_COUNT].log = change->log;
-		keys->own[offset % KEYS_OWN_COUNT].late = late;
-	}
+	for (uint64_t offset = change->offset; offset < end; offset++)
+		*own_place(fs, change->log, offset) = (struct key_own){offset + 1, change->log, late};
 }
 
 /* Whether the kernel has raised a commit's events on another node than the one that has the key's watchers. */
@@ -214,7 +217,7 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	fs->submit_count--;
 	if (status == 0) {
 		fs->appended_ms = uv_now(fs->poll.loop);
-		note_own(fs->keys, &change->change, change->late || is_unseen(fs, change));
+		note_own(fs, &change->change, change->late || is_unseen(fs, change));
 	}
 	locks_unfence(fs, change->change.lock);
 	locks_unfence(fs, change->change.to_lock);

@@ -140,7 +140,7 @@ struct keys {
 	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
 	uint64_t change_count;                       /* that have ended */
 	struct key_caller callers[KEYS_CALLERS];     /* by the process's id */
-	struct {
+	struct key_own {
 		uint64_t end; /* its offset plus one */
 		uint32_t log;
 		bool late;

@@ -15,8 +15,7 @@ APART = "unshare -m bash"
 
 
 def bound(script, records=None):
-    # The event for a new key takes its name from the kernel's cache for a moment (docs/reference/keys.md).
-    case("touch bound; await mount --bind keys/a bound 2> /dev/null; " + script, records, shell=APART)
+    case("touch bound; mount --bind keys/a bound; " + script, records, shell=APART)
 
 
 case(TAIL + "pause; echo new > other/b; mv other/b other/a; await grep -q new seen; cat seen", by_rename("b", NEW))

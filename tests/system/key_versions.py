@@ -1,6 +1,7 @@
 """An open file of a key is one version, whoever else has the key open and however it was reached."""
 
 import contextlib
+import ctypes
 import errno
 import fcntl
 import mmap
@@ -10,6 +11,7 @@ import sys
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
+import cluster
 import member
 from keeper import KeptMember
 from keys_folder import Keys
@@ -17,6 +19,8 @@ from member import read, root_only
 from users import outcome, write
 
 HTTP = "127.0.0.1:8080"
+LIBC = ctypes.CDLL(None)
+MS_BIND, MNT_DETACH = 4096, 2
 # Prints how many of its opens were exact, until its input ends. Each version has its own size and one repeated byte.
 READERS = """
 import mmap, os, sys, threading
@@ -252,6 +256,25 @@ class Versions(member.MemberTest):
             with open(bound, "wb") as file:
                 file.write(b"through it")
             self.assertEqual(self.keys.get("a"), b"through it")
+
+
+class AtAFollower(cluster.ClusterTest):
+    count = 2
+    certificates = False
+
+    @root_only
+    def test_keys_that_are_written_in_many_logs_at_once_can_be_bound_at_once(self):
+        """If the mount took one for another member's, its events would drop the name from the kernel's cache."""
+        def refusals(keys):
+            target = f"{self.member.folder}/{os.path.basename(keys.log)}".encode()
+            open(target, "wb").close()
+            keys.put("a", b"new")
+            os.utime(keys.path("a"), (1, 1))
+            return sum(LIBC.mount(keys.path("a").encode(), target, None, ctypes.c_ulong(MS_BIND), None) != 0 or
+                       LIBC.umount2(target, MNT_DETACH) != 0 for _ in range(100))
+        logs = [Keys(self.members[1].mount, f"log{number}").create() for number in range(100)]
+        with ThreadPoolExecutor(8) as pool:
+            self.assertEqual(sum(pool.map(refusals, logs)), 0)
 
 
 class Renewals(member.MemberTest):
