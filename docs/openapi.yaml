@@ -461,7 +461,7 @@ paths:
   /v1/logs/{log}/locks:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Who holds or awaits a lock on which of the log's keys.
+      summary: Lists the locks on the log's keys, with their holders and waiters.
       responses:
         "200": {description: "Sorted by key, holders before waiters.", content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}}
         default: {$ref: "#/components/responses/Error"}

@@ -41,7 +41,7 @@ struct lock_item {
 
 void lock_table_init(struct lock_table *table);
 void lock_table_finish(struct lock_table *table);
-/* NULL if there is none. */
+/* Returns the item with that token, or NULL. */
 struct lock_item *lock_table_find(const struct lock_table *table, uint64_t token);
 /* Whether the row has the item's log, key and mode. */
 bool lock_table_matches(const struct lock_item *item, const struct lock_row *row);
