@@ -36,6 +36,8 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(DELIVERY, "delivery", RPC "SetDelivery", READER, CONSUME, false, true, 3),
 	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, READ, true, true, 2),
 	ROW(FIND_FAILING, "find_failing", RPC "ListFailing", READER, READ, true, true, 4),
+	ROW(FIND_WAITING, "find_waiting", "", READER, READ, true, true, 5),
+	ROW(WAKE, "wake", "", READER, CONSUME, false, true, 5),
 	ROW(SKIP, "skip", RPC "SkipRecord", READER, CONSUME, false, true, 4),
 	ROW(REDRIVE, "redrive", RPC "Redrive", READER, CONSUME, false, true, 4), /* gate_judge asks for more */
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),
@@ -117,7 +119,7 @@ enum service_right service_command_right(struct service *service, const struct s
 	    (reader.keep || (reader.paused && command->kind == SERVICE_REMOVE_READER)))
 		return SERVICE_RIGHT_ADMIN;
 	if (command->kind != SERVICE_CREATE_READER && command->kind != SERVICE_DELIVERY &&
-	    command->kind != SERVICE_SKIP)
+	    command->kind != SERVICE_SKIP && command->kind != SERVICE_WAKE)
 		return row->right;
 	service_state(service, &state);
 	const unsigned level = service_command_level(command);

@@ -60,6 +60,10 @@ enum service_command_kind {
 	SERVICE_DELIVERY,
 	SERVICE_FIND_HOLDERS, /* lists who has the reader's records at the leader, by offset */
 	SERVICE_FIND_FAILING, /* lists its records that have failed and are not done, by offset */
+	SERVICE_FIND_WAITING, /* the same with those that were put off. -EPROTONOSUPPORT: the leader is older */
+	/* Makes the record at the offset, or SERVICE_WAKE_ALL, due now; nothing happens to one that does not wait.
+	 * -EINVAL: no such record yet. Raises the level, with the errors of RAISE. */
+	SERVICE_WAKE,
 	/* Makes the record at the offset done, also while a worker has it, and counts it in `skipped`; nothing happens
 	 * if it is done. -EINVAL: no such record yet. -EBUSY: a group holds the reader. -EOVERFLOW: no room for a
 	 * mark. */
@@ -170,7 +174,7 @@ struct service_command {
 			unsigned level;
 		} set;
 		struct {
-			uint64_t offset;   /* TRIM, COMPACT_NOW, CREATE_READER, MOVE_READER, SKIP */
+			uint64_t offset;   /* TRIM, COMPACT_NOW, CREATE_READER, MOVE_READER, SKIP, WAKE */
 			bool only_forward; /* MOVE_READER does nothing unless it goes forward: safe to repeat */
 		};
 		struct service_retention retain;
@@ -198,9 +202,13 @@ struct service_command {
 		uint64_t level;                   /* RAISE */
 		uint64_t session_key;             /* OPEN_SESSION: any number but 0, that nobody guesses */
 		struct service_holder *holders;   /* FIND_HOLDERS: the caller's room for SERVICE_HOLDERS_MAX */
-		struct service_failing *failing;  /* FIND_FAILING: likewise, for SERVICE_FAILING_MAX */
 		struct service_lock_row *locks;   /* FIND_LOCKS: likewise, for SERVICE_LOCK_ROWS_MAX */
 		struct service_redrive *redrive;  /* REDRIVE */
+		struct {
+			/* FIND_FAILING, FIND_WAITING: the caller's room for SERVICE_FAILING_MAX rows */
+			struct service_failing *failing;
+			uint64_t failing_from; /* the lowest offset to list */
+		};
 		struct {
 			/* FIND_READERS: NULL, or the caller's room for SERVICE_ALL_MARKS_MAX. It gets the marks of the
 			 * log's readers as of the same entry as their places, each reader's together and by offset. */
@@ -226,7 +234,8 @@ struct service_command {
 		uint64_t id;            /* OPEN_SESSION, CREATE_LOG, FIND_LOG, CREATE_READER, NEW_PRODUCER */
 		uint64_t setting_entry; /* SET */
 		uint64_t holder_count;  /* FIND_HOLDERS */
-		uint64_t failing_count; /* FIND_FAILING */
+		uint64_t failing_count; /* FIND_FAILING, FIND_WAITING */
+		uint64_t woken_count;   /* WAKE: records whose wait it has ended */
 		uint64_t lock_count;    /* FIND_LOCKS: of all, also those that had no room */
 		uint64_t cluster_level; /* RAISE */
 		uint64_t cut;           /* COMPACT_NOW */

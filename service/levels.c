@@ -12,7 +12,7 @@ static const struct service_level levels[] = {
 	[3] = {"0.3.0", "work queues, keys, Kafka's producers and groups", "no work queues, keys or long names"},
 	[4] = {"0.4.0", "retries, delays and pauses of work queues, compaction, compression, caps",
                "no retries, delays, pauses, compaction, compression or caps"},
-	[5] = {"0.5.0", "the read-only right", "no read-only right", "locks across machines"},
+	[5] = {"0.5.0", "due times of jobs, the read-only right", "no due times or read-only right", "locks across machines"},
 };
 static_assert(sizeof levels / sizeof levels[0] == SERVICE_LEVEL_MAX + 1, "each level has a row");
 static_assert(sizeof CLOG_VERSION <= SERVICE_VERSION_SIZE, "other members show all of the version");

@@ -41,6 +41,7 @@ struct service_log {
 	/* Its topic's (configs.h), or NULL. Only a member shows them. Borrowed until the loop goes on. */
 	const char *configs;
 	bool counts_twice; /* towards SERVICE_LOGS_MAX, since it is or was compacted. Only a member shows it */
+	bool has_due;      /* one of its records has had a due time (readers/due.h) */
 	SERVICE_LOG_FLAGS(SERVICE_FLAG_FIELD)
 	char name[SERVICE_LOG_NAME_SIZE]; /* last, so that a copy can end with it */
 };

@@ -3,7 +3,7 @@
  * The catalog has each record's count of failures and the pause that its worker asked for, but no time. A new leader
  * therefore begins every pause again: a retry may come late, and never early.
  *
- * When SERVICE_WAITING_MAX records wait, the cause is likely an outage, and more records would only fail too. But those
+ * When SERVICE_BRAKE_FAILURES records wait, the cause is likely an outage, and more records would only fail too. But those
  * that wait may do so for an hour after the outage has ended. So one new record goes out as a probe now and then, and
  * each success lets more follow. */
 #include "cluster/queue/ticket.h"
@@ -143,7 +143,7 @@ bool retry_admits(struct queue *queue, const struct readers_row *row, uint32_t e
 	const struct cluster *cluster = queue->cluster;
 	const bool has_marks = cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows <
 	                       WAITING_MARKS_MAX;
-	const bool freely = has_marks && (excess <= SERVICE_WAITING_MAX || queue->retry.credit > 0);
+	const bool freely = has_marks && (excess <= SERVICE_BRAKE_FAILURES || queue->retry.credit > 0);
 	if (excess > retry_waiting(queue, row) || (!freely && now_ms < queue->retry.probe_ms))
 		return false;
 	queue->retry.credit -= queue->retry.credit > 0;

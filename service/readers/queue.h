@@ -8,13 +8,14 @@
 #define CLOG_SERVICE_READERS_QUEUE_H
 
 #include "service/locks.h"
+#include "service/readers/due.h"
 #include "service/readers/readers.h"
-#include "service/readers/words.h"
+#include "service/readers/slip.h"
 
 #define SERVICE_QUEUE_LEVEL 3u      /* the first take or SERVICE_DELIVERY raises the cluster to it */
 #define SERVICE_JOBS_LEVEL 4u       /* the first retry=, delay=, pause, skip, `retry TIME` or `fail` does */
 #define SERVICE_IN_FLIGHT_MAX 1024u /* records of one reader that are in hand */
-#define SERVICE_WAITING_MAX 1024u   /* that wait for a retry, before the reader only probes with new ones */
+#define SERVICE_BRAKE_FAILURES 1024u /* new records that fail in a row, before the reader only probes with new ones */
 #define SERVICE_PROBE_MS 10000u     /* between two such probes */
 #define SERVICE_TAKES_MAX 16384u    /* that wait or have a record, at one member */
 #define SERVICE_HOLDERS_MAX 1024u   /* rows of an answer to SERVICE_FIND_HOLDERS */
@@ -69,7 +70,8 @@ struct service_take {
 	 * (timeout, lost lease, a move of the reader, a trim). -ETIMEDOUT: the answer may yet commit.
 	 * -ENODATA, -EIDRM, -ESHUTDOWN, -EHOSTUNREACH, -ENOSPC, -EPROTONOSUPPORT (a member runs an older version;
 	 * after `retry TIME` or `fail`, such a leader has counted a plain failed attempt),
-	 * -EACCES (of a client). */
+	 * -EACCES (of a client). After `release TIME`, -ENOSPC and -EPROTONOSUPPORT say that the record is handed back,
+	 * but that its time is not stored, so it may come early. */
 	int status;
 	/* Private to the service. */
 	void (*cb)(struct service_take *take, void *arg);
@@ -117,14 +119,19 @@ struct service_holder {
 	struct service_worker worker;
 };
 
-/* A record that has failed and is not done: a row of the answer to SERVICE_FIND_FAILING. */
+/* A record that has failed or was put off, and is not done: a row of the answer to SERVICE_FIND_WAITING, or to
+ * SERVICE_FIND_FAILING, which has only those with failed attempts. */
 struct service_failing {
 	uint64_t offset;
 	uint32_t attempts; /* that have failed */
 	uint64_t next_ns;  /* from when it may come again, since 1970; 0: a worker has it */
-	char reason[SERVICE_FAILURE_SIZE]; /* of the last one; empty if this leader does not know it */
+	char reason[SERVICE_FAILURE_SIZE]; /* that its worker last gave; empty if the leader does not know one */
+	/* These three are as in its slip. A leader below SERVICE_AGENDA_LEVEL leaves them 0. */
+	enum service_cause cause;
+	uint64_t since_ns, pause_ns;
 };
-#define SERVICE_FAILING_MAX SERVICE_MARKS_MAX /* rows of that answer, which so has all such records */
+#define SERVICE_FAILING_MAX 4096U /* rows of such an answer. After a full one, ask again from the next offset */
+#define SERVICE_WAKE_ALL UINT64_MAX /* as the offset of SERVICE_WAKE: all records whose last attempt has failed */
 
 /* Room for the rows of one command's answer. */
 union service_rows {

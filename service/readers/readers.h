@@ -27,6 +27,7 @@ struct service_reader {
 	uint64_t handled; /* records above its place that workers have acknowledged (queue.h) */
 	uint64_t skipped; /* records that trims, retention or SERVICE_SKIP took before they were handled */
 	uint32_t failing; /* records that have failed and are not done */
+	uint32_t waiting; /* those, and the records that were put off and are not done */
 	struct service_delivery delivery;
 	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
 	bool of_group; /* a consumer group created it, so it expires */

@@ -52,6 +52,14 @@ static int read_pause(struct text time, uint64_t *pause_ns, struct clog_error *e
 	return 0;
 }
 
+static int read_release(struct text time, uint64_t *pause_ns, struct clog_error *err)
+{
+	struct clog_error cause = {0};
+	if (size_of(time) == 0 || equals(time, "0") || service_parse_time(time.at, size_of(time), pause_ns, &cause) == 0)
+		return 0;
+	return clog_error_set(err, -EINVAL, "release takes a time such as 10m, or nothing: %s", cause.text);
+}
+
 const char *const service_word_names[] = {[SERVICE_WORD_OK] = "ok",
                                           [SERVICE_WORD_WORKING] = "working",
                                           [SERVICE_WORD_RELEASE] = "release",
@@ -68,10 +76,14 @@ int service_word_parse(struct service_word *word, const char *text, size_t size,
 		word->kind++;
 	if (!equals(name, names[word->kind]))
 		return clog_error_set(err, -EINVAL, "a worker writes " SERVICE_WORDS_SYNTAX);
-	const bool has_reason = word->kind == SERVICE_WORD_RETRY || word->kind == SERVICE_WORD_FAIL;
+	const bool has_reason = word->kind != SERVICE_WORD_OK && word->kind != SERVICE_WORD_WORKING;
 	if (!has_reason && size_of(take_word(&rest)) != 0)
 		return clog_error_set(err, -EINVAL, "nothing may follow the word %s", names[word->kind]);
-	const int rc = word->kind == SERVICE_WORD_RETRY ? read_pause(take_word(&rest), &word->pause_ns, err) : 0;
+	int rc = 0;
+	if (word->kind == SERVICE_WORD_RETRY)
+		rc = read_pause(take_word(&rest), &word->pause_ns, err);
+	else if (word->kind == SERVICE_WORD_RELEASE)
+		rc = read_release(take_word(&rest), &word->pause_ns, err);
 	service_failure_copy(word->reason, rest.at, size_of(rest));
 	return rc;
 }

@@ -9,12 +9,13 @@ struct clog_error;
 
 #define SERVICE_FAILURE_SIZE 201u /* bytes of a failure's reason, the NUL included; a longer one is cut */
 /* What service_word_parse reads, for a person. */
-#define SERVICE_WORDS_SYNTAX "ok, working, release, retry TIME [REASON], retry later [REASON] or fail [REASON]"
+#define SERVICE_WORDS_SYNTAX \
+	"ok, working, release, release TIME [REASON], retry TIME [REASON], retry later [REASON] or fail [REASON]"
 
 enum service_word_kind {
 	SERVICE_WORD_OK,      /* the record is handled */
 	SERVICE_WORD_WORKING, /* restarts the timeout */
-	SERVICE_WORD_RELEASE, /* the record comes again at once, and no attempt is counted */
+	SERVICE_WORD_RELEASE, /* the record comes again after the pause, and no attempt is counted */
 	SERVICE_WORD_RETRY,   /* a failed attempt */
 	SERVICE_WORD_FAIL,    /* a failed attempt, and the last one if the reader has a dead-letter log */
 };
@@ -23,12 +24,14 @@ extern const char *const service_word_names[];
 
 struct service_word {
 	enum service_word_kind kind;
-	uint64_t pause_ns;                 /* RETRY: before the record comes again; 0: the reader's own pause */
-	char reason[SERVICE_FAILURE_SIZE]; /* RETRY, FAIL: from service_failure_copy; may be empty */
+	/* Before the record comes again. For RETRY, 0 means the reader's own pause; for RELEASE, none. */
+	uint64_t pause_ns;
+	char reason[SERVICE_FAILURE_SIZE]; /* RETRY, FAIL, RELEASE with a pause: from service_failure_copy, or empty */
 };
 
 /* Reads one word with its arguments. White space may surround it, and a reason is all the rest of the text. `retry`
- * alone means `retry later`, and `retry 0` gives a pause of 1 ns. -EINVAL with a sentence. */
+ * alone means `retry later`, and `retry 0` gives a pause of 1 ns. `release 0` is `release`. -EINVAL with a
+ * sentence. */
 int service_word_parse(struct service_word *word, const char *text, size_t size, struct clog_error *err);
 
 /* Makes a reason of any bytes. The result is one line of valid UTF-8 without control characters, and without white

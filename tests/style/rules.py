@@ -103,7 +103,7 @@ SECOND_DOORS = {
         "service": "append attributes budget change command compression cursor errors flags health keys levels locks logs "
                    "read refresh times topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
-                   "readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
+                   "readers/due readers/slip readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
                    "text/lock_text text/text text/typed",
     }.items()
     for part in parts.split()

@@ -237,9 +237,9 @@ static void fill(unsigned count)
 
 static void an_outage_costs_few_records_and_ends_with_the_first_success(void **state)
 {
-	const uint64_t reach = SERVICE_WAITING_MAX + 4;
+	const uint64_t reach = SERVICE_BRAKE_FAILURES + 4;
 	jobs_found(1, 0);
-	fill(2 * SERVICE_WAITING_MAX);
+	fill(2 * SERVICE_BRAKE_FAILURES);
 	JOBS_DELIVER(.in_flight = 4, .retry_ns = HOUR_NS, .retry_most_ns = HOUR_NS);
 	for (uint64_t offset = 0; offset < reach; offset++)
 		jobs_end(0, jobs_take(0, offset, 1), SERVICE_TAKE_FAILED);
