@@ -152,7 +152,7 @@ static enum message_change change_of(const struct service_command *command)
 static bool lists(const struct service_command *command)
 {
 	return command->kind == SERVICE_FIND_HOLDERS || command->kind == SERVICE_FIND_FAILING ||
-	       command->kind == SERVICE_FIND_LOCKS;
+	       command->kind == SERVICE_FIND_WAITING || command->kind == SERVICE_FIND_LOCKS;
 }
 
 static void make_message(struct cluster *cluster, const struct service_command *command, bool again,

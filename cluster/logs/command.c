@@ -25,8 +25,10 @@ static struct control listing_control(const struct service_command *command)
 {
 	if (command->kind == SERVICE_FIND_LOCKS)
 		return CONTROL(LOCKS, .log = command->log);
-	return (struct control){command->kind == SERVICE_FIND_HOLDERS ? CONTROL_HOLDERS : CONTROL_FAILING,
-	                        .log = command->log, .reader = command->reader};
+	if (command->kind == SERVICE_FIND_HOLDERS)
+		return CONTROL(HOLDERS, .log = command->log, .reader = command->reader);
+	return (struct control){command->kind == SERVICE_FIND_WAITING ? CONTROL_WAITING : CONTROL_FAILING,
+	                        .log = command->log, .reader = command->reader, .offset = command->failing_from};
 }
 
 struct control command_control(const struct service_command *command)
@@ -63,7 +65,9 @@ struct control command_control(const struct service_command *command)
 	case SERVICE_DELIVERY:
 		return CONTROL(DELIVERY, .log = log, .reader = reader, .delivery = command->delivery);
 	case SERVICE_SKIP:
-		return CONTROL(SKIP, .log = log, .reader = reader, .offset = command->offset);
+	case SERVICE_WAKE:
+		return (struct control){command->kind == SERVICE_SKIP ? CONTROL_SKIP : CONTROL_WAKE, .log = log,
+		                        .reader = reader, .offset = command->offset};
 	case SERVICE_REDRIVE:
 		return CONTROL(REDRIVE, .log = log, .reader = reader, .from = command->redrive->from,
 		               .offset = command->redrive->offset, .end = command->redrive->end,

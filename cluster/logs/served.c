@@ -109,9 +109,16 @@ static void trim_archive(struct cluster *cluster, const struct catalog *table, u
 	log_archive_trim(cluster->log, id, offset, position);
 }
 
-void served_trim(struct cluster *cluster, const struct catalog *table)
+static void trim_all_archives(struct cluster *cluster, const struct catalog *table)
 {
 	struct log_span span;
+	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(cluster->log, (uint32_t)id, &span);
+	     id = span.log + 1ull)
+		trim_archive(cluster, table, span.log);
+}
+
+void served_trim(struct cluster *cluster, const struct catalog *table)
+{
 	uint64_t position;
 	if (catalog_active(table) && !catalog_active(&cluster->logs.served))
 		entries_trim(cluster, catalog_floor(table, SERVICE_DEFAULT_LOG, &position));
@@ -121,9 +128,7 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 		catalog_trim(row, offset, position);
 		kept_show(&cluster->logs.served, row);
 	}
-	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(cluster->log, (uint32_t)id, &span);
-	     id = span.log + 1ull)
-		trim_archive(cluster, table, span.log);
+	trim_all_archives(cluster, table);
 }
 
 int served_load(struct cluster *cluster)
@@ -163,6 +168,11 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	dispatch_follow(cluster,
 	                control->type == CONTROL_PLACES ? readers_place_of(control, 0).reader : control->reader);
 	skipped_follow(cluster);
+	if (cluster->logs.served.slips_dropped) {
+		cluster->logs.served.slips_dropped = false;
+		trim_all_archives(cluster, &cluster->logs.served);
+		reclaim_soon(cluster, CHECK_MS);
+	}
 	if (!control_row(control->type).wakes_log)
 		return;
 	trim_archive(cluster, &cluster->logs.served, control->log);

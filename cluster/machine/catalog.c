@@ -116,8 +116,11 @@ int catalog_add(struct catalog *table, const struct catalog_row *row)
 	return 0;
 }
 
-static void remove_row(struct catalog *table, struct catalog_row *row)
+void catalog_remove(struct catalog *table, struct catalog_row *row)
 {
+	const struct readers *readers = &table->readers;
+	for (uint32_t k = readers_first(readers, row->log.id); readers_of_log(readers, k, row->log.id) != NULL; k++)
+		agendas_drop(table, readers->rows[k], 0);
 	const uint32_t i = place_of(table, row->log.name, strlen(row->log.name));
 	memmove(table->rows + i, table->rows + i + 1, (--table->count - i) * sizeof *table->rows);
 	table->slots[row->log.id % SERVICE_LOG_SLOTS] = NULL;
@@ -300,6 +303,8 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 		return control->type == CONTROL_COMMITS && commits_fit(table, control);
 	case CONTROL_OF_KEPT:
 		return kept_fits(table, control);
+	case CONTROL_OF_AGENDAS:
+		return agendas_fit(table, control);
 	}
 	return false;
 }
@@ -366,8 +371,8 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 		return 0;
 	case CONTROL_REMOVE_LOG:
 		if (row->companion != 0)
-			remove_row(table, kept_companion(table, row));
-		remove_row(table, row);
+			catalog_remove(table, kept_companion(table, row));
+		catalog_remove(table, row);
 		return 0;
 	case CONTROL_TRIM_LOG:
 		catalog_take_trim(table, row, control);
@@ -436,7 +441,9 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 	case CONTROL_OF_MACHINE:
 		return 0;
 	case CONTROL_OF_READERS:
-		return readers_apply(table, &control);
+		return readers_apply(table, &control, change->header.entry);
+	case CONTROL_OF_AGENDAS:
+		return agendas_apply(table, &control);
 	case CONTROL_OF_COMMITS:
 		return commits_apply(table, &control, change->header.entry);
 	case CONTROL_OF_KEPT:

@@ -6,6 +6,7 @@
 #ifndef CLOG_CLUSTER_MACHINE_CATALOG_H
 #define CLOG_CLUSTER_MACHINE_CATALOG_H
 
+#include "cluster/machine/agendas.h"
 #include "cluster/machine/configs.h"
 #include "cluster/machine/delivery_code.h"
 #include "cluster/machine/kept.h"
@@ -68,8 +69,9 @@ struct catalog_row {
 	 * (served_trim). */
 	uint64_t trimmed_offset;
 	uint32_t companion; /* of a log that is or was compacted; 0: none */
-	bool is_companion;
-	struct kept kept; /* of a companion */
+	bool is_companion; /* it is hidden: it has a log's kept records, or is a reader's agenda */
+	struct kept kept;  /* of the first sort */
+	struct agenda_state agenda;
 	/* This member's own: in the served table, and in the machine's. */
 	struct catalog_plan plan;
 	struct catalog_guard guard;
@@ -89,6 +91,7 @@ struct catalog {
 	size_t configs_size;        /* bytes of all logs' configs */
 	struct readers readers;
 	bool compresses;            /* the cluster's switch (service/compression.h) */
+	bool slips_dropped;         /* not encoded: an agenda was trimmed or removed, and the archive has to follow */
 	bool lost;                  /* damage kept an entry out of it: a log may be missing, or longer than it says */
 };
 
@@ -179,6 +182,8 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change);
 /* Adds a copy of a row, without its configs; the first one is the default log's. -EBADMSG when its id or name is taken
  * or invalid, -ENOMEM. */
 int catalog_add(struct catalog *table, const struct catalog_row *row);
+/* Removes a row, with its readers and their agendas. */
+void catalog_remove(struct catalog *table, struct catalog_row *row);
 /* Raises an active table to a level above CATALOG_LEVEL. */
 void catalog_raise(struct catalog *table, uint32_t level);
 /* Whether a log or a reader has a name that needs SERVICE_NAME_LEVEL. */

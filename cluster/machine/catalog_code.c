@@ -4,7 +4,7 @@
  * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never
  * is: so an older version refuses the bytes. Each reader's name is then followed by its delivery and its marks. Both
  * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. A companion's name is followed by its state
- * (kept.h), and a log's by its cap and its configs, if it has any. */
+ * (kept.h, agendas.h), and a log's by its cap and its configs, if it has any. */
 #include "cluster/machine/catalog.h"
 
 #include "cluster/machine/input.h"
@@ -39,11 +39,17 @@ struct row {
 #define COMPANION_FLAG 0x8000u
 #define CAP_FLAG 0x4000U
 #define CONFIGS_FLAG 0x2000U
-static_assert(SERVICE_LOG_FLAGS_ALL < CONFIGS_FLAG, "the flags of a log share 16 bits with these three");
+#define AGENDA_FLAG 0x1000U /* in place of COMPANION_FLAG */
+static_assert(SERVICE_LOG_FLAGS_ALL < AGENDA_FLAG, "the flags of a log share 16 bits with these four");
 
 struct kept_row {
 	uint32_t owner;
 	uint64_t start, turn, forgotten;
+} __attribute__((packed));
+
+struct agenda_row {
+	uint32_t reader, waiting, failing;
+	uint64_t woken;
 } __attribute__((packed));
 
 struct reader_row {
@@ -72,8 +78,11 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 {
 	const struct service_log *log = &from->log;
 	const size_t size = strlen(log->name);
-	const uint16_t flags = (uint16_t)(service_log_flags(log) | (from->is_companion ? COMPANION_FLAG : 0) |
-	                                  (log->cap != 0 ? CAP_FLAG : 0) | (log->configs != NULL ? CONFIGS_FLAG : 0));
+	const unsigned hidden = from->agenda.reader != 0 ? AGENDA_FLAG : from->is_companion ? COMPANION_FLAG : 0;
+	const uint16_t flags = (uint16_t)(service_log_flags(log) | hidden | (log->cap != 0 ? CAP_FLAG : 0) |
+	                                  (log->configs != NULL ? CONFIGS_FLAG : 0));
+	const struct agenda_row agenda = {htole32(from->agenda.reader), htole32(from->agenda.waiting),
+	                                  htole32(from->agenda.failing), htole64(from->agenda.woken)};
 	const uint64_t cap = htole64(log->cap);
 	const struct kept_row kept = {htole32(from->kept.owner), htole64(from->kept.start), htole64(from->kept.turn),
 	                              htole64(from->kept.forgotten)};
@@ -85,7 +94,8 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 	at = mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
 	at = log->cap != 0 ? mempcpy(at, &cap, sizeof cap) : at;
 	at = log->configs != NULL ? put_text(at, log->configs) : at;
-	return from->is_companion ? mempcpy(at, &kept, sizeof kept) : at;
+	at = hidden == AGENDA_FLAG ? mempcpy(at, &agenda, sizeof agenda) : at;
+	return hidden == COMPANION_FLAG ? mempcpy(at, &kept, sizeof kept) : at;
 }
 
 /* Level 2 has no field for skipped records. Their count takes the place of the token, which has served its purpose by
@@ -188,6 +198,21 @@ static int take_configs(struct input *input, struct catalog *table, struct catal
 	return configs_set(table, to, text, le16toh(size));
 }
 
+/* Takes the state of a companion or of an agenda, if the flags say that the row is one. */
+static bool take_hidden(struct input *input, unsigned flags, struct catalog_row *to)
+{
+	struct kept_row kept = {0};
+	struct agenda_row agenda = {0};
+	if ((flags & COMPANION_FLAG) != 0 && ((flags & AGENDA_FLAG) != 0 || !input_take(input, &kept, sizeof kept)))
+		return false;
+	if ((flags & AGENDA_FLAG) != 0 && (!input_take(input, &agenda, sizeof agenda) || agenda.reader == 0))
+		return false;
+	to->kept = (struct kept){le32toh(kept.owner), le64toh(kept.start), le64toh(kept.turn), le64toh(kept.forgotten)};
+	to->agenda = (struct agenda_state){le32toh(agenda.reader), le32toh(agenda.waiting), le32toh(agenda.failing),
+	                                   le64toh(agenda.woken)};
+	return true;
+}
+
 /* Rows are sorted by name: `last` is the name before, and gets this one. */
 static int take_row(struct input *input, struct catalog *table, char last[static SERVICE_LOG_NAME_SIZE])
 {
@@ -205,18 +230,16 @@ static int take_row(struct input *input, struct catalog *table, char last[static
 	                         .token = le64toh(row.token)};
 	struct service_log *log = &to.log;
 	const size_t size = le16toh(row.name_size);
-	const unsigned flags = le16toh(row.flags) & ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG);
-	struct kept_row kept = {0};
-	to.is_companion = (le16toh(row.flags) & COMPANION_FLAG) != 0;
+	const unsigned flags = le16toh(row.flags) & ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG | AGENDA_FLAG);
+	to.is_companion = (le16toh(row.flags) & (COMPANION_FLAG | AGENDA_FLAG)) != 0;
 	service_log_set_flags(log, ~0u, flags);
 	if (service_log_flags(log) != flags || catalog_flags_level(flags) > table->level ||
 	    size >= SERVICE_LOG_NAME_SIZE || !input_take(input, log->name, size) || strlen(log->name) != size ||
 	    ((le16toh(row.flags) & CAP_FLAG) != 0 && !take_cap(input, table, &to)) ||
-	    strcmp(log->name, last) <= 0 || (to.is_companion && !input_take(input, &kept, sizeof kept)) ||
+	    strcmp(log->name, last) <= 0 || !take_hidden(input, le16toh(row.flags), &to) ||
 	    log->first_offset > log->next_offset || log->stream_begin > log->stream_end ||
 	    log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
 		return -EBADMSG;
-	to.kept = (struct kept){le32toh(kept.owner), le64toh(kept.start), le64toh(kept.turn), le64toh(kept.forgotten)};
 	if (catalog_active(table))
 		memcpy(last, log->name, sizeof log->name);
 	const int rc = catalog_add(table, &to);
@@ -335,7 +358,8 @@ int catalog_decode(struct catalog *table, const void *data, size_t size)
 			rc = take_metadata(&input, table);
 	}
 	if (rc == 0 && (input.left > 0 || le32toh(head.last_reader) < table->readers.last_id ||
-	                !catalog_active(table) || le32toh(head.next_id) < table->next_id || !kept_link(table)))
+	                !catalog_active(table) || le32toh(head.next_id) < table->next_id || !kept_link(table) ||
+	                !agendas_link(table)))
 		rc = -EBADMSG;
 	table->next_id = le32toh(head.next_id);
 	table->readers.last_id = le32toh(head.last_reader);

@@ -121,8 +121,10 @@ int commits_apply(struct catalog *catalog, const struct control *control, uint64
 			texts += strlen(metadata) + 1;
 		if (to == NULL)
 			continue;
-		if (row.offset < to->reader.offset)
+		if (row.offset < to->reader.offset) {
 			marks_clear(readers, to);
+			agendas_drop(catalog, to, entry);
+		}
 		marks_advance(readers, to, row.offset);
 		to->holder = row.flags & COMMITS_HOLDS ? READERS_GROUP : 0;
 		to->grant = row.flags & COMMITS_HOLDS ? entry : 0;

@@ -57,9 +57,11 @@ static void fill_for_readers(const struct control *control, struct row *row)
 		break;
 	case CONTROL_REMOVE_READER:
 	case CONTROL_HOLDERS:
-	case CONTROL_FAILING:
 		set(row, both, 0, 0);
 		break;
+	case CONTROL_FAILING:
+	case CONTROL_WAITING:
+	case CONTROL_WAKE:
 	case CONTROL_MOVE_READER:
 	case CONTROL_SKIP:
 		set(row, both, control->offset, 0);
@@ -312,6 +314,9 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 	case CONTROL_OUTCOMES:
 		return take_rows(at, size, CONTROL_OUTCOME_SIZE, control);
 	case CONTROL_SKIP:
+	case CONTROL_FAILING:
+	case CONTROL_WAITING:
+	case CONTROL_WAKE:
 	case CONTROL_COMPACT:
 	case CONTROL_LOCK_FLOOR:
 		control->offset = second;
@@ -322,13 +327,16 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 	case CONTROL_PASS:
 		return take_pass(at, size, row, control);
 	case CONTROL_MARKS:
+	case CONTROL_SLIPPED:
 		return take_rows(at, size, CONTROL_MARK_SIZE, control);
+	case CONTROL_AGENDAS:
+		return take_rows(at, size, CONTROL_AGENDA_SIZE, control);
 	case CONTROL_COMMITS:
 		return take_commits(at, size, row, control);
 	case CONTROL_CONFIGS:
 		return take_configs(at, size, row, control);
 	default:
-		return (control->type == CONTROL_HOLDERS || control->type == CONTROL_FAILING) && size == 0;
+		return control->type == CONTROL_HOLDERS && size == 0;
 	}
 }
 

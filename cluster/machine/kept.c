@@ -88,7 +88,7 @@ bool kept_link(struct catalog *table)
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct catalog_row *const row = table->rows[i];
 		struct catalog_row *const owner = row->is_companion ? catalog_shown(table, row->kept.owner) : NULL;
-		if (!row->is_companion)
+		if (!row->is_companion || row->agenda.reader != 0)
 			continue;
 		if (owner == NULL || owner->companion != 0 || table->level < SERVICE_KEYS_LEVEL)
 			return false;
@@ -114,7 +114,7 @@ static struct catalog_row *owner_of(const struct catalog *table, struct catalog_
 bool kept_fits(const struct catalog *table, const struct control *control)
 {
 	struct catalog_row *const row = catalog_row(table, control->log);
-	if (row == NULL)
+	if (row == NULL || row->agenda.reader != 0)
 		return false;
 	if (control->type == CONTROL_COMPANION)
 		return !row->is_companion && row->companion == 0 && control->companion >= table->next_id &&

@@ -142,9 +142,10 @@ void marks_advance(struct readers *readers, struct readers_row *row, uint64_t of
 	const uint32_t passed = search(row, row->reader.offset);
 	for (uint32_t i = 0; i < passed; i++) {
 		row->reader.handled -= row->marks[i].failures == 0 ? row->marks[i].count : 0;
-		row->reader.failing -= row->marks[i].failures != 0;
+		row->failed_count -= row->marks[i].failures != 0;
 	}
 	drop(row, 0, passed);
+	readers_show(row);
 	readers->shared_marks += shared(row);
 }
 
@@ -182,7 +183,8 @@ void marks_note(struct readers *readers, struct readers_row *row, struct marks_c
 		memmove(row->marks + i + 1, row->marks + i, (row->mark_count++ - i) * sizeof mark);
 	row->marks[i] = mark;
 	row->reader.handled += failures == 0;
-	row->reader.failing += (failures != 0) - replaces;
+	row->failed_count += (failures != 0) - replaces;
+	readers_show(row);
 	join(row, i);
 	if (i > 0)
 		join(row, i - 1);
@@ -200,9 +202,37 @@ int marks_add(struct readers *readers, struct readers_row *row, struct service_m
 		return -ENOMEM;
 	row->marks[row->mark_count++] = mark;
 	row->reader.handled += mark.failures == 0 ? mark.count : 0;
-	row->reader.failing += mark.failures != 0;
+	row->failed_count += mark.failures != 0;
+	readers_show(row);
 	readers->shared_marks += mark.offset != row->reader.offset;
 	return 0;
+}
+
+void marks_forget(struct readers *readers, struct readers_row *row, uint64_t offset)
+{
+	if (marks_failures(row, offset) == 0)
+		return;
+	readers->shared_marks -= shared(row);
+	drop(row, search(row, offset), 1);
+	row->failed_count--;
+	readers_show(row);
+	readers->shared_marks += shared(row);
+}
+
+bool marks_next_failed(const struct readers_row *row, uint64_t offset, struct marks_failure *failure)
+{
+	uint32_t i = search(row, offset);
+	while (i < row->mark_count && row->marks[i].failures == 0)
+		i++;
+	if (i < row->mark_count)
+		*failure = (struct marks_failure){row->marks[i].offset, row->marks[i].failures, row->marks[i].pause_ns};
+	return i < row->mark_count;
+}
+
+bool marks_admit(const struct catalog *catalog, const struct readers_row *row, struct marks_need need)
+{
+	return row->mark_count + need.own < SERVICE_MARKS_MAX - 1 &&
+	       catalog->readers.shared_marks + need.all < MARKS_SHARED_MAX;
 }
 
 void marks_clear(struct readers *readers, struct readers_row *row)
@@ -211,14 +241,15 @@ void marks_clear(struct readers *readers, struct readers_row *row)
 	free(row->marks);
 	row->marks = NULL;
 	row->mark_count = row->mark_capacity = 0;
-	row->reader.handled = row->reader.failing = 0;
+	row->reader.handled = row->failed_count = 0;
+	readers_show(row);
 }
 
 /* ---- Commands ---- */
 
 static size_t row_size(const struct control *control)
 {
-	return control->type == CONTROL_MARKS ? CONTROL_MARK_SIZE : CONTROL_OUTCOME_SIZE;
+	return control->type == CONTROL_OUTCOMES ? CONTROL_OUTCOME_SIZE : CONTROL_MARK_SIZE;
 }
 
 size_t marks_change_count(const struct control *control)

@@ -33,6 +33,23 @@ bool marks_is_handled(const struct readers_row *row, uint64_t offset);
 /* The mark that covers the offset, or NULL. */
 const struct service_mark *marks_at(const struct readers_row *row, uint64_t offset);
 uint32_t marks_failures(const struct readers_row *row, uint64_t offset);
+struct marks_failure {
+	uint64_t offset;
+	uint32_t failures;
+	uint64_t pause_ns; /* as in struct service_mark */
+	/* Not encoded: the time of the entry that made the mark, or of a later one; 0: not known. */
+	uint64_t failed_ns;
+};
+/* Gives the first failed mark at or above the offset. False if there is none. */
+bool marks_next_failed(const struct readers_row *row, uint64_t offset, struct marks_failure *failure);
+
+/* Records that may yet need a mark. */
+struct marks_need {
+	uint32_t own, all; /* of one reader, and of all readers */
+	bool slips;        /* their failures will get slips, and so need no marks */
+};
+/* For the leader: whether these, and one more record of the reader, will find room whatever becomes of them. */
+bool marks_admit(const struct catalog *catalog, const struct readers_row *row, struct marks_need need);
 /* Lists the marks of a log's readers. Returns how many. */
 size_t marks_list(const struct readers *readers, uint32_t log, struct service_reader_mark *marks);
 
@@ -46,6 +63,8 @@ bool marks_can_acknowledge(const struct readers *readers, const struct readers_r
 int marks_add(struct readers *readers, struct readers_row *row, struct service_mark mark);
 /* Sets the place, and drops the marks below it. */
 void marks_advance(struct readers *readers, struct readers_row *row, uint64_t offset);
+/* Drops the failed mark at the offset, if there is one. It needs no memory. */
+void marks_forget(struct readers *readers, struct readers_row *row, uint64_t offset);
 /* Drops all marks. */
 void marks_clear(struct readers *readers, struct readers_row *row);
 

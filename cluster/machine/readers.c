@@ -110,6 +110,12 @@ unsigned readers_flags_level(unsigned flags)
 
 /* ---- Changing ---- */
 
+void readers_show(struct readers_row *row)
+{
+	row->reader.failing = MAX(row->failed_count, row->agenda_failing);
+	row->reader.waiting = MAX(row->reader.failing, row->agenda_waiting);
+}
+
 bool readers_log_reaches(const struct catalog *catalog, uint32_t log, uint64_t offset)
 {
 	const struct catalog_row *row = catalog_shown(catalog, log);
@@ -146,7 +152,8 @@ int readers_add(struct catalog *catalog, const struct readers_row *row)
 	*copy = *row;
 	copy->marks = NULL;
 	copy->reader.metadata = NULL;
-	copy->reader.handled = copy->reader.failing = copy->mark_count = copy->mark_capacity = 0;
+	copy->reader.handled = copy->failed_count = copy->mark_count = copy->mark_capacity = 0;
+	readers_show(copy);
 	readers->rows = readers->slots + SERVICE_READER_SLOTS;
 	const uint32_t i = search(readers, row->reader.log, row->reader.name, false);
 	memmove(readers->rows + i + 1, readers->rows + i, (readers->count++ - i) * sizeof *readers->rows);
@@ -270,7 +277,7 @@ static void set(struct readers *readers, struct readers_place place)
 	marks_advance(readers, row, place.offset);
 }
 
-int readers_apply(struct catalog *catalog, const struct control *control)
+int readers_apply(struct catalog *catalog, const struct control *control, uint64_t entry)
 {
 	struct readers *readers = &catalog->readers;
 	struct readers_row *row = readers_row(readers, control->reader);
@@ -289,6 +296,7 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 		return -EBADMSG;
 	switch (control->type) {
 	case CONTROL_REMOVE_READER:
+		agendas_drop(catalog, row, entry);
 		readers_remove(readers, row);
 		return 0;
 	case CONTROL_READER_FLAG:
@@ -296,6 +304,7 @@ int readers_apply(struct catalog *catalog, const struct control *control)
 		return 0;
 	case CONTROL_MOVE_READER: /* the holder keeps it, under a new grant */
 		marks_clear(readers, row);
+		agendas_drop(catalog, row, entry);
 		set(readers, (struct readers_place){control->reader, READERS_SET, row->holder, 0, control->offset});
 		return 0;
 	case CONTROL_DELIVERY:

@@ -20,6 +20,10 @@ struct readers_row {
 	uint64_t grant;  /* the entry that gave it to that one; 0 from when its place was set until it asks again */
 	struct service_mark *marks; /* marks.h */
 	uint32_t mark_count, mark_capacity, marks_coming;
+	uint32_t failed_count; /* of its marks, those of failed attempts */
+	/* Not encoded, since the catalog's row of the agenda has them: its id, or 0; and its figures (agendas.h). */
+	uint32_t agenda, agenda_waiting, agenda_failing;
+	uint64_t rewound;    /* not encoded: the last entry that moved it back, as far as this member knows */
 	uint16_t idle_hours; /* of a group's reader (commits.h) */
 	/* A leader's own, and not encoded: when it last heard of the holder; 1 + its row in the entry that is being
 	 * made. */
@@ -75,6 +79,9 @@ uint64_t readers_kept(const struct readers *readers, uint32_t log);
 /* The lowest level that can store a reader with these flags (service/flags.h). */
 unsigned readers_flags_level(unsigned flags);
 
+/* Sets the reader's `failing` and `waiting` from its marks and its agenda. */
+void readers_show(struct readers_row *row);
+
 /* Whether readers_add would take a row with that reader. */
 bool readers_can_add(const struct catalog *catalog, const struct service_reader *reader);
 /* Adds a copy of a row, without its marks and its metadata. -EBADMSG when its id or name is taken or invalid, or its
@@ -87,7 +94,7 @@ size_t readers_shared_size(const char *metadata);
 int readers_set_metadata(struct readers *readers, struct readers_row *row, const char *metadata);
 /* Whether a correct leader makes that command about readers; and takes it in: -ENOMEM. */
 bool readers_fits(const struct catalog *catalog, const struct control *control);
-int readers_apply(struct catalog *catalog, const struct control *control);
+int readers_apply(struct catalog *catalog, const struct control *control, uint64_t entry);
 void readers_remove(struct readers *readers, const struct readers_row *row);
 void readers_remove_of(struct readers *readers, uint32_t log);
 void readers_finish(struct readers *readers);
