@@ -23,10 +23,15 @@ int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct 
 /* ---- Times ---- */
 
 #define SERVICE_WHEN_SIZE_MAX 64u /* bytes */
+/* The sentence for a text in none of the forms below. */
+#define SERVICE_WHEN_FORMS \
+	"a time is an age such as 1h, a date such as 2026-12-18T09:00Z, today, 09:00, or seconds since 1970"
 /* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18",
  * "20261218", "2026-12-18 09:00:30.5+01:00"; UTC without a zone), a day and a time on this process's clock
  * ("yesterday", "09:00"), the output of date(1), or seconds since 1970 ("1797584400", "@1797584400.5"; with 13, 16 or
  * 19 digits ms, us or ns). Times before 1970 give 0. -EINVAL with a sentence. */
 int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
+/* The same with UTC as the local zone, so that all processes agree. */
+int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 
 #endif

@@ -14,14 +14,16 @@
 #define SECONDS_MAX ((int64_t)(UINT64_MAX / SECOND_NS))
 #define DIGITS "0123456789"
 #define DAY_S 86400
-#define FORMS "a time is an age such as 1h, a date such as 2026-12-18T09:00Z, today, 09:00, or seconds since 1970"
+#define FORMS SERVICE_WHEN_FORMS
 #define ZONES "a zone is Z, UTC, an offset such as +01:00, or the local zone's name"
+#define FIXED_ZONES "a zone is Z, UTC, or an offset such as +01:00"
 
 /* A time on some zone's clock, as it is read. */
 struct civil {
 	struct tm date;
 	int day_s; /* since midnight */
 	uint64_t fraction_ns;
+	bool utc; /* the local zone is UTC, whatever this process has */
 };
 
 /* Passes one of the characters, if it comes next. */
@@ -73,16 +75,16 @@ static int take_word(const char **at, const char *const words[], bool short_too)
 }
 
 /* The local zone at a time on its clock, which is given in seconds as if it were UTC. */
-static struct tm local_at(int64_t clock_s)
+static struct tm local_at(int64_t clock_s, bool utc)
 {
-	struct tm local = {.tm_zone = ""};
-	for (int i = 0; i < 2; i++) /* the first guess may be on the other side of a change of the clocks */
+	struct tm local = {.tm_zone = "UTC"};
+	for (int i = 0; i < 2 && !utc; i++) /* the first guess may be on the other side of a change of the clocks */
 		localtime_r(&(time_t){(time_t)(clock_s - local.tm_gmtoff)}, &local);
 	return local;
 }
 
 /* Whether all of the text is a zone. Names other than the local zone's are ambiguous. */
-static bool parse_zone(const char *at, int64_t clock_s, long *east_s)
+static bool parse_zone(const char *at, int64_t clock_s, bool utc, long *east_s)
 {
 	int hours = 0, minutes = 0;
 	*east_s = 0;
@@ -92,7 +94,7 @@ static bool parse_zone(const char *at, int64_t clock_s, long *east_s)
 	if (!take(&at, "+-")) {
 		/* Either name fits the hour that a clock repeats. */
 		for (int64_t near_s = clock_s - 3600; near_s <= clock_s + 3600; near_s += 3600) {
-			const struct tm local = local_at(near_s);
+			const struct tm local = local_at(near_s, utc);
 			*east_s = local.tm_gmtoff;
 			if (strcasecmp(at, local.tm_zone) == 0)
 				return true;
@@ -128,9 +130,9 @@ static int convert(const struct civil *civil, const char *zone, uint64_t *time_n
 {
 	struct tm date = civil->date;
 	const int64_t clock_s = timegm(&date) + civil->day_s;
-	long east_s = *zone == '\0' ? local_at(clock_s).tm_gmtoff : 0;
-	if (*zone != '\0' && !parse_zone(zone, clock_s, &east_s))
-		return clog_error_set(err, -EINVAL, ZONES);
+	long east_s = *zone == '\0' ? local_at(clock_s, civil->utc).tm_gmtoff : 0;
+	if (*zone != '\0' && !parse_zone(zone, clock_s, civil->utc, &east_s))
+		return clog_error_set(err, -EINVAL, "%s", civil->utc ? FIXED_ZONES : ZONES);
 	if (date.tm_mon != civil->date.tm_mon || date.tm_mday != civil->date.tm_mday)
 		return clog_error_set(err, -EINVAL, "there is no such day");
 	if (civil->day_s > DAY_S)
@@ -138,13 +140,13 @@ static int convert(const struct civil *civil, const char *zone, uint64_t *time_n
 	return combine(clock_s - east_s, civil->fraction_ns, time_ns, err);
 }
 
-static int parse_date(const char *at, uint64_t *time_ns, struct clog_error *err)
+static int parse_date(const char *at, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
 	int year = 0, month = 0, day = 0, hour = 0;
 	if (!take_field(&at, "", 4, &year) || !take_field(&at, "-", 2, &month) || !take_field(&at, "-", 2, &day) ||
 	    isdigit((unsigned char)*at))
 		return clog_error_set(err, -EINVAL, "a date is YYYY-MM-DD, such as 2026-12-18");
-	struct civil civil = {.date = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day}};
+	struct civil civil = {.date = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day}, .utc = utc};
 	if (take_field(&at, "Tt _", 2, &hour))
 		take_clock(&at, hour, &civil);
 	else if (*at == '-') /* in 2026-12-18-09 the 09 is more likely meant as the hour than as a zone */
@@ -171,17 +173,17 @@ static bool take_time_of_day(const char **at, struct civil *civil)
 }
 
 /* "yesterday", "09:00", "today 9:00 UTC": by the local clock, unless a zone follows. */
-static int parse_day(const char *at, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+static int parse_day(const char *at, uint64_t now_ns, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
 	static const char *const days[] = {"yesterday", "today", "tomorrow", NULL};
-	struct civil civil = {0};
-	struct tm now;
+	struct civil civil = {.utc = utc};
+	struct tm now = {0};
 	const int day = take_word(&at, days, false);
 	if (!take_time_of_day(&at, &civil) && day < 0)
 		return clog_error_set(err, -EINVAL, FORMS);
 	time_t clock_s = (time_t)(now_ns / SECOND_NS);
-	long east_s = localtime_r(&clock_s, &now)->tm_gmtoff;
-	if (*at != '\0' && !parse_zone(at, clock_s + east_s, &east_s))
+	long east_s = utc ? 0 : localtime_r(&clock_s, &now)->tm_gmtoff;
+	if (*at != '\0' && !parse_zone(at, clock_s + east_s, utc, &east_s))
 		east_s = now.tm_gmtoff; /* convert judges it by the day that is meant */
 	clock_s += east_s + (day < 0 ? 0 : (day - 1) * DAY_S);
 	gmtime_r(&clock_s, &civil.date);
@@ -190,11 +192,11 @@ static int parse_day(const char *at, uint64_t now_ns, uint64_t *time_ns, struct 
 }
 
 /* What date(1) prints in English, after the day of the week. Locales differ in the order of the parts. */
-static int parse_printed(const char *at, uint64_t *time_ns, struct clog_error *err)
+static int parse_printed(const char *at, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
 	static const char *const months[] = {"January", "February",  "March",   "April",    "May",      "June", "July",
 	                                     "August",  "September", "October", "November", "December", NULL};
-	struct civil civil = {.date.tm_mon = -1};
+	struct civil civil = {.date.tm_mon = -1, .utc = utc};
 	char zone[SERVICE_WHEN_SIZE_MAX + 1] = "";
 	int year = 0;
 	for (bool timed = false; *at != '\0'; at += strspn(at, " ,")) {
@@ -247,7 +249,7 @@ static int parse_age(const char *text, uint64_t now_ns, uint64_t *time_ns, struc
 	return rc;
 }
 
-int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+static int parse(const char *text, size_t size, uint64_t now_ns, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
 	char copy[SERVICE_WHEN_SIZE_MAX + 1] = "";
 	while (size > 0 && isspace((unsigned char)text[size - 1]))
@@ -262,13 +264,23 @@ int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t 
 	const size_t digits = strspn(at, DIGITS);
 	if ((digits > 0 && at[digits] == '-') ||
 	    (digits == 8 && (at[8] == '\0' || toupper((unsigned char)at[8]) == 'T')))
-		return parse_date(at, time_ns, err);
+		return parse_date(at, utc, time_ns, err);
 	if (printed)
-		return parse_printed(at, time_ns, err);
+		return parse_printed(at, utc, time_ns, err);
 	if (at[0] == '-' && isdigit((unsigned char)at[1]))
 		return parse_age(at + 1, now_ns, time_ns, err);
 	if (strcasecmp(at, "now") == 0 || (digits > 0 && at[digits] != ':' && at[strspn(at, DIGITS ".,:/")] != '\0'))
 		return parse_age(at, now_ns, time_ns, err);
-	return isalpha((unsigned char)*at) || at[digits] == ':' ? parse_day(at, now_ns, time_ns, err)
+	return isalpha((unsigned char)*at) || at[digits] == ':' ? parse_day(at, now_ns, utc, time_ns, err)
 	                                                        : parse_seconds(at, time_ns, err);
+}
+
+int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+{
+	return parse(text, size, now_ns, false, time_ns, err);
+}
+
+int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
+{
+	return parse(text, size, now_ns, true, time_ns, err);
 }

@@ -28,3 +28,5 @@ test('service_logs', executable('service_logs_test', 'logs_test.c', include_dire
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_lock_text', executable('service_lock_text_test', 'lock_text_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_due', executable('service_due_test', 'due_test.c', include_directories: root,
+  dependencies: [service_dep, error_dep, dependency('cmocka')]), suite: 'service')
