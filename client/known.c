@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* It stays in its slot when the reader is removed, so that an older answer cannot bring that back. */
 struct known_reader {
@@ -136,6 +137,7 @@ static void describe(struct known_reader *row, const Clog__V1__ReaderInfo *info)
 	row->reader.handled = info->handled;
 	row->reader.skipped = info->skipped;
 	row->reader.failing = info->failing;
+	row->reader.waiting = MAX(info->waiting, info->failing); /* at an older server only failed jobs wait */
 	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_FROM_MESSAGE)
 	snprintf(row->dead_letter, sizeof row->dead_letter, "%s", message->dead_letter);
 	service_reader_set_flags(&row->reader, ~0u, info->flags | info->keep);
@@ -163,7 +165,12 @@ static struct service_activity activity_of(const Clog__V1__ReaderInfo *info)
 	const Clog__V1__Activity *told = info->activity;
 	if (told == NULL)
 		return SERVICE_NO_ACTIVITY;
-	return (struct service_activity){told->workers, told->in_flight, info->failing, told->dead, told->age_ms};
+	return (struct service_activity){.workers = told->workers,
+	                                 .in_flight = told->in_flight,
+	                                 .failing = info->failing,
+	                                 .dead = told->dead,
+	                                 .age_ms = told->age_ms,
+	                                 .waiting = MAX(info->waiting, info->failing)};
 }
 
 int known_take(struct known_readers *known, const struct service_command *command,

@@ -60,6 +60,7 @@ static void begin(struct order *order, struct client *client, size_t size, const
 
 #define COMMAND_PATH "/clog.v1.Clog/Command"
 #define NO_JOBS "cannot pause readers, or list and skip failing records"
+#define NO_AGENDA "cannot list or wake waiting jobs"
 
 /* Takes in what an answer says of a log. Gives the command's status. */
 static int take_log(const struct order *order, const Clog__V1__CommandResponse *response)
@@ -171,13 +172,14 @@ static struct task_kind kind_of(const struct order *order)
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
 	const bool lists = row->read_only && (service_command_has_readers(row) || kind == SERVICE_FIND_LOCKS);
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
-	                          : kind == SERVICE_RAISE           ? "has no command to raise the level"
-	                          : kind == SERVICE_COMPRESS        ? "has no compression"
-	                          : kind == SERVICE_REDRIVE         ? "cannot redrive dead letters"
-	                          : kind == SERVICE_FIND_LOCKS      ? CLIENT_NO_LOCKS
-	                          : row->level < SERVICE_JOBS_LEVEL ? CLIENT_ONE_LOG
-	                          : row->subject == SERVICE_OF_LOG  ? CLIENT_NO_COMPACTION
-	                                                            : NO_JOBS;
+	                          : kind == SERVICE_RAISE      ? "has no command to raise the level"
+	                          : kind == SERVICE_COMPRESS   ? "has no compression"
+	                          : kind == SERVICE_REDRIVE    ? "cannot redrive dead letters"
+	                          : kind == SERVICE_FIND_LOCKS ? CLIENT_NO_LOCKS
+	                          : kind == SERVICE_FIND_WAITING || kind == SERVICE_WAKE ? NO_AGENDA
+	                          : row->level < SERVICE_JOBS_LEVEL                      ? CLIENT_ONE_LOG
+	                          : row->subject == SERVICE_OF_LOG                       ? CLIENT_NO_COMPACTION
+	                                                                                 : NO_JOBS;
 	const char *const general = many_logs ? COMMAND_PATH "On" : COMMAND_PATH;
 	return (struct task_kind){.exchange = {.path = row->method != NULL ? row->method : general,
 	                                       .older = many_logs ? older : NULL,
@@ -217,8 +219,12 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	if (command->kind == SERVICE_CREATE_READER)
 		request.reader = (char *)command->name;
 	request.reader_id = order->row->subject == SERVICE_OF_READER ? command->reader : 0;
-	if (moves || command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_SKIP)
+	if (moves || command->kind == SERVICE_CREATE_READER || command->kind == SERVICE_SKIP ||
+	    command->kind == SERVICE_WAKE)
 		request.offset = command->offset;
+	else if (service_lists_jobs(command->kind))
+		request.offset = command->failing_from;
+	request.all = command->kind == SERVICE_WAKE && command->offset == SERVICE_WAKE_ALL;
 	request.flag = (char *)order->row->flag;
 	request.keep = request.on = moves ? command->only_forward : request.flag != NULL && command->on;
 	order->forward = moves && service_moves_forward(service, command);

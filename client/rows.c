@@ -31,12 +31,22 @@ static int take_failing(struct service_command *command, const Clog__V1__Command
 {
 	if (response->n_failing > SERVICE_FAILING_MAX)
 		return -EPROTO;
+	command->failing_count = 0;
 	for (size_t i = 0; i < response->n_failing; i++) {
 		const Clog__V1__Failing *from = response->failing[i];
-		command->failing[i] = (struct service_failing){from->offset, from->attempts, from->next_ns};
-		service_failure_copy(command->failing[i].reason, from->reason, strlen(from->reason));
+		if ((unsigned)from->cause >= SERVICE_CAUSES || from->offset == UINT64_MAX)
+			return -EPROTO;
+		if (from->offset < command->failing_from) /* 0.4.0 has no pages, and lists all */
+			continue;
+		struct service_failing *row = &command->failing[command->failing_count++];
+		*row = (struct service_failing){.offset = from->offset,
+		                                .attempts = from->attempts,
+		                                .next_ns = from->next_ns,
+		                                .cause = (enum service_cause)from->cause,
+		                                .since_ns = from->since_ns,
+		                                .pause_ns = from->pause_ns};
+		service_failure_copy(row->reason, from->reason, strlen(from->reason));
 	}
-	command->failing_count = response->n_failing;
 	return 0;
 }
 
@@ -85,6 +95,7 @@ int rows_take(struct service_command *command, const Clog__V1__CommandResponse *
 	case SERVICE_FIND_HOLDERS:
 		return take_holders(command, response);
 	case SERVICE_FIND_FAILING:
+	case SERVICE_FIND_WAITING:
 		return take_failing(command, response);
 	case SERVICE_FIND_LOCKS:
 		return take_locks(command, response);

@@ -47,7 +47,7 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 		if (response->event != EVENT(RESUMED))
 			queue->wait_ms = queue->refusals = 0;
 		takes_jobs_hear(queue, response);
-		if (queue->old)
+		if (queue->words == WORDS_OK)
 			client_soon(exchange->client);
 	}
 	takes_read_end(takes->arrival);
@@ -127,7 +127,8 @@ static void start(struct queue *queue)
 	if (server == NULL || exchange_start(&queue->exchange, &kind, server, NULL, 0, 0) != 0)
 		return;
 	queue->asked = server->serial;
-	queue->named = queue->old = false;
+	queue->named = false;
+	queue->words = WORDS_NOT_KNOWN;
 	for (struct job *job = queue->jobs; job != NULL; job = job->next)
 		takes_jobs_introduce(job);
 }
@@ -257,7 +258,7 @@ static void ask(struct job *job, bool waits)
 	struct client *client = queue->exchange.client;
 	job->deadline_ms = waits ? UINT64_MAX : client_now(client) + client->deadline_ms;
 	takes_jobs_introduce(job);
-	if (queue->exchange.server == NULL || queue->old)
+	if (queue->exchange.server == NULL || queue->words == WORDS_OK)
 		client_soon(client);
 }
 

@@ -83,6 +83,11 @@ static bool hands_back(const struct job *job)
 	return job->confirming && job->word.kind != SERVICE_WORD_OK;
 }
 
+static bool puts_off(const struct job *job)
+{
+	return job->confirming && job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0;
+}
+
 void takes_jobs_say(struct job *job, Log__V1__WorkRequest__ActionCase action)
 {
 	struct queue *queue = job->queue;
@@ -108,16 +113,16 @@ void takes_jobs_say(struct job *job, Log__V1__WorkRequest__ActionCase action)
 		request.action_case = action;
 		request.ok = &receipt; /* all actions share one pointer */
 	}
-	if (hands_back(job)) {
+	if (hands_back(job) && action != ACTION(RESUME)) {
 		request.confirm = true;
 		request.final = job->word.kind == SERVICE_WORD_FAIL;
 	}
-	if (job->confirming && action == ACTION(FAILED)) {
+	if ((job->confirming && action == ACTION(FAILED)) || (puts_off(job) && queue->words == WORDS_ALL)) {
 		request.reason = job->word.reason;
 		request.pause_ns = job->word.pause_ns;
 	}
 	request.pid = job->take != NULL ? job->take->worker.pid : 0;
-	job->sent = job->confirming;
+	job->sent = job->confirming && action != ACTION(RESUME);
 	job->working = false;
 	const size_t size = log__v1__work_request__pack(&request, body + FRAMING_HEAD_SIZE);
 	framing_head((uint32_t)size, body);
@@ -130,7 +135,9 @@ void takes_jobs_introduce(struct job *job)
 	                                                           [SERVICE_WORD_RELEASE] = ACTION(UNSEEN),
 	                                                           [SERVICE_WORD_RETRY] = ACTION(FAILED),
 	                                                           [SERVICE_WORD_FAIL] = ACTION(FAILED)};
-	takes_jobs_say(job, job->confirming     ? actions[job->word.kind]
+	const bool asks_first = puts_off(job) && job->queue->words == WORDS_NOT_KNOWN; /* the word follows RESUMED */
+	takes_jobs_say(job, asks_first          ? ACTION(RESUME)
+	                    : job->confirming   ? actions[job->word.kind]
 	                    : job->attempt == 0 ? ACTION(_NOT_SET)
 	                    : job->working      ? ACTION(WORKING)
 	                                        : ACTION(RESUME));
@@ -167,6 +174,22 @@ static int status_of(const Log__V1__WorkResponse *response)
 	}
 }
 
+/* The server has the record back. */
+static void finish_handed_back(struct job *job)
+{
+	struct queue *queue = job->queue;
+	const char *flaw = NULL;
+	if (puts_off(job) && queue->words != WORDS_ALL)
+		flaw = "it runs a version of clog without `release TIME`, and hands the job out again now: upgrade it";
+	else if (queue->words == WORDS_OK && (job->word.kind == SERVICE_WORD_FAIL || job->word.pause_ns != 0))
+		flaw = "it runs a version of clog without `retry TIME` and `fail`, and has counted a plain failed "
+		       "attempt: upgrade it";
+	if (flaw != NULL)
+		client_say(queue->exchange.client, queue->exchange.server, flaw);
+	job->doubtful = false;
+	finish(job, flaw != NULL ? -EPROTONOSUPPORT : 0);
+}
+
 static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 {
 	const Log__V1__Receipt *receipt = response->receipt;
@@ -174,11 +197,15 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 	if (response->event == EVENT(RESUMED)) {
 		if (waits && job->attempt != 0)
 			give(job);
+		else if (job->confirming && !job->sent)
+			takes_jobs_introduce(job);
 	} else if (response->event == EVENT(LOST) && response->ok_may_pass && job->sent && !hands_back(job)) {
 		return; /* it has crossed the `ok`, whose answer follows */
 	} else if (status_of(response) == 0 &&
 	           (!job->confirming || hands_back(job) != (response->event == EVENT(HANDED_BACK)))) {
 		finish(job, -EPROTO);
+	} else if (response->event == EVENT(HANDED_BACK)) {
+		finish_handed_back(job);
 	} else if (response->event != EVENT(RECORD)) {
 		if (response->event == EVENT(REFUSED))
 			client_say(job->queue->exchange.client, job->queue->exchange.server,
@@ -197,23 +224,16 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 void takes_jobs_hear(struct queue *queue, const Log__V1__WorkResponse *response)
 {
 	struct job *job = find(queue, response->receipt->token);
-	queue->old = !response->confirms;
+	queue->words = response->puts_off ? WORDS_ALL : response->confirms ? WORDS_RETRY : WORDS_OK;
 	if (job != NULL)
 		take_answer(job, response);
 }
 
 void takes_jobs_finish_unconfirmed(struct queue *queue)
 {
-	for (struct job *job = queue->old ? queue->jobs : NULL; job != NULL; job = queue->walk) {
-		const bool dropped = job->word.kind == SERVICE_WORD_FAIL || job->word.pause_ns != 0;
+	for (struct job *job = queue->words == WORDS_OK ? queue->jobs : NULL; job != NULL; job = queue->walk) {
 		queue->walk = job->next;
-		if (!job->sent || !hands_back(job))
-			continue;
-		if (dropped)
-			client_say(queue->exchange.client, queue->exchange.server,
-			           "it runs a version of clog without `retry TIME` and `fail`, and has counted a plain "
-			           "failed attempt: upgrade it");
-		job->doubtful = false;
-		finish(job, dropped ? -EPROTONOSUPPORT : 0);
+		if (job->sent && hands_back(job))
+			finish_handed_back(job);
 	}
 }

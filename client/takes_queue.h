@@ -25,6 +25,14 @@ struct job {
 	bool working;  /* that was said while there was no call */
 };
 
+/* Which of a worker's words a server knows. Each of its answers tells. */
+enum words {
+	WORDS_NOT_KNOWN,
+	WORDS_OK,    /* 0.3.0 confirms no other */
+	WORDS_RETRY, /* 0.4.0 lacks `release TIME`, and would end the whole call for it */
+	WORDS_ALL,
+};
+
 /* The takes from one reader. */
 struct queue {
 	struct exchange exchange; /* first */
@@ -34,7 +42,7 @@ struct queue {
 	struct job *jobs, *walk; /* walk: the next one of a loop that calls back */
 	void *tree;              /* the jobs for tsearch, by token */
 	bool named;              /* the call has had its first message */
-	bool old;                /* its server has answered, and does not confirm any word but `ok` */
+	enum words words;        /* that its server knows */
 	bool relays;             /* its takes are relayed */
 	bool silent;             /* the server was at the last tick; it may be this process that has stood still */
 	uint64_t asked;          /* the serial of the last server */

@@ -36,8 +36,8 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(DELIVERY, "delivery", RPC "SetDelivery", READER, CONSUME, false, true, 3),
 	ROW(FIND_HOLDERS, "find_holders", RPC "ListHolders", READER, READ, true, true, 2),
 	ROW(FIND_FAILING, "find_failing", RPC "ListFailing", READER, READ, true, true, 4),
-	ROW(FIND_WAITING, "find_waiting", "", READER, READ, true, true, 5),
-	ROW(WAKE, "wake", "", READER, CONSUME, false, true, 5),
+	ROW(FIND_WAITING, "find_waiting", RPC "ListWaiting", READER, READ, true, true, 5),
+	ROW(WAKE, "wake", RPC "WakeRecords", READER, CONSUME, false, true, 5),
 	ROW(SKIP, "skip", RPC "SkipRecord", READER, CONSUME, false, true, 4),
 	ROW(REDRIVE, "redrive", RPC "Redrive", READER, CONSUME, false, true, 4), /* gate_judge asks for more */
 	ROW(PLACES, "places", NULL, CLUSTER, NOBODY, false, true, 2),

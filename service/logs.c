@@ -117,6 +117,8 @@ static struct novelty novelty_of(const struct service_command *command)
 		return (struct novelty){"cap", "no caps"};
 	if (command->kind == SERVICE_REDRIVE)
 		return (struct novelty){"redrive", "no redrive"};
+	if (command->kind == SERVICE_WAKE || command->kind == SERVICE_FIND_WAITING)
+		return (struct novelty){"wake", "no `wake` or `waiting`"};
 	if (service_command_level(command) > SERVICE_JOBS_LEVEL)
 		return (struct novelty){"use of this setting", "no such setting"};
 	if (service_command_row(command->kind)->level == SERVICE_JOBS_LEVEL ||
@@ -167,7 +169,7 @@ static const char *reader_reason(const struct service_command *command, int stat
 		return service_command_row(command->kind)->subject == SERVICE_OF_READER ? "the reader was removed"
 		                                                                        : NULL;
 	case -EINVAL:
-		if (command->kind == SERVICE_SKIP)
+		if (command->kind == SERVICE_SKIP || command->kind == SERVICE_WAKE)
 			return "the log has no record at that offset yet";
 		return flaw != NULL ? flaw : "the offset lies past the end of the log";
 	case -EBUSY:

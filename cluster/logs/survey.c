@@ -234,6 +234,7 @@ struct service_activity survey_activity_op(struct service *service, const struct
 	return (struct service_activity){.workers = crew.workers,
 	                                 .in_flight = crew.in_flight,
 	                                 .failing = row->reader.failing,
+	                                 .waiting = row->reader.waiting,
 	                                 .dead = service_dead_letters(service, &row->reader),
 	                                 .age_ms = age_of(cluster, row, note, surveyed)};
 }

@@ -3,6 +3,7 @@
 
 #include "base/observe/observe.h"
 #include "service/readers/letters.h"
+#include "service/readers/queue.h"
 #include "service/topics/topics.h"
 
 #include <string.h>
@@ -48,6 +49,10 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 		*next++ = OBSERVE_NUMBER("size", command->set.size);
 	} else if (kind == SERVICE_REMOVE_READER) {
 		*next++ = OBSERVE_NUMBER("offset", caller->place);
+	} else if (kind == SERVICE_WAKE) {
+		*next++ = command->offset == SERVICE_WAKE_ALL ? OBSERVE_NUMBER("all", 1)
+		                                              : OBSERVE_NUMBER("offset", command->offset);
+		*next++ = OBSERVE_NUMBER("woken", command->woken_count);
 	} else if (kind == SERVICE_TRIM || kind == SERVICE_CREATE_READER || kind == SERVICE_MOVE_READER ||
 	           kind == SERVICE_SKIP) {
 		*next++ = OBSERVE_NUMBER("offset", command->offset);

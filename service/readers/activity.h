@@ -19,11 +19,12 @@ struct service_activity {
 	/* For how long its oldest unhandled record has been due: since it was appended, less the reader's delay=. 0 if
 	 * no record is due. */
 	int64_t age_ms;
+	int64_t waiting; /* as in struct service_reader */
 };
 /* Nothing is known. */
 #define SERVICE_NO_ACTIVITY                                                                                            \
 	((struct service_activity){SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN,         \
-	                           SERVICE_NOT_KNOWN})
+	                           SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN})
 
 /* A reader's activity as of the last survey of its log. An interface uses gate_activity, which also checks rights. */
 struct service_activity service_activity(struct service *service, const struct service_reader *reader);

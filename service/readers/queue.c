@@ -57,3 +57,16 @@ union service_rows *service_shared_rows(void)
 	static union service_rows rows;
 	return &rows;
 }
+
+bool service_lists_jobs(enum service_command_kind kind)
+{
+	return kind == SERVICE_FIND_FAILING || kind == SERVICE_FIND_WAITING;
+}
+
+bool service_next_page(struct service_command *command)
+{
+	if (command->failing_count < SERVICE_FAILING_MAX)
+		return false;
+	command->failing_from = command->failing[SERVICE_FAILING_MAX - 1].offset + 1;
+	return true;
+}

@@ -131,6 +131,10 @@ struct service_failing {
 	uint64_t since_ns, pause_ns;
 };
 #define SERVICE_FAILING_MAX 4096U /* rows of such an answer. After a full one, ask again from the next offset */
+/* Whether the kind is SERVICE_FIND_FAILING or SERVICE_FIND_WAITING. */
+bool service_lists_jobs(enum service_command_kind kind);
+/* After the answer to one of these: whether more rows may follow. If so, it moves failing_from past the last row. */
+bool service_next_page(struct service_command *command);
 #define SERVICE_WAKE_ALL UINT64_MAX /* as the offset of SERVICE_WAKE: all records whose last attempt has failed */
 
 /* Room for the rows of one command's answer. */

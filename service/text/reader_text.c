@@ -30,7 +30,8 @@ size_t service_reader_json(const struct service_log *log, const struct service_r
 	add_figure(text, "in_flight", activity->in_flight, "");
 	add_figure(text, "failing", activity->failing, "");
 	add_figure(text, "dead", activity->dead, "");
-	add_figure(text, "age_ms", activity->age_ms, "}");
+	add_figure(text, "age_ms", activity->age_ms, "");
+	add_figure(text, "waiting", activity->waiting, "}");
 	return strlen(text);
 }
 

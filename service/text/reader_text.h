@@ -40,7 +40,7 @@ size_t service_delivery_print_some(const struct service_delivery *delivery, cons
 size_t service_delivery_json(const struct service_delivery *delivery, const char *dead_letter,
                              char text[SERVICE_READER_TEXT_SIZE]);
 /* {"name":"resize","offset":7,"lag":2,"keep":false,"skipped":0,"paused":false,"workers":4,"in_flight":1,"failing":1,
- * "dead":0,"age_ms":5200}; a figure that is not known is null. */
+ * "dead":0,"age_ms":5200,"waiting":1}; a figure that is not known is null. */
 size_t service_reader_json(const struct service_log *log, const struct service_reader *reader,
                            const struct service_activity *activity, char text[SERVICE_READER_TEXT_SIZE]);
 /* offset=7 attempt=1 member=n1 pid=4711 since=2026-12-18T09:00:00Z worker=user:1000; for a whole reader, reader=7
@@ -54,5 +54,9 @@ size_t service_holder_json(struct service *service, const struct service_holder 
 size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
 /* The same fields as an object; "next" is null while a worker has it. */
 size_t service_failing_json(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
+/* offset=17 attempts=0 next=2027-01-04T09:00:40Z why=release reason="rate limit"; why is a service_cause_name. */
+size_t service_waiting_print(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE]);
+/* The same fields as an object. */
+size_t service_waiting_json(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE]);
 
 #endif

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 struct command {
 	struct service_command command;
@@ -391,8 +392,12 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 		return take_redrive(call, request->redrive);
 	if (asked->kind == SERVICE_FIND_HOLDERS)
 		asked->holders = service_shared_rows()->holders;
-	if (asked->kind == SERVICE_FIND_FAILING)
+	if (asked->kind == SERVICE_WAKE) /* no offset may stand for all */
+		asked->offset = request->all ? SERVICE_WAKE_ALL : MIN(request->offset, SERVICE_WAKE_ALL - 1);
+	if (service_lists_jobs(asked->kind)) {
 		asked->failing = service_shared_rows()->failing;
+		asked->failing_from = request->offset;
+	}
 	return !call->done;
 }
 
@@ -475,6 +480,8 @@ const struct method command_change_retention = {CHANGE("ChangeRetention", about_
                                                 .action = AUTH_ADMIN};
 const struct method command_holders = {COMMAND("ListHolders", about_reader), .leave = METHOD_ANY};
 const struct method command_failing = {COMMAND("ListFailing", about_reader), .leave = METHOD_ANY};
+const struct method command_waiting = {COMMAND("ListWaiting", about_reader), .leave = METHOD_ANY};
+const struct method command_wake = {COMMAND("WakeRecords", about_reader), .leave = METHOD_ANY};
 const struct method command_skip = {COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY};
 const struct method command_redrive = {COMMAND("Redrive", about_reader), .leave = METHOD_ANY};
 const struct method command_locks = {COMMAND("ListLocks", about_log), .leave = METHOD_LOG, .action = AUTH_READ};

@@ -76,6 +76,7 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->info.handled = reader->handled;
 	row->info.skipped = reader->skipped;
 	row->info.failing = reader->failing;
+	row->info.waiting = reader->waiting;
 	if (delivery->in_flight == 0 && service_delivery_settings(delivery) == 0)
 		return;
 	gate_dead_letter_name(caller, delivery, row->dead_letter);
@@ -163,6 +164,9 @@ static int list_failing(const struct service_command *command, Clog__V1__Command
 		row->attempts = failing->attempts;
 		row->next_ns = failing->next_ns;
 		row->reason = failing->reason;
+		row->cause = (Clog__V1__Failing__Cause)failing->cause;
+		row->since_ns = failing->since_ns;
+		row->pause_ns = failing->pause_ns;
 		response->failing[response->n_failing++] = row;
 	}
 	return 0;
@@ -252,7 +256,7 @@ int list_rows(const struct service_command *command, Clog__V1__CommandResponse *
 		return list_holders(command, response);
 	if (command->kind == SERVICE_FIND_LOCKS)
 		return list_locks(command, response);
-	return command->kind == SERVICE_FIND_FAILING ? list_failing(command, response) : list_marks(command, response);
+	return service_lists_jobs(command->kind) ? list_failing(command, response) : list_marks(command, response);
 }
 
 static bool is_listed(const struct call *call, const Clog__V1__ListLogsRequest *request, const struct service_log *log)

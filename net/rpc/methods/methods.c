@@ -41,6 +41,8 @@ static const struct method *const methods[] = {
 	&command_change_retention,
 	&command_holders,
 	&command_failing,
+	&command_waiting,
+	&command_wake,
 	&command_skip,
 	&command_redrive,
 	&command_raise,

@@ -28,8 +28,7 @@ void watch_tell(struct rpc *rpc, bool table_only);
 extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
 extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
 	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders, command_raise,
-	command_compression,
-	command_failing, command_skip, command_redrive;
+	command_compression, command_failing, command_waiting, command_wake, command_skip, command_redrive;
 extern const struct method command_change_delivery, command_change_retention, command_compact;
 extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX

@@ -18,6 +18,7 @@
 static struct work_action action_of(const Log__V1__WorkRequest *request)
 {
 	struct work_action action = {.kind = request->action_case, .answered = request->confirm};
+	service_failure_copy(action.word.reason, request->reason, strlen(request->reason));
 	if (action.kind == ACTION(OK) || action.kind == ACTION(WORKING)) {
 		action.has_word = true;
 		action.answered = action.kind == ACTION(OK);
@@ -25,15 +26,26 @@ static struct work_action action_of(const Log__V1__WorkRequest *request)
 	} else if (action.kind == ACTION(FAILED)) {
 		action.word.kind = request->final ? SERVICE_WORD_FAIL : SERVICE_WORD_RETRY;
 		action.word.pause_ns = request->final ? 0 : request->pause_ns;
-		service_failure_copy(action.word.reason, request->reason, strlen(request->reason));
 		action.has_word = request->confirm || request->final || request->pause_ns != 0 ||
 		                  action.word.reason[0] != '\0';
 	} else {
 		action.word.kind = SERVICE_WORD_RELEASE;
-		action.has_word = request->confirm && action.kind == ACTION(UNSEEN) && request->unseen->attempt != 0;
-		action.answered = action.has_word;
+		action.word.pause_ns = request->pause_ns;
+		action.has_word = (request->confirm || request->pause_ns != 0) && action.kind == ACTION(UNSEEN) &&
+		                  request->unseen->attempt != 0;
+		action.answered = action.has_word && request->confirm;
 	}
 	return action;
+}
+
+/* Whether it has a field that its action does not take. */
+static bool has_stray_field(const Log__V1__WorkRequest *request)
+{
+	if (request->action_case == ACTION(FAILED))
+		return false;
+	if (request->action_case == ACTION(UNSEEN) && request->unseen->attempt != 0 && request->pause_ns != 0)
+		return request->final;
+	return request->reason[0] != '\0' || request->pause_ns != 0 || request->final;
 }
 
 static void settle(struct call *call, const Log__V1__WorkRequest *request)
@@ -127,9 +139,9 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_refuse(call, -EINVAL, "this is no WorkRequest");
 	} else if (request->take > (request->token != 0 ? 1 : WORK_TAKES_MAX)) {
 		call_refuse(call, -EINVAL, "take is at most 4096, and at most 1 with a token");
-	} else if (request->action_case != ACTION(FAILED) &&
-	           (request->reason[0] != '\0' || request->pause_ns != 0 || request->final)) {
-		call_refuse(call, -EINVAL, "reason, pause_ns and final go with failed");
+	} else if (has_stray_field(request)) {
+		call_refuse(call, -EINVAL,
+		            "reason, pause_ns and final go with failed; unseen takes pause_ns, and with it a reason");
 	} else if (work->reader != 0 || start(call, request)) {
 		if (request->pid != 0)
 			work->worker.pid = request->pid;

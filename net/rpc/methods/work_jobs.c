@@ -62,7 +62,7 @@ static void reply(struct call *call, const struct service_take *take, Log__V1__W
 	receipt.attempt = take->attempt;
 	receipt.origin = ((const struct work *)call->state)->origin;
 	response.receipt = &receipt;
-	response.confirms = true;
+	response.confirms = response.puts_off = true;
 	call_reply(call, &response.base);
 }
 
