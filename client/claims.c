@@ -33,6 +33,7 @@ struct claim {
 	uint64_t *handled; /* under the hold's grant, as in HoldResponse */
 	size_t handled_count;
 	uint64_t sent_ms, sent_progress, valid_ms;
+	uint64_t sent_end;    /* of the log, when the call was sent */
 	uint64_t awaited;     /* the place whose commit somebody waits for */
 	uint64_t given_up_ms; /* of a released one */
 	enum claim_state state;
@@ -53,6 +54,9 @@ static void move(struct claim *claim, enum claim_state next)
 static void prepare(struct task *task)
 {
 	struct claim *claim = (struct claim *)task;
+	struct service_log log;
+	if (service_log(&task->exchange.client->service, claim->log.id, &log) == 0)
+		claim->sent_end = log.next_offset;
 	claim->request.release = claim->hold == NULL;
 	claim->request.lazy = claim->hold != NULL && claim->hold->offset >= claim->awaited;
 	const size_t size = clog__v1__hold_request__pack(&claim->request, claim->body + FRAMING_HEAD_SIZE);
@@ -105,6 +109,10 @@ static void take(struct client *client, struct claim *claim, Clog__V1__HoldRespo
 	/* Grants grow: a lower one comes from a member that lags. */
 	hold->held = response->held && response->grant >= hold->grant && client_now(client) < claim->valid_ms;
 	hold->paused = response->paused;
+	if (hold->checks) {
+		hold->for_takes = response->for_takes;
+		hold->checked_end = claim->sent_end;
+	}
 	if (hold->held && response->grant != hold->grant) {
 		hold->grant = claim->request.grant = response->grant;
 		hold->offset = claim->request.acknowledged = claim->awaited = 0;
@@ -120,7 +128,8 @@ static void take(struct client *client, struct claim *claim, Clog__V1__HoldRespo
 	    claim->request.progress != claim->sent_progress)
 		ask(client, claim);
 	if (hold->held != before.held || hold->grant != before.grant || hold->offset != before.offset ||
-	    hold->paused != before.paused)
+	    hold->paused != before.paused || hold->for_takes != before.for_takes ||
+	    hold->checked_end != before.checked_end)
 		hold->cb(hold, hold->arg);
 }
 

@@ -145,6 +145,12 @@ int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, 
  * reader is paused. -ESTALE: trimmed records were skipped, up to record->offset. -EIDRM, -EACCES, -EIO, -EPROTO. */
 int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struct service_record *record,
                          const void **data);
+/* From now on client_consumer_next gives -EXDEV once the reader needs takes (service_reader_needs_takes), and never a
+ * record that was appended after that. Each record at the log's end then waits for a round trip. */
+void client_consumer_yield_to_takes(struct client_consumer *consumer);
+/* For a record that was taken back. False if client_consumer_next would give a different record or an error, as after
+ * a skip or a trim. Does no I/O. */
+bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset);
 /* Whether the reader is still held, under the grant of the record that was just given. */
 bool client_consumer_holds(struct client_consumer *consumer);
 /* Restarts the reader's timeout, if that is so. */

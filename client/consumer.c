@@ -23,7 +23,8 @@ struct client_consumer {
 	bool busy; /* it has records in hand */
 	uint64_t again_ms;
 	uint64_t end;
-	uint64_t grant; /* that the next two belong to */
+	uint64_t asked_end; /* a renewal was asked for when the log ended here */
+	uint64_t grant;     /* that the next two belong to */
 	struct service_cursor cursor;
 	uint64_t acknowledged; /* 0: nothing was */
 };
@@ -58,6 +59,19 @@ static int fetch(struct client_consumer *consumer, struct service_record *record
 	return service_cursor_peek(cursor, UINT64_MAX);
 }
 
+/* A setting that was made before a record was appended must apply to it, so a renewal has to come in between. */
+static bool is_checked(struct client_consumer *consumer)
+{
+	struct service_log log;
+	if (!consumer->hold.checks || consumer->cursor.offset < consumer->hold.checked_end)
+		return true;
+	if (service_log(consumer->service, consumer->cursor.log, &log) == 0 && log.next_offset > consumer->asked_end) {
+		consumer->asked_end = log.next_offset;
+		service_hold_busy(consumer->service, &consumer->hold, consumer->busy);
+	}
+	return false;
+}
+
 /* Gives the next record. -EAGAIN: it is not here yet. */
 static int take(struct client_consumer *consumer, struct service_record *record, const void **data)
 {
@@ -72,6 +86,8 @@ static int take(struct client_consumer *consumer, struct service_record *record,
 		service_cursor_drop(cursor);
 		return rc == SERVICE_PENDING ? -EAGAIN : rc;
 	}
+	if (!is_checked(consumer))
+		return -EAGAIN;
 	*record = cursor->record;
 	*data = cursor->data;
 	cursor->offset++;
@@ -79,10 +95,13 @@ static int take(struct client_consumer *consumer, struct service_record *record,
 	return 0;
 }
 
-static int try_next(struct client_consumer *consumer, struct service_record *record, const void **data)
+/* Moves the cursor to the record that is next, if records may be given. */
+static int find_next(struct client_consumer *consumer)
 {
 	const struct service_hold *hold = &consumer->hold;
 	uint64_t end;
+	if (hold->for_takes && hold->status == 0)
+		return -EXDEV;
 	if (!hold->held && hold->status == 0)
 		set_busy(consumer, false); /* after a timeout this asks for the reader again */
 	if (!hold->held)
@@ -95,7 +114,32 @@ static int try_next(struct client_consumer *consumer, struct service_record *rec
 	consumer->cursor.offset = service_hold_unhandled(consumer->service, hold, consumer->cursor.offset, &end);
 	if (consumer->cursor.offset >= consumer->end || (hold->paused && consumer->end != UINT64_MAX))
 		return -ENOENT;
-	return hold->paused ? -EAGAIN : take(consumer, record, data);
+	return hold->paused ? -EAGAIN : 0;
+}
+
+static int try_next(struct client_consumer *consumer, struct service_record *record, const void **data)
+{
+	const int rc = find_next(consumer);
+	return rc != 0 ? rc : take(consumer, record, data);
+}
+
+bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset)
+{
+	struct service_log log;
+	keeper_lock(consumer->keeper);
+	const int rc = find_next(consumer);
+	const bool kept = service_log(consumer->service, consumer->cursor.log, &log) == 0 && log.first_offset <= offset;
+	if (!kept)
+		service_cursor_drop(&consumer->cursor); /* or the trimmed record would come from what was fetched */
+	return keeper_leave(consumer->keeper,
+	                    kept && (rc == -EAGAIN || (rc == 0 && consumer->cursor.offset == offset)));
+}
+
+void client_consumer_yield_to_takes(struct client_consumer *consumer)
+{
+	keeper_lock(consumer->keeper);
+	consumer->hold.checks = true;
+	keeper_leave(consumer->keeper, 0);
 }
 
 int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struct service_record *record,

@@ -101,15 +101,29 @@ static int hold(struct jobs_source *source)
 	const int status = source->options->command != NULL ? jobs_run(source) : print_all(source);
 	rc = client_consumer_commit(source->consumer, CLIENT_DEADLINE_MS);
 	client_consumer_close(source->consumer);
-	if (status != CLOG_OK || (source->error == 0 && rc == 0))
+	source->consumer = NULL;
+	const bool goes_on = source->error == JOBS_NEED_TAKES;
+	if (status != CLOG_OK || (rc == 0 && (source->error == 0 || goes_on)))
 		return status;
-	if (source->error != 0 || rc == -EIDRM)
+	if ((source->error != 0 && !goes_on) || rc == -EIDRM)
 		return explain(source, rc == -EIDRM ? rc : source->error);
-	clog_error_set(source->err, rc, "the last records may come again: %s",
+	struct clog_error notice = {0};
+	clog_error_set(goes_on ? &notice : source->err, rc, "the last records may come again: %s",
 	               rc == -ECANCELED ? "the reader was moved or taken over" : remote_meaning(rc));
-	return CLOG_FAILED;
+	if (goes_on)
+		clog_say(&notice);
+	return goes_on ? CLOG_OK : CLOG_FAILED;
 }
 
+/* Whether the takes have failed because the cluster's level is too low, and a hold can stand in for them. */
+static bool may_hold_instead(const struct jobs_source *source)
+{
+	return (source->error == -EPROTONOSUPPORT || source->error == -EACCES) && source->options->jobs == 0 &&
+	       !source->begun && !source->lacks_takes &&
+	       service_delivery_level(&source->reader.delivery) < SERVICE_JOBS_LEVEL;
+}
+
+/* Leaves the source's error set if the reader is to be held instead. */
 static int take(struct jobs_source *source)
 {
 	const uint64_t jobs = source->options->jobs;
@@ -122,23 +136,35 @@ static int take(struct jobs_source *source)
 	const int status = jobs_run(source);
 	if (status != CLOG_OK || source->error == 0)
 		return status;
-	if (jobs != 0 || source->begun || service_delivery_level(&source->reader.delivery) >= SERVICE_JOBS_LEVEL ||
-	    (source->error != -EPROTONOSUPPORT && source->error != -EACCES))
+	if (!may_hold_instead(source))
 		return explain(source, source->error);
-	fprintf(stderr, "clog: this process counts the attempts, as the cluster cannot: %s\n",
+	fprintf(stderr, "clog: this process %s, as the cluster cannot: %s\n",
+	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "times the pause of `release`"
+	                                                         : "counts the attempts",
 	        client_sentence(source->remote->clients[0]));
-	source->error = 0;
-	return hold(source);
+	source->lacks_takes = true;
+	return CLOG_OK;
 }
 
 /* The first take raises the cluster's level, so only what needs takes gets them. */
 static bool needs_takes(const struct jobs_source *source)
 {
 	const struct consume_options *options = source->options;
-	const struct service_delivery *delivery = &source->reader.delivery;
-	return options->command != NULL &&
-	       (options->jobs != 0 || options->dead_letter != NULL || delivery->in_flight > 1 ||
-	        delivery->attempts != 0 || service_delivery_level(delivery) > SERVICE_QUEUE_LEVEL);
+	return options->command != NULL && (options->jobs != 0 || options->dead_letter != NULL ||
+	                                    service_reader_needs_takes(source->remote->service, source->reader.id));
+}
+
+/* A hold gives way to takes when the reader needs them, and takes give way to a hold once, if they are refused. */
+static int hold_or_take(struct jobs_source *source)
+{
+	if (source->options->command == NULL && source->reader.delivery.delay_ns != 0)
+		fprintf(stderr, "clog: warning: without --exec the reader's delay does not apply\n");
+	for (bool takes = needs_takes(source);; takes = !takes) {
+		source->error = 0;
+		const int status = takes ? take(source) : hold(source);
+		if (status != CLOG_OK || source->error == 0 || stop_signal != 0)
+			return status;
+	}
 }
 
 static int consume(struct jobs_source *source)
@@ -157,7 +183,7 @@ static int consume(struct jobs_source *source)
 		fprintf(stderr, "clog: the reader %s is paused; clog reader resume lets it go on\n", options->reader);
 	catch_signals();
 	if (status == CLOG_OK && source->reader.offset < source->end)
-		status = needs_takes(source) ? take(source) : hold(source);
+		status = hold_or_take(source);
 	remote_close(source->remote);
 	return status;
 }

@@ -4,6 +4,7 @@
  *     outcome.c       what a command's words and exit status mean for its record
  *     job_hold.c      records under a hold
  *     job_take.c      records by takes
+ *     job_end.c       when a worker that takes and does not follow the log is done
  *     dead_letter.c   the log of --dead-letter
  *     handler.c       a command's process, with handler_input.c for its stdin and relay.c for its stderr
  *
@@ -40,13 +41,16 @@ struct job {
 	uint64_t failed;             /* the record that has failed here last, or JOB_NO_RECORD */
 	struct service_word failure; /* how it has */
 	struct {
-		uint64_t next_attempt; /* if the same record comes again; 0: it was acknowledged */
-	} hold;
-	struct {
 		struct service_take take;
 		struct service_cursor cursor;
-		bool asked; /* the take needs service_take_end */
-		bool seen;  /* its record has gone to a command, or aside */
+		bool asked;   /* the take needs service_take_end */
+		bool seen;    /* its record has gone to a command, or aside */
+		bool repeats; /* or got an earlier answer again */
+		struct {
+			struct jobs_answer answer; /* from the hold, or a `release TIME` that is not stored */
+			uint64_t repeat_ms;        /* it is not given again before then */
+			uint64_t forget_ms;        /* from then on there is none */
+		} owed;
 	} taking;
 };
 
@@ -94,6 +98,8 @@ struct jobs {
 uint64_t jobs_now_ms(void);
 /* Whether no more commands are to be started. */
 bool jobs_are_ending(const struct jobs *jobs);
+/* For takes: fetches the reader as it is now. 0 or a negative errno. */
+int jobs_find_reader(struct jobs *jobs, struct service_reader *reader);
 /* Runs until that is so and no job is busy. */
 void jobs_loop(struct jobs *jobs);
 
@@ -109,6 +115,11 @@ void outcome_of_result(struct job *job);
 bool outcome_may_be_stop(const struct job *job);
 /* The record has used up --attempts before it came here. */
 void outcome_of_used_up(struct job *job);
+
+/* ---- job_end.c ---- */
+
+/* Asks the cluster whether nothing is left to wait for below the source's end. */
+bool job_end_is_reached(struct jobs *jobs);
 
 /* ---- dead_letter.c ---- */
 

@@ -27,25 +27,43 @@ int jobs_next_held(struct jobs_source *source, int timeout_ms, struct service_re
 	return rc;
 }
 
+/* A skip, a move, a trim or a new delivery ends the pause early. */
+static bool is_pausing(struct job *job)
+{
+	struct jobs_source *source = job->jobs->source;
+	if (jobs_now_ms() >= job->again_ms || !client_consumer_stays_at(source->consumer, source->answer.offset))
+		job->again_ms = 0;
+	else if (source->answer.word.pause_ns != 0)
+		client_consumer_working(source->consumer); /* or the timeout would cut the pause short */
+	return job->again_ms != 0;
+}
+
+/* The server that renews the hold may not know yet that the log has due times. */
+static bool has_due_time(const struct service_record *record)
+{
+	struct service_due due;
+	return service_due_find(&due, record->attributes, record->time_ns);
+}
+
 static bool fetch(struct job *job)
 {
-	struct jobs *jobs = job->jobs;
+	struct jobs_source *source = job->jobs->source;
 	struct service_read read = {0};
-	if (jobs_now_ms() < job->again_ms) {
-		if (job->failure.pause_ns != 0)
-			client_consumer_working(jobs->source->consumer); /* or the timeout would cut the pause short */
+	if (is_pausing(job))
 		return false;
-	}
-	const int rc = jobs_next_held(jobs->source, JOBS_LOOK_MS, &read);
-	jobs->done = rc == -ENOENT;
-	if (rc != 0)
+	const int rc = jobs_next_held(source, JOBS_LOOK_MS, &read);
+	job->jobs->done = rc == -ENOENT;
+	if (rc == 0 && !source->lacks_takes && has_due_time(&read.record))
+		source->error = JOBS_NEED_TAKES;
+	if (rc != 0 || source->error != 0)
 		return false;
-	const bool same = jobs->source->begun && read.record.offset == job->read.record.offset;
-	if (same && job->hold.next_attempt == 0)
+	const bool same = source->answer.attempt != 0 && read.record.offset == source->answer.offset;
+	const bool acknowledged = source->answer.word.kind == SERVICE_WORD_OK;
+	if (same && acknowledged)
 		fprintf(stderr,
 		        "clog: record %" PRIu64 " comes again: the reader was moved, or lost as by its timeout\n",
 		        read.record.offset);
-	job->attempt = same ? MAX(job->hold.next_attempt, 1) : 1;
+	job->attempt = same && !acknowledged ? source->answer.attempt : 1;
 	job->read = read;
 	return true;
 }
@@ -54,23 +72,31 @@ static uint64_t pause_ms(const struct job *job, const struct service_word *word)
 {
 	if (word->pause_ns != 0)
 		return word->pause_ns / 1000000 + 1;
+	if (word->kind == SERVICE_WORD_OK || word->kind == SERVICE_WORD_RELEASE)
+		return 0;
 	return MIN(BACKOFF_MIN_MS << MIN(job->attempt - 1, 9), BACKOFF_MAX_MS);
 }
 
 static void say(struct job *job, const struct service_word *word)
 {
-	struct client_consumer *consumer = job->jobs->source->consumer;
+	struct jobs_source *source = job->jobs->source;
+	const bool releases = word->kind == SERVICE_WORD_RELEASE;
 	if (word->kind == SERVICE_WORD_WORKING) {
-		client_consumer_working(consumer);
-	} else if (word->kind == SERVICE_WORD_OK) {
-		client_consumer_acknowledge(consumer);
-		job->hold.next_attempt = 0;
-	} else {
-		const bool failed = word->kind != SERVICE_WORD_RELEASE;
-		client_consumer_repeat(consumer); /* it comes again only if the reader is still ours */
-		job->hold.next_attempt = job->attempt + failed;
-		job->again_ms = failed ? jobs_now_ms() + pause_ms(job, word) : 0;
+		client_consumer_working(source->consumer);
+		return;
 	}
+	if (word->kind == SERVICE_WORD_OK)
+		client_consumer_acknowledge(source->consumer);
+	else
+		client_consumer_repeat(source->consumer); /* it comes again only if the reader is still ours */
+	job->again_ms = jobs_now_ms() + pause_ms(job, word);
+	source->answer = (struct jobs_answer){.offset = job->read.record.offset,
+	                                      .attempt = job->attempt + !releases,
+	                                      .word = *word,
+	                                      .until_ms = job->again_ms};
+	/* Only takes let later records pass this one. */
+	if (releases && word->pause_ns != 0 && !source->lacks_takes)
+		source->error = JOBS_NEED_TAKES;
 }
 
 static bool has_record(const struct job *job)
@@ -107,7 +133,14 @@ static void wait_for_news(struct jobs *jobs, bool busy)
 		poll(&(struct pollfd){.fd = jobs->source->handlers->news, .events = POLLIN}, 1, (int)wait_ms);
 }
 
-const struct job_kind job_hold_kind = {.run = jobs_loop,
+static void run(struct jobs *jobs)
+{
+	client_consumer_yield_to_takes(jobs->source->consumer);
+	jobs->all[0].again_ms = jobs->source->answer.until_ms;
+	jobs_loop(jobs);
+}
+
+const struct job_kind job_hold_kind = {.run = run,
                                        .fetch = fetch,
                                        .say = say,
                                        .has_record = has_record,

@@ -6,10 +6,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/random.h>
 #include <unistd.h>
 
 #define DAMAGE_PAUSE_MS 3000u /* of a job that was given a record that cannot be read */
+#define REPEAT_MS 3000u       /* between two tries of a `release TIME` that the cluster does not obey */
+#define LOOK_SHARE 4u         /* the time between two looks for the end, as a multiple of what one takes */
+#define LOOK_MAX_MS 10000u    /* and at most */
 
 static struct service *service_of(const struct jobs *jobs)
 {
@@ -39,7 +43,7 @@ static void end_take(struct job *job)
 {
 	if (job->taking.asked)
 		service_take_end(service_of(job->jobs), &job->taking.take, SERVICE_TAKE_UNSEEN);
-	job->taking.asked = job->taking.seen = false;
+	job->taking.asked = job->taking.seen = job->taking.repeats = false;
 }
 
 /* Leaves the record, if there is one, to others, and asks again later. An error that will not pass ends all jobs. A
@@ -60,24 +64,49 @@ static void pause_job(struct job *job, int error)
 		source->error = error;
 }
 
+/* Whether the cluster has taken the record back after `release TIME`, but has not stored the time. */
+static bool has_lost_time(const struct job *job)
+{
+	const struct service_take *take = &job->taking.take;
+	const struct jobs_answer *answer = &job->taking.owed.answer;
+	return job->taking.owed.forget_ms != 0 && answer->word.kind == SERVICE_WORD_RELEASE &&
+	       answer->offset == take->offset && (take->status == -EPROTONOSUPPORT || take->status == -ENOSPC);
+}
+
+static void report(const struct job *job)
+{
+	const struct service_take *take = &job->taking.take;
+	if (has_lost_time(job))
+		fprintf(stderr, "clog: record %" PRIu64 " may come early: the time of `release` is not stored, as %s\n",
+		        take->offset,
+		        take->status == -ENOSPC ? "there is no room for it" : "a member's version of clog is too old");
+	else if (take->status == -EPROTONOSUPPORT)
+		fprintf(stderr,
+		        "clog: record %" PRIu64 " comes again after the usual pause: the server's version of clog "
+		        "has no `retry TIME` and `fail`\n",
+		        take->offset);
+	else if (take->status != 0)
+		fprintf(stderr, "clog: record %" PRIu64 " may come again: %s\n", take->offset,
+		        take->status == -ECANCELED ? "it was taken away, as by the reader's timeout"
+		                                   : remote_meaning(take->status));
+}
+
 /* Ends a take that is over. */
 static void close_take(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
 	const struct service_take *take = &job->taking.take;
-	const bool seen = job->taking.seen, too_old = seen && take->status == -EPROTONOSUPPORT;
-	if (too_old)
-		fprintf(stderr,
-		        "clog: record %" PRIu64 " comes again after the usual pause: the server's version of clog "
-		        "has no `retry TIME` and `fail`\n",
-		        take->offset);
-	else if (seen && take->status != 0)
-		fprintf(stderr, "clog: record %" PRIu64 " may come again: %s\n", take->offset,
-		        take->status == -ECANCELED ? "it was taken away, as by the reader's timeout"
-		                                   : remote_meaning(take->status));
-	if (seen)
+	const bool seen = job->taking.seen, lost = seen && has_lost_time(job);
+	if (seen) {
+		if (!lost || !job->taking.repeats)
+			report(job);
 		jobs->taking.look_ms = take->offset + 1 >= jobs->source->end ? 0 : jobs_now_ms() + JOBS_LOOK_MS;
-	if (take->status == 0 || too_old)
+		if (job->taking.owed.answer.offset == take->offset)
+			job->taking.owed.forget_ms = lost ? jobs_now_ms() + REPEAT_MS : 0;
+	}
+	if (lost)
+		pause_job(job, 0);
+	else if (take->status == 0 || (seen && take->status == -EPROTONOSUPPORT))
 		end_take(job);
 	else
 		pause_job(job, take->status);
@@ -101,6 +130,60 @@ static bool has_record(const struct job *job)
 	return job->taking.asked && job->taking.take.state == SERVICE_TAKE_IN_HAND;
 }
 
+/* A take that refuses the word is over, and close_take reports that. */
+static void say(struct job *job, const struct service_word *word)
+{
+	const uint64_t now_ms = jobs_now_ms();
+	if (word->kind == SERVICE_WORD_RELEASE && word->pause_ns != 0) {
+		job->taking.owed.answer = (struct jobs_answer){.offset = job->taking.take.offset,
+		                                               .word = *word,
+		                                               .until_ms = now_ms + word->pause_ns / 1000000};
+		job->taking.owed.repeat_ms = job->taking.owed.forget_ms = now_ms + REPEAT_MS;
+	}
+	service_take_say(service_of(job->jobs), &job->taking.take, word);
+}
+
+/* Copies to the job what any job owes for its record. Returns whether there is such an answer. */
+static bool collect_owed(struct job *job, uint64_t now_ms)
+{
+	const struct jobs *jobs = job->jobs;
+	const struct job *last = NULL;
+	for (const struct job *other = jobs->all; other < jobs->all + jobs->count; other++)
+		if (now_ms < other->taking.owed.forget_ms &&
+		    other->taking.owed.answer.offset == job->taking.take.offset &&
+		    (last == NULL || other->taking.owed.repeat_ms > last->taking.owed.repeat_ms))
+			last = other;
+	if (last != NULL && last != job)
+		job->taking.owed = last->taking.owed;
+	return last != NULL;
+}
+
+/* A record that comes because the cluster lacks its last answer gets that answer again, in place of a command. */
+static bool repeats_answer(struct job *job)
+{
+	static const struct service_word working = {.kind = SERVICE_WORD_WORKING};
+	const uint64_t now_ms = jobs_now_ms();
+	if (!collect_owed(job, now_ms))
+		return false;
+	struct service_word word = job->taking.owed.answer.word;
+	const uint64_t until_ms = job->taking.owed.answer.until_ms;
+	if (word.kind == SERVICE_WORD_RELEASE && now_ms >= until_ms) {
+		job->taking.owed.forget_ms = 0;
+		return false;
+	}
+	if (now_ms < job->taking.owed.repeat_ms) {
+		job->taking.owed.forget_ms = now_ms + REPEAT_MS;
+		say(job, &working);
+		return true;
+	}
+	if (word.pause_ns != 0)
+		word.pause_ns = now_ms < until_ms ? MIN((until_ms - now_ms) * 1000000, word.pause_ns) : 1;
+	job->taking.seen = true;
+	job->taking.repeats = job->taking.owed.repeat_ms != 0;
+	say(job, &word);
+	return true;
+}
+
 static bool fetch(struct job *job)
 {
 	struct service_cursor *cursor = &job->taking.cursor;
@@ -111,19 +194,13 @@ static bool fetch(struct job *job)
 	const int rc = service_cursor_peek(cursor, 1);
 	if (rc < 0 || job->taking.take.offset >= job->jobs->source->end)
 		pause_job(job, rc < 0 ? rc : 0);
-	if (rc != SERVICE_DONE || !job->taking.asked)
+	if (rc != SERVICE_DONE || !job->taking.asked || repeats_answer(job))
 		return false;
 	job->read = (struct service_read){
 		.record = cursor->record, .data = cursor->data, .data_size = cursor->record.size};
 	job->attempt = job->taking.take.attempt;
 	job->taking.seen = true;
 	return true;
-}
-
-/* A take that refuses the word is over, and close_take reports that. */
-static void say(struct job *job, const struct service_word *word)
-{
-	service_take_say(service_of(job->jobs), &job->taking.take, word);
 }
 
 /* A take that is over stays while its command runs, for a late `ok`. */
@@ -138,31 +215,21 @@ static bool tend(struct job *job)
 
 /* ---- The loop ---- */
 
-static int find_reader(struct jobs *jobs, struct service_reader *reader)
-{
-	const struct jobs_source *source = jobs->source;
-	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = source->reader.log};
-	const int rc = remote_command(source->remote, &command);
-	return rc != 0 ? rc : service_reader(service_of(jobs), source->reader.id, reader);
-}
-
 static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
 {
 	struct service_reader reader = {0};
-	const int rc = find_reader(jobs, &reader);
+	const int rc = jobs_find_reader(jobs, &reader);
 	*delivery = reader.delivery;
 	return rc;
 }
 
-/* Records that wait to come again, or that other workers have, are not handled yet. */
+/* A look that lists many waiting records takes a while, and is repeated less often. */
 static void look_for_end(struct jobs *jobs)
 {
-	const struct jobs_source *source = jobs->source;
-	struct service_reader reader;
-	if (find_reader(jobs, &reader) == 0)
-		jobs->done = reader.paused || reader.offset >= source->end ||
-		             remote_log(source->remote).first_offset >= source->end;
-	jobs->taking.look_ms = jobs_now_ms() + JOBS_LOOK_MS;
+	const uint64_t begun_ms = jobs_now_ms();
+	jobs->done = job_end_is_reached(jobs);
+	const uint64_t now_ms = jobs_now_ms();
+	jobs->taking.look_ms = now_ms + MAX(JOBS_LOOK_MS, MIN(LOOK_SHARE * (now_ms - begun_ms), LOOK_MAX_MS));
 }
 
 static void on_time(uv_timer_t *timer)
@@ -189,6 +256,16 @@ static void wait_for_news(struct jobs *jobs, bool busy)
 	uv_run(&jobs->source->remote->loop, UV_RUN_ONCE);
 }
 
+/* A record that was failing or put off under the hold keeps its pause and its reason. */
+static void inherit_answer(struct jobs *jobs)
+{
+	const struct jobs_answer *answer = &jobs->source->answer;
+	if (answer->word.kind == SERVICE_WORD_OK)
+		return;
+	jobs->all[0].taking.owed.answer = *answer;
+	jobs->all[0].taking.owed.forget_ms = MAX(answer->until_ms, jobs_now_ms()) + REPEAT_MS;
+}
+
 /* Without a consumer nobody else runs the loop. */
 static void run(struct jobs *jobs)
 {
@@ -205,6 +282,7 @@ static void run(struct jobs *jobs)
 		                                                     .range_size = 1,
 		                                                     .cb = wake,
 		                                                     .arg = jobs};
+	inherit_answer(jobs);
 	jobs_loop(jobs);
 	for (size_t i = 0; i < jobs->count; i++)
 		service_cursor_drop(&jobs->all[i].taking.cursor);

@@ -2,6 +2,7 @@
 #include "cmd/consume/job.h"
 
 #include "cmd/tool/clog.h"
+#include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -24,6 +25,14 @@ uint64_t jobs_now_ms(void)
 bool jobs_are_ending(const struct jobs *jobs)
 {
 	return jobs->done || jobs->status != CLOG_OK || jobs->source->error != 0 || *jobs->source->stop_signal != 0;
+}
+
+int jobs_find_reader(struct jobs *jobs, struct service_reader *reader)
+{
+	const struct jobs_source *source = jobs->source;
+	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = source->reader.log};
+	const int rc = remote_command(source->remote, &command);
+	return rc != 0 ? rc : service_reader(source->remote->service, source->reader.id, reader);
 }
 
 static void start(struct job *job)
@@ -162,6 +171,7 @@ int jobs_run(struct jobs_source *source)
 	                      .count = count};
 	for (size_t i = 0; i < count; i++)
 		jobs->all[i] = (struct job){.jobs = jobs, .failed = JOB_NO_RECORD};
+	source->begun = false;
 	jobs->kind->run(jobs);
 	dead_letter_finish(jobs);
 	const int status = jobs->status;

@@ -110,13 +110,16 @@ void outcome_of_garbled(struct job *job)
 
 /* ---- Exit statuses ---- */
 
-/* Whether the queue goes on past a record that fails for ever. */
-static bool gets_past_failures(const struct jobs_source *source)
+/* Whether the queue goes on past a record that fails for ever. The settings may have changed since the start. */
+static bool gets_past_failures(struct jobs *jobs)
 {
-	const struct service_delivery *delivery = &source->reader.delivery;
-	return source->options->dead_letter != NULL ||
-	       (source->consumer == NULL &&
-	        (delivery->attempts != 0 || (source->options->follow && delivery->in_flight > 1)));
+	struct jobs_source *source = jobs->source;
+	struct service_delivery delivery;
+	if (source->options->dead_letter != NULL || source->consumer != NULL)
+		return source->options->dead_letter != NULL;
+	if (jobs->kind->find_delivery(jobs, &delivery) != 0)
+		delivery = source->reader.delivery;
+	return delivery.attempts != 0 || (source->options->follow && delivery.in_flight > 1);
 }
 
 /* A shell gives 126 and 127 if a program cannot be run. If that is so for every record, counting it would move all of
@@ -127,7 +130,7 @@ static bool blames_record(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
 	const uint64_t offset = job->read.record.offset;
-	if (!gets_past_failures(jobs->source) || job->handler.lacks_program)
+	if (job->handler.lacks_program || !gets_past_failures(jobs))
 		return false;
 	if (job->attempt > 1 && jobs->has_run)
 		return true;

@@ -70,3 +70,13 @@ bool service_next_page(struct service_command *command)
 	command->failing_from = command->failing[SERVICE_FAILING_MAX - 1].offset + 1;
 	return true;
 }
+
+bool service_reader_needs_takes(struct service *service, uint32_t id)
+{
+	struct service_reader reader;
+	struct service_log log;
+	if (service_reader(service, id, &reader) != 0 || service_log(service, reader.log, &log) != 0)
+		return false;
+	return (service_delivery_settings(&reader.delivery) & ~(unsigned)SERVICE_DELIVERY_TIMEOUT) != 0 ||
+	       log.has_due || reader.waiting > reader.failing;
+}

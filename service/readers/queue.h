@@ -106,6 +106,8 @@ enum service_take_end {
 /* Ends a take in any state; cb is not called any more. */
 void service_take_end(struct service *service, struct service_take *take, enum service_take_end how);
 
+/* Whether a known reader has settings, or its jobs have times, that only takes obey. */
+bool service_reader_needs_takes(struct service *service, uint32_t id);
 /* The right that a take needs now: consume, but admin for the one that raises the cluster's level. */
 enum service_right service_take_right(struct service *service);
 

@@ -98,6 +98,7 @@ struct service_hold {
 	uint64_t token;
 	enum service_proof proof; /* of a token that came in a receipt */
 	struct service_worker worker;
+	bool checks; /* it wants for_takes and checked_end */
 	/* Kept up to date by the service. */
 	int status; /* 0, or why it is over: -EIDRM (the reader or its log was removed), -ESHUTDOWN, -EHOSTUNREACH */
 	/* Records may be handed out. False while another process holds the reader, and while this member cannot renew
@@ -111,6 +112,10 @@ struct service_hold {
 	 * the caller forgets what it has in hand and goes on at offset. */
 	uint64_t grant;
 	uint64_t offset; /* the committed place */
+	/* At a client only: service_reader_needs_takes, as the server of the last renewal saw it; an older one always
+	 * says no. That answer is newer than all records below checked_end. */
+	bool for_takes;
+	uint64_t checked_end;
 	/* Private to the service. */
 	void (*cb)(struct service_hold *hold, void *arg);
 	void *arg;

@@ -133,6 +133,7 @@ timeouts = {
   'clog_readers': 120,
   'clog_exec': 120,
   'exec_input': 120,
+  'exec_later': 120,
   'mount_threads': 120,
   'reader_list': 60,
   'redrive': 120,

@@ -84,6 +84,7 @@ static void reply(struct hold *hold)
 	service_hold_check(hold->rpc->service, &hold->hold);
 	response.held = hold->hold.held && !hold->release && !must_stop(hold);
 	response.paused = hold->hold.paused;
+	response.for_takes = service_reader_needs_takes(hold->rpc->service, hold->hold.reader);
 	response.grant = hold->hold.grant;
 	response.offset = hold->hold.offset;
 	if (response.held && response.grant != hold->grant && list_handled(hold, &response) != 0)
