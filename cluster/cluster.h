@@ -253,7 +253,7 @@ struct cluster_saved {
 	size_t setting_count;
 	bool compresses; /* the switch of service/compression.h */
 };
-#define CLUSTER_SAVED_SIZE_MAX (12u << 20) /* bytes of the largest, encoded */
+#define CLUSTER_SAVED_SIZE_MAX (16u << 20) /* bytes of the largest, encoded */
 /* Encodes it, as a state machine without members and sessions (docs/internals/formats.md). Returns the size, -EINVAL for settings or logs
  * that no cluster can have, or -ENOMEM. */
 int cluster_saved_encode(const struct cluster_saved *saved, unsigned char data[CLUSTER_SAVED_SIZE_MAX]);

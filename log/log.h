@@ -33,7 +33,7 @@ struct clog_error;
 #define LOG_SEGMENT_SIZE_MIN (16u << 10)     /* bytes in a store */
 #define LOG_SEGMENT_SIZE_DEFAULT (64u << 20) /* bytes in a store */
 #define LOG_SEGMENT_SIZE_MAX (1u << 30)      /* bytes in a store */
-#define LOG_STATE_SIZE_MAX (12u << 20)       /* bytes of the user's state in a footer */
+#define LOG_STATE_SIZE_MAX (16u << 20)       /* bytes of the user's state in a footer */
 #define LOG_ROUND_SIZE_MAX (32u << 20)       /* bytes written between two syncs, but for one frame that is larger */
 #define LOG_LARGE_ROUND_SIZE (128u << 10)    /* bytes of an average round from which stores get space without zeros */
 #define LOG_STORES_OPEN_MAX 64u              /* stores and indexes that are kept open for reading */

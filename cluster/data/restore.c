@@ -120,7 +120,7 @@ static int add_mark(struct catalog *table, const struct service_reader_mark *sav
 		return 0;
 	mark.count = (uint32_t)MIN(mark.count, of->log.next_offset - mark.offset);
 	const int rc = marks_add(&table->readers, row, mark);
-	return rc == -EBADMSG ? 0 : rc;
+	return rc == -EBADMSG || rc == -EOVERFLOW ? 0 : rc;
 }
 
 /* The lowest level that can store the readers, apart from their names. */
@@ -133,10 +133,10 @@ static unsigned level_of(const struct readers *readers)
 		level = MAX(level, readers_flags_level(service_reader_flags(&row->reader)));
 		if (row->reader.metadata != NULL)
 			level = MAX(level, SERVICE_METADATA_LEVEL);
-		if (row->mark_count > 0 || row->reader.of_group)
+		if (marks_count(row) > 0 || row->reader.of_group)
 			level = MAX(level, SERVICE_QUEUE_LEVEL);
-		for (uint32_t k = 0; k < row->mark_count; k++)
-			if (row->marks[k].pause_ns != 0)
+		for (uint32_t k = 0; k < row->failed_count; k++)
+			if (row->failed[k].pause_ns != 0)
 				level = MAX(level, SERVICE_JOBS_LEVEL);
 	}
 	return level;
@@ -228,10 +228,12 @@ int cluster_saved_decode(const void *data, size_t size, int (*cb)(void *arg, con
 	struct service_reader *const readers = calloc(machine.logs.readers.count + 1, sizeof *readers);
 	for (uint32_t i = 0; readers != NULL && i < machine.logs.readers.count; i++)
 		readers[i] = machine.logs.readers.rows[i]->reader;
-	struct service_reader_mark *const marks = malloc(SERVICE_ALL_MARKS_MAX * sizeof *marks);
 	size_t mark_count = 0;
-	for (uint32_t i = 0; marks != NULL && i < machine.logs.count; i++)
-		mark_count += marks_list(&machine.logs.readers, machine.logs.rows[i]->log.id, marks + mark_count);
+	for (uint32_t i = 0; i < machine.logs.readers.count; i++)
+		mark_count += marks_count(machine.logs.readers.rows[i]);
+	struct service_reader_mark *const marks = malloc((mark_count + 1) * sizeof *marks);
+	for (size_t i = 0, listed = 0; marks != NULL && i < machine.logs.readers.count; i++)
+		listed += marks_list_from(machine.logs.readers.rows[i], 0, marks + listed, mark_count - listed);
 	const struct cluster_saved saved = {.entry = machine.entry,
 	                                    .marks = marks,
 	                                    .mark_count = mark_count,

@@ -283,7 +283,7 @@ static int move_reader(struct cluster *cluster, const struct control *control, c
 	const struct readers_place place = readers_swap((struct readers_place){
 		control->reader, READERS_SET, row->holder, works ? row->grant : 0, control->offset});
 	const struct control set = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
-	const bool keeps = forward && (works || row->mark_count > 0) && !MUTANT(MOVE_FORGETS);
+	const bool keeps = forward && (works || marks_count(row) > 0) && !MUTANT(MOVE_FORGETS);
 	if (control->on && !forward)
 		return 0;
 	/* Any consumer may move a reader, and must not use up the room of trims. */

@@ -48,7 +48,7 @@ static int place_tracker(struct sweep *sweep)
 		.type = CONTROL_MOVE_READER, .log = sweep->letters->id, .offset = sweep->letters->first_offset};
 	if (tracker != NULL) {
 		control.reader = tracker->reader.id;
-		const bool overtaken = tracker->reader.offset < control.offset && tracker->mark_count == 0;
+		const bool overtaken = tracker->reader.offset < control.offset && marks_count(tracker) == 0;
 		return overtaken ? command_propose(cluster, &control) : 0;
 	}
 	control.type = CONTROL_CREATE_READER;
@@ -81,8 +81,10 @@ static bool can_track(const struct cluster *cluster, const struct readers_row *t
 	const struct readers *readers = &cluster->machine.logs.readers;
 	const bool joins = offset == tracker->reader.offset || marks_is_handled(tracker, offset - 1) ||
 	                   marks_is_handled(tracker, offset + 1);
-	return marks_can_acknowledge(readers, tracker, offset) &&
-	       (joins || readers->shared_marks + cluster->queues.dispatch.in_windows < REDRIVE_MARKS_MAX);
+	const struct marks_need need = {.all = cluster->queues.dispatch.in_windows, .slips = true};
+	const bool leaves_room = readers->ranges_by_size ? marks_admit(&cluster->machine.logs, tracker, need)
+	                                                 : readers->shared_marks + need.all < REDRIVE_MARKS_MAX;
+	return marks_can_acknowledge(readers, tracker, offset) && (joins || leaves_room);
 }
 
 /* Sees to it that the tracker can acknowledge the letter, and gives its id. */

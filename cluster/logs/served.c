@@ -141,6 +141,7 @@ int served_load(struct cluster *cluster)
 	if (rc != 0)
 		return rc;
 	table.level = cluster->machine.logs.level;
+	marks_set_level(&table.readers, table.level);
 	catalog_finish(&cluster->logs.served);
 	cluster->logs.served = table;
 	cluster->logs.lease.term = 0; /* the machine was made anew, without the times of leases */

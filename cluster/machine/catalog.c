@@ -216,10 +216,10 @@ static int apply_runs(struct catalog *table, const struct catalog_change *change
 {
 	const struct log_run *runs = change->data;
 	struct readers_row *reader = readers_row(&table->readers, change->aside.reader);
-	if (reader != NULL && marks_reserve(reader, 1) != 0)
+	if (reader != NULL && marks_reserve(&table->readers, reader) != 0)
 		return -ENOMEM;
 	if (reader != NULL && !MUTANT(ASIDE_NOT_ACKNOWLEDGED))
-		marks_note(&table->readers, reader, change->aside);
+		marks_acknowledge(&table->readers, reader, change->aside.offset);
 	for (size_t i = 0; i < change->size / sizeof *runs; i++) {
 		struct catalog_row *row = catalog_row(table, runs[i].log);
 		if (row == NULL || runs[i].offset == LOG_RUN_VOID)
@@ -326,10 +326,11 @@ static int activate(struct catalog *table, const struct log_header *header, cons
 void catalog_raise(struct catalog *table, uint32_t level)
 {
 	table->level = level;
+	marks_set_level(&table->readers, level);
 	for (uint32_t i = 0; i < table->readers.count; i++) {
 		struct readers_row *row = table->readers.rows[i];
 		const struct catalog_row *log = catalog_row(table, row->reader.log);
-		if (log != NULL && row->mark_count > 0 && row->reader.offset < log->trimmed_offset)
+		if (log != NULL && marks_count(row) > 0 && row->reader.offset < log->trimmed_offset)
 			marks_advance(&table->readers, row, log->trimmed_offset);
 		/* A member that has loaded a state of level 2 has lost this token (catalog_code.c). */
 		if (row->reader.skipped > 0)
@@ -432,6 +433,8 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 		rc = activate(table, &change->header, &control);
 		rc = rc == 0 ? catalog_check(table, change) : rc;
 	}
+	if (rc == 0)
+		marks_date(&table->readers, change->header.time_ns);
 	if (rc != 0 || !change->header.extended)
 		return rc;
 	if (change->header.type == LOG_RECORDS)
@@ -441,7 +444,7 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 	case CONTROL_OF_MACHINE:
 		return 0;
 	case CONTROL_OF_READERS:
-		return readers_apply(table, &control, change->header.entry);
+		return readers_apply(table, &control, &change->header);
 	case CONTROL_OF_AGENDAS:
 		return agendas_apply(table, &control);
 	case CONTROL_OF_COMMITS:

@@ -194,11 +194,14 @@ void catalog_finish(struct catalog *table);
 
 /* ---- catalog_code.c ---- */
 
-/* Bytes, encoded. */
-#define CATALOG_SIZE_MAX                                                                                               \
+/* Bytes, encoded: below SERVICE_AGENDA_LEVEL, and at any level. */
+#define CATALOG_OLD_SIZE_MAX                                                                                           \
 	(40u + (SERVICE_LOGS_MAX + 1) * (100u + SERVICE_LOG_NAME_SIZE) + MARKS_SHARED_MAX * MARKS_SIZE +               \
-	 SERVICE_ALL_CONFIGS_SIZE + SERVICE_ALL_METADATA_SIZE +                                                        \
+	 SERVICE_ALL_METADATA_SIZE +                                                                                   \
 	 SERVICE_READERS_MAX * (80u + DELIVERY_CODE_SIZE_MAX + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
+#define CATALOG_SIZE_MAX                                                                                               \
+	(CATALOG_OLD_SIZE_MAX + SERVICE_ALL_CONFIGS_SIZE + MARKS_RANGES_SIZE_MAX +                                     \
+	 SERVICE_READERS_MAX * RANGES_HEAD_SIZE)
 
 /* Returns the size: 0 of an empty table. */
 size_t catalog_encode(const struct catalog *table, unsigned char *data);

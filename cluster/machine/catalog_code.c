@@ -3,7 +3,8 @@
  *
  * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never
  * is: so an older version refuses the bytes. Each reader's name is then followed by its delivery and its marks. Both
- * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. A companion's name is followed by its state
+ * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. From SERVICE_AGENDA_LEVEL on only its failed
+ * marks are listed, and its ranges follow these as run lengths (ranges.h). A companion's name is followed by its state
  * (kept.h, agendas.h), and a log's by its cap and its configs, if it has any. */
 #include "cluster/machine/catalog.h"
 
@@ -14,6 +15,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 struct preamble {
 	uint32_t zero;
@@ -134,19 +136,40 @@ static size_t mark_size(uint32_t level)
 	return level < SERVICE_JOBS_LEVEL ? offsetof(struct service_mark, pause_ns) : MARKS_SIZE;
 }
 
+static unsigned char *put_mark(unsigned char *at, struct service_mark mark, uint32_t level)
+{
+	mark = swap_mark(mark);
+	return mempcpy(at, &mark, mark_size(level));
+}
+
+static unsigned char *put_marks(unsigned char *at, const struct readers_row *from, uint32_t level)
+{
+	if (level >= SERVICE_AGENDA_LEVEL) {
+		for (uint32_t i = 0; i < from->failed_count; i++) {
+			const struct marks_failure *const mark = &from->failed[i];
+			at = put_mark(at, (struct service_mark){mark->offset, 1, mark->failures, mark->pause_ns}, level);
+		}
+		return ranges_encode(&from->ranges, at);
+	}
+	struct service_reader_mark marks[64];
+	uint64_t offset = 0;
+	for (size_t count; (count = marks_list_from(from, offset, marks, sizeof marks / sizeof *marks)) > 0;) {
+		for (size_t i = 0; i < count; i++)
+			at = put_mark(at, marks[i].mark, level);
+		offset = marks[count - 1].mark.offset + marks[count - 1].mark.count;
+	}
+	return at;
+}
+
 static unsigned char *put_delivery(unsigned char *at, const struct readers_row *from, uint32_t level)
 {
 	const struct service_delivery *delivery = &from->reader.delivery;
+	const uint32_t listed = level >= SERVICE_AGENDA_LEVEL ? from->failed_count : marks_count(from);
 	const struct delivery_row row = {htole32(delivery->in_flight),   htole32(delivery->attempts),
-	                                 htole32(delivery->dead_letter), htole32(from->mark_count),
+	                                 htole32(delivery->dead_letter), htole32(listed),
 	                                 htole64(delivery->timeout_ns),  htole64(from->reader.skipped)};
 	at = mempcpy(at, &row, sizeof row);
-	at += delivery_code_encode(delivery, level, at);
-	for (uint32_t i = 0; i < from->mark_count; i++) {
-		const struct service_mark mark = swap_mark(from->marks[i]);
-		at = mempcpy(at, &mark, mark_size(level));
-	}
-	return at;
+	return put_marks(at + delivery_code_encode(delivery, level, at), from, level);
 }
 
 static unsigned char *put_preamble(unsigned char *at, const struct catalog *table)
@@ -274,6 +297,22 @@ static int take_reader(struct input *input, struct catalog *table)
 	return rc == 0 && table->readers.rows[table->readers.count - 1]->reader.id != to.reader.id ? -EBADMSG : rc;
 }
 
+static int take_marks(struct input *input, struct catalog *table, struct readers_row *to, uint32_t listed)
+{
+	struct service_mark mark = {0};
+	int rc = 0;
+	for (uint32_t i = 0; rc == 0 && i < listed; i++)
+		rc = input_take(input, &mark, mark_size(table->level)) ? marks_add(&table->readers, to, swap_mark(mark))
+		                                                       : -EBADMSG;
+	if (rc == 0 && table->level >= SERVICE_AGENDA_LEVEL)
+		rc = marks_decode_ranges(&table->readers, to, input);
+	mark = swap_mark(mark);
+	const uint64_t end = MAX(mark.offset + mark.count, to->ranges.end);
+	if (rc == -EOVERFLOW || (rc == 0 && end > 0 && !readers_has_record(table, to->reader.id, end - 1)))
+		return -EBADMSG;
+	return rc;
+}
+
 /* Of the reader that was taken last. */
 static int take_delivery(struct input *input, struct catalog *table)
 {
@@ -282,7 +321,6 @@ static int take_delivery(struct input *input, struct catalog *table)
 	const size_t later_size = delivery_code_size(table->level);
 	unsigned char later[DELIVERY_CODE_SIZE_MAX];
 	struct delivery_row row;
-	struct service_mark mark = {0};
 	if (!input_take(input, &row, sizeof row) || !input_take(input, later, later_size) ||
 	    !delivery_code_decode(delivery, later, later_size))
 		return -EBADMSG;
@@ -291,14 +329,9 @@ static int take_delivery(struct input *input, struct catalog *table)
 	delivery->dead_letter = le32toh(row.dead_letter);
 	delivery->timeout_ns = le64toh(row.timeout_ns);
 	to->reader.skipped = le64toh(row.skipped);
-	int rc = service_delivery_flaw(delivery, to->reader.log) == NULL ? 0 : -EBADMSG;
-	for (uint32_t i = 0; rc == 0 && i < le32toh(row.mark_count); i++)
-		rc = input_take(input, &mark, mark_size(table->level)) ? marks_add(&table->readers, to, swap_mark(mark))
-		                                                       : -EBADMSG;
-	mark = swap_mark(mark);
-	if (rc == 0 && to->mark_count > 0 && !readers_has_record(table, to->reader.id, mark.offset + mark.count - 1))
+	if (service_delivery_flaw(delivery, to->reader.log) != NULL)
 		return -EBADMSG;
-	return rc;
+	return take_marks(input, table, to, le32toh(row.mark_count));
 }
 
 /* Likewise. */
@@ -348,6 +381,7 @@ int catalog_decode(struct catalog *table, const void *data, size_t size)
 		return -EBADMSG;
 	}
 	const uint32_t level = table->level;
+	marks_set_level(&table->readers, level);
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.count); i++)
 		rc = take_row(&input, table, last);
 	for (uint32_t i = 0; rc == 0 && i < le32toh(head.reader_count); i++) {

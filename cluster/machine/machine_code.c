@@ -69,6 +69,11 @@ static_assert(sizeof(struct head) + 2 * CONFIGURATION_SIZE_MAX + SERVICE_SETTING
                       MACHINE_SIZE_MAX,
               "the largest machine fits");
 static_assert(MACHINE_SIZE_MAX < LOG_STATE_SIZE_MAX, "and a footer takes it");
+/* Versions 0.3.0 and 0.4.0 read what the levels up to 4 write. */
+static_assert(sizeof(struct head) + 2 * CONFIGURATION_SIZE_MAX + SERVICE_SETTINGS_SIZE_MAX + CATALOG_OLD_SIZE_MAX +
+                              PRODUCERS_SIZE_MAX + SESSIONS_SIZE_MAX <=
+                      (12U << 20) - 1024,
+              "these fit their limit");
 /* Version 0.2.0 reads what levels 1 and 2 write: names of up to 63 bytes, and no marks or producers. */
 static_assert(sizeof(struct head) + 2 * CONFIGURATION_SIZE_MAX + SERVICE_SETTINGS_SIZE_MAX + SESSIONS_SIZE_MAX + 24 +
                               (size_t)(SERVICE_LOGS_MAX + 1) * (72 + 63) + (size_t)SERVICE_READERS_MAX * (48 + 63) <=

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define CAPACITY_KEPT_MAX 128u /* of a reader without marks */
 
@@ -19,20 +20,15 @@ struct marks_change marks_swap(struct marks_change change)
 	                             htole64(change.pause_ns)};
 }
 
-static uint64_t end_of(const struct service_mark *mark)
-{
-	return mark->offset + mark->count;
-}
-
 /* ---- Finding ---- */
 
-/* The first mark that ends above the offset. */
+/* The first failed mark at or above the offset. */
 static uint32_t search(const struct readers_row *row, uint64_t offset)
 {
-	uint32_t low = 0, high = row->mark_count;
+	uint32_t low = 0, high = row->failed_count;
 	while (low < high) {
 		const uint32_t middle = low + (high - low) / 2;
-		if (end_of(&row->marks[middle]) <= offset)
+		if (row->failed[middle].offset < offset)
 			low = middle + 1;
 		else
 			high = middle;
@@ -40,25 +36,9 @@ static uint32_t search(const struct readers_row *row, uint64_t offset)
 	return low;
 }
 
-const struct service_mark *marks_at(const struct readers_row *row, uint64_t offset)
-{
-	const uint32_t i = search(row, offset);
-	return i < row->mark_count && row->marks[i].offset <= offset ? &row->marks[i] : NULL;
-}
-
 uint64_t marks_unhandled(const struct readers_row *row, uint64_t offset, uint64_t *end)
 {
-	if (offset < row->reader.offset)
-		offset = row->reader.offset;
-	uint32_t i = search(row, offset);
-	for (; i < row->mark_count && row->marks[i].offset <= offset && row->marks[i].failures == 0; i++)
-		offset = end_of(&row->marks[i]);
-	if (end == NULL)
-		return offset;
-	while (i < row->mark_count && row->marks[i].failures != 0)
-		i++;
-	*end = i < row->mark_count ? row->marks[i].offset : UINT64_MAX;
-	return offset;
+	return ranges_skip(&row->ranges, MAX(offset, row->reader.offset), end);
 }
 
 bool marks_is_handled(const struct readers_row *row, uint64_t offset)
@@ -68,8 +48,36 @@ bool marks_is_handled(const struct readers_row *row, uint64_t offset)
 
 uint32_t marks_failures(const struct readers_row *row, uint64_t offset)
 {
-	const struct service_mark *mark = marks_at(row, offset);
-	return mark == NULL ? 0 : mark->failures;
+	const uint32_t i = search(row, offset);
+	return i < row->failed_count && row->failed[i].offset == offset ? row->failed[i].failures : 0;
+}
+
+bool marks_next_failed(const struct readers_row *row, uint64_t offset, struct marks_failure *failure)
+{
+	const uint32_t i = search(row, offset);
+	if (i < row->failed_count)
+		*failure = row->failed[i];
+	return i < row->failed_count;
+}
+
+size_t marks_list_from(const struct readers_row *row, uint64_t offset, struct service_reader_mark *marks, size_t max)
+{
+	struct ranges_cursor cursor = ranges_seek(&row->ranges, offset);
+	struct ranges_range range;
+	bool has_range = ranges_next(&cursor, &range);
+	size_t count = 0;
+	for (uint32_t i = search(row, offset); count < max && (has_range || i < row->failed_count); count++) {
+		marks[count].reader = row->reader.id;
+		if (has_range && (i == row->failed_count || range.offset < row->failed[i].offset)) {
+			const uint64_t first = MAX(range.offset, offset);
+			marks[count].mark = (struct service_mark){first, (uint32_t)(range.offset + range.count - first)};
+			has_range = ranges_next(&cursor, &range);
+		} else {
+			const struct marks_failure *const failed = &row->failed[i++];
+			marks[count].mark = (struct service_mark){failed->offset, 1, failed->failures, failed->pause_ns};
+		}
+	}
+	return count;
 }
 
 size_t marks_list(const struct readers *readers, uint32_t log, struct service_reader_mark *marks)
@@ -77,172 +85,239 @@ size_t marks_list(const struct readers *readers, uint32_t log, struct service_re
 	const struct readers_row *row;
 	size_t count = 0;
 	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++)
-		for (uint32_t k = 0; k < row->mark_count && count < SERVICE_ALL_MARKS_MAX; k++)
-			marks[count++] = (struct service_reader_mark){row->reader.id, row->marks[k]};
+		count += marks_list_from(row, 0, marks + count, SERVICE_ALL_MARKS_MAX - count);
 	return count;
 }
 
-/* ---- Changing ---- */
+/* ---- Limits ---- */
 
-/* How many of a reader's marks count towards MARKS_SHARED_MAX. */
-static uint32_t shared(const struct readers_row *row)
+/* How many of a reader's marks count towards SERVICE_MARKS_MAX. */
+static uint32_t counted(const struct readers *readers, const struct readers_row *row)
 {
-	return row->mark_count - (row->mark_count > 0 && row->marks[0].offset == row->reader.offset);
+	return readers->ranges_by_size ? row->failed_count : marks_count(row);
 }
 
+static bool fails_at_place(const struct readers_row *row)
+{
+	return row->failed_count > 0 && row->failed[0].offset == row->reader.offset;
+}
+
+/* How many count towards MARKS_SHARED_MAX. */
+static uint32_t shared(const struct readers *readers, const struct readers_row *row)
+{
+	return counted(readers, row) - fails_at_place(row);
+}
+
+/* Every change of a reader's marks or place lies between these two calls, which keep the totals. */
+static void begin_change(struct readers *readers, const struct readers_row *row)
+{
+	readers->shared_marks -= shared(readers, row);
+	readers->ranges_size -= row->ranges.size;
+}
+
+static void end_change(struct readers *readers, struct readers_row *row)
+{
+	readers->shared_marks += shared(readers, row);
+	readers->ranges_size += row->ranges.size;
+	row->reader.handled = row->ranges.records;
+	readers_show(row);
+}
+
+void marks_set_level(struct readers *readers, uint32_t level)
+{
+	readers->ranges_by_size = level >= SERVICE_AGENDA_LEVEL;
+	readers->shared_marks = 0;
+	for (uint32_t i = 0; i < readers->count; i++)
+		readers->shared_marks += shared(readers, readers->rows[i]);
+}
+
+bool marks_are_countable(const struct readers *readers)
+{
+	uint32_t all = 0;
+	for (uint32_t i = 0; i < readers->count; i++) {
+		const uint32_t own = marks_count(readers->rows[i]) - fails_at_place(readers->rows[i]);
+		if (own >= SERVICE_MARKS_MAX)
+			return false;
+		all += own;
+	}
+	return all <= MARKS_SHARED_MAX;
+}
+
+/* Whether one more mark that counts fits at the offset. */
 static bool has_room(const struct readers *readers, const struct readers_row *row, uint64_t offset)
 {
 	return offset == row->reader.offset ||
-	       (readers->shared_marks < MARKS_SHARED_MAX && shared(row) < SERVICE_MARKS_MAX - 1);
+	       (readers->shared_marks < MARKS_SHARED_MAX && shared(readers, row) < SERVICE_MARKS_MAX - 1);
 }
 
-int marks_reserve(struct readers_row *row, uint32_t more)
+static uint32_t free_size(const struct readers *readers)
 {
-	if (row->mark_count + more <= row->mark_capacity)
-		return 0;
-	const uint32_t capacity = 2 * row->mark_count + more;
-	struct service_mark *marks = realloc(row->marks, capacity * sizeof *marks);
-	if (marks == NULL)
-		return -ENOMEM;
-	row->marks = marks;
-	row->mark_capacity = capacity;
-	return 0;
+	return MARKS_RANGES_SIZE_MAX - readers->ranges_size;
 }
 
-static void drop(struct readers_row *row, uint32_t i, uint32_t count)
+static bool can_fail(const struct readers *readers, const struct readers_row *row, uint64_t offset)
 {
-	row->mark_count -= count;
-	if (count > 0)
-		memmove(row->marks + i, row->marks + i + count, (row->mark_count - i) * sizeof *row->marks);
-}
-
-static bool can_join(const struct service_mark *mark, const struct service_mark *next)
-{
-	return mark->failures == 0 && next->failures == 0 && end_of(mark) == next->offset &&
-	       mark->count <= UINT32_MAX - next->count;
-}
-
-/* Joins mark i and the next one, if they are adjacent ranges. */
-static void join(struct readers_row *row, uint32_t i)
-{
-	if (i + 1 >= row->mark_count || !can_join(&row->marks[i], &row->marks[i + 1]))
-		return;
-	row->marks[i].count += row->marks[i + 1].count;
-	drop(row, i + 1, 1);
-}
-
-void marks_advance(struct readers *readers, struct readers_row *row, uint64_t offset)
-{
-	const uint64_t before = row->reader.offset;
-	readers->shared_marks -= shared(row);
-	row->reader.offset = offset;
-	row->reader.offset = marks_unhandled(row, offset, NULL);
-	if (row->reader.offset != before)
-		readers_set_metadata(readers, row, NULL);
-	const uint32_t passed = search(row, row->reader.offset);
-	for (uint32_t i = 0; i < passed; i++) {
-		row->reader.handled -= row->marks[i].failures == 0 ? row->marks[i].count : 0;
-		row->failed_count -= row->marks[i].failures != 0;
-	}
-	drop(row, 0, passed);
-	readers_show(row);
-	readers->shared_marks += shared(row);
-}
-
-/* Whether the mark of one unhandled record replaces one, joins one, or finds room. */
-static bool can_place(const struct readers *readers, const struct readers_row *row, const struct service_mark *mark)
-{
-	const uint32_t i = search(row, mark->offset);
-	return has_room(readers, row, mark->offset) || marks_at(row, mark->offset) != NULL ||
-	       (i > 0 && can_join(&row->marks[i - 1], mark)) || (i < row->mark_count && can_join(mark, &row->marks[i]));
+	return has_room(readers, row, offset) || marks_failures(row, offset) != 0;
 }
 
 bool marks_can_acknowledge(const struct readers *readers, const struct readers_row *row, uint64_t offset)
 {
-	return can_place(readers, row, &(struct service_mark){.offset = offset, .count = 1});
+	if (!readers->ranges_by_size)
+		return can_fail(readers, row, offset) || ranges_cost(&row->ranges, offset).joins;
+	return offset == row->reader.offset || free_size(readers) >= RANGES_GROWTH_MAX ||
+	       ranges_cost(&row->ranges, offset).size <= (int)free_size(readers);
 }
 
-void marks_note(struct readers *readers, struct readers_row *row, struct marks_change change)
+bool marks_admit(const struct catalog *catalog, const struct readers_row *row, struct marks_need need)
 {
-	const uint64_t offset = change.offset;
-	const uint32_t failures = change.failures;
-	const struct service_mark mark = {offset, 1, failures, change.pause_ns};
-	const uint32_t i = search(row, offset);
-	const bool replaces = marks_at(row, offset) != NULL;
+	const struct readers *const readers = &catalog->readers;
+	const bool countable = counted(readers, row) + need.own < SERVICE_MARKS_MAX - 1 &&
+	                       readers->shared_marks + need.all < MARKS_SHARED_MAX;
+	if (!readers->ranges_by_size)
+		return countable;
+	return (countable || need.slips) &&
+	       row->ranges.size + ((uint64_t)MAX(need.own, need.all) + 1) * RANGES_GROWTH_MAX <= free_size(readers);
+}
+
+/* ---- Changing ---- */
+
+static int reserve_failed(struct readers_row *row, uint32_t more)
+{
+	if (row->failed_count + more <= row->failed_capacity)
+		return 0;
+	const uint32_t capacity = 2 * row->failed_count + more;
+	struct marks_failure *const failed = realloc(row->failed, capacity * sizeof *failed);
+	if (failed == NULL)
+		return -ENOMEM;
+	row->failed = failed;
+	row->failed_capacity = capacity;
+	return 0;
+}
+
+int marks_reserve(struct readers *readers, struct readers_row *row)
+{
+	return ranges_reserve(&row->ranges, 1) == 0 ? ranges_pool_reserve(&readers->pages, 1) : -ENOMEM;
+}
+
+static void drop_failed(struct readers_row *row, uint32_t i, uint32_t count)
+{
+	row->failed_count -= count;
+	if (count > 0)
+		memmove(row->failed + i, row->failed + i + count, (row->failed_count - i) * sizeof *row->failed);
+}
+
+void marks_advance(struct readers *readers, struct readers_row *row, uint64_t offset)
+{
+	offset = ranges_skip(&row->ranges, offset, NULL);
+	if (offset != row->reader.offset)
+		readers_set_metadata(readers, row, NULL);
+	begin_change(readers, row);
+	row->reader.offset = offset;
+	ranges_drop_below(&row->ranges, offset);
+	drop_failed(row, 0, search(row, offset));
+	end_change(readers, row);
+}
+
+void marks_acknowledge(struct readers *readers, struct readers_row *row, uint64_t offset)
+{
 	if (marks_is_handled(row, offset))
 		return;
-	if (failures == 0 && (offset == row->reader.offset || MUTANT(OK_MOVES_PLACE))) {
+	if (offset == row->reader.offset || MUTANT(OK_MOVES_PLACE)) {
 		marks_advance(readers, row, offset + 1);
 		return;
 	}
-	if (!can_place(readers, row, &mark))
+	if (!marks_can_acknowledge(readers, row, offset))
 		return;
-	readers->shared_marks -= shared(row);
-	assert(replaces || row->mark_count < row->mark_capacity);
-	if (!replaces)
-		memmove(row->marks + i + 1, row->marks + i, (row->mark_count++ - i) * sizeof mark);
-	row->marks[i] = mark;
-	row->reader.handled += failures == 0;
-	row->failed_count += (failures != 0) - replaces;
-	readers_show(row);
-	join(row, i);
-	if (i > 0)
-		join(row, i - 1);
-	readers->shared_marks += shared(row);
+	marks_forget(readers, row, offset);
+	begin_change(readers, row);
+	ranges_add(&row->ranges, &readers->pages, offset);
+	end_change(readers, row);
+}
+
+static void note_failure(struct readers *readers, struct readers_row *row, struct marks_failure failure)
+{
+	if (marks_is_handled(row, failure.offset) || !can_fail(readers, row, failure.offset))
+		return;
+	const uint32_t i = search(row, failure.offset);
+	begin_change(readers, row);
+	if (i == row->failed_count || row->failed[i].offset != failure.offset) {
+		assert(row->failed_count < row->failed_capacity);
+		memmove(row->failed + i + 1, row->failed + i, (row->failed_count++ - i) * sizeof failure);
+	}
+	row->failed[i] = failure;
+	end_change(readers, row);
 }
 
 int marks_add(struct readers *readers, struct readers_row *row, struct service_mark mark)
 {
-	const uint64_t least = row->mark_count > 0 ? end_of(&row->marks[row->mark_count - 1])
-	                                           : row->reader.offset + (mark.failures == 0);
-	if (mark.offset < least || mark.offset >= LOG_RUN_VOID || mark.count == 0 ||
-	    (mark.failures != 0 ? mark.count != 1 : mark.pause_ns != 0) || !has_room(readers, row, mark.offset))
+	const bool failed = mark.failures != 0;
+	const uint64_t behind_failed = row->failed_count > 0 ? row->failed[row->failed_count - 1].offset + 1 : 0;
+	if (mark.offset < MAX(behind_failed, row->ranges.end) || mark.offset < row->reader.offset + !failed ||
+	    mark.offset >= LOG_RUN_VOID || mark.count == 0 || (failed ? mark.count != 1 : mark.pause_ns != 0))
 		return -EBADMSG;
-	if (marks_reserve(row, 1) != 0)
+	if ((failed || !readers->ranges_by_size) && !has_room(readers, row, mark.offset))
+		return -EOVERFLOW;
+	if ((failed ? reserve_failed(row, 1) : marks_reserve(readers, row)) != 0)
 		return -ENOMEM;
-	row->marks[row->mark_count++] = mark;
-	row->reader.handled += mark.failures == 0 ? mark.count : 0;
-	row->failed_count += mark.failures != 0;
-	readers_show(row);
-	readers->shared_marks += mark.offset != row->reader.offset;
-	return 0;
+	if (failed) {
+		note_failure(readers, row, (struct marks_failure){mark.offset, mark.failures, mark.pause_ns});
+		readers->has_undated = true;
+		return 0;
+	}
+	const uint32_t room = free_size(readers);
+	begin_change(readers, row);
+	const bool fits = ranges_append(&row->ranges, &readers->pages, (struct ranges_range){mark.offset, mark.count},
+	                                readers->ranges_by_size, room);
+	end_change(readers, row);
+	return fits ? 0 : -EOVERFLOW;
+}
+
+int marks_decode_ranges(struct readers *readers, struct readers_row *row, struct input *input)
+{
+	const uint32_t room = free_size(readers);
+	if (row->ranges.count > 0)
+		return -EBADMSG;
+	begin_change(readers, row);
+	const int rc = ranges_decode(&row->ranges, input, room);
+	end_change(readers, row);
+	if (rc != 0)
+		return rc;
+	for (uint32_t i = 0; i < row->failed_count; i++)
+		if (marks_is_handled(row, row->failed[i].offset))
+			return -EBADMSG;
+	struct ranges_cursor cursor = ranges_seek(&row->ranges, 0);
+	struct ranges_range first;
+	return ranges_next(&cursor, &first) && first.offset <= row->reader.offset ? -EBADMSG : 0;
+}
+
+void marks_date(struct readers *readers, uint64_t time_ns)
+{
+	if (!readers->has_undated || time_ns == 0)
+		return;
+	readers->has_undated = false;
+	for (uint32_t i = 0; i < readers->count; i++)
+		for (uint32_t k = 0; k < readers->rows[i]->failed_count; k++)
+			if (readers->rows[i]->failed[k].failed_ns == 0)
+				readers->rows[i]->failed[k].failed_ns = time_ns;
 }
 
 void marks_forget(struct readers *readers, struct readers_row *row, uint64_t offset)
 {
 	if (marks_failures(row, offset) == 0)
 		return;
-	readers->shared_marks -= shared(row);
-	drop(row, search(row, offset), 1);
-	row->failed_count--;
-	readers_show(row);
-	readers->shared_marks += shared(row);
-}
-
-bool marks_next_failed(const struct readers_row *row, uint64_t offset, struct marks_failure *failure)
-{
-	uint32_t i = search(row, offset);
-	while (i < row->mark_count && row->marks[i].failures == 0)
-		i++;
-	if (i < row->mark_count)
-		*failure = (struct marks_failure){row->marks[i].offset, row->marks[i].failures, row->marks[i].pause_ns};
-	return i < row->mark_count;
-}
-
-bool marks_admit(const struct catalog *catalog, const struct readers_row *row, struct marks_need need)
-{
-	return row->mark_count + need.own < SERVICE_MARKS_MAX - 1 &&
-	       catalog->readers.shared_marks + need.all < MARKS_SHARED_MAX;
+	begin_change(readers, row);
+	drop_failed(row, search(row, offset), 1);
+	end_change(readers, row);
 }
 
 void marks_clear(struct readers *readers, struct readers_row *row)
 {
-	readers->shared_marks -= shared(row);
-	free(row->marks);
-	row->marks = NULL;
-	row->mark_count = row->mark_capacity = 0;
-	row->reader.handled = row->failed_count = 0;
-	readers_show(row);
+	begin_change(readers, row);
+	ranges_finish(&row->ranges);
+	free(row->failed);
+	row->failed = NULL;
+	row->failed_count = row->failed_capacity = 0;
+	end_change(readers, row);
 }
 
 /* ---- Commands ---- */
@@ -275,28 +350,43 @@ bool marks_fit(const struct catalog *catalog, const struct control *control)
 	return true;
 }
 
-int marks_apply(struct readers *readers, const struct control *control)
+/* Gets all the memory that the control's rows may need. */
+static int reserve_rows(struct readers *readers, const struct control *control)
 {
-	const size_t count = marks_change_count(control);
-	int rc = 0;
-	/* Memory first, so that the entry is taken in whole or not at all. */
-	for (size_t i = 0; i < count; i++) {
-		struct readers_row *row = readers_row(readers, marks_change_of(control, i).reader);
-		if (row != NULL && marks_reserve(row, ++row->marks_coming) != 0)
-			rc = -ENOMEM;
-	}
-	for (size_t i = 0; i < count; i++) {
+	uint32_t acknowledged = 0;
+	for (size_t i = 0; i < marks_change_count(control); i++) {
 		const struct marks_change change = marks_change_of(control, i);
-		struct readers_row *row = readers_row(readers, change.reader);
+		struct readers_row *const row = readers_row(readers, change.reader);
 		if (row == NULL)
 			continue;
-		row->marks_coming = 0;
-		if (rc == 0)
-			marks_note(readers, row, change);
+		acknowledged += change.failures == 0;
+		if ((change.failures == 0 ? ranges_reserve(&row->ranges, ++row->acknowledgements_coming)
+		                          : reserve_failed(row, ++row->failures_coming)) != 0)
+			return -ENOMEM;
+	}
+	return ranges_pool_reserve(&readers->pages, acknowledged);
+}
+
+int marks_apply(struct readers *readers, const struct control *control, uint64_t time_ns)
+{
+	const size_t count = marks_change_count(control);
+	/* Memory first, so that the entry is taken in whole or not at all. */
+	const int rc = reserve_rows(readers, control);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct marks_change change = marks_change_of(control, i);
+		struct readers_row *row = readers_row(readers, change.reader);
+		if (row != NULL && change.failures == 0)
+			marks_acknowledge(readers, row, change.offset);
+		else if (row != NULL)
+			note_failure(readers, row,
+			             (struct marks_failure){change.offset, change.failures, change.pause_ns, time_ns});
 	}
 	for (size_t i = 0; i < count; i++) {
 		struct readers_row *row = readers_row(readers, marks_change_of(control, i).reader);
-		if (row != NULL && row->mark_count == 0 && row->mark_capacity > CAPACITY_KEPT_MAX)
+		if (row == NULL)
+			continue;
+		row->acknowledgements_coming = row->failures_coming = 0;
+		if (marks_count(row) == 0 && row->failed_capacity + row->ranges.capacity > CAPACITY_KEPT_MAX)
 			marks_clear(readers, row);
 	}
 	return rc;
@@ -306,14 +396,14 @@ int marks_skip(struct catalog *catalog, struct readers_row *row, uint64_t offset
 {
 	struct readers *readers = &catalog->readers;
 	const struct catalog_row *log = catalog_row(catalog, row->reader.log);
-	if (marks_reserve(row, 1) != 0)
+	if (marks_reserve(readers, row) != 0)
 		return -ENOMEM;
 	/* The place of a reader with marks follows trims, which have counted the records below. */
 	if (log != NULL && row->reader.offset < log->trimmed_offset)
 		marks_advance(readers, row, log->trimmed_offset);
 	if (marks_is_handled(row, offset))
 		return 0;
-	marks_note(readers, row, (struct marks_change){.offset = offset});
+	marks_acknowledge(readers, row, offset);
 	row->reader.skipped += marks_is_handled(row, offset);
 	if (row->holder != READERS_WORKERS)
 		row->grant = 0;
@@ -322,7 +412,7 @@ int marks_skip(struct catalog *catalog, struct readers_row *row, uint64_t offset
 
 bool marks_reads_kept(const struct readers_row *row)
 {
-	return row->mark_count == 0 && (row->holder == READERS_GROUP || (row->reader.of_group && row->holder == 0));
+	return marks_count(row) == 0 && (row->holder == READERS_GROUP || (row->reader.of_group && row->holder == 0));
 }
 
 void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t offset, bool compacts)
@@ -334,7 +424,7 @@ void marks_trim(struct catalog *catalog, uint32_t log, uint64_t first, uint64_t 
 		if (place >= offset || (compacts && marks_reads_kept(row)))
 			continue;
 		uint64_t lost = first < offset ? offset - (place > first ? place : first) : 0;
-		if (row->mark_count > 0 || (row->holder == READERS_WORKERS && row->grant != 0)) {
+		if (marks_count(row) > 0 || (row->holder == READERS_WORKERS && row->grant != 0)) {
 			marks_advance(readers, row, offset);
 			lost = row->reader.offset - place - (handled - row->reader.handled);
 		}

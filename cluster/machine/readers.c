@@ -150,9 +150,10 @@ int readers_add(struct catalog *catalog, const struct readers_row *row)
 	if (copy == NULL)
 		return -ENOMEM;
 	*copy = *row;
-	copy->marks = NULL;
+	copy->ranges = (struct ranges){0};
+	copy->failed = NULL;
 	copy->reader.metadata = NULL;
-	copy->reader.handled = copy->failed_count = copy->mark_count = copy->mark_capacity = 0;
+	copy->reader.handled = copy->failed_count = copy->failed_capacity = 0;
 	readers_show(copy);
 	readers->rows = readers->slots + SERVICE_READER_SLOTS;
 	const uint32_t i = search(readers, row->reader.log, row->reader.name, false);
@@ -209,11 +210,12 @@ void readers_remove_of(struct readers *readers, uint32_t log)
 void readers_finish(struct readers *readers)
 {
 	for (uint32_t i = 0; i < readers->count; i++) {
-		free(readers->rows[i]->marks);
+		marks_clear(readers, readers->rows[i]);
 		free((void *)readers->rows[i]->reader.metadata);
 		free(readers->rows[i]);
 	}
 	free(readers->slots);
+	ranges_pool_finish(&readers->pages);
 }
 
 /* ---- Commands ---- */
@@ -277,7 +279,7 @@ static void set(struct readers *readers, struct readers_place place)
 	marks_advance(readers, row, place.offset);
 }
 
-int readers_apply(struct catalog *catalog, const struct control *control, uint64_t entry)
+int readers_apply(struct catalog *catalog, const struct control *control, const struct log_header *header)
 {
 	struct readers *readers = &catalog->readers;
 	struct readers_row *row = readers_row(readers, control->reader);
@@ -286,7 +288,7 @@ int readers_apply(struct catalog *catalog, const struct control *control, uint64
 		return readers_add(catalog, &fresh);
 	}
 	if (control->type == CONTROL_MARKS || control->type == CONTROL_OUTCOMES)
-		return marks_apply(readers, control);
+		return marks_apply(readers, control, header->time_ns);
 	if (control->type == CONTROL_PLACES) {
 		for (size_t i = 0; i < control->value_size / CONTROL_PLACE_SIZE; i++)
 			set(readers, readers_place_of(control, i));
@@ -296,7 +298,7 @@ int readers_apply(struct catalog *catalog, const struct control *control, uint64
 		return -EBADMSG;
 	switch (control->type) {
 	case CONTROL_REMOVE_READER:
-		agendas_drop(catalog, row, entry);
+		agendas_drop(catalog, row, header->entry);
 		readers_remove(readers, row);
 		return 0;
 	case CONTROL_READER_FLAG:
@@ -304,7 +306,7 @@ int readers_apply(struct catalog *catalog, const struct control *control, uint64
 		return 0;
 	case CONTROL_MOVE_READER: /* the holder keeps it, under a new grant */
 		marks_clear(readers, row);
-		agendas_drop(catalog, row, entry);
+		agendas_drop(catalog, row, header->entry);
 		set(readers, (struct readers_place){control->reader, READERS_SET, row->holder, 0, control->offset});
 		return 0;
 	case CONTROL_DELIVERY:

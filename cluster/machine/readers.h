@@ -2,10 +2,12 @@
 #ifndef CLOG_CLUSTER_MACHINE_READERS_H
 #define CLOG_CLUSTER_MACHINE_READERS_H
 
+#include "cluster/machine/ranges.h"
 #include "service/readers/queue.h"
 
 struct catalog;
 struct control;
+struct log_header;
 
 #define READERS_WORKERS UINT64_MAX /* as a holder: the leader hands the reader's records to takes */
 #define READERS_GROUP (UINT64_MAX - 1) /* as a holder: the consumer group with the reader's name */
@@ -18,9 +20,10 @@ struct readers_row {
 	uint64_t token;  /* of the command that created it */
 	uint64_t holder; /* the token of the process that holds it; 0: none does */
 	uint64_t grant;  /* the entry that gave it to that one; 0 from when its place was set until it asks again */
-	struct service_mark *marks; /* marks.h */
-	uint32_t mark_count, mark_capacity, marks_coming;
-	uint32_t failed_count; /* of its marks, those of failed attempts */
+	struct ranges ranges;         /* its marks (marks.h) of acknowledged records */
+	struct marks_failure *failed; /* and those of failed attempts */
+	uint32_t failed_count, failed_capacity;
+	uint32_t acknowledgements_coming, failures_coming; /* in the entry that is being taken in */
 	/* Not encoded, since the catalog's row of the agenda has them: its id, or 0; and its figures (agendas.h). */
 	uint32_t agenda, agenda_waiting, agenda_failing;
 	uint64_t rewound;    /* not encoded: the last entry that moved it back, as far as this member knows */
@@ -41,6 +44,10 @@ struct readers {
 	uint32_t count;
 	uint32_t last_id; /* the highest that was given out */
 	uint32_t shared_marks; /* that count towards MARKS_SHARED_MAX */
+	uint32_t ranges_size; /* bytes that count towards MARKS_RANGES_SIZE_MAX */
+	bool ranges_by_size; /* the level is such that ranges count towards no other limit */
+	bool has_undated; /* failed marks may lack their time */
+	struct ranges_pool pages;
 	size_t shared_metadata; /* bytes that count towards SERVICE_METADATA_SHARED_SIZE */
 	uint64_t newly_skipped; /* not encoded: grows with the readers' skipped, until the metric takes it */
 };
@@ -94,7 +101,7 @@ size_t readers_shared_size(const char *metadata);
 int readers_set_metadata(struct readers *readers, struct readers_row *row, const char *metadata);
 /* Whether a correct leader makes that command about readers; and takes it in: -ENOMEM. */
 bool readers_fits(const struct catalog *catalog, const struct control *control);
-int readers_apply(struct catalog *catalog, const struct control *control, uint64_t entry);
+int readers_apply(struct catalog *catalog, const struct control *control, const struct log_header *header);
 void readers_remove(struct readers *readers, const struct readers_row *row);
 void readers_remove_of(struct readers *readers, uint32_t log);
 void readers_finish(struct readers *readers);

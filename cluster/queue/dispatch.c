@@ -196,7 +196,7 @@ static bool has_mark_room(const struct queue *queue, const struct readers_row *r
 {
 	const struct cluster *cluster = queue->cluster;
 	return queue->cursor == row->reader.offset ||
-	       (queue->count < 2 * SERVICE_IN_FLIGHT_MAX && row->mark_count + queue->count < SERVICE_MARKS_MAX - 1 &&
+	       (queue->count < 2 * SERVICE_IN_FLIGHT_MAX && marks_count(row) + queue->count < SERVICE_MARKS_MAX - 1 &&
 	        cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows < MARKS_SHARED_MAX);
 }
 

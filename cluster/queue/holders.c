@@ -51,8 +51,10 @@ static void add_failing(struct cluster *cluster, uint32_t reader, const struct q
                         struct message_result *result)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, reader);
-	for (uint32_t i = 0; row != NULL && i < row->mark_count; i++) {
-		const struct service_mark *mark = &row->marks[i];
+	for (uint32_t i = 0; row != NULL && i < row->failed_count; i++) {
+		const struct marks_failure *failed = &row->failed[i];
+		const struct service_mark *mark = &(struct service_mark){failed->offset, 1, failed->failures,
+		                                                         failed->pause_ns};
 		if (mark->failures == 0)
 			continue;
 		const struct ticket *ticket = queue != NULL ? queue_ticket(queue, mark->offset) : NULL;

@@ -95,8 +95,10 @@ uint64_t retry_restored_due_ms(const struct cluster *cluster, const struct reade
 
 static bool restore(struct queue *queue, const struct readers_row *row)
 {
-	for (uint32_t i = 0; i < row->mark_count; i++) {
-		const struct service_mark *mark = &row->marks[i];
+	for (uint32_t i = 0; i < row->failed_count; i++) {
+		const struct marks_failure *failed = &row->failed[i];
+		const struct service_mark *mark = &(struct service_mark){failed->offset, 1, failed->failures,
+		                                                         failed->pause_ns};
 		if (mark->failures == 0 || queue_ticket(queue, mark->offset) != NULL)
 			continue;
 		const struct update record = {.offset = mark->offset, .attempt = mark->failures};

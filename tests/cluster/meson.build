@@ -68,7 +68,8 @@ foreach place : ['raft/core', 'raft/core_order', 'raft/shim', 'raft/shim_core', 
 endforeach
 
 # The machine and its commands, without a member around them.
-foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random', 'machine/producers']
+foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random', 'machine/producers',
+    'machine/run_lengths']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', 'machine/history.c', 'machine/history_fixture.c',
     include_directories: root, dependencies: [cluster_dep, log_dep, service_dep, test_disk_dep, cmocka_dep,

@@ -164,7 +164,7 @@ static void expect_model(const struct readers_row *row, const uint32_t model[MOD
 		marks += model[offset] != 0 && (model[offset] != HANDLED || model[offset - 1] != HANDLED);
 		assert_int_equal(marks_is_handled(row, offset) ? HANDLED : marks_failures(row, offset), model[offset]);
 	}
-	assert_true(row->reader.offset == place && row->reader.handled == handled && row->mark_count == marks);
+	assert_true(row->reader.offset == place && row->reader.handled == handled && marks_count(row) == marks);
 	assert_int_equal(catalog.readers.shared_marks, marks - (model[place] != 0));
 	assert_int_equal(marks_unhandled(row, 0, &end), place);
 	while (place < MODEL_SIZE && model[place] != HANDLED)
@@ -215,13 +215,13 @@ static const struct readers_row *scatter(uint32_t id, const char *name)
 static void marks_are_bounded_and_every_reader_can_go_on_in_order(void **state)
 {
 	grow(2 * SERVICE_MARKS_MAX);
-	assert_int_equal(scatter(3, "a")->mark_count, SERVICE_MARKS_MAX - 1);
+	assert_int_equal(marks_count(scatter(3, "a")), SERVICE_MARKS_MAX - 1);
 	scatter(4, "b");
 	scatter(5, "c");
 	scatter(6, "d");
 	assert_int_equal(catalog.readers.shared_marks, MARKS_SHARED_MAX);
 	const struct readers_row *last = scatter(7, "e");
-	assert_int_equal(last->mark_count, 0);
+	assert_int_equal(marks_count(last), 0);
 	assert_int_equal(mark(7, 0, 1), 0);
 	assert_int_equal(marks_failures(last, 0), 1);
 	assert_true(decodes(catalog_encode(&catalog, before)));
@@ -295,7 +295,7 @@ static void retries_delays_pauses_and_skips_need_level_4(void **state)
 	const struct readers_row *row = readers_row(&copy.readers, 2);
 	assert_true(row->reader.paused && row->reader.skipped == 1 && row->reader.failing == 1);
 	assert_true(row->reader.delivery.retry_most_ns == 2000000 && row->reader.delivery.delay_ns == 3000000);
-	assert_true(marks_at(row, 0)->pause_ns == 9 && marks_is_handled(row, 2));
+	assert_true(row->failed[0].pause_ns == 9 && marks_is_handled(row, 2));
 	catalog_finish(&copy);
 	bytes_that_are_cut_or_flipped_are_refused_or_another_catalog(state);
 }

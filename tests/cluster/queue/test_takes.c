@@ -123,7 +123,7 @@ static void others_pass_a_stuck_record_in_constant_space(void **state)
 		assert_int_equal(jobs_ok(offset % 3, jobs_take(offset % 3, offset, 1)), 0);
 	const struct service_reader seen = jobs_seen(2);
 	assert_true(seen.offset == 0 && seen.handled == 299);
-	assert_int_equal(readers_row(&several_cluster(&several, 2)->logs.served.readers, jobs_reader)->mark_count, 1);
+	assert_int_equal(marks_count(readers_row(&several_cluster(&several, 2)->logs.served.readers, jobs_reader)), 1);
 	assert_int_equal(jobs_ok(1, stuck), 0);
 	assert_true(jobs_seen(2).offset == 300 && jobs_seen(2).handled == 0);
 }
