@@ -2,16 +2,12 @@
 
 import functools
 import os
-import sys
 import time
 from typing import Any, Iterator
 
 from appends import make_lines
-from members import read, shell
+from members import read, released_clogd, shell
 from sites import Row, Site
-
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "upgrade"))
-import released  # noqa: E402 pylint: disable=wrong-import-position
 
 PARTITIONS = 6
 NAMES = ("topic", *(f"topic@{number}" for number in range(1, PARTITIONS)))
@@ -26,8 +22,7 @@ def kcat(leader: Any) -> str:
 def fill(size: int, count: int, site: Site) -> None:
     """The site's own cluster and one of the release get the same records."""
     make_lines(site.text, int(count * site.seconds) // PARTITIONS, size + 1)
-    old = released.build("0.3.0", optimized=True) + "/cmd/clogd"
-    site.alone = site.start(doors=True, tls=False, clogd=old)
+    site.alone = site.start(doors=True, tls=False, clogd=released_clogd("0.3.0"))
     for leader in site.alone, site.start(doors=True, tls=False):
         for number, name in enumerate(NAMES):
             os.mkdir(leader.path(name))

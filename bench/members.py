@@ -11,12 +11,20 @@ sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from member import Member, mounts, read  # noqa: E402 pylint: disable=wrong-import-position
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "upgrade"))
+import released  # noqa: E402 pylint: disable=wrong-import-position
+
 PORT, GRPC_PORT, HTTP_PORT, KAFKA_PORT = 7400, 7401, 7402, 7403
 
 
 def program(name):
     """The path of a program that was built."""
     return os.path.join(os.environ["BUILD"], *{"clog": ("cmd", "clog")}.get(name, ("bench", "bench_" + name)))
+
+
+def released_clogd(version):
+    """The path of a release's clogd, which is built from git with optimization when it is first needed."""
+    return released.build(version, optimized=True) + "/cmd/clogd"
 
 
 def say(*command, seconds=300):

@@ -1,17 +1,20 @@
-"""Workers that take and acknowledge single records on three members, beside Redis streams, in turns."""
+"""Workers that take and acknowledge single records on three members, beside Redis streams and 0.4.0, in turns."""
 
 import functools
 import shutil
 import tempfile
-from typing import Any
+from typing import Any, Iterator
 
 from appends import RECORD_SIZE, Load
-from members import cluster, say, shell
+from members import cluster, program, released_clogd, say, shell
 from peers import REDIS_PORT, PeerLoad, redis
+from sites import Row, Site
 
 WORKERS = 64
 RECORDS_A_SECOND = 400_000  # of a turn: more than anybody takes
 SLOW_WORKERS, SLOW_MS = 16, 50
+WAYS = {"grpc": "gRPC, one connection", "grpc-each": "gRPC, a connection each", "take": "`take` at the leader",
+        "take-far": "`take` at a follower"}
 FILL = "for i = 1, ARGV[1] do redis.call('XADD', 'log', '*', 'v', ARGV[2]) end"
 
 
@@ -25,13 +28,48 @@ class WorkLoad(Load):
         return super().run(*arguments)
 
 
+def fill(leader: Any, seconds: float) -> None:
+    """The reader, and the records for a turn."""
+    log = leader.path("log")
+    shell(f"yes {'x' * (RECORD_SIZE - 1)} | head -n {int(RECORDS_A_SECOND * seconds)} > {log}/lines;"
+          f"mkdir {log}/readers/jobs; echo in_flight={WORKERS} > {log}/readers/jobs/delivery")
+
+
+def ways_at(members: list[Any]) -> dict[str, tuple[object, ...]]:
+    """The ways to take records, with their arguments for bench_work."""
+    leader, take = members[0], "log/readers/jobs/take"
+    return dict(zip(WAYS.values(), (("grpc", leader.grpc, leader.client, WORKERS, 1),
+                                    ("grpc", leader.grpc, leader.client, WORKERS, WORKERS),
+                                    ("take", leader.path(take), WORKERS, 0),
+                                    ("take", members[1].path(take), WORKERS, 0))))
+
+
+def with_release(site: Site) -> None:
+    """The site's own cluster and one of 0.4.0, each at its highest level."""
+    for clogd in released_clogd("0.4.0"), site.clogd:
+        site.alone = site.members
+        leader = site.start(doors=True, clogd=clogd)
+        say(program("clog"), "--server", leader.grpc, "--tls", leader.client, "cluster", "raise")
+        fill(leader, site.seconds)
+
+
+def jobs_s(way: str, old: bool, site: Site) -> float:
+    """One turn."""
+    load = WorkLoad(site.alone if old else site.members)
+    load.turn(*ways_at(load.members)[way], seconds=site.seconds)
+    return float(load.rate())
+
+
+def rows() -> Iterator[Row]:
+    """While no job waits."""
+    for key, way in WAYS.items():
+        yield Row(f"jobs-{key}", f"{WORKERS} workers, {way}; 0.4.0", "≥ 0.95", "records/s", with_release,
+                  functools.partial(jobs_s, way, False), functools.partial(jobs_s, way, True), has_records=False)
+
+
 def beside_redis(table: Any, members: list[Any], seconds: float, turns: int) -> None:
     """The ways to take records, and Redis."""
-    leader, take = members[0], "log/readers/jobs/take"
-    ways = {"gRPC, one connection": ("grpc", leader.grpc, leader.client, WORKERS, 1),
-            "gRPC, a connection each": ("grpc", leader.grpc, leader.client, WORKERS, WORKERS),
-            "`take` at the leader": ("take", leader.path(take), WORKERS, 0),
-            "`take` at a follower": ("take", members[1].path(take), WORKERS, 0)}
+    ways = ways_at(members)
     loads = {name: WorkLoad(members) for name in ways}
     cli = functools.partial(say, "redis-cli", "-p", REDIS_PORT)
     with tempfile.TemporaryDirectory() as folder, redis(folder) as peers:
@@ -57,8 +95,7 @@ def queues(table: Any, seconds: float, turns: int) -> None:
                 "server CPU s per million")
     with cluster(3, doors=True) as members:
         log = members[0].path("log")
-        shell(f"yes {'x' * (RECORD_SIZE - 1)} | head -n {int(RECORDS_A_SECOND * seconds)} > {log}/lines;"
-              f"mkdir {log}/readers/jobs; echo in_flight={WORKERS} > {log}/readers/jobs/delivery")
+        fill(members[0], seconds)
         if shutil.which("redis-server") is None:
             table.row("Redis: not installed", *[""] * 4)
         else:

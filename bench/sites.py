@@ -15,12 +15,14 @@ MB_A_SECOND = 160  # the size of a turn of bulk writes or of reads, for each sec
 class Site:
     """What one build of clogd is measured on. A setup adds the members, and whatever its rows need."""
 
-    def __init__(self, clogd: str, seconds: float, stack: contextlib.ExitStack) -> None:
+    def __init__(self, clogd: str, seconds: float, scale: float, stack: contextlib.ExitStack) -> None:
         self.clogd, self.seconds, self.stack = clogd, seconds, stack
+        self.scale = scale  # of the counts that a row names; below 1 only to see that it works
         self.folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="clog-bench."))
         self.text = self.folder + "/text"
         self.members: list[Any] = []
         self.alone: Any = None
+        self.queues: dict[int, Any] = {}
         self.device = self.net = ""
 
     def start(self, count: int = 3, clogd: str = "", **options: Any) -> Any:

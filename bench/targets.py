@@ -17,7 +17,9 @@ import locks
 import logs
 import network
 import peers
+import queues
 import seen
+import waiting
 from appends import RECORD_SIZE, Load, make_lines
 from members import cpu_s, next_offset, program, read, say, shell
 from rpc import RpcLoad, load_by
@@ -317,6 +319,8 @@ def rows() -> Iterator[Row]:
     yield Row("librdkafka", "librdkafka producing into 1,000 partitions; into one", "", "records/s", bind(with_topics),
               bind(by_librdkafka, PARTITIONS), bind(by_librdkafka, 1))
     yield from locks.rows()
+    yield from queues.rows()
+    yield from waiting.rows()
     yield from consumers.rows()
     yield from compression.rows()
     for ms in 1, 20:
@@ -371,7 +375,7 @@ class Turns:
                 f"{self.cpu_s / self.records * 1e6:,.2f}" if self.records and self.row.has_records else ""]
 
 
-def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int) -> None:
+def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, turns: int, scale: float) -> None:
     """Measures each row on each of these clogd programs."""
     table.title(f"targets: the median of {turns} turns, with the least and the most", "row", "what; its baseline",
                 "clog / baseline", "ratio", "target", "CPU µs a record")
@@ -381,7 +385,7 @@ def targets(table: Any, wanted: list[Row], builds: list[str], seconds: float, tu
         for row in wanted:
             if row.setup is not setup:
                 stack.close()
-                setup, sites = row.setup, [Site(build, seconds, stack) for build in builds]
+                setup, sites = row.setup, [Site(build, seconds, scale, stack) for build in builds]
                 for site in sites:
                     row.setup(site)
             results = [Turns(row, site) for site in sites]
