@@ -271,6 +271,7 @@ struct clog_reader_info {
 	int64_t failing;   /* records that have failed and are not done */
 	int64_t dead;      /* records that wait in its dead-letter log; -1 also if that log is hidden from the caller */
 	int64_t age_ms;    /* of its oldest unhandled record, less its delay; 0: no record is due */
+	int64_t waiting;   /* the failing records, and those that were put off or have a due time */
 };
 /* As clog_list, for the log's readers, sorted by name. */
 int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_info *info, void *arg), void *arg);
@@ -371,11 +372,20 @@ struct clog_failing {
 	uint64_t offset;
 	uint32_t attempts;  /* that have failed */
 	uint64_t next_ns;   /* from when it may come again, since 1970; 0: a worker has it */
-	const char *reason; /* of the last failure: one line of UTF-8; empty: not known */
+	const char *reason; /* that its worker last gave: one line of UTF-8; empty: not known */
+	const char *why;    /* "retry" after a failure, "release" if a worker has put it off, "due" for its header clog.due */
 };
 /* As clog_list, for a reader's records that have failed and are not done, by offset. */
 int clog_reader_failing(struct clog_log *log, const char *name,
                         int (*each)(const struct clog_failing *failing, void *arg), void *arg);
+/* The same, together with the records that were put off or have a due time. */
+int clog_reader_waiting(struct clog_log *log, const char *name,
+                        int (*each)(const struct clog_failing *waiting, void *arg), void *arg);
+
+#define CLOG_WAKE_ALL UINT64_MAX /* as the offset below: every record whose last attempt has failed */
+/* Ends the wait of the record at the offset, so that it goes to a worker now. Sets *woken, unless that is NULL, to the number of
+ * records whose wait it has ended. The first call raises the cluster's format, as described above. -EINVAL: no such record yet. */
+int clog_reader_wake(struct clog_log *log, const char *name, uint64_t offset, uint64_t *woken);
 
 /* A worker has at most one record in hand. Like an open reader it has a thread, which keeps that record between calls, also when
  * a server fails. If the process dies, the record goes to another worker as a failed attempt. */
@@ -394,11 +404,14 @@ const struct clog_attributes *clog_worker_attributes(struct clog_worker *worker)
  * not in hand either: -ECANCELED (it was taken from this worker), -ETIMEDOUT (unknown), -EINVAL (there was none), -EIDRM, -EACCES,
  * -EHOSTUNREACH, -ENOSPC. After the record's timeout it still succeeds, unless another worker has got the record meanwhile. */
 int clog_worker_ok(struct clog_worker *worker);
-/* The next three hand the record back, and wait and fail as clog_worker_ok does. A reason may be NULL, and is cut to one line of
+/* The next four hand the record back, and wait and fail as clog_worker_ok does. A reason may be NULL, and is cut to one line of
  * 200 bytes. -EPROTONOSUPPORT: an older member has ignored the pause or the verdict, and counted a plain failed attempt. */
 
 /* The record comes again at once, and no attempt is counted: for a worker that is shutting down. */
 int clog_worker_release(struct clog_worker *worker);
+/* The record comes again after pause_ns, and no attempt is counted. -EPROTONOSUPPORT, -ENOSPC: it is handed back, but its time is
+ * not stored, so it may come early. */
+int clog_worker_release_for(struct clog_worker *worker, uint64_t pause_ns, const char *reason);
 /* A failed attempt. The record comes again after pause_ns, or after the reader's own pause if that is 0. */
 int clog_worker_retry(struct clog_worker *worker, uint64_t pause_ns, const char *reason);
 /* The record goes to the dead-letter log now. If the reader has none, this is a failed attempt. */

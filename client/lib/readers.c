@@ -4,6 +4,7 @@
 #include "service/readers/activity.h"
 #include "service/readers/queue.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -111,7 +112,8 @@ int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_
 		                                      .in_flight = activity.in_flight,
 		                                      .failing = activity.failing,
 		                                      .dead = activity.dead,
-		                                      .age_ms = activity.age_ms};
+		                                      .age_ms = activity.age_ms,
+		                                      .waiting = activity.waiting};
 		status = each(&info, arg);
 	}
 	return status;
@@ -158,16 +160,44 @@ int clog_reader_holders(struct clog_log *log, const char *name,
 	return status;
 }
 
+static int list_jobs(struct clog_log *log, const char *name, enum service_command_kind kind,
+                     int (*each)(const struct clog_failing *job, void *arg), void *arg)
+{
+	struct service_failing *rows = calloc(SERVICE_FAILING_MAX, sizeof *rows);
+	struct service_command command = {.kind = kind, .failing = rows};
+	int status = rows != NULL ? change(log, name, &command) : -ENOMEM;
+	while (status == 0) {
+		for (const struct service_failing *row = rows; status == 0 && row < rows + command.failing_count; row++)
+			status = each(&(struct clog_failing){row->offset, row->attempts, row->next_ns, row->reason,
+			                                     service_cause_name(row->cause)},
+			              arg);
+		if (status != 0 || !service_next_page(&command))
+			break;
+		status = lib_command(log, &command);
+	}
+	free(rows);
+	return status;
+}
+
 int clog_reader_failing(struct clog_log *log, const char *name,
                         int (*each)(const struct clog_failing *failing, void *arg), void *arg)
 {
-	struct service_failing *rows = calloc(SERVICE_FAILING_MAX, sizeof *rows);
-	struct service_command command = {.kind = SERVICE_FIND_FAILING, .failing = rows};
-	int status = rows != NULL ? change(log, name, &command) : -ENOMEM;
-	for (uint64_t i = 0; status == 0 && i < command.failing_count; i++)
-		status = each(&(struct clog_failing){rows[i].offset, rows[i].attempts, rows[i].next_ns, rows[i].reason},
-		              arg);
-	free(rows);
+	return list_jobs(log, name, SERVICE_FIND_FAILING, each, arg);
+}
+
+int clog_reader_waiting(struct clog_log *log, const char *name,
+                        int (*each)(const struct clog_failing *waiting, void *arg), void *arg)
+{
+	return list_jobs(log, name, SERVICE_FIND_WAITING, each, arg);
+}
+
+int clog_reader_wake(struct clog_log *log, const char *name, uint64_t offset, uint64_t *woken)
+{
+	static_assert(CLOG_WAKE_ALL == SERVICE_WAKE_ALL, "the offset is passed on as it is");
+	struct service_command command = {.kind = SERVICE_WAKE, .offset = offset};
+	const int status = change(log, name, &command);
+	if (woken != NULL)
+		*woken = status == 0 ? command.woken_count : 0;
 	return status;
 }
 

@@ -184,6 +184,11 @@ int clog_worker_release(struct clog_worker *worker)
 	return say(worker, SERVICE_WORD_RELEASE, 0, NULL);
 }
 
+int clog_worker_release_for(struct clog_worker *worker, uint64_t pause_ns, const char *reason)
+{
+	return say(worker, SERVICE_WORD_RELEASE, pause_ns, pause_ns != 0 ? reason : NULL);
+}
+
 int clog_worker_retry(struct clog_worker *worker, uint64_t pause_ns, const char *reason)
 {
 	return say(worker, SERVICE_WORD_RETRY, pause_ns, reason);

@@ -86,6 +86,14 @@ static int check_offsets(struct words *words, struct clog_error *err)
 	return CLOG_OK;
 }
 
+static int take_offsets_or_all(struct words *words, struct clog_error *err)
+{
+	if (strcmp(words->arguments[0], "all") != 0)
+		return check_offsets(words, err);
+	words->command.offset = SERVICE_WAKE_ALL;
+	return words->count == 1 ? CLOG_OK : refuse_usage(words->verb->word, err);
+}
+
 static int take_ranges(struct words *words, struct clog_error *err)
 {
 	words->redrive.count = words->count;
@@ -144,20 +152,34 @@ static int list_holders(struct remote *remote, struct words *words, const struct
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-static int list_failing(struct remote *remote, struct words *words, const struct service_reader *reader,
-                        struct clog_error *err)
+static int print_job(const struct words *words, const struct service_failing *job, struct clog_error *err)
 {
-	static struct service_failing failing[SERVICE_FAILING_MAX]; /* large */
-	struct service_command *command = &words->command;
 	char text[SERVICE_READER_TEXT_SIZE];
-	command->failing = failing;
-	const int rc = remote_command(remote, command);
-	int status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, "the failing records cannot be listed", err);
-	for (size_t i = 0; status == CLOG_OK && i < command->failing_count; i++) {
-		(words->json ? service_failing_json : service_failing_print)(&failing[i], text);
-		status = output_print(err, "%s\n", text);
-	}
-	return status == CLOG_OK ? output_flush(err) : status;
+	if (words->command.kind == SERVICE_FIND_WAITING)
+		(words->json ? service_waiting_json : service_waiting_print)(job, text);
+	else
+		(words->json ? service_failing_json : service_failing_print)(job, text);
+	return output_print(err, "%s\n", text);
+}
+
+static int list_jobs(struct remote *remote, struct words *words, const struct service_reader *reader,
+                     struct clog_error *err)
+{
+	static struct service_failing page[SERVICE_FAILING_MAX]; /* large */
+	struct service_command *command = &words->command;
+	const char *const what = command->kind == SERVICE_FIND_WAITING ? "the waiting records cannot be listed"
+	                                                               : "the failing records cannot be listed";
+	int status;
+	command->failing = page;
+	do {
+		const int rc = remote_command(remote, command);
+		status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, what, err);
+		for (size_t i = 0; status == CLOG_OK && i < command->failing_count; i++)
+			status = print_job(words, &page[i], err);
+		if (status == CLOG_OK)
+			status = output_flush(err);
+	} while (status == CLOG_OK && service_next_page(command));
+	return status;
 }
 
 /* ---- Changing ---- */
@@ -209,20 +231,44 @@ static int place(struct remote *remote, struct words *words, const struct servic
 	return status;
 }
 
-/* Stops at the first offset that fails. */
+/* Gives the command for one of the offsets in the arguments. `done` says what has happened to those before it. */
+static int change_at(struct remote *remote, struct words *words, int index, const char *done, struct clog_error *err)
+{
+	struct clog_error cause = {0};
+	numbers_read(words->arguments[index], UINT64_MAX - 1, &words->command.offset);
+	if (change(remote, words, NULL, &cause) == CLOG_OK)
+		return CLOG_OK;
+	clog_error_set(err, cause.code, "%sat offset %" PRIu64 ", %s", index > 0 ? done : "", words->command.offset,
+	               cause.text);
+	return CLOG_FAILED;
+}
+
 static int skip(struct remote *remote, struct words *words, const struct service_reader *reader, struct clog_error *err)
 {
+	int status = CLOG_OK;
+	for (int i = 0; status == CLOG_OK && i < words->count; i++)
+		status = change_at(remote, words, i, "the offsets before it were skipped, but ", err);
+	return status;
+}
+
+static int wake(struct remote *remote, struct words *words, const struct service_reader *reader, struct clog_error *err)
+{
+	const struct service_command *command = &words->command;
+	const bool all = command->offset == SERVICE_WAKE_ALL;
+	uint64_t woken = 0;
 	for (int i = 0; i < words->count; i++) {
-		struct clog_error cause = {0};
-		numbers_read(words->arguments[i], UINT64_MAX - 1, &words->command.offset);
-		if (change(remote, words, reader, &cause) == CLOG_OK)
-			continue;
-		clog_error_set(err, cause.code, "%sat offset %" PRIu64 ", %s",
-		               i > 0 ? "the offsets before it were skipped, but " : "", words->command.offset,
-		               cause.text);
-		return CLOG_FAILED;
+		const int status = all ? change(remote, words, reader, err)
+		                       : change_at(remote, words, i, "the offsets before it were woken, but ", err);
+		if (status != CLOG_OK)
+			return status;
+		if (!all && command->woken_count == 0)
+			fprintf(stderr, "clog: record %" PRIu64 " was not waiting\n", command->offset);
+		woken += command->woken_count;
 	}
-	return CLOG_OK;
+	const int status = words->json ? output_print(err, "{\"woken\":%" PRIu64 "}\n", woken)
+	                               : output_print(err, "woke %" PRIu64 " %srecord%s\n", woken,
+	                                              all ? "failed " : "", woken == 1 ? "" : "s");
+	return status == CLOG_OK ? output_flush(err) : status;
 }
 
 static int redrive(struct remote *remote, struct words *words, const struct service_reader *reader,
@@ -248,7 +294,10 @@ static const struct verb verbs[] = {
 	{"delivery", "NAME [--change] SETTING...", SERVICE_DELIVERY, 1, INT_MAX, .parse = take_delivery,
 	 .run = set_delivery},
 	{"holders", "NAME [--json]", SERVICE_FIND_HOLDERS, 0, 0, .json = true, .run = list_holders},
-	{"failing", "NAME [--json]", SERVICE_FIND_FAILING, 0, 0, .json = true, .run = list_failing},
+	{"failing", "NAME [--json]", SERVICE_FIND_FAILING, 0, 0, .json = true, .run = list_jobs},
+	{"waiting", "NAME [--json]", SERVICE_FIND_WAITING, 0, 0, .json = true, .run = list_jobs},
+	{"wake", "NAME OFFSET... | all [--json]", SERVICE_WAKE, 1, INT_MAX, .json = true, .parse = take_offsets_or_all,
+	 .run = wake},
 	{"skip", "NAME OFFSET...", SERVICE_SKIP, 1, INT_MAX, .parse = check_offsets, .run = skip},
 	{"redrive", "NAME [OFFSET | FIRST..LAST]... [--dead-letter LOG] [--unlabelled] [--json]", SERVICE_REDRIVE, 0,
 	 INT_MAX, .json = true, .parse = take_ranges, .run = redrive},

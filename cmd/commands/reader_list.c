@@ -104,7 +104,7 @@ static int survey_logs(struct listing *listing)
 
 /* ---- Printing. Scripts rely on the order of the columns: new ones go at the end. ---- */
 
-#define ROW "%-*s%-*s %10s %10s  %-4s %10s  %-6s %7s %9s %7s %7s %5s\n"
+#define ROW "%-*s%-*s %10s %10s  %-4s %10s  %-6s %7s %9s %7s %7s %5s %7s\n"
 
 /* Room for a cell's text, until the end of the enclosing block. */
 #define CELL ((char[CELL_SIZE]){0})
@@ -142,7 +142,8 @@ static int print_reader(const struct listing *listing, const struct service_log 
 			number(reader->offset, CELL), number(service_reader_lag(log, reader), CELL),
 			reader->keep ? "yes" : "no", number(reader->skipped, CELL), reader->paused ? "yes" : "no",
 			figure(activity.workers, CELL), figure(activity.in_flight, CELL),
-			figure(activity.failing, CELL), figure(activity.dead, CELL), age(activity.age_ms, CELL));
+			figure(activity.failing, CELL), figure(activity.dead, CELL), age(activity.age_ms, CELL),
+			figure(activity.waiting, CELL));
 	service_reader_json(log, reader, &activity, text);
 	return listing->all ? output_print(err, "{\"log\":\"%s\",%s\n", log->name, text + 1)
 	                    : output_print(err, "%s\n", text);
@@ -171,7 +172,7 @@ static int print(struct listing *listing, struct clog_error *err)
 	if (!listing->json)
 		status = output_print(err, ROW, listing->log_width, listing->all ? "LOG" : "", listing->name_width,
 		                      "NAME", "OFFSET", "LAG", "KEEP", "SKIPPED", "PAUSED", "WORKERS", "IN_FLIGHT",
-		                      "FAILING", "DEAD", "AGE");
+		                      "FAILING", "DEAD", "AGE", "WAITING");
 	for (size_t i = 0; i < listing->count; i++) {
 		struct service_log log; /* as its survey has left it */
 		if (service_log(service, log_at(listing, i)->id, &log) != 0)

@@ -293,7 +293,7 @@ int http_json_retention(const char *text, size_t size, struct service_retention 
 
 int http_json_word(const char *text, size_t size, struct service_word *word, struct clog_error *err)
 {
-	const bool fails = word->kind == SERVICE_WORD_FAIL;
+	const bool fails = word->kind == SERVICE_WORD_FAIL, releases = word->kind == SERVICE_WORD_RELEASE;
 	json_t *json = NULL, *pause = NULL;
 	const char *reason = "";
 	size_t reason_size = 0;
@@ -308,6 +308,11 @@ int http_json_word(const char *text, size_t size, struct service_word *word, str
 		rc = clog_error_set(err, -EINVAL, "the keys are reason, which takes a string, and %s",
 		                    fails ? "final, which takes true or false"
 		                          : "pause_ms, which takes a number from 0 to 9223372036854");
+	} else if (releases && pause_ms == 0 && (pause == NULL || reason_size > 0)) {
+		rc = clog_error_set(err, -EINVAL, "a release has no body, or pause_ms; a reason needs a pause above 0");
+	} else if (releases) {
+		word->pause_ns = (uint64_t)pause_ms * 1000000;
+		service_failure_copy(word->reason, reason, reason_size);
 	} else {
 		word->kind = final ? SERVICE_WORD_FAIL : SERVICE_WORD_RETRY;
 		word->pause_ns = pause == NULL ? 0 : pause_ms == 0 ? 1 : (uint64_t)pause_ms * 1000000;

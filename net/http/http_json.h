@@ -43,8 +43,9 @@ int http_json_delivery(const char *text, size_t size, struct service_delivery *d
 /* {"bytes":N,"seconds":N}. With `kept`, which is as for a delivery, each key is optional and null is 0. */
 int http_json_retention(const char *text, size_t size, struct service_retention *retention, unsigned *kept,
                         struct clog_error *err);
-/* The arguments of a word whose kind is set. {"reason":"TEXT","pause_ms":N} for SERVICE_WORD_RETRY. For
- * SERVICE_WORD_FAIL {"reason":"TEXT","final":true}: without "final" it becomes a retry. Each key is optional. */
+/* The arguments of a word whose kind is set. {"reason":"TEXT","pause_ms":N} for SERVICE_WORD_RETRY and
+ * SERVICE_WORD_RELEASE. For SERVICE_WORD_FAIL {"reason":"TEXT","final":true}: without "final" it becomes a retry. Each
+ * key is optional, except the pause of a release. */
 int http_json_word(const char *text, size_t size, struct service_word *word, struct clog_error *err);
 
 /* Gives a record as {"offset":N,"value":"BASE64","time":"RFC 3339"}, or as the book's {"record":{"value":..,"offset":N}},

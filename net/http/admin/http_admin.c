@@ -110,6 +110,13 @@ static void tell_settings(struct http_request *request, const struct service_com
 	tell(request, 200, text);
 }
 
+static void tell_woken(struct http_request *request, uint64_t count)
+{
+	char text[48];
+	snprintf(text, sizeof text, "{\"woken\":%" PRIu64 "}\n", count);
+	tell(request, 200, text);
+}
+
 static void tell_level(struct http_request *request, uint64_t level)
 {
 	char digits[HTTP_DIGITS_SIZE];
@@ -138,6 +145,10 @@ static void answer(struct http_request *request, int status)
 	}
 	if (request->admin->command.kind == SERVICE_TRIM) {
 		tell_trimmed(request);
+		return;
+	}
+	if (request->admin->command.kind == SERVICE_WAKE) {
+		tell_woken(request, request->admin->command.woken_count);
 		return;
 	}
 	if (request->admin->command.kind == SERVICE_RAISE) {

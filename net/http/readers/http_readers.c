@@ -105,26 +105,30 @@ void http_readers_flag(struct http_request *request)
 	http_answer_text(request, 200, "application/json", on ? "true\n" : "false\n");
 }
 
-static void rows_found(struct service_command *command, void *arg)
+/* Returns room for the text of an answer with so many rows, or NULL if the request is over. */
+static char *begin_rows(struct http_request *request, const struct service_command *command, size_t count)
 {
-	struct http_request *request = arg;
-	struct service *service = request->http->service;
 	char reason[SERVICE_REASON_SIZE];
 	if (!http_request_answered(request))
-		return;
-	const bool holders = command->kind == SERVICE_FIND_HOLDERS;
-	const size_t count = holders ? MIN(command->holder_count, SERVICE_HOLDERS_MAX)
-	                             : MIN(command->failing_count, SERVICE_FAILING_MAX);
+		return NULL;
 	char *text = command->status == 0 ? malloc((count + 1) * ROW_SIZE) : NULL;
 	if (text == NULL) {
 		const int status = command->status != 0 ? http_status_of_lookup(command->status) : -ENOMEM;
-		http_answer_error(request, status, service_log_reason(service, command, status, reason));
-		return;
+		http_answer_error(request, status, service_log_reason(request->http->service, command, status, reason));
 	}
-	char *end = stpcpy(text, holders ? "{\"holders\":[" : "{\"failing\":[");
+	return text;
+}
+
+static void holders_found(struct service_command *command, void *arg)
+{
+	struct http_request *request = arg;
+	const size_t count = MIN(command->holder_count, SERVICE_HOLDERS_MAX);
+	char *const text = begin_rows(request, command, count);
+	if (text == NULL)
+		return;
+	char *end = stpcpy(text, "{\"holders\":[");
 	for (size_t i = 0; i < count; i++) {
-		end += holders ? service_holder_json(service, &command->holders[i], end)
-		               : service_failing_json(&command->failing[i], end);
+		end += service_holder_json(request->http->service, &command->holders[i], end);
 		end = stpcpy(end, i + 1 < count ? "," : "");
 	}
 	end = stpcpy(end, "]}\n");
@@ -134,13 +138,47 @@ static void rows_found(struct service_command *command, void *arg)
 void http_readers_holders(struct http_request *request)
 {
 	prepare(request, SERVICE_FIND_HOLDERS)->holders = service_shared_rows()->holders;
-	ask(request, rows_found);
+	ask(request, holders_found);
+}
+
+static void jobs_found(struct service_command *command, void *arg)
+{
+	struct http_request *request = arg;
+	const bool waiting = command->kind == SERVICE_FIND_WAITING;
+	const size_t found = MIN(command->failing_count, SERVICE_FAILING_MAX);
+	const size_t count = request->target.has_limit ? MIN(found, request->target.limit) : found;
+	char *const text = begin_rows(request, command, count);
+	if (text == NULL)
+		return;
+	char *end = stpcpy(text, waiting ? "{\"waiting\":[" : "{\"failing\":[");
+	for (size_t i = 0; i < count; i++) {
+		end += (waiting ? service_waiting_json : service_failing_json)(&command->failing[i], end);
+		end = stpcpy(end, i + 1 < count ? "," : "");
+	}
+	if (count < found || service_next_page(command))
+		end += snprintf(end, ROW_SIZE / 2, "],\"next_offset\":%" PRIu64 "}\n",
+		                command->failing[count - 1].offset + 1);
+	else
+		end = stpcpy(end, "]}\n");
+	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
+}
+
+static void find_jobs(struct http_request *request, enum service_command_kind kind)
+{
+	struct service_command *command = prepare(request, kind);
+	command->failing = service_shared_rows()->failing;
+	command->failing_from = request->target.from;
+	ask(request, jobs_found);
 }
 
 void http_readers_failing(struct http_request *request)
 {
-	prepare(request, SERVICE_FIND_FAILING)->failing = service_shared_rows()->failing;
-	ask(request, rows_found);
+	find_jobs(request, SERVICE_FIND_FAILING);
+}
+
+void http_readers_waiting(struct http_request *request)
+{
+	find_jobs(request, SERVICE_FIND_WAITING);
 }
 
 /* ---- Changing ---- */
@@ -186,6 +224,16 @@ void http_readers_skip(struct http_request *request)
 	struct service_command *command = prepare(request, SERVICE_SKIP);
 	change_if(request, http_number(http_body_word(request), &command->offset) == 0,
 	          "the body is an offset from 0 to 2^63 - 1");
+}
+
+void http_readers_wake(struct http_request *request)
+{
+	struct service_command *command = prepare(request, SERVICE_WAKE);
+	const char *const word = http_body_word(request);
+	command->offset = SERVICE_WAKE_ALL;
+	const bool all = strcmp(word, "all") == 0 || strcmp(word, "\"all\"") == 0;
+	change_if(request, all || http_number(word, &command->offset) == 0,
+	          "the body is an offset from 0 to 2^63 - 1, or all");
 }
 
 void http_readers_set_flag(struct http_request *request)

@@ -147,7 +147,7 @@ static int read_word(const struct http_request *request, struct service_word *wo
 	                                                                  : SERVICE_WORD_FAIL};
 	if (request->body_size == 0)
 		return word->kind != SERVICE_WORD_FAIL;
-	if (step != HTTP_STEP_RETRY && step != HTTP_STEP_FAIL)
+	if (step != HTTP_STEP_RETRY && step != HTTP_STEP_FAIL && step != HTTP_STEP_RELEASE)
 		return clog_error_set(err, -EINVAL, "this request has no body");
 	const int rc = http_json_word(request->body, request->body_size, word, err);
 	return rc == 0 ? 1 : rc;
