@@ -19,8 +19,8 @@ _clog_words() {
     log/*) words='--json --compact --expire-keys --force --server --tls --token-file' ;;
     trim/*) words='--all --server --tls --token-file' ;;
     retain/*) words='--bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --server --tls --token-file' ;;
-    reader/) words='list create move keep delivery holders failing skip redrive pause resume remove --server --tls --token-file' ;;
-    reader/*) words='--all --json --since --change --dead-letter --unlabelled first end yes no default --server --tls --token-file' ;;
+    reader/) words='list create move keep delivery holders failing waiting wake skip redrive pause resume remove --server --tls --token-file' ;;
+    reader/*) words='--all --json --since --change --dead-letter --unlabelled first end yes no default all --server --tls --token-file' ;;
     topic/) words='list show create retain trim remove --server --tls --token-file' ;;
     topic/*) words='--json --partitions --bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --force --server --tls --token-file' ;;
     group/) words='list show move keep pause resume remove --server --tls --token-file' ;;
@@ -131,6 +131,8 @@ _clog() {
     'reader delivery') _clog_names reader; return ;;
     'reader holders') _clog_names reader; return ;;
     'reader failing') _clog_names reader; return ;;
+    'reader waiting') _clog_names reader; return ;;
+    'reader wake') _clog_names reader; return ;;
     'reader skip') _clog_names reader; return ;;
     'reader redrive') _clog_names reader; return ;;
     'reader pause') _clog_names reader; return ;;

@@ -627,6 +627,17 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Ack"}
         - {name: receipt, in: query, schema: {type: string}, description: The Clog-Receipt of a take.}
+      requestBody:
+        description: Only with receipt. It puts the record off.
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [pause_ms]
+              additionalProperties: false
+              properties:
+                pause_ms: {type: integer, minimum: 0, maximum: 9223372036854, description: Before the record comes again.}
+                reason: {type: string, description: "It needs a pause above 0, and is cut to one line of 200 bytes."}
       responses:
         "204": {description: The taken record is handed back.}
         "200": {description: The reader's place., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
@@ -706,8 +717,31 @@ paths:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
       summary: The records that have failed and are not done.
+      parameters:
+        - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset to list.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The most rows; an answer never has more than 4,096."}
       responses:
         "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Failing"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/waiting:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    get:
+      summary: The records that have failed, were put off or have a due time, and are not done.
+      parameters:
+        - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset to list.}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The most rows; an answer never has more than 4,096."}
+      responses:
+        "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Waiting"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /v1/logs/{log}/readers/{reader}/wake:
+    parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
+    post:
+      summary: Ends the wait of the record at an offset, or of all records whose last attempt has failed.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Number"}, {type: string, enum: [all]}]}}}
+      responses:
+        "200": {description: They are due., content: {application/json: {schema: {$ref: "#/components/schemas/Woken"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/skip:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
@@ -1152,7 +1186,7 @@ components:
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
     Reader:
       type: object
-      required: [name, offset, lag, keep, skipped, paused, workers, in_flight, failing, dead, age_ms]
+      required: [name, offset, lag, keep, skipped, paused, workers, in_flight, failing, dead, age_ms, waiting]
       additionalProperties: false
       properties:
         name: {type: string}
@@ -1166,6 +1200,7 @@ components:
         failing: {$ref: "#/components/schemas/Activity"}
         dead: {$ref: "#/components/schemas/Activity"}
         age_ms: {$ref: "#/components/schemas/Activity"}
+        waiting: {$ref: "#/components/schemas/Activity"}
     Activity: {type: integer, minimum: 0, nullable: true, description: "Null if it is not known. See docs/reference/readers.md#activity."}
     Delivery:
       type: object
@@ -1178,11 +1213,38 @@ components:
         delay_ms: {type: integer, minimum: 0, nullable: true, description: A record goes to a worker once it is so old. Absent or 0 is none.}
         attempts: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 is no limit. Any other needs a dead-letter log.}
         dead_letter: {type: string, nullable: true, description: "A log's name; empty if there is none, or the caller has no right on it."}
+    NextOffset: {type: integer, minimum: 1, description: "Present if more rows may follow: ask again with it as `from`."}
+    Waiting:
+      type: object
+      required: [waiting]
+      additionalProperties: false
+      properties:
+        next_offset: {$ref: "#/components/schemas/NextOffset"}
+        waiting:
+          type: array
+          items:
+            type: object
+            required: [offset, attempts, next, why, reason]
+            additionalProperties: false
+            properties:
+              offset: {$ref: "#/components/schemas/Number"}
+              attempts: {type: integer, minimum: 0, description: Those that have failed.}
+              next: {type: string, format: date-time, nullable: true, description: "When it is due; null while a worker has it."}
+              why: {type: string, enum: [retry, release, due]}
+              reason: {type: string, description: "What its worker last gave; may be empty."}
+    Woken:
+      type: object
+      required: [woken]
+      additionalProperties: false
+      properties:
+        note: {type: string, description: Present if the log is one partition of a topic.}
+        woken: {type: integer, minimum: 0, description: The records whose wait has ended.}
     Failing:
       type: object
       required: [failing]
       additionalProperties: false
       properties:
+        next_offset: {$ref: "#/components/schemas/NextOffset"}
         failing:
           type: array
           items:

@@ -188,6 +188,7 @@ static void add_activity(struct figures *figures, struct service *service, const
 	add_known(figures, "reader_workers", (double)activity.workers, text);
 	add_known(figures, "reader_in_flight_records", (double)activity.in_flight, text);
 	add_known(figures, "reader_failing_records", (double)activity.failing, text);
+	add_known(figures, "reader_waiting_records", (double)activity.waiting, text);
 	add_known(figures, "reader_age_seconds", (double)activity.age_ms / 1000, text);
 	if (reader->delivery.attempts != 0)
 		add_known(figures, "reader_dead_records", (double)activity.dead, text);
@@ -221,7 +222,7 @@ static void add_readers(struct figures *figures, struct service *service)
 {
 	struct service_log log;
 	size_t shown[RANKINGS][SIZE_CLASSES] = {0}, count = 0, paused = 0;
-	uint64_t amounts[RANKINGS], most = 0, failing = 0;
+	uint64_t amounts[RANKINGS], most = 0, failing = 0, waiting = 0;
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);) {
 			rank(service, &log, &reader, amounts);
@@ -229,12 +230,14 @@ static void add_readers(struct figures *figures, struct service *service)
 				shown[by][class_of(amounts[by])]++;
 			most = MAX(amounts[BY_LAG], most);
 			failing += reader.failing;
+			waiting += reader.waiting;
 			paused += reader.paused;
 			count++;
 		}
 	add(figures, "readers", (double)count);
 	add(figures, "readers_max_lag_records", (double)most);
 	add(figures, "readers_failing_records", (double)failing);
+	add(figures, "readers_waiting_records", (double)waiting);
 	add(figures, "readers_paused", (double)paused);
 	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
 		ration(shown[by],

@@ -283,12 +283,18 @@ groups:
             workers, start one. Otherwise `clog reader holders` names the process that hangs.
           manual: docs/operate/monitoring.md#readers
 
+      # A job that is scheduled for later holds the reader's offset back, so the offset says nothing about such a
+      # queue. It is well as long as some of its failed jobs get done.
       - alert: ClogJobsFailing
         expr: >-
           min by (cluster, log, reader) (clog_reader_failing_records) > 0
           and max by (cluster, log, reader) (changes(clog_reader_offset[5m])) == 0
           and max by (cluster, log, reader) (max_over_time(clog_reader_workers[5m])) > 0
           unless max by (cluster, log, reader) (clog_reader_paused) == 1
+          unless (
+            max by (cluster, log, reader) (clog_reader_waiting_records - clog_reader_failing_records) > 0
+            and max by (cluster, log, reader) (resets(clog_reader_failing_records[5m])) > 0
+          )
         for: 25m
         labels: {severity: warning}
         annotations:

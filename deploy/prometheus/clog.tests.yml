@@ -375,6 +375,44 @@ tests:
             value: 1
       - {expr: ALERTS, eval_time: 45m, exp_samples: []}
 
+  - name: jobs that are scheduled for later raise no alert, and hide none
+    interval: 1m
+    input_series:
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="later", reader="idle"}', values: 900x35}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="later", reader="idle"}', values: 7x35}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="later", reader="idle"}', values: 0x35}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="later", reader="idle"}', values: 900x35}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="later", reader="idle"}', values: 0x35}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="later", reader="idle"}', values: 0x35}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="later", reader="overdue"}', values: 900x35}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="later", reader="overdue"}', values: 7x35}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="later", reader="overdue"}', values: 60+60x35}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="later", reader="overdue"}', values: 900x35}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="later", reader="overdue"}', values: 0x35}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="later", reader="overdue"}', values: 0x35}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="later", reader="flaky"}', values: 7x35}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="later", reader="flaky"}', values: 900x35}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="later", reader="flaky"}', values: 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="later", reader="flaky"}', values: 4x35}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="later", reader="hopeless"}', values: 7x35}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="later", reader="hopeless"}', values: 900x35}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="later", reader="hopeless"}', values: 1x35}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="later", reader="hopeless"}', values: 4x35}
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="later", reader="unscheduled"}', values: 7x35}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="later", reader="unscheduled"}', values: 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="later", reader="unscheduled"}', values: 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="later", reader="unscheduled"}', values: 4x35}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing", log="later"}
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="later", reader="overdue", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="later", reader="hopeless", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="later", reader="unscheduled", severity="warning"}'
+            value: 1
+
   - name: each trouble of a queue has one alert; the log's name says which case a reader belongs to
     interval: 1m
     input_series:

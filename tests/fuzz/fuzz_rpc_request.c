@@ -65,6 +65,9 @@ static const char *const paths[] = {
 	"/clog.v1.Clog/Lock",
 	"/clog.v1.Clog/ListLocks",
 	"/log.v1.Log/ProduceFenced",
+	"/clog.v1.Clog/ListFailing",
+	"/clog.v1.Clog/ListWaiting",
+	"/clog.v1.Clog/WakeRecords",
 };
 #define PATHS (sizeof paths / sizeof paths[0])
 
@@ -150,7 +153,8 @@ static void check(const struct door *door, const char *path)
 		[SERVICE_REMOVE_READER] = "RemoveReader", [SERVICE_MOVE_READER] = "MoveReader",
 		[SERVICE_KEEP_READER] = "KeepReader",     [SERVICE_DELIVERY] = "SetDelivery",
 		[SERVICE_FIND_HOLDERS] = "ListHolders",   [SERVICE_RAISE] = "RaiseLevel",
-		[SERVICE_COMPACT_NOW] = "CompactLog",     [SERVICE_COMPRESS] = "SetCompression"};
+		[SERVICE_COMPACT_NOW] = "CompactLog",     [SERVICE_COMPRESS] = "SetCompression",
+		[SERVICE_FIND_WAITING] = "ListWaiting",   [SERVICE_WAKE] = "WakeRecords"};
 	const char *const method = strrchr(path, '/') + 1;
 	for (size_t i = 0; i < door->command_count; i++) {
 		const struct service_command *asked = door->commands[i];

@@ -47,6 +47,7 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 	const uint32_t trouble = troubled && reader.id > 1000 ? (reader.id - 1001) / 200 : UINT32_MAX;
 	reader.offset += trouble < 3;
 	reader.failing = trouble == 0 ? 1 + 7 * (reader.id == 1200) : 0;
+	reader.waiting = 3 * reader.failing;
 	reader.paused = trouble == 1;
 	reader.delivery = (struct service_delivery){.attempts = trouble == 2, .dead_letter = 2};
 	snprintf(reader.name, sizeof reader.name, "%u", reader.id);
@@ -56,7 +57,7 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 static struct service_activity activity_of(struct service *service, const struct service_reader *reader, bool surveyed)
 {
 	return (struct service_activity){SERVICE_NOT_KNOWN, 0, reader->failing, service_dead_letters(service, reader),
-	                                 2000};
+	                                 2000, reader->waiting};
 }
 
 static void create(uint32_t count)
@@ -161,12 +162,14 @@ static void small_queues_in_trouble_are_not_crowded_out(void **state)
 		shown += strcmp(figures[i].name, "reader_age_seconds") == 0;
 	assert_int_equal(shown, SERVICE_FIGURE_READERS_MAX + 3 * SERVICE_FIGURE_QUEUES_MAX);
 	assert_int_equal(value_of("reader_failing_records", "l1 1200"), 8);
+	assert_int_equal(value_of("reader_waiting_records", "l1 1200"), 24);
 	assert_int_equal(value_of("reader_paused", "l1 1201"), 1);
 	assert_int_equal(value_of("reader_dead_records", "l1 1401"), 4);
 	assert_int_equal(value_of("reader_age_seconds", "l1 1401"), 2);
 	assert_int_equal(value_of("reader_dead_records", "l1 1201"), -1);
 	assert_int_equal(value_of("reader_workers", "l1 1201"), -1);
 	assert_int_equal(value_of("readers_failing_records", ""), 207);
+	assert_int_equal(value_of("readers_waiting_records", ""), 621);
 	assert_int_equal(value_of("readers_paused", ""), 200);
 }
 

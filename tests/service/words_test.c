@@ -97,6 +97,21 @@ static void the_longest_failing_record_fits_its_text(void **state)
 	assert_string_equal(text, "offset=17 attempts=3 next=running reason=\"a\\\\\\\" b\"");
 }
 
+static void a_waiting_record_also_says_why(void **state)
+{
+	struct service_failing row = {UINT64_MAX, UINT32_MAX, UINT64_MAX, "", SERVICE_CAUSE_RELEASE};
+	char text[SERVICE_READER_TEXT_SIZE];
+	memset(row.reason, '"', sizeof row.reason - 1);
+	assert_in_range(service_waiting_print(&row, text), 400, sizeof text - 1);
+	assert_in_range(service_waiting_json(&row, text), 400, sizeof text - 1);
+	row = (struct service_failing){17, 1, 60 * SECOND_NS, "a \"limit\"", SERVICE_CAUSE_RELEASE};
+	service_waiting_print(&row, text);
+	assert_string_equal(text, "offset=17 attempts=1 next=1970-01-01T00:01:00Z why=release reason=\"a \\\"limit\\\"\"");
+	row = (struct service_failing){.offset = 3, .cause = SERVICE_CAUSE_DUE_AT};
+	service_waiting_json(&row, text);
+	assert_string_equal(text, "{\"offset\":3,\"attempts\":0,\"next\":null,\"why\":\"due\",\"reason\":\"\"}");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -105,6 +120,7 @@ int main(void)
 		cmocka_unit_test(a_reason_is_one_line_of_valid_text),
 		cmocka_unit_test(a_long_reason_is_cut_between_characters),
 		cmocka_unit_test(the_longest_failing_record_fits_its_text),
+		cmocka_unit_test(a_waiting_record_also_says_why),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -92,6 +92,10 @@ MOVE = Row("move_reader", mount=[("echo", FOLDER + "offset", "0")], http=[f"PUT 
            clog=["--log LOG reader move r 0", "group move LOG r first"])
 SKIP = Row("skip", mount=[("echo", FOLDER + "skip", "2")], http=[f"POST {R}/skip 2"],
            grpc=[reader("SkipRecord", offset=2)], clog=on_log("reader skip r 2"))
+WAKE = Row("wake", mount=[("echo", FOLDER + "wake", "2"), ("echo", FOLDER + "wake", "all")],
+           http=[f"POST {R}/wake 2", f"POST {R}/wake all"],
+           grpc=[reader("WakeRecords", offset=2), reader("WakeRecords", all=True)],
+           clog=on_log("reader wake r 2", "reader wake r all"))
 DELIVER = delivery("in_flight=2", in_flight=2)
 REMOVE_READER = Row("remove_reader", mount=[("rmdir", FOLDER)], http=["DELETE " + R, "DELETE " + G],
                     grpc=[reader("RemoveReader"), topic("REMOVE_GROUP", group="r")],
@@ -103,6 +107,7 @@ RAISING = {
     "create a reader at level 1": only_first(CREATE, "default"),
     "set a delivery at level 2": only_first(DELIVER, "early"),
     "skip a record, or set `retry` or `delay`, at level 3": only_first(SKIP, "early"),
+    "wake records at level 4": only_first(WAKE, "early"),
 }
 ROWS = {
     "see a log or topic in listings, with its ends and settings": Row(
@@ -216,22 +221,24 @@ ROWS = {
     "remove a reader": together("plain", REMOVE_READER, Row(kafka=[("delete_offset", "r", "LOG"), commit_at(-1)])),
     "set `keep`": together("plain", reader_flag("keep", True, "keep", "yes"),
                            Row(grpc=[reader("KeepReader", keep=True)])),
-    "change a reader that has `keep`": together("keep", MOVE, SKIP, DELIVER),
+    "change a reader that has `keep`": together("keep", MOVE, SKIP, WAKE, DELIVER),
     "remove a reader that has `keep`": together("keep", REMOVE_READER),
     "pause a reader": reader_flag("paused", True, "pause"),
     "resume a reader": reader_flag("paused", False, "resume"),
-    "change a paused reader": together("paused", MOVE, SKIP, DELIVER, Row(kafka=[commit_at(-1)])),
+    "change a paused reader": together("paused", MOVE, SKIP, WAKE, DELIVER, Row(kafka=[commit_at(-1)])),
     "remove a paused reader": together("paused", REMOVE_READER),
 
-    "see `holders` and `failing`": Row(
-        given="keep", mount=cat(FOLDER, "holders failing"), http=get(R, "/holders /failing"),
-        grpc=[reader("ListHolders"), reader("ListFailing")], clog=on_log("reader holders r", "reader failing r")),
+    "see `holders`, `failing` and `waiting`": Row(
+        given="keep", mount=cat(FOLDER, "holders failing waiting"), http=get(R, "/holders /failing /waiting"),
+        grpc=[reader("ListHolders"), reader("ListFailing"), reader("ListWaiting")],
+        clog=on_log("reader holders r", "reader failing r", "reader waiting r")),
     "take a record and answer for it": Row(
         mount=cat(FOLDER, "take"),
         http=[f"POST {R}/take",
               *(f"POST {R}/{word}?receipt=TAKEN" for word in ("ok", "working", "release", "retry", "fail"))],
         grpc=[reader("Work", take=1)]),
     "skip a record": SKIP,
+    "wake records": WAKE,
     "set a reader's delivery": delivery(DELIVERY, in_flight=2, retry_ns=10**9, delay_ns=10**9),
     "set `dead_letter` or `attempts`": delivery(DEAD_LETTER, attempts=2, dead_letter="log"),
     "redrive dead letters": Row("redrive", "dead_letter", http=[f"POST {R}/redrive"], grpc=[reader("Redrive")],

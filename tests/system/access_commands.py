@@ -267,7 +267,7 @@ class Rights(member.MemberTest):
         self.assertRegex(event["log"], "^log$" if of_cluster else f"^{words['LOG']}(-new|@1)?$")
         fields = {"create_reader": {"key": "new"}, "move_reader": {"offset": "0"}, "remove_reader": {"offset": "1"},
                   "skip": {"offset": "2"}, "raise": {"to": "3"}}.get(command, {})
-        if command.endswith("_reader") or command in ("skip", "delivery", "redrive"):
+        if command.endswith("_reader") or command in ("skip", "wake", "delivery", "redrive"):
             fields = {"key": words.get("r")} | fields
         if command == "delivery":
             aside = DEAD_LETTER in row.clog[0]

@@ -305,10 +305,10 @@ class Alone(DashboardTest):
         self.browser.type("#logs tbody a", "\n")
         self.shows("#readers", "mail")
         billing, mail = self.rows("#readers tbody")
-        self.assertEqual((billing[0], billing[2], *billing[4:]), ("billing", f"{end - 3:,}", "0", "0", "0", "0", "3"))
-        self.assertEqual(mail[:3] + mail[4:], ["mail", "240", f"{end - 240:,}", "1", "1", "0", "0", "0"])
+        self.assertEqual((billing[0], billing[2], *billing[4:]), ("billing", f"{end - 3:,}", *"000003"))
+        self.assertEqual(mail[:3] + mail[4:], ["mail", "240", f"{end - 240:,}", *"110000"])
         self.browser.click("#readers tbody tr:last-child a")
-        self.shows("#reader", f"user:{os.getuid()} on n1", "no dead-letter log", "No failing records")
+        self.shows("#reader", f"user:{os.getuid()} on n1", "no dead-letter log", "No waiting records")
 
         # The filter finds records that were not in the list, and new ones.
         self.browser.type("#text", "<B>tea</b> (1+\n")
@@ -346,10 +346,10 @@ class Alone(DashboardTest):
         self.open(self.member)
         self.shows("#logs tbody", "2\u00a0failing")
         self.open(self.member, "/ui#log=mail&reader=send")
-        self.shows("#reader", "1 waiting in failed", "2 failing records")
-        self.assertEqual(self.rows("#readers tbody")[0][4:], ["1", "1", "2", "1", "0"])
-        self.assertEqual([row[:2] + row[3:] for row in self.rows("#failing tbody")],
-                         [[offset, "1", reason.replace("\u202e", ""), "Skip"] for offset in "01"])
+        self.shows("#reader", "1 waiting in failed", "2 waiting records")
+        self.assertEqual(self.rows("#readers tbody")[0][4:], ["1", "1", "2", "2", "1", "0"])
+        self.assertEqual([row[:2] + row[3:] for row in self.rows("#waiting tbody")],
+                         [[offset, "1", "failed", reason.replace("\u202e", ""), "Wake", "Skip"] for offset in "01"])
         self.assertEqual(self.browser.run("return document.images.length"), 0)
         self.inspect("queue")
 
@@ -358,7 +358,7 @@ class Alone(DashboardTest):
         self.press(TAB, ENTER)
         self.shows("#readers tbody", "send paused")
         self.assertIs(door.get(send + "/paused").json, True)
-        self.browser.run("document.querySelector('#failing td button').focus()")
+        self.browser.run("document.querySelector('#waiting td:last-child button').focus()")
         for refusal in (ENTER, ESCAPE):
             self.press(ENTER)
             self.shows("#confirm", "Skip record 0?")
@@ -367,7 +367,7 @@ class Alone(DashboardTest):
         self.press(ENTER)
         self.inspect("confirm")
         self.press(TAB, ENTER)
-        self.shows("#reader", "Record 0 was skipped", "1 failing record")
+        self.shows("#reader", "Record 0 was skipped", "1 waiting record")
         self.assertEqual([row["offset"] for row in door.get(send + "/failing").json["failing"]], [1])
         self.browser.run("document.querySelector('#reader-pause').focus()")
         self.press(ENTER)
@@ -381,11 +381,11 @@ class Alone(DashboardTest):
         # Someone who may only read.
         made = door.post("/v1/tokens", '{"name":"viewer","grants":["read","observe"]}', JSON)
         self.browser.type("#token", made.json["token"])
-        self.shows("#reader", "1 failing record")
+        self.shows("#reader", "1 waiting record")
         self.browser.click("#reader-pause")
         self.shows("#acted", "The reader was not paused", "admin", "(403)")
         self.assertIs(door.get(send + "/paused").json, False)
-        self.browser.click("#failing td button")
+        self.browser.click("#waiting td:last-child button")
         self.shows("#confirm", "Skip record 1?")
         self.press(TAB, ENTER)
         self.shows("#acted", "may not consume", "(403)")

@@ -236,7 +236,7 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
             context.abort(StatusCode.UNIMPLEMENTED, "there is no such method")
         for answer, request in zip(self.scripts.pop(0), requests):
             action = request.WhichOneof("action")
-            self.heard.append(action or "take")
+            self.heard.append((action or "take") + (" later" if action == "unseen" and request.pause_ns else ""))
             if answer is None:
                 context.abort(StatusCode.UNAVAILABLE, "the member is stopping")
             receipt = getattr(request, action) if action else {"token": request.token, "attempt": 1}
@@ -289,6 +289,20 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
             until(lambda wanted=["take", action]: self.heard == wanted, what="the server hears it")
         error, sentence, _ = self.outcome([{**record, "confirms": True}, None], [resumed], word=("fail", None))
         self.assertEqual((error, sentence.split(": ")[-1]), (errno.EPROTONOSUPPORT, "upgrade it"))
+
+    def test_only_a_server_that_knows_it_hears_of_a_pause_in_release(self):
+        record, handed_back, resumed = {"record": {"value": b"x"}}, {"event": "HANDED_BACK"}, {"event": "RESUMED"}
+        older, newer = {"confirms": True}, {"confirms": True, "puts_off": True}
+        for scripts, heard in (
+                ([[record | newer, handed_back | newer]], ["unseen later"]),
+                ([[record | older, handed_back | older]], ["unseen"]),
+                ([[record, resumed]], ["unseen"]),
+                ([[record | older, None], [resumed | newer, handed_back | newer]], ["unseen", "resume", "unseen later"]),
+                ([[record | newer, None], [resumed | older, handed_back | older]], ["unseen later", "resume", "unseen"])):
+            error, sentence, _ = self.outcome(*scripts, word=("release_for", ctypes.c_uint64(1), b"why"))
+            until(lambda wanted=["take", *heard]: self.heard == wanted, what="the server hears it")
+            self.assertEqual((error, "without `release TIME`" in sentence),
+                             (0, False) if heard[-1] == "unseen later" else (errno.EPROTONOSUPPORT, True), heard)
 
     def test_refusals_and_malformed_answers(self):
         self.assertEqual(self.outcome([{"event": "REFUSED", "error": "ENOSPC"}])[0], errno.ENOSPC)

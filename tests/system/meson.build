@@ -98,6 +98,7 @@ timeouts = {
   'http_curl': 120,
   'cluster_admin': 180,
   'dashboard': 120,
+  'dashboard_waiting': 120,
   'recovery': 120,
   'receipts': 120,
   'slow_links': 180,
@@ -130,6 +131,7 @@ timeouts = {
   'grpc_locks': 120,
   'clog_mount_locks': 240,
   'jobs_network': 120,
+  'waiting_network': 120,
   'clog_readers': 120,
   'clog_exec': 120,
   'exec_input': 120,
@@ -163,7 +165,7 @@ timeouts = {
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
   'http_curl', 'kafka_clients']
-slow = ['refusals', 'kafka_failover', 'dashboard', 'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
+slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_waiting', 'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first

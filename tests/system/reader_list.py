@@ -15,11 +15,12 @@ from wait import until
 HTTP = "127.0.0.1:7480"
 MAIL = "/v1/logs/mail/readers/send"
 FIGURES = ("paused", "workers", "in_flight", "failing", "dead")
+LAST = ("age_ms", "waiting")
 
 
 class Info(ctypes.Structure):
     _fields_ = [("name", ctypes.c_char_p), ("offset", U64), ("keep", ctypes.c_int), ("paused", ctypes.c_int),
-                ("lag", U64), ("skipped", U64), *((name, ctypes.c_int64) for name in (*FIGURES[1:], "age_ms"))]
+                ("lag", U64), ("skipped", U64), *((name, ctypes.c_int64) for name in (*FIGURES[1:], *LAST))]
 
 
 class Listings(LogsTest):
@@ -63,15 +64,15 @@ class Listings(LogsTest):
                 *self.door.get("/v1/logs/mail/readers").json["readers"]]
         if b"san_" not in self.run_program(["nm", "-D", library]):  # Python cannot load a sanitizer
             rows.append(self.from_library(library))
-        self.assertEqual(list(rows[0]), ["name", "offset", "lag", "keep", "skipped", *FIGURES, "age_ms"])
+        self.assertEqual(list(rows[0]), ["name", "offset", "lag", "keep", "skipped", *FIGURES, *LAST])
         for row in rows:
-            self.assertEqual([row[name] for name in ("lag", *FIGURES)], [4, True, 1, 1, 1, 1])
+            self.assertEqual([row[name] for name in ("lag", *FIGURES, "waiting")], [4, True, 1, 1, 1, 1, 1])
             self.assertGreater(row["age_ms"], 0)
         self.assertRegex(self.clog("--log=mail", "reader", "list").decode(),
-                         r"^NAME     OFFSET        LAG  KEEP    SKIPPED  PAUSED WORKERS IN_FLIGHT FAILING +DEAD +AGE\n"
+                         r"^NAME     OFFSET        LAG  KEEP    SKIPPED  PAUSED WORKERS IN_FLIGHT FAILING +DEAD +AGE WAITING\n"
                          r"send          0          4  no            0  yes +1 +1 +1 +1 +\d+s\n$")
         metrics = read(self.member.path("status/metrics")).decode()
-        for name in ("paused", "workers", "in_flight_records", "failing_records", "dead_records"):
+        for name in ("paused", "workers", "in_flight_records", "failing_records", "waiting_records", "dead_records"):
             self.assertIn(f'\nclog_reader_{name}{{log="mail",reader="send"}} 1\n', metrics)
         self.assertIn('\nclog_reader_age_seconds{log="audit",reader="archive"} 0\n', metrics)
 

@@ -12,6 +12,7 @@ const readerTable = new Table({id: 'readers', thing: 'reader', length: 10, order
   figureColumn('Workers', 'workers'),
   figureColumn('In flight', 'in_flight'),
   {...figureColumn('Failing', 'failing'), alarm: true},
+  figureColumn('Waiting', 'waiting'),
   figureColumn('Dead', 'dead'),
   figureColumn('Skipped', 'skipped'),
 ]});
