@@ -373,7 +373,8 @@ struct clog_failing {
 	uint32_t attempts;  /* that have failed */
 	uint64_t next_ns;   /* from when it may come again, since 1970; 0: a worker has it */
 	const char *reason; /* that its worker last gave: one line of UTF-8; empty: not known */
-	const char *why;    /* "retry" after a failure, "release" if a worker has put it off, "due" for its header clog.due */
+	const char
+		*why; /* "retry" after a failure, "release" if a worker has put it off, "due" for its header clog.due */
 };
 /* As clog_list, for a reader's records that have failed and are not done, by offset. */
 int clog_reader_failing(struct clog_log *log, const char *name,

@@ -266,8 +266,8 @@ static int wake(struct remote *remote, struct words *words, const struct service
 		woken += command->woken_count;
 	}
 	const int status = words->json ? output_print(err, "{\"woken\":%" PRIu64 "}\n", woken)
-	                               : output_print(err, "woke %" PRIu64 " %srecord%s\n", woken,
-	                                              all ? "failed " : "", woken == 1 ? "" : "s");
+	                               : output_print(err, "woke %" PRIu64 " %srecord%s\n", woken, all ? "failed " : "",
+	                                              woken == 1 ? "" : "s");
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 

@@ -137,13 +137,13 @@ static int print_reader(const struct listing *listing, const struct service_log 
 	const struct service_activity activity = service_activity(listing->remote->service, reader);
 	char text[SERVICE_READER_TEXT_SIZE];
 	if (!listing->json)
-		return output_print(
-			err, ROW, listing->log_width, listing->all ? log->name : "", listing->name_width, reader->name,
-			number(reader->offset, CELL), number(service_reader_lag(log, reader), CELL),
-			reader->keep ? "yes" : "no", number(reader->skipped, CELL), reader->paused ? "yes" : "no",
-			figure(activity.workers, CELL), figure(activity.in_flight, CELL),
-			figure(activity.failing, CELL), figure(activity.dead, CELL), age(activity.age_ms, CELL),
-			figure(activity.waiting, CELL));
+		return output_print(err, ROW, listing->log_width, listing->all ? log->name : "", listing->name_width,
+		                    reader->name, number(reader->offset, CELL),
+		                    number(service_reader_lag(log, reader), CELL), reader->keep ? "yes" : "no",
+		                    number(reader->skipped, CELL), reader->paused ? "yes" : "no",
+		                    figure(activity.workers, CELL), figure(activity.in_flight, CELL),
+		                    figure(activity.failing, CELL), figure(activity.dead, CELL),
+		                    age(activity.age_ms, CELL), figure(activity.waiting, CELL));
 	service_reader_json(log, reader, &activity, text);
 	return listing->all ? output_print(err, "{\"log\":\"%s\",%s\n", log->name, text + 1)
 	                    : output_print(err, "%s\n", text);

@@ -56,8 +56,8 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 
 static struct service_activity activity_of(struct service *service, const struct service_reader *reader, bool surveyed)
 {
-	return (struct service_activity){SERVICE_NOT_KNOWN, 0, reader->failing, service_dead_letters(service, reader),
-	                                 2000, reader->waiting};
+	return (struct service_activity){
+		SERVICE_NOT_KNOWN, 0, reader->failing, service_dead_letters(service, reader), 2000, reader->waiting};
 }
 
 static void create(uint32_t count)

@@ -106,7 +106,8 @@ static void a_waiting_record_also_says_why(void **state)
 	assert_in_range(service_waiting_json(&row, text), 400, sizeof text - 1);
 	row = (struct service_failing){17, 1, 60 * SECOND_NS, "a \"limit\"", SERVICE_CAUSE_RELEASE};
 	service_waiting_print(&row, text);
-	assert_string_equal(text, "offset=17 attempts=1 next=1970-01-01T00:01:00Z why=release reason=\"a \\\"limit\\\"\"");
+	assert_string_equal(text,
+	                    "offset=17 attempts=1 next=1970-01-01T00:01:00Z why=release reason=\"a \\\"limit\\\"\"");
 	row = (struct service_failing){.offset = 3, .cause = SERVICE_CAUSE_DUE_AT};
 	service_waiting_json(&row, text);
 	assert_string_equal(text, "{\"offset\":3,\"attempts\":0,\"next\":null,\"why\":\"due\",\"reason\":\"\"}");

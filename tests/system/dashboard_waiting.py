@@ -10,6 +10,7 @@ from wait import until
 JSON = "application/json"
 TAB, ENTER = "\ue004", "\ue007"
 SEND = "/v1/logs/mail/readers/send"
+LATER = [{"name": "clog.due", "text": "30d"}]
 REASON = "<img src=x onerror=document.title='owned'> 429 from the shop"
 
 
@@ -36,7 +37,7 @@ class Waiting(DashboardTest):
 
     def test_jobs_are_shown_and_woken(self):
         self.append(3)
-        self.append(1, headers=[["clog.due", "30d"]])
+        self.append(1, headers=LATER)
         self.hand_back("release", pause_ms=600000, reason=REASON)
         self.hand_back("retry", reason="503")
         self.hand_back("retry")
@@ -64,7 +65,7 @@ class Waiting(DashboardTest):
         self.assertEqual(self.http.ask("POST", SEND + "/take?wait=0").status, 204)
 
     def test_many_scheduled_jobs_hide_no_failing_one(self):
-        self.append(1200, headers=[["clog.due", "30d"]])
+        self.append(1200, headers=LATER)
         self.append(1)
         self.hand_back("retry", reason="the last one")
         until(lambda: self.http.get(SEND).json["waiting"] == 1201, what="all are counted")

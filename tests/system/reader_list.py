@@ -70,7 +70,7 @@ class Listings(LogsTest):
             self.assertGreater(row["age_ms"], 0)
         self.assertRegex(self.clog("--log=mail", "reader", "list").decode(),
                          r"^NAME     OFFSET        LAG  KEEP    SKIPPED  PAUSED WORKERS IN_FLIGHT FAILING +DEAD +AGE WAITING\n"
-                         r"send          0          4  no            0  yes +1 +1 +1 +1 +\d+s\n$")
+                         r"send          0          4  no            0  yes +1 +1 +1 +1 +\d+s +1\n$")
         metrics = read(self.member.path("status/metrics")).decode()
         for name in ("paused", "workers", "in_flight_records", "failing_records", "waiting_records", "dead_records"):
             self.assertIn(f'\nclog_reader_{name}{{log="mail",reader="send"}} 1\n', metrics)
@@ -85,7 +85,7 @@ class Listings(LogsTest):
         self.assertEqual(self.door.ask("PUT", "/v1/acl", rules).status, 200)
         stranger = ["setpriv", f"--reuid={STRANGER}", f"--regid={STRANGER}", "--clear-groups"]
         shown = self.run_program([*stranger, clog(), *self.target, "reader", "list", "--all"]).decode()
-        self.assertRegex(shown, r"^LOG  NAME .*\nmail send .* yes +1 +1 +1 +\? +\d+s\n$")
+        self.assertRegex(shown, r"^LOG  NAME .*\nmail send .* yes +1 +1 +1 +\? +\d+s +1\n$")
         self.assertIsNone(json.loads(self.run_program([*stranger, "curl", "-s", HTTP + MAIL]))["dead"])
         self.assertNotIn("denied", self.member.told())
 
