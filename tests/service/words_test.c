@@ -23,6 +23,8 @@ static void words_are_read_with_their_arguments(void **state)
 		{"ok", {SERVICE_WORD_OK}},
 		{" working\r\n", {SERVICE_WORD_WORKING}},
 		{"release\n", {SERVICE_WORD_RELEASE}},
+		{"release 0", {SERVICE_WORD_RELEASE}},
+		{"release 10m a limit\n", {SERVICE_WORD_RELEASE, 600 * SECOND_NS, "a limit"}},
 		{"retry", {SERVICE_WORD_RETRY}},
 		{"retry later 503", {SERVICE_WORD_RETRY, 0, "503"}},
 		{"retry 0", {SERVICE_WORD_RETRY, 1}},
@@ -45,7 +47,7 @@ static void other_texts_are_refused_with_the_cause(void **state)
 	                                       {"okay", "a worker writes"},
 	                                       {"failed", "a worker writes"},
 	                                       {"ok 1", "follow the word ok"},
-	                                       {"release now", "word release"},
+	                                       {"release now", "such as 10m"},
 	                                       {"retry tomorrow", "such as 30s"},
 	                                       {"retry 503 from the shop", "such as 30s"}};
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
