@@ -30,6 +30,7 @@ cluster_sources = files(
   'peers/echo.c', 'peers/flow.c', 'peers/mend.c', 'peers/pace.c', 'peers/peer.c', 'peers/piece.c', 'peers/receive.c',
   'peers/announce.c', 'peers/refresh.c', 'peers/sender.c', 'peers/slow.c', 'peers/spacing.c', 'peers/validate.c',
   'queue/aside.c', 'queue/dispatch.c', 'queue/holders.c', 'queue/sessions.c', 'queue/settle.c', 'queue/take.c',
+  'queue/agenda.c', 'queue/intake.c', 'queue/slips.c', 'queue/timetable.c', 'queue/waiting.c', 'queue/brake.c',
   'queue/delay.c', 'queue/report.c', 'queue/retry.c', 'queue/ticket.c', 'queue/updates.c',
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
   'retention/age.c', 'retention/border.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',

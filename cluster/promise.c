@@ -96,7 +96,11 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	/* A recovery is appended while the member is stopped, and never asked for. */
 	if (control_decode(message->data, message->size, &control) != 0 || control.type == CONTROL_RECOVER)
 		return -EINVAL;
-	if (control.type == CONTROL_HOLDERS || control.type == CONTROL_FAILING) {
+	if (control.type == CONTROL_FAILING || control.type == CONTROL_WAITING) {
+		waiting_answer(cluster, promised->origin, promised->number, &control);
+		return VERDICT_ANSWERED;
+	}
+	if (control.type == CONTROL_HOLDERS) {
 		holders_answer(cluster, promised->origin, promised->number, &control);
 		return VERDICT_ANSWERED;
 	}

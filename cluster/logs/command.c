@@ -351,6 +351,8 @@ static int change_reader(struct cluster *cluster, const struct control *control,
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, control->reader);
 	if (row == NULL || row->reader.log != log->id)
 		return row == NULL && control->type == CONTROL_REMOVE_READER ? 0 : -EIDRM;
+	if (control->type == CONTROL_WAKE)
+		return waiting_wake(cluster, control, row, value);
 	if (control->offset > log->next_offset)
 		return REFUSAL_BAD_ARGUMENT;
 	if (control->type == CONTROL_SKIP)
@@ -448,6 +450,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	case CONTROL_MOVE_READER:
 	case CONTROL_READER_FLAG:
 	case CONTROL_SKIP:
+	case CONTROL_WAKE:
 		return change_reader(cluster, control, &row->log, value);
 	case CONTROL_DELIVERY:
 		return set_delivery(cluster, control, value);

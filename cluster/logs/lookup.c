@@ -39,7 +39,7 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 	}
 	if (kept->status != 0)
 		kept->until_ms = cluster_now(cluster) + LOOKUP_ERROR_MS;
-	if (status != 0 && of_record)
+	if (status != 0 && (of_record || read->kind == LOG_READ_RECORD))
 		reads_failed(cluster, read, status);
 	log_read_finish(read);
 	return kept;

@@ -16,7 +16,7 @@ struct machine;
 #define LOOKUP_ERROR_MS 1000u   /* and an error */
 
 struct lookup_question {
-	enum log_read_kind kind; /* STAT, LOCATE, FRAMES (for one frame) or STATE */
+	enum log_read_kind kind; /* STAT, RECORD, LOCATE, FRAMES (for one frame) or STATE */
 	bool viewed;
 	uint32_t log;
 	uint64_t number; /* the offset, the position or the entry */
@@ -25,7 +25,7 @@ struct lookup_question {
 struct lookup_answer {
 	struct log_record record;
 	uint64_t position; /* of a viewed record in its log's stream */
-	void *data;        /* of FRAMES and STATE; borrowed until the next lookup */
+	void *data;        /* of RECORD, FRAMES and STATE; borrowed until the next lookup */
 	size_t size;
 };
 
@@ -45,7 +45,7 @@ struct lookups {
 
 /* 0, VERDICT_WAIT, or the error of the read. A record that cannot be read is also reported for repair. */
 int lookup(struct cluster *cluster, struct lookup_question question, struct lookup_answer *answer);
-/* Looks up a log's record by its offset (STAT) or its position (LOCATE). 0, VERDICT_WAIT or -EIO. */
+/* Looks up a log's record by its offset (STAT, RECORD) or its position (LOCATE). 0, VERDICT_WAIT or -EIO. */
 int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
                   struct lookup_answer *answer);
 /* The machine at the log's base, or at the end of a sealed segment. The caller finishes it, also after an error. */

@@ -6,17 +6,15 @@
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define RETRY_MS 1000u
-#define COMPLAIN_MS 60000u /* between two events for one reader */
-
-static const char *log_name(const struct cluster *cluster, uint32_t id)
-{
-	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
-	return row == NULL ? "" : row->log.name;
-}
+#define COMPLAIN_MS 60000u  /* between two events for one reader */
+#define LETTERS_MAX 64U     /* of one queue in one turn */
+#define SPARE_TIMEOUTS 120U /* for which a trim waits for one job */
 
 /* ---- The entry ---- */
 
@@ -76,7 +74,97 @@ int aside_submit(struct cluster *cluster, struct log_frame *frame)
 	return rc;
 }
 
+/* ---- Jobs that retention would drop ---- */
+
+static bool can_save_jobs(const struct readers_row *row)
+{
+	return row->reader.delivery.attempts != 0 && !row->reader.keep &&
+	       (row->holder == 0 || row->holder == READERS_WORKERS);
+}
+
+/* Jobs below this offset are past their log's limits. */
+static uint64_t expired_end(const struct queue *queue, const struct readers_row *row)
+{
+	const struct catalog_row *log = queue->aside.end > queue->agenda.place
+	                                        ? catalog_row(&queue->cluster->machine.logs, queue->log)
+	                                        : NULL;
+	const bool holds = log != NULL && can_save_jobs(row) && log->log.retain_bytes == queue->aside.retain_bytes &&
+	                   log->log.retain_ns == queue->aside.retain_ns;
+	return holds ? queue->aside.end : 0;
+}
+
+bool aside_is_awaited(struct queue *queue, const struct readers_row *row)
+{
+	return timetable_rank(&queue->agenda.jobs, JOBS_LISTED, expired_end(queue, row)) > 0;
+}
+
+/* The first record below the offset that waits, or may turn out to; else that offset. */
+static uint64_t first_waiting(struct queue *queue, const struct readers_row *row, uint64_t offset)
+{
+	queue_refresh(queue);
+	queue_touch(queue);
+	if (!queue->agenda.loaded)
+		return queue->agenda.place;
+	const struct job *job = timetable_next(&queue->agenda.jobs, JOBS(LISTED), 0, 0);
+	if (!intake_knows(queue, offset))
+		offset = MAX(queue->agenda.records.offset, queue->agenda.place);
+	return job != NULL ? MIN(job->offset, offset) : offset;
+}
+
+uint64_t aside_spares(struct cluster *cluster, const struct service_log *log, uint64_t offset)
+{
+	const struct readers *readers = &cluster->machine.logs.readers;
+	const uint64_t now_ms = cluster_now(cluster);
+	const struct readers_row *row;
+	uint64_t spared = offset;
+	if (offset <= log->first_offset || room_is_filling(cluster) || service_log_refuses(log, 1) ||
+	    !queue_leads(cluster))
+		return offset;
+	for (uint32_t i = readers_first(readers, log->id); (row = readers_of_log(readers, i, log->id)) != NULL; i++) {
+		const bool concerned = row->reader.offset < offset && can_save_jobs(row) &&
+		                       agenda_is_wanted(cluster, row);
+		struct queue *queue = concerned ? queue_find(cluster, row->reader.id, row) : NULL;
+		if (queue == NULL)
+			continue;
+		const uint64_t first = first_waiting(queue, row, offset);
+		if (first != queue->aside.spared || first >= queue->aside.end)
+			queue->aside.since_ms = now_ms;
+		queue->aside.spared = first;
+		queue->aside.end = offset;
+		queue->aside.retain_bytes = log->retain_bytes;
+		queue->aside.retain_ns = log->retain_ns;
+		if (now_ms - queue->aside.since_ms < (uint64_t)SPARE_TIMEOUTS * cluster->election_ms)
+			spared = MIN(spared, first);
+	}
+	return spared;
+}
+
 /* ---- Setting a record aside ---- */
+
+/* The first job from an offset on that is spent or expired, and that no worker has. */
+static const struct job *next_to_go(struct queue *queue, const struct readers_row *row, uint64_t from)
+{
+	struct timetable *jobs = &queue->agenda.jobs;
+	const uint64_t end = expired_end(queue, row);
+	const struct job *job = from < end ? timetable_next(jobs, JOBS(LISTED), from, 0) : NULL;
+	while (job != NULL && job->offset < end && job->in_hand)
+		job = timetable_next(jobs, JOBS(LISTED), job->offset + 1, 0);
+	return job != NULL && job->offset < end ? job : timetable_next(jobs, JOBS(SPENT), from, 0);
+}
+
+/* 0, or VERDICT_WAIT. */
+static int find_reason(struct queue *queue, const struct job *job, char reason[SERVICE_FAILURE_SIZE])
+{
+	char last[SERVICE_FAILURE_SIZE], text[2 * SERVICE_FAILURE_SIZE];
+	int64_t due_ms;
+	const bool spent = (retry_sort(&queue->agenda.rule, job, &due_ms) & JOBS(SPENT)) != 0;
+	const int rc = agenda_reason(queue, job, spent ? reason : last);
+	if (rc != 0 || spent)
+		return rc;
+	snprintf(text, sizeof text, "retention removed the job while it waited%s%s", last[0] != '\0' ? ": " : "", last);
+	service_failure_copy(reason, text, strlen(text));
+	return 0;
+}
 
 /* In a compacted log a letter may replace another letter, but no value of a user. If in doubt it loses its key.
  * VERDICT_WAIT: the lookup may have missed a change. */
@@ -102,7 +190,7 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	struct cluster *cluster = ticket->queue->cluster;
 	struct log_frame *frame = NULL;
 	struct service_attributes attributes;
-	struct service_letter letter = {.log = log_name(cluster, row->reader.log),
+	struct service_letter letter = {.log = queue_log_name(cluster, row->reader.log),
 	                                .reader = row->reader.name,
 	                                .offset = ticket->offset,
 	                                .attempts = ticket->attempt,
@@ -111,6 +199,8 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	                                row->reader.delivery.dead_letter};
 	if (aside_must_wait(cluster))
 		return VERDICT_WAIT;
+	if (!marks_can_acknowledge(&cluster->machine.logs.readers, row, ticket->offset))
+		return -EOVERFLOW;
 	int rc = service_attributes_decode(&attributes, read->record.attributes);
 	if (rc == 0) {
 		service_letter_label(&attributes, &letter);
@@ -129,27 +219,51 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	return rc == VERDICT_NOT_LEADER ? VERDICT_WAIT : rc;
 }
 
-static void conclude(struct ticket *ticket, const struct readers_row *row, int status)
+/* Makes the letter of the record that was read. */
+static int set_aside(struct queue *queue, const struct readers_row *row, const struct job *job)
 {
-	struct queue *queue = ticket->queue;
+	char reason[SERVICE_FAILURE_SIZE];
+	const struct update record = {.offset = job->offset, .attempt = job->failures};
+	int rc = find_reason(queue, job, reason);
+	struct ticket *ticket = rc == 0 ? ticket_create(queue, &record) : NULL;
+	if (ticket == NULL)
+		return rc != 0 ? rc : -ENOMEM;
+	ticket->reason = reason[0] != '\0' ? strdup(reason) : NULL;
+	rc = propose(ticket, row, &queue->cluster->queues.dispatch.aside);
+	if (rc != 0) {
+		ticket_end(ticket, 0);
+		return rc;
+	}
+	ticket_move(ticket, TICKET_SET_ASIDE);
+	if (queue_ticket(queue, record.offset) != NULL)
+		ticket_end(queue_ticket(queue, record.offset), 0);
+	agenda_remove(queue, record.offset);
+	return 0;
+}
+
+/* status: of the read. False if the next job has to wait, too. */
+static bool conclude(struct queue *queue, const struct readers_row *row, const struct job *job, int status)
+{
 	struct cluster *cluster = queue->cluster;
-	const uint64_t now_ms = cluster_now(cluster);
-	ticket->attempt = marks_failures(row, ticket->offset);
+	const uint64_t now_ms = cluster_now(cluster), offset = job->offset;
+	if (marks_is_handled(row, offset)) {
+		agenda_remove(queue, offset);
+		return true;
+	}
 	if (status == 0)
-		status = propose(ticket, row, &cluster->queues.dispatch.aside);
-	if (status == 0)
-		ticket_move(ticket, TICKET_SET_ASIDE);
+		status = set_aside(queue, row, job);
 	if (status == 0 || status == VERDICT_WAIT)
-		return;
-	const uint64_t failed_ms = ticket->failed_ms; /* its pause still counts if the reader gets more attempts */
-	ticket_rest(ticket, RETRY_MS);
-	ticket->failed_ms = failed_ms;
-	if (now_ms < queue->complain_ms)
-		return;
-	queue->complain_ms = now_ms + COMPLAIN_MS;
-	observe_event(OBSERVE_WARNING, "dead_letter_failed", OBSERVE_TEXT("log", log_name(cluster, queue->log)),
-	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_NUMBER("offset", ticket->offset),
+		return status == 0;
+	queue->aside.from = status == -ENOSPC ? UINT64_MAX : offset + 1;
+	if (now_ms >= queue->aside.again_ms)
+		queue->aside.again_ms = now_ms + RETRY_MS;
+	if (now_ms < queue->aside.complain_ms)
+		return true;
+	queue->aside.complain_ms = now_ms + COMPLAIN_MS;
+	observe_event(OBSERVE_WARNING, "dead_letter_failed", OBSERVE_TEXT("log", queue_log_name(cluster, queue->log)),
+	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_NUMBER("offset", offset),
 	              OBSERVE_TEXT("error", strerror(-status)));
+	return true;
 }
 
 static void end_reads(struct cluster *cluster)
@@ -188,9 +302,12 @@ static void read_done(struct service_read *done, void *arg)
 	const bool leads = cluster->failure == 0 && queue_leads(cluster);
 	struct queue *queue = leads ? queue_find(cluster, dispatch->aside_reader, NULL) : NULL;
 	const struct readers_row *row = queue != NULL ? queue_refresh(queue) : NULL;
-	struct ticket *ticket = row != NULL ? queue_ticket(queue, read->offset) : NULL;
-	if (ticket != NULL && ticket->state == TICKET_RESTING && retry_is_exhausted(ticket, row) && !cluster->stopping)
-		conclude(ticket, row, read->status);
+	const struct job *job = row != NULL && queue->grant != 0 ? next_to_go(queue, row, read->offset) : NULL;
+	if (job != NULL && job->offset == read->offset && !cluster->stopping &&
+	    conclude(queue, row, job, read->status)) {
+		queue_touch(queue);
+		slips_publish(cluster, false);
+	}
 	end_reads(cluster);
 }
 
@@ -202,24 +319,37 @@ static bool waits_its_turn(const struct cluster *cluster, const struct readers_r
 	return rc == VERDICT_WAIT || (rc != 0 && offset != row->reader.offset);
 }
 
-void aside_begin(struct ticket *ticket)
+/* As conclude. */
+static bool begin(struct queue *queue, const struct readers_row *row, const struct job *job)
 {
-	struct cluster *cluster = ticket->queue->cluster;
+	struct cluster *cluster = queue->cluster;
 	struct dispatch *dispatch = &cluster->queues.dispatch;
-	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, ticket->queue->reader);
-	if (dispatch->aside_reader != 0 || cluster->failure != 0 || waits_its_turn(cluster, row, ticket->offset))
-		return;
-	dispatch->aside = (struct service_read){
-		.kind = SERVICE_RECORD, .log = ticket->queue->log, .offset = ticket->offset};
+	if (dispatch->aside_reader != 0 || cluster->failure != 0 || waits_its_turn(cluster, row, job->offset))
+		return false;
+	dispatch->aside = (struct service_read){.kind = SERVICE_RECORD, .log = queue->log, .offset = job->offset};
 	dispatch->aside_key = (struct service_read){.kind = SERVICE_KEY, .log = row->reader.delivery.dead_letter};
 	const int rc = service_read(&cluster->service, &dispatch->aside, read_done, cluster);
 	if (rc == SERVICE_PENDING || (rc == SERVICE_DONE && look_up_key(cluster))) {
 		dispatch->aside_reader = row->reader.id;
-		return;
+		return false;
 	}
-	conclude(ticket, row, rc == SERVICE_DONE ? dispatch->aside.status : rc);
+	const bool goes_on = conclude(queue, row, job, rc == SERVICE_DONE ? dispatch->aside.status : rc);
 	if (rc == SERVICE_DONE)
 		end_reads(cluster);
+	return goes_on;
+}
+
+void aside_advance(struct queue *queue, const struct readers_row *row)
+{
+	unsigned count = 0;
+	if (queue->aside.from != 0 && cluster_now(queue->cluster) >= queue->aside.again_ms)
+		queue->aside.from = 0;
+	for (const struct job *job; count < LETTERS_MAX && (job = next_to_go(queue, row, queue->aside.from)) != NULL;
+	     count++)
+		if (!begin(queue, row, job))
+			break;
+	if (count > 0)
+		slips_publish(queue->cluster, false);
 }
 
 void aside_done(const struct ticket *ticket)
@@ -228,9 +358,10 @@ void aside_done(const struct ticket *ticket)
 	const struct readers_row *row = readers_row(&cluster->logs.served.readers, ticket->queue->reader);
 	observe_add(OBSERVE_DEAD_LETTERS, 1);
 	if (row != NULL)
-		observe_event(OBSERVE_WARNING, "dead_letter", OBSERVE_TEXT("log", log_name(cluster, row->reader.log)),
+		observe_event(OBSERVE_WARNING, "dead_letter",
+		              OBSERVE_TEXT("log", queue_log_name(cluster, row->reader.log)),
 		              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_NUMBER("offset", ticket->offset),
 		              OBSERVE_NUMBER("attempts", ticket->attempt),
-		              OBSERVE_TEXT("dead_letter", log_name(cluster, row->reader.delivery.dead_letter)),
+		              OBSERVE_TEXT("dead_letter", queue_log_name(cluster, row->reader.delivery.dead_letter)),
 		              OBSERVE_TEXT("reason", ticket->reason != NULL ? ticket->reason : ""));
 }

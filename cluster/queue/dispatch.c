@@ -1,8 +1,9 @@
-/* A reader's lowest `in_flight` unhandled records go to its takes, in the order in which these came. retry.c says
- * which records do not count. */
+/* A reader's lowest `in_flight` unhandled records go to its takes, in the order in which these came. Jobs that
+ * wait in the timetable do not count, unless they are in JOBS_HOLDING. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 /* Why no more records go out. */
 enum halt {
@@ -52,26 +53,19 @@ bool dispatch_may_be_deposed(struct cluster *cluster)
 
 bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row)
 {
-	return !cluster->queues.dispatch.adopted && row->holder == READERS_WORKERS && row->grant != 0 &&
+	const struct dispatch *dispatch = &cluster->queues.dispatch;
+	const struct queue *queue = dispatch->slots != NULL ? dispatch->slots[row->reader.id % SERVICE_READER_SLOTS]
+	                                                    : NULL;
+	const bool unknown = queue != NULL && (queue->deferred > 0 ||
+	                                       (queue->unknown_ms != 0 && cluster_now(cluster) < queue->unknown_ms));
+	return (!dispatch->adopted || unknown) && row->holder == READERS_WORKERS && row->grant != 0 &&
 	       row->grant <= cluster->ready_entry && !MUTANT(NO_RECLAIM);
-}
-
-static uint64_t log_end(const struct queue *queue)
-{
-	const struct catalog_row *log = catalog_row(&queue->cluster->logs.served, queue->log);
-	return log == NULL ? 0 : log->log.next_offset;
-}
-
-/* The place; or the log's beginning, if a trim has passed the place while the reader did not belong to the workers. */
-static uint64_t first_kept(const struct queue *queue, const struct readers_row *row)
-{
-	const struct catalog_row *log = catalog_row(&queue->cluster->machine.logs, queue->log);
-	return log != NULL && log->log.first_offset > row->reader.offset ? log->log.first_offset : row->reader.offset;
 }
 
 static bool has_work(const struct queue *queue, const struct readers_row *row)
 {
-	return queue->counts[TICKET_WAITING] > 0 && !row->reader.paused && first_kept(queue, row) < log_end(queue);
+	return queue->counts[TICKET_WAITING] > 0 && !row->reader.paused &&
+	       queue_first_kept(queue, row) < queue_log_end(queue);
 }
 
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row)
@@ -89,13 +83,12 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 	if (now_ms >= queue->hold_ms) {
 		queue->patience_ms = timeouts_ms(cluster, DISPATCH_PATIENCE);
 		queue->turn_ms = queue->turn_ms > now_ms ? queue->turn_ms : now_ms;
-	} else if (now_ms > queue->turn_ms && now_ms - queue->turn_ms >= queue->patience_ms &&
-	           queue->count > queue->counts[TICKET_RESTING]) {
+	} else if (now_ms > queue->turn_ms && now_ms - queue->turn_ms >= queue->patience_ms && queue_busy(queue) > 0) {
 		queue->turn_ms = now_ms + queue->patience_ms;
 		queue->patience_ms *= 2;
 	}
 	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
-	return !dispatch_inherits(cluster, row) && queue->count == queue->counts[TICKET_RESTING] &&
+	return !dispatch_inherits(cluster, row) && queue_busy(queue) == 0 &&
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
 }
 
@@ -104,9 +97,9 @@ static enum halt acquire(struct queue *queue, const struct readers_row *row)
 {
 	struct cluster *cluster = queue->cluster;
 	const struct readers_place place = readers_swap((struct readers_place){
-		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, first_kept(queue, row)});
+		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, queue_first_kept(queue, row)});
 	const struct control control = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
-	if (!has_work(queue, row) ||
+	if (!(has_work(queue, row) || aside_is_awaited(queue, row)) ||
 	    (row->holder != 0 && row->holder != READERS_WORKERS && !lease_has_lapsed(cluster, row)))
 		return HALT_EMPTY;
 	if (settle_control(cluster, &control)) {
@@ -123,15 +116,22 @@ static uint32_t in_flight(const struct readers_row *row)
 	return row->reader.delivery.in_flight > 1 ? row->reader.delivery.in_flight : 1;
 }
 
-/* Gives the record to the take that has waited longest, whose ticket also gets the reason. */
-static void give(struct queue *queue, const struct readers_row *row, uint64_t offset, char *reason)
+/* Gives the record to the take that has waited longest, whose ticket also gets a reason that no slip has. */
+static void give(struct queue *queue, uint64_t offset, uint64_t now_ms)
 {
-	struct ticket *ticket = TAILQ_FIRST(&queue->waiting);
+	struct ticket *ticket = TAILQ_FIRST(&queue->waiting), *resting = queue_ticket(queue, offset);
 	struct cluster_host *host = queue->cluster->host;
-	const uint32_t failures = marks_failures(row, offset);
+	const struct job *job = timetable_find(&queue->agenda.jobs, offset);
+	const uint32_t failures = job != NULL ? job->failures : 0;
+	if (job == NULL || (failures == 0 && job->cause != JOB_RETURNED))
+		brake_note(queue, now_ms);
+	queue->job_went_last = job != NULL;
+	if (resting != NULL) {
+		ticket->reason = resting->reason;
+		resting->reason = NULL;
+		ticket_end(resting, 0);
+	}
 	ticket->offset = offset;
-	ticket->reason = reason;
-	queue->retry.went_last = failures > 0;
 	ticket->attempt = failures < UINT32_MAX ? failures + 1 : failures;
 	ticket->since_ns = host->time_ns(host);
 	ticket_move(ticket, TICKET_OUT);
@@ -144,108 +144,94 @@ static bool can_give(const struct queue *queue, const struct readers_row *row)
 	       queue->counts[TICKET_OUT] + queue->counts[TICKET_ORPHANED] < in_flight(row);
 }
 
-static uint32_t acked(const struct queue *queue)
+/* Whether the records that count as in flight leave room for that one. A failure counts until it is in the timetable,
+ * unless the reader's settings say that it will not. */
+static bool is_in_reach(struct queue *queue, const struct readers_row *row, uint64_t offset)
 {
-	return queue->counts[TICKET_ACKED] + queue->counts[TICKET_DEFERRED];
+	const bool failures_count = in_flight(row) == 1 || row->reader.delivery.retry_ns == 0;
+	return queue->counts[TICKET_OUT] + queue->counts[TICKET_ORPHANED] +
+	               (failures_count ? queue->counts[TICKET_FAILED] : 0) +
+	               timetable_rank(&queue->agenda.jobs, JOBS_HOLDING, offset) <
+	       in_flight(row);
 }
 
-/* The records that were handed back and are due come again, or are set aside. */
-static void give_again(struct queue *queue, const struct readers_row *row, uint64_t now_ms, bool gives)
+/* Gives out the job that has been due the longest; or the lowest that is due, while some job holds others back. */
+static bool give_job(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
-	const uint32_t limit = in_flight(row) + acked(queue) + retry_waiting(queue, row);
-	if (queue->counts[TICKET_RESTING] == 0 || now_ms < queue->due_ms)
-		return;
-	queue->due_ms = UINT64_MAX;
-	for (uint32_t i = 0; i < queue->count;) {
-		struct ticket *ticket = queue->window[i];
-		const uint64_t offset = ticket->offset;
-		const bool due = ticket->state == TICKET_RESTING && now_ms >= ticket->due_ms;
-		if (due && retry_is_exhausted(ticket, row)) {
-			aside_begin(ticket);
-			gives = gives && in_flight(row) > 1;
-		} else if (due && gives && i < limit && offset < queue->cursor && can_give(queue, row)) {
-			char *reason = ticket->reason;
-			ticket->reason = NULL;
-			ticket_end(ticket, 0);
-			give(queue, row, offset, reason);
-		}
-		/* A record that was set aside has left the window. */
-		if (i == queue->count || queue->window[i]->offset != offset)
-			continue;
-		ticket = queue->window[i];
-		if (ticket->state == TICKET_RESTING && ticket->due_ms < queue->due_ms)
-			queue->due_ms = ticket->due_ms;
-		i++;
-	}
+	struct timetable *jobs = &queue->agenda.jobs;
+	unsigned sets = JOBS(AGAIN) | JOBS(FRESH) | JOBS(HOLDING);
+	if (timetable_due_ms(jobs, sets) > (int64_t)now_ms)
+		return false;
+	if (timetable_due_ms(jobs, JOBS(FRESH)) <= (int64_t)now_ms && !brake_admits(queue, now_ms))
+		sets &= ~JOBS(FRESH);
+	const bool by_offset = timetable_count(jobs, JOBS_HOLDING) > 0;
+	const struct job *job = timetable_next(
+		jobs, sets, 0, MIN((int64_t)now_ms, by_offset ? INT64_MAX : timetable_due_ms(jobs, sets)));
+	if (job == NULL || (by_offset && job->offset >= queue->cursor) || !is_in_reach(queue, row, job->offset))
+		return false;
+	/* A redrive acknowledges records behind the queue's back. */
+	if (marks_is_handled(row, job->offset))
+		agenda_remove(queue, job->offset);
+	else
+		give(queue, job->offset, now_ms);
+	return true;
 }
 
-/* Moves the cursor to the next record that is neither handled nor in the window. Returns how many tickets are below
- * it. */
-static uint32_t seek(struct queue *queue, const struct readers_row *row)
+/* Gives out the record at the cursor: 0, -EAGAIN, or VERDICT_WAIT if a step is under way. */
+static int give_new(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
-	for (;; queue->cursor++) {
-		queue->cursor = marks_unhandled(row, queue->cursor, NULL);
-		const uint32_t i = queue_search(queue, queue->cursor);
-		if (i == queue->count || queue->window[i]->offset != queue->cursor)
-			return i;
-	}
+	if (queue->cursor >= queue_log_end(queue) || !is_in_reach(queue, row, queue->cursor) ||
+	    !brake_has_room(queue, row, now_ms))
+		return -EAGAIN;
+	if (!intake_knows(queue, queue->cursor + 1))
+		return agenda_has_room(queue) ? VERDICT_WAIT : -EAGAIN;
+	const int rc = brake_admits(queue, now_ms) ? delay_check(queue, row, now_ms) : -EAGAIN;
+	if (rc == 0)
+		give(queue, queue->cursor, now_ms);
+	return rc;
 }
 
-/* Whether whatever becomes of the record will find room among the marks. */
-static bool has_mark_room(const struct queue *queue, const struct readers_row *row)
+/* Jobs and new records take turns, or enough failing records would keep all workers busy for ever. */
+static enum halt give_all(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
-	const struct cluster *cluster = queue->cluster;
-	return queue->cursor == row->reader.offset ||
-	       (queue->count < 2 * SERVICE_IN_FLIGHT_MAX && marks_count(row) + queue->count < SERVICE_MARKS_MAX - 1 &&
-	        cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows < MARKS_SHARED_MAX);
-}
-
-static enum halt give_new(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
-{
-	const uint64_t end = log_end(queue);
 	while (can_give(queue, row)) {
-		const uint32_t count = seek(queue, row) + 1, limit = in_flight(row) + acked(queue);
-		const int rc = queue->cursor < end && has_mark_room(queue, row) ? delay_check(queue, row, now_ms)
-		                                                                : -EAGAIN;
-		if (rc != 0 || (count > limit && !retry_admits(queue, row, count - limit, now_ms)))
+		const bool found = intake_seek(queue, row, &queue->cursor), job_first = !queue->job_went_last;
+		if (job_first && give_job(queue, row, now_ms))
+			continue;
+		const int rc = found ? give_new(queue, row, now_ms) : VERDICT_WAIT;
+		if (rc != 0 && (job_first || !give_job(queue, row, now_ms)))
 			return rc == VERDICT_WAIT ? HALT_MOMENT : HALT_EMPTY;
-		give(queue, row, queue->cursor, NULL);
 	}
 	return HALT_EMPTY;
 }
 
-/* In order, a record waits until what has moved the place to it cannot be lost any more. */
+/* In order, a record waits until what has finished the one before it cannot be lost any more. */
 static bool awaits_order(const struct queue *queue, const struct readers_row *row)
 {
 	const struct readers_row *served = readers_row(&queue->cluster->logs.served.readers, queue->reader);
 	return in_flight(row) == 1 &&
-	       (acked(queue) > 0 || served == NULL || served->reader.offset != row->reader.offset);
+	       (queue->counts[TICKET_ACKED] + queue->counts[TICKET_DEFERRED] > 0 || served == NULL ||
+	        served->reader.offset != row->reader.offset || served->reader.handled != row->reader.handled);
 }
 
 static enum halt hand_out(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	struct cluster *cluster = queue->cluster;
-	if (cluster->stopping || cluster->machine.logs.lost)
+	if (cluster->stopping || cluster->machine.logs.lost || !intake_advance(queue, row))
 		return HALT_MOMENT;
 	if (queue->grant == 0)
 		return acquire(queue, row);
 	if (queue->grant > cluster->applied.entry || dispatch_inherits(cluster, row) ||
 	    !dispatch_is_confirmed(cluster, now_ms))
-		return row->reader.offset < log_end(queue) ? HALT_MOMENT : HALT_EMPTY;
+		return row->reader.offset < queue_log_end(queue) ? HALT_MOMENT : HALT_EMPTY;
 	if (queue->turn_ms == UINT64_MAX)
 		queue->turn_ms = now_ms + timeouts_ms(cluster, DISPATCH_TURN);
 	const bool yields = (now_ms < queue->hold_ms && now_ms >= queue->turn_ms) ||
 	                    (row->reader.paused && !MUTANT(PAUSED_IGNORED));
-	if (!retry_prepare(queue, row))
-		return HALT_MOMENT;
-	/* Retries and new records take turns, or enough failing records would keep all workers busy for ever. */
-	if (!yields && queue->retry.went_last && retry_waiting(queue, row) > 0)
-		give_new(queue, row, now_ms);
-	seek(queue, row);
-	give_again(queue, row, now_ms, !yields && !awaits_order(queue, row));
+	aside_advance(queue, row);
 	if (awaits_order(queue, row))
 		return HALT_MOMENT;
-	return yields ? HALT_EMPTY : give_new(queue, row, now_ms);
+	return yields ? HALT_EMPTY : give_all(queue, row, now_ms);
 }
 
 static void end_at_once(struct queue *queue)
@@ -263,19 +249,25 @@ static void serve(struct queue *queue, uint64_t now_ms)
 	struct cluster *cluster = queue->cluster;
 	const struct readers_row *row = queue_refresh(queue);
 	if (row == NULL && readers_row(&cluster->logs.served.readers, queue->reader) == NULL) {
+		const uint32_t reader = queue->reader, deferred = queue->deferred;
 		queue_destroy(queue, -EIDRM);
+		if (deferred > 0)
+			sessions_replay(cluster, reader);
 		return;
 	}
 	if (row != NULL && hand_out(queue, row, now_ms) == HALT_EMPTY)
 		end_at_once(queue);
 	if (row != NULL && queue->grant > cluster->applied.entry)
 		queue_touch(queue);
-	queue->idle = row != NULL && first_kept(queue, row) >= log_end(queue) && queue->at_once == 0;
+	queue->idle = row != NULL && queue_first_kept(queue, row) >= queue_log_end(queue) && queue->at_once == 0 &&
+	              row->agenda == 0 && queue->agenda.loaded;
 }
 
 void dispatch_follow(struct cluster *cluster, uint32_t reader)
 {
+	struct dispatch *dispatch = &cluster->queues.dispatch;
 	struct queue *queue = queue_find(cluster, reader, NULL);
+	dispatch->surveys = dispatch->term != 0 && cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
 	if (queue != NULL)
 		queue_touch(queue);
 }
@@ -284,15 +276,22 @@ void dispatch_skip(struct cluster *cluster, uint32_t reader, uint64_t offset)
 {
 	struct queue *queue = queue_leads(cluster) ? queue_find(cluster, reader, NULL) : NULL;
 	struct ticket *ticket = queue != NULL ? queue_ticket(queue, offset) : NULL;
-	if (ticket != NULL && !MUTANT(SKIP_KEEPS_TICKET))
+	if (queue == NULL || MUTANT(SKIP_KEEPS_TICKET))
+		return;
+	if (ticket != NULL)
 		ticket_end(ticket, -ECANCELED);
+	agenda_remove(queue, offset);
+	slips_publish(cluster, false);
 }
 
 void dispatch_resume(struct cluster *cluster)
 {
-	if (cluster->queues.dispatch.awaits_lookup)
-		queue_touch_all(cluster);
-	cluster->queues.dispatch.awaits_lookup = false;
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	if (!dispatch->awaits_lookup)
+		return;
+	dispatch->awaits_lookup = false;
+	queue_touch_all(cluster);
+	waiting_resume(cluster);
 }
 
 void dispatch_advance(struct cluster *cluster)
@@ -311,6 +310,11 @@ void dispatch_advance(struct cluster *cluster)
 		queue->touched = false;
 		serve(queue, now_ms);
 	}
+	if (dispatch->awaits_intake && cluster->failure == 0) {
+		dispatch->awaits_intake = false;
+		waiting_resume(cluster);
+		promise_resume(cluster);
+	}
 	sessions_send(cluster);
 }
 
@@ -318,16 +322,42 @@ void dispatch_advance(struct cluster *cluster)
 
 static void look_at_window(struct queue *queue, uint64_t now_ms)
 {
-	for (uint32_t i = 0; i < queue->count; i++) {
-		struct ticket *ticket = queue->window[i];
+	for (uint32_t i = queue->count; i > 0; i--) {
+		struct ticket *ticket = queue->window[i - 1];
 		const bool lapsed = ticket->state == TICKET_ORPHANED && now_ms >= ticket->due_ms;
 		if (lapsed && MUTANT(SILENCE_COUNTS))
 			ticket_move(ticket, TICKET_FAILED);
 		else if (lapsed && !MUTANT(ORPHANS_KEPT))
-			ticket_rest(ticket, 0);
+			ticket_rest(ticket, NULL);
 		else if (ticket->state == TICKET_DEFERRED)
 			ticket_move(ticket, TICKET_ACKED);
 	}
+	for (uint32_t i = 0; queue->counts[TICKET_RESTING] > SERVICE_LATE_MAX;) {
+		if (queue->window[i]->state == TICKET_RESTING)
+			ticket_end(queue->window[i], 0);
+		else
+			i++;
+	}
+}
+
+/* Creates the queues that are wanted without takes. */
+static void survey(struct cluster *cluster)
+{
+	const struct readers *readers = &cluster->machine.logs.readers;
+	cluster->queues.dispatch.surveys = false;
+	for (uint32_t i = 0; i < readers->count; i++)
+		if (agenda_is_wanted(cluster, readers->rows[i]) &&
+		    queue_find(cluster, readers->rows[i]->reader.id, readers->rows[i]) == NULL)
+			cluster->queues.dispatch.surveys = true;
+}
+
+static bool is_needed(const struct queue *queue, uint64_t now_ms)
+{
+	const struct readers_row *row = readers_row(&queue->cluster->machine.logs.readers, queue->reader);
+	const struct agenda *agenda = &queue->agenda;
+	return queue->tickets > 0 || queue->deferred > 0 || now_ms < MAX(queue->hold_ms, queue->unknown_ms) ||
+	       (row != NULL && (agenda->jobs.count > 0 || agenda->records.offset < agenda->wanted_end ||
+	                        agenda_is_wanted(queue->cluster, row)));
 }
 
 void dispatch_look(struct cluster *cluster)
@@ -336,13 +366,17 @@ void dispatch_look(struct cluster *cluster)
 	if (!queue_leads(cluster) || cluster->machine.logs.level < SERVICE_QUEUE_LEVEL)
 		return;
 	sessions_look(cluster);
+	if (cluster->queues.dispatch.surveys)
+		survey(cluster);
 	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all), *next; queue != NULL; queue = next) {
 		next = TAILQ_NEXT(queue, link);
-		if (queue->tickets == 0 && now_ms >= queue->hold_ms) {
+		if (!is_needed(queue, now_ms)) {
 			queue_destroy(queue, 0);
 		} else if (!queue->idle) {
 			look_at_window(queue, now_ms);
 			queue_touch(queue);
+			slips_revise(queue);
 		}
 	}
+	dispatch_resume(cluster);
 }

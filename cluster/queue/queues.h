@@ -3,9 +3,11 @@
  *   sessions.c   as leader: the updates from and to each member
  *   ticket.c     as leader: tickets, its memory of takes and records (ticket.h)
  *   dispatch.c   as leader: which take gets which record, and whose turn it is, the takes' or a hold's
- *   retry.c      as leader: the pauses after failed attempts                delay.c   and before the first one
- *   settle.c     the entries for acknowledgements and failed attempts      aside.c   and for dead letters
- *   holders.c    SERVICE_FIND_HOLDERS and SERVICE_FIND_FAILING
+ *   brake.c      as leader: when no new record goes out                     delay.c   a reader's delay=
+ *   agenda.c     as leader: the jobs that wait (agenda.h), in a timetable.c, with their times from retry.c
+ *   intake.c     reads them from the agenda and the log                     slips.c   writes the agenda
+ *   settle.c     the entries for acknowledgements and failed marks          aside.c   and for dead letters
+ *   holders.c    SERVICE_FIND_HOLDERS                                       waiting.c lists and wakes jobs
  *   crews.c      how many workers each reader has (crews.h)
  *
  * Who has which record is only in the leader's memory. The catalog has what workers have done (machine/marks.h), and
@@ -69,6 +71,7 @@ struct queue_session {
 	struct ticket **slots;         /* by the take's id modulo SERVICE_TAKES_MAX */
 	uint32_t count;
 	struct updates updates;
+	struct updates deferred; /* the member's, for queues whose agendas are being loaded */
 };
 
 /* The leader's side. It is emptied when the term ends. */
@@ -77,15 +80,20 @@ struct dispatch {
 	bool adopted;            /* the records that earlier leaders gave out are known, or their leases are over */
 	struct queue_session sessions[SERVICE_MEMBERS_MAX];
 	struct queue **slots; /* by reader modulo SERVICE_READER_SLOTS */
-	struct queue_list all, touched;
+	struct queue_list all, touched, revised;
 	struct ticket_list pending, proposed;    /* for the next entry; in one that is not applied */
-	uint32_t in_windows;                     /* tickets of all queues, each of which may need a mark */
+	uint32_t in_windows;                     /* busy tickets of all queues, each of which may need a mark */
+	uint32_t jobs;                           /* in the timetables of all queues */
 	uint64_t complain_ms;                    /* no event about a pause that is not stored before */
 	uint64_t full_ms;                        /* on a full disk no entry is made before */
 	uint64_t confirmed_ms;                   /* a majority has confirmed the term since then; 0: not yet */
 	uint64_t confirming_ms, confirming_term; /* of the question that is out; 0: none is */
 	struct service_command confirm;
-	bool awaits_lookup;        /* delay.c does, for some queue */
+	bool awaits_lookup;        /* some queue or listing does */
+	bool awaits_intake;        /* some listing or wake does */
+	bool surveys;              /* a reader without a queue may need one */
+	LIST_HEAD(, feed_read) reads;
+	struct listing *listings;
 	struct service_read aside; /* of a record that is to be set aside, */
 	struct service_read aside_key; /* and then of its key, in a compacted dead-letter log, */
 	uint32_t aside_reader;     /* for this reader; 0: there is none */
@@ -146,11 +154,24 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 /* As leader: makes an entry of the acknowledgements and failed attempts that have gathered. */
 void settle_propose(struct cluster *cluster);
 
+/* ---- aside.c ---- */
+
+/* As leader: retention is about to trim a log to the offset. Returns how far it may go now, which is less while jobs
+ * that wait below that offset become dead letters. */
+uint64_t aside_spares(struct cluster *cluster, const struct service_log *log, uint64_t offset);
+
+/* ---- waiting.c ---- */
+
+/* As leader: answers a CONTROL_WAITING or a CONTROL_FAILING, now or later; origin 0 is this member. */
+void waiting_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control);
+/* As leader: takes a CONTROL_WAKE. 0, a refusal, a verdict, or an error of proposing. */
+int waiting_wake(struct cluster *cluster, const struct control *control, const struct readers_row *row, uint64_t *value);
+
 /* ---- holders.c ---- */
 
-/* As leader: answers a CONTROL_HOLDERS or a CONTROL_FAILING; origin 0 is this member. */
+/* As leader: answers a CONTROL_HOLDERS; origin 0 is this member. */
 void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control);
-/* Copies the rows of that answer, if the message is one. False when they are invalid. */
+/* Copies the rows of that answer or of waiting_answer's, if the message is one. False when they are invalid. */
 bool holders_result(struct cluster *cluster, const struct message *message);
 
 #endif

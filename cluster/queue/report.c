@@ -46,10 +46,11 @@ static void deliver(struct cluster *cluster)
 static int status_of(const struct takes *takes, const struct take *take, int status)
 {
 	const bool was_ours = status == -EALREADY && !takes->lapsed && !take->late;
+	const bool releases = take->update.kind == UPDATE_UNSEEN && !update_puts_off(&take->update);
 	if (status == 0 && take->simplified)
 		return -EPROTONOSUPPORT;
 	if (take->state == TAKE_IN_DOUBT)
-		return status == 0 || was_ours || take->update.kind == UPDATE_UNSEEN ? 0 : -ETIMEDOUT;
+		return status == 0 || was_ours || releases ? 0 : -ETIMEDOUT;
 	return status == -EALREADY || (status == 0 && take->state != TAKE_CONFIRMING) ? -ECANCELED : status;
 }
 
@@ -140,7 +141,9 @@ static void begin_epoch(struct cluster *cluster)
 static void add_details(struct cluster *cluster, struct take *take, struct update *update)
 {
 	const struct peer *leader = peer_find(cluster, cluster->leader, false);
-	if (cluster->leader != cluster->identity.id && (leader == NULL || leader->level < SERVICE_JOBS_LEVEL)) {
+	const uint32_t needed = update_puts_off(update) ? SERVICE_AGENDA_LEVEL : SERVICE_JOBS_LEVEL;
+	if (cluster->leader != cluster->identity.id && cluster->logs.served.level < needed &&
+	    (leader == NULL || leader->level < needed)) {
 		take->simplified = update->pause_ns != 0;
 		return;
 	}

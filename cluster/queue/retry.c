@@ -1,154 +1,190 @@
-/* The pause after a failed attempt, and how far a reader may go on while records wait for theirs.
+/* When a job is due, and which sets it is in.
  *
- * The catalog has each record's count of failures and the pause that its worker asked for, but no time. A new leader
- * therefore begins every pause again: a retry may come late, and never early.
- *
- * When SERVICE_BRAKE_FAILURES records wait, the cause is likely an outage, and more records would only fail too. But those
- * that wait may do so for an hour after the outage has ended. So one new record goes out as a probe now and then, and
- * each success lets more follow. */
+ * A job's time_ms is on the clock of cluster_now, but for SERVICE_CAUSE_DUE_AT, where it is a time of day. After a
+ * failure without a pause of its own it is the time of that failure, so that a change of retry= applies to the pauses
+ * under way. Every conversion rounds up. */
 #include "cluster/queue/ticket.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #define MS_NS UINT64_C(1000000)
 #define FIRST_NS (100 * MS_NS) /* without retry= */
 #define MOST_NS (30000 * MS_NS)
-/* Above this, the marks that all readers share are left to records in flight. */
-#define WAITING_MARKS_MAX (MARKS_SHARED_MAX / 3 * 2)
+#define SKEW_MS 100 /* by which the time of day may leap unnoticed */
+
+static int64_t to_ms(uint64_t ns)
+{
+	return (int64_t)(ns / MS_NS + (ns % MS_NS != 0));
+}
+
+static uint64_t add_ms(uint64_t ns, int64_t ms)
+{
+	if (ms < 0)
+		return ns - MIN((uint64_t)-ms, ns / MS_NS) * MS_NS;
+	return ns + MIN((uint64_t)ms, (UINT64_MAX - ns) / MS_NS) * MS_NS;
+}
 
 /* ---- Pauses ---- */
 
-static bool is_last(const struct readers_row *row, uint32_t failures, uint64_t asked_ns)
+static bool has_readers_pause(const struct job *job)
 {
-	const uint32_t attempts = row->reader.delivery.attempts;
-	return attempts != 0 && (failures >= attempts || asked_ns == SERVICE_PAUSE_FINAL);
+	return job->cause == SERVICE_CAUSE_FAILURE || job->cause == SERVICE_CAUSE_FAIL;
 }
 
-bool retry_is_exhausted(const struct ticket *ticket, const struct readers_row *row)
+/* Up to a tenth of the pause, so that jobs that failed together come apart. It is the same at every leader. */
+static uint64_t jitter_ns(const struct job *job, uint64_t pause_ns)
 {
-	return is_last(row, marks_failures(row, ticket->offset), ticket->pause_ns);
+	uint64_t hash = (job->offset ^ (uint64_t)job->failures << 40) * UINT64_C(0x9e3779b97f4a7c15);
+	hash = (hash ^ hash >> 32) * UINT64_C(0x9e3779b97f4a7c15);
+	return (pause_ns / 10 >> 10) * (hash >> 54);
 }
 
-/* Rounded up, with 1 ms more for the part of the clock's current millisecond that has passed. */
-static uint64_t pause_ms(const struct readers_row *row, uint32_t failures, uint64_t asked_ns)
+static int64_t readers_pause_ms(const struct retry_rule *rule, const struct job *job)
 {
-	const struct service_delivery *delivery = &row->reader.delivery;
-	const uint64_t first_ns = delivery->retry_ns != 0 ? delivery->retry_ns : FIRST_NS;
-	const uint64_t most_ns = delivery->retry_ns != 0 ? delivery->retry_most_ns : MOST_NS;
-	const uint32_t doublings = failures - 1;
-	uint64_t pause_ns = doublings < 64 && first_ns <= most_ns >> doublings ? first_ns << doublings : most_ns;
-	if (asked_ns != 0 && asked_ns != SERVICE_PAUSE_FINAL)
-		pause_ns = asked_ns;
-	return is_last(row, failures, asked_ns) ? 0 : (pause_ns - 1) / MS_NS + 2;
+	const uint64_t first_ns = rule->first_ns != 0 ? rule->first_ns : FIRST_NS;
+	const uint64_t most_ns = rule->first_ns != 0 ? rule->most_ns : MOST_NS;
+	const uint32_t doublings = job->failures - 1;
+	const uint64_t pause_ns = doublings < 64 && first_ns <= most_ns >> doublings ? first_ns << doublings : most_ns;
+	return to_ms(pause_ns + (rule->first_ns != 0 ? jitter_ns(job, pause_ns) : 0));
 }
 
-/* Sets when a ticket that rests is due. */
-static void schedule(struct ticket *ticket, const struct readers_row *row, uint64_t failed_ms)
+static enum job_set set_of(const struct retry_rule *rule, const struct job *job)
 {
-	ticket->failed_ms = failed_ms;
-	ticket->due_ms = failed_ms + pause_ms(row, ticket->attempt, ticket->pause_ns);
-	ticket->queue->due_ms = MIN(ticket->queue->due_ms, ticket->due_ms);
+	const bool failed = has_readers_pause(job) || job->cause == SERVICE_CAUSE_RETRY;
+	if (!failed && job->cause != JOB_RETURNED)
+		return job->failures == 0 ? JOBS_FRESH : JOBS_AGAIN;
+	const bool lets_pass = rule->first_ns != 0 || job->cause == SERVICE_CAUSE_RETRY ||
+	                       (job->cause == SERVICE_CAUSE_FAIL && rule->attempts != 0);
+	return rule->ordered || !lets_pass ? JOBS_HOLDING : JOBS_AGAIN;
 }
 
-void retry_note(struct ticket *ticket, const struct update *update)
+unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms)
 {
-	const struct queue *queue = ticket->queue;
-	const struct readers_row *row = readers_row(&queue->cluster->machine.logs.readers, queue->reader);
-	const bool can_set_aside = row != NULL && row->reader.delivery.attempts != 0;
-	char reason[SERVICE_FAILURE_SIZE];
-	assert(ticket->state == TICKET_OUT);
-	ticket->pause_ns = update->pause_ns != SERVICE_PAUSE_FINAL || can_set_aside ? update->pause_ns : 0;
-	service_failure_copy(reason, update->reason, update->reason_size);
-	free(ticket->reason);
-	ticket->reason = reason[0] != '\0' ? strdup(reason) : NULL;
-}
-
-void retry_rest(struct ticket *ticket, const struct readers_row *row)
-{
-	ticket_rest(ticket, 0);
-	schedule(ticket, row, cluster_now(ticket->queue->cluster));
-}
-
-/* ---- Pauses that this leader has not begun ---- */
-
-/* The failure is older than this term, unless the reader has come back to its workers since. */
-static uint64_t restored_failure_ms(const struct cluster *cluster, const struct readers_row *row)
-{
-	const bool inherited = row->holder == READERS_WORKERS && row->grant != 0 && row->grant <= cluster->ready_entry;
-	return inherited ? cluster->queues.dispatch.since_ms : cluster_now(cluster);
-}
-
-/* The short default pauses do not begin again. */
-static bool pauses_again(const struct readers_row *row, const struct service_mark *mark)
-{
-	return (row->reader.delivery.retry_ns != 0 || mark->pause_ns != 0) && !MUTANT(PAUSE_FORGOTTEN);
-}
-
-uint64_t retry_restored_due_ms(const struct cluster *cluster, const struct readers_row *row,
-                               const struct service_mark *mark)
-{
-	return restored_failure_ms(cluster, row) +
-	       (pauses_again(row, mark) ? pause_ms(row, mark->failures, mark->pause_ns) : 0);
-}
-
-static bool restore(struct queue *queue, const struct readers_row *row)
-{
-	for (uint32_t i = 0; i < row->failed_count; i++) {
-		const struct marks_failure *failed = &row->failed[i];
-		const struct service_mark *mark = &(struct service_mark){failed->offset, 1, failed->failures,
-		                                                         failed->pause_ns};
-		if (mark->failures == 0 || queue_ticket(queue, mark->offset) != NULL)
-			continue;
-		const struct update record = {.offset = mark->offset, .attempt = mark->failures};
-		struct ticket *ticket = ticket_create(queue, &record);
-		if (ticket == NULL)
-			return false;
-		ticket->pause_ns = mark->pause_ns;
-		ticket_rest(ticket, 0);
-		if (pauses_again(row, mark))
-			schedule(ticket, row, restored_failure_ms(queue->cluster, row));
+	const struct retry_rule *rule = arg;
+	const bool listed = job->cause != JOB_RETURNED;
+	const bool stale = job->has_slip && rule->rewrite_end != 0 && (int32_t)(job->slip - rule->rewrite_end) < 0;
+	*due_ms = job->time_ms;
+	if (has_readers_pause(job))
+		*due_ms += readers_pause_ms(rule, job);
+	else if (job->cause == SERVICE_CAUSE_DUE_AT)
+		*due_ms -= rule->skew_ms;
+	unsigned sets = 1U << set_of(rule, job);
+	if (rule->attempts != 0 && (job->failures >= rule->attempts || job->cause == SERVICE_CAUSE_FAIL)) {
+		sets = (sets & JOBS(HOLDING)) | JOBS(SPENT);
+		*due_ms = INT64_MAX;
 	}
-	return true;
+	return (job->in_hand ? 0 : sets) | (listed ? JOBS(LISTED) : 0) | (job->failures > 0 ? JOBS(FAILED) : 0) |
+	       (job->has_slip ? JOBS(SLIPPED) : 0) | (stale || (listed && !job->saved) ? JOBS(UNSAVED) : 0) |
+	       (stale ? JOBS(STALE) : 0);
 }
 
-bool retry_prepare(struct queue *queue, const struct readers_row *row)
+void retry_follow(struct queue *queue, const struct readers_row *row)
 {
+	struct cluster *cluster = queue->cluster;
+	struct retry_rule *rule = &queue->agenda.rule;
 	const struct service_delivery *delivery = &row->reader.delivery;
-	const bool changed = delivery->retry_ns != queue->retry.first_ns ||
-	                     delivery->retry_most_ns != queue->retry.most_ns ||
-	                     delivery->attempts != queue->retry.attempts;
-	for (uint32_t i = 0; changed && i < queue->count; i++)
-		if (queue->window[i]->state == TICKET_RESTING && queue->window[i]->failed_ms != 0)
-			schedule(queue->window[i], row, queue->window[i]->failed_ms);
-	queue->retry.first_ns = delivery->retry_ns;
-	queue->retry.most_ns = delivery->retry_most_ns;
-	queue->retry.attempts = delivery->attempts;
-	queue->retry.restored = queue->retry.restored || restore(queue, row);
-	return queue->retry.restored;
+	const int64_t time_ms = (int64_t)(cluster->host->time_ns(cluster->host) / MS_NS);
+	const int64_t skew_ms = time_ms - (int64_t)cluster_now(cluster) - 1;
+	const bool leapt = llabs(skew_ms - rule->skew_ms) > SKEW_MS && (!cluster->clock.far || rule->skew_ms == 0);
+	if (!leapt && rule->first_ns == delivery->retry_ns && rule->most_ns == delivery->retry_most_ns &&
+	    rule->attempts == delivery->attempts && rule->ordered == (delivery->in_flight <= 1))
+		return;
+	rule->first_ns = delivery->retry_ns;
+	rule->most_ns = delivery->retry_most_ns;
+	rule->attempts = delivery->attempts;
+	rule->ordered = delivery->in_flight <= 1;
+	rule->skew_ms = leapt ? skew_ms : rule->skew_ms;
+	timetable_revise(&queue->agenda.jobs, NULL, NULL);
 }
 
-/* ---- Going on meanwhile ---- */
-
-uint32_t retry_waiting(const struct queue *queue, const struct readers_row *row)
-{
-	const struct service_delivery *delivery = &row->reader.delivery;
-	if (delivery->in_flight <= 1)
-		return 0;
-	return delivery->retry_ns != 0 ? queue->counts[TICKET_FAILED] + queue->counts[TICKET_RESTING]
-	                               : queue->retry.postponed;
-}
-
-bool retry_admits(struct queue *queue, const struct readers_row *row, uint32_t excess, uint64_t now_ms)
+uint64_t retry_due_ns(const struct queue *queue, const struct job *job)
 {
 	const struct cluster *cluster = queue->cluster;
-	const bool has_marks = cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows <
-	                       WAITING_MARKS_MAX;
-	const bool freely = has_marks && (excess <= SERVICE_BRAKE_FAILURES || queue->retry.credit > 0);
-	if (excess > retry_waiting(queue, row) || (!freely && now_ms < queue->retry.probe_ms))
+	const int64_t now_ms = (int64_t)cluster_now(cluster);
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	int64_t due_ms;
+	if ((retry_sort(&queue->agenda.rule, job, &due_ms) & JOBS(SPENT)) != 0 || due_ms <= now_ms)
+		return now_ns;
+	return job->cause == SERVICE_CAUSE_DUE_AT ? add_ms(0, job->time_ms) : add_ms(now_ns, due_ms - now_ms);
+}
+
+bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
+{
+	int64_t due_ms;
+	const unsigned sets = retry_sort(rule, job, &due_ms);
+	if (job->in_hand || (sets & JOBS(SPENT)) != 0 || due_ms <= (int64_t)now_ms)
 		return false;
-	queue->retry.credit -= queue->retry.credit > 0;
-	queue->retry.probe_ms = now_ms + SERVICE_PROBE_MS;
+	if (has_readers_pause(job))
+		job->cause = SERVICE_CAUSE_RETRY;
+	if (job->cause == SERVICE_CAUSE_DUE_AT)
+		job->cause = SERVICE_CAUSE_DUE;
+	job->time_ms = (int64_t)now_ms;
 	return true;
+}
+
+/* ---- Slips, marks and tickets ---- */
+
+/* A wait that began in the future, by a clock that was ahead, begins now. The 1 is for the part of the current
+ * millisecond that has passed. */
+struct job retry_job_of_slip(const struct cluster *cluster, const struct service_slip *slip)
+{
+	struct job job = {.offset = slip->offset, .failures = slip->failures, .cause = slip->cause};
+	if (slip->cause == SERVICE_CAUSE_DUE_AT) {
+		job.time_ms = to_ms(slip->since_ns + MIN(slip->pause_ns, UINT64_MAX - slip->since_ns));
+		return job;
+	}
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	const uint64_t passed_ns = MUTANT(PAUSE_FORGOTTEN) ? UINT64_MAX : now_ns - MIN(slip->since_ns, now_ns);
+	job.time_ms = (int64_t)cluster_now(cluster) + 1 - (int64_t)(passed_ns / MS_NS) +
+	              (has_readers_pause(&job) ? 0 : to_ms(slip->pause_ns));
+	return job;
+}
+
+struct service_slip retry_slip_of_job(const struct cluster *cluster, const struct job *job)
+{
+	const int64_t now_ms = (int64_t)cluster_now(cluster);
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	const uint64_t time_ns = job->cause == SERVICE_CAUSE_DUE_AT ? add_ms(0, job->time_ms)
+	                                                            : add_ms(now_ns, job->time_ms - now_ms);
+	const uint64_t since_ns = has_readers_pause(job) ? time_ns : MIN(time_ns, now_ns);
+	return (struct service_slip){job->offset, since_ns, time_ns - since_ns, job->failures,
+	                             (enum service_cause)job->cause};
+}
+
+static struct service_slip slip_of_failure(uint64_t offset, uint32_t failures, uint64_t pause_ns, uint64_t since_ns)
+{
+	if (pause_ns == 0 || pause_ns == SERVICE_PAUSE_FINAL)
+		return (struct service_slip){offset, since_ns, 0, failures,
+		                             pause_ns == 0 ? SERVICE_CAUSE_FAILURE : SERVICE_CAUSE_FAIL};
+	return (struct service_slip){offset, since_ns, pause_ns, failures, SERVICE_CAUSE_RETRY};
+}
+
+/* Where the time of the failure is not known, its pause begins again, unless it is the short default one. */
+struct job retry_job_of_mark(const struct queue *queue, const struct marks_failure *mark)
+{
+	const bool pauses_again = queue->agenda.rule.first_ns != 0 || mark->pause_ns != 0;
+	const uint64_t since_ns = mark->failed_ns == 0 && pauses_again ? UINT64_MAX : mark->failed_ns;
+	const struct service_slip slip = slip_of_failure(mark->offset, mark->failures, mark->pause_ns, since_ns);
+	return retry_job_of_slip(queue->cluster, &slip);
+}
+
+struct job retry_job_of_ticket(const struct ticket *ticket)
+{
+	const struct queue *queue = ticket->queue;
+	const struct job *known = timetable_find(&queue->agenda.jobs, ticket->offset);
+	struct service_slip slip = slip_of_failure(ticket->offset, ticket->attempt, ticket->pause_ns, UINT64_MAX);
+	if (ticket->puts_off) {
+		slip.cause = SERVICE_CAUSE_RELEASE;
+		slip.failures = known != NULL ? known->failures : 0;
+	}
+	struct job job = retry_job_of_slip(queue->cluster, &slip);
+	job.seen = true;
+	if (known == NULL)
+		return job;
+	job.has_slip = known->has_slip;
+	job.slip = known->slip;
+	if (ticket->puts_off && known->cause == SERVICE_CAUSE_RELEASE && known->time_ms > job.time_ms)
+		job.time_ms = known->time_ms;
+	return job;
 }

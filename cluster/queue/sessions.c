@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 /* ---- Tickets and their sessions ---- */
@@ -94,8 +95,53 @@ void sessions_promise(struct ticket *ticket)
 	ticket_move(promise, TICKET_PROPOSED);
 }
 
-static void end_epoch(struct queue_session *session)
+/* ---- Updates that wait for an agenda ---- */
+
+static bool has_takes(const struct queue_session *session)
 {
+	return session->count > 0 || session->deferred.bytes.size > 0;
+}
+
+static bool wants(const struct update *update)
+{
+	return update->kind == UPDATE_WANTS || update->kind == UPDATE_WANTS_NOW;
+}
+
+/* VERDICT_WAIT, or -ENOMEM. */
+static int defer(struct queue_session *session, struct queue *queue, const struct update *update)
+{
+	struct updates *deferred = &session->deferred;
+	const size_t size = deferred->bytes.size;
+	updates_add(deferred, update);
+	if (deferred->failed) {
+		deferred->bytes.size = size;
+		deferred->failed = false;
+		return -ENOMEM;
+	}
+	queue->deferred++;
+	return VERDICT_WAIT;
+}
+
+/* Their takes may have records until the lease is over. */
+static void drop_deferred(struct cluster *cluster, struct queue_session *session)
+{
+	const struct buffer *bytes = &session->deferred.bytes;
+	const uint64_t due_ms = silent_since(cluster, session) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	struct update update;
+	for (size_t position = 0; updates_next(bytes->data, bytes->size, &position, &update);) {
+		struct queue *queue = queue_find(cluster, update.reader, NULL);
+		if (queue == NULL)
+			continue;
+		queue->deferred--;
+		queue->unknown_ms = wants(&update) ? queue->unknown_ms : MAX(queue->unknown_ms, due_ms);
+	}
+	updates_finish(&session->deferred);
+}
+
+static void end_epoch(struct cluster *cluster, struct queue_session *session)
+{
+	if (session->deferred.bytes.size > 0)
+		drop_deferred(cluster, session);
 	for (uint32_t i = 0; session->count > 0 && i < SERVICE_TAKES_MAX; i++)
 		if (session->slots[i] != NULL)
 			orphan(session->slots[i]);
@@ -125,16 +171,24 @@ static int want(struct queue_session *session, struct queue *queue, const struct
 	return 0;
 }
 
-/* Whether the update's record can be one that an earlier leader gave out, and that nobody has had since. `restored`:
- * it has a ticket, but only from retry_prepare. */
-static bool is_adoptable(const struct queue *queue, const struct readers_row *row, const struct update *update,
-                         bool restored)
+/* Whether the update's record can be one that an earlier leader gave out, and that nobody has had since. */
+static bool is_adoptable(const struct queue *queue, const struct job *job, const struct update *update)
 {
 	const struct cluster *cluster = queue->cluster;
 	return update->status == 0 && queue->grant != 0 && queue->grant <= cluster->ready_entry &&
-	       (restored || update->offset >= queue->cursor) && update->attempt > marks_failures(row, update->offset) &&
-	       queue->count - retry_waiting(queue, row) < SERVICE_IN_FLIGHT_MAX + restored &&
+	       (job != NULL ? !job->seen && update->attempt > job->failures : update->offset >= queue->cursor) &&
+	       queue_busy(queue) < SERVICE_IN_FLIGHT_MAX &&
 	       readers_has_record(&cluster->machine.logs, queue->reader, update->offset);
+}
+
+/* Whether an entry has the take's word already, or has made it pointless. */
+static bool is_settled(const struct job *job, bool handled, const struct update *update)
+{
+	if (handled)
+		return update->kind == UPDATE_FAILED || update->kind == UPDATE_OK || update_puts_off(update);
+	if (job != NULL && update_puts_off(update))
+		return job->seen && job->saved && !job->in_hand && job->cause == SERVICE_CAUSE_RELEASE;
+	return job != NULL && update->kind == UPDATE_FAILED && job->failures >= update->attempt;
 }
 
 /* Gives a ticket to a take that has its token and attempt. Returns why not. */
@@ -143,7 +197,8 @@ static int resume(struct queue_session *session, struct ticket *ticket, const st
 	const bool acks = update->kind == UPDATE_OK;
 	const bool late = acks && !ticket->declined &&
 	                  (ticket->state == TICKET_FAILED || ticket->state == TICKET_RESTING);
-	const uint32_t repeated = acks ? TICKETS_ACKED : update->kind == UPDATE_FAILED ? STATE(TICKET_FAILED) : 0;
+	const bool same_word = ticket->puts_off ? update_puts_off(update) : update->kind == UPDATE_FAILED;
+	const uint32_t repeated = acks ? TICKETS_ACKED : same_word ? STATE(TICKET_FAILED) : 0;
 	if (!(late || STATE_IN(ticket->state, TICKETS_OUT | repeated)) || ticket->token != update->token ||
 	    ticket->attempt != update->attempt || (ticket->session != NULL && !acks && update->kind != UPDATE_HAS))
 		return -ECANCELED;
@@ -158,21 +213,17 @@ static int adopt(struct queue_session *session, struct queue *queue, const struc
                  const struct update *update)
 {
 	struct ticket *known = queue_ticket(queue, update->offset);
-	const bool fails = update->kind == UPDATE_FAILED, handled = marks_is_handled(row, update->offset);
-	/* An entry has the take's word already, or has made it pointless. */
-	const bool settled = handled ? fails || update->kind == UPDATE_OK
-	                             : fails && marks_failures(row, update->offset) >= update->attempt;
+	const struct job *job = timetable_find(&queue->agenda.jobs, update->offset);
+	const bool handled = marks_is_handled(row, update->offset), settled = is_settled(job, handled, update);
 	if (update->attempt == 0 || (update->grant != 0 && update->grant != queue->grant))
 		return -ECANCELED;
-	if (!settled && known != NULL && (known->token != 0 || known->state != TICKET_RESTING))
+	if (!settled && known != NULL)
 		return resume(session, known, update);
-	if (!settled && (handled || !is_adoptable(queue, row, update, known != NULL)))
+	if (!settled && (handled || !is_adoptable(queue, job, update)))
 		return -ECANCELED;
 	struct ticket *ticket = ticket_create(queue, update);
 	if (ticket == NULL)
 		return -ENOMEM;
-	if (!settled && known != NULL)
-		ticket_end(known, 0);
 	attach(session, ticket, update);
 	/* That entry may not be committed yet. */
 	ticket->status = settled ? -EALREADY : 0;
@@ -180,11 +231,11 @@ static int adopt(struct queue_session *session, struct queue *queue, const struc
 	return 0;
 }
 
-/* Finds or creates the ticket for the first update about a take in this epoch. Returns why there is none. */
+/* Finds or creates the ticket for the first update about a take in this epoch. Returns why there is none, or
+ * VERDICT_WAIT. */
 static int meet(struct cluster *cluster, struct queue_session *session, const struct update *update)
 {
 	const struct readers_row *served = readers_row(&cluster->logs.served.readers, update->reader);
-	const bool wants = update->kind == UPDATE_WANTS || update->kind == UPDATE_WANTS_NOW;
 	if (cluster->machine.logs.lost)
 		return -EUCLEAN;
 	if (served == NULL)
@@ -196,7 +247,30 @@ static int meet(struct cluster *cluster, struct queue_session *session, const st
 		return -ENOMEM;
 	const struct readers_row *row = queue_refresh(queue);
 	queue_touch(queue);
-	return wants ? want(session, queue, update) : row == NULL ? -ECANCELED : adopt(session, queue, row, update);
+	if (!queue->agenda.loaded)
+		return defer(session, queue, update);
+	if (wants(update))
+		return want(session, queue, update);
+	return row == NULL ? -ECANCELED : adopt(session, queue, row, update);
+}
+
+/* Takes a failure or a `release TIME`. */
+static void fail(struct ticket *ticket, const struct update *update)
+{
+	struct queue *queue = ticket->queue;
+	const struct readers_row *row = readers_row(&queue->cluster->machine.logs.readers, queue->reader);
+	const bool can_set_aside = row != NULL && row->reader.delivery.attempts != 0;
+	char reason[SERVICE_FAILURE_SIZE];
+	ticket->declined = !update->presumed;
+	ticket->puts_off = update_puts_off(update);
+	ticket->pause_ns = update->pause_ns != SERVICE_PAUSE_FINAL || can_set_aside ? update->pause_ns : 0;
+	service_failure_copy(reason, update->reason, update->reason_size);
+	free(ticket->reason);
+	ticket->reason = reason[0] != '\0' ? strdup(reason) : NULL;
+	queue->brake.failures += !ticket->puts_off && ticket->attempt == 1 && queue->brake.failures < UINT32_MAX;
+	if (MUTANT(RETRY_EARLY))
+		sessions_answer(ticket, 0);
+	ticket_move(ticket, TICKET_FAILED);
 }
 
 static void apply_update(struct cluster *cluster, struct queue_session *session, const struct update *update)
@@ -207,7 +281,8 @@ static void apply_update(struct cluster *cluster, struct queue_session *session,
 	const int rc = in_slot(session, update->id) == NULL ? meet(cluster, session, update) : 0;
 	ticket = in_slot(session, update->id);
 	if (ticket == NULL) {
-		tell_over(session, update->id, rc);
+		if (rc != VERDICT_WAIT)
+			tell_over(session, update->id, rc);
 	} else if (ticket->state == TICKET_WAITING && update->kind == UPDATE_UNSEEN) {
 		ticket_end(ticket, 0);
 	} else if (ticket->state != TICKET_OUT) {
@@ -216,20 +291,38 @@ static void apply_update(struct cluster *cluster, struct queue_session *session,
 		sessions_give(ticket);
 	} else if (update->kind == UPDATE_OK) {
 		ticket_move(ticket, TICKET_ACKED);
-		ticket->queue->retry.credit = ticket->queue->counts[TICKET_WAITING] + 1;
+		ticket->queue->brake.failures = 0;
 		queue_touch(ticket->queue);
 		if (MUTANT(OK_EARLY))
 			sessions_answer(ticket, 0);
-	} else if (update->kind == UPDATE_FAILED) {
-		ticket->declined = !update->presumed;
-		retry_note(ticket, update);
-		if (MUTANT(RETRY_EARLY))
-			sessions_answer(ticket, 0);
-		ticket_move(ticket, TICKET_FAILED);
+	} else if (update->kind == UPDATE_FAILED || update_puts_off(update)) {
+		fail(ticket, update);
 	} else if (update->kind == UPDATE_UNSEEN) {
 		ticket->declined = !update->presumed;
 		sessions_answer(ticket, 0);
-		ticket_rest(ticket, 0);
+		ticket_rest(ticket, NULL);
+	}
+}
+
+void sessions_replay(struct cluster *cluster, uint32_t reader)
+{
+	struct update update;
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
+		struct buffer *bytes = &session->deferred.bytes;
+		/* The updates for other readers move up, and so need no memory. */
+		size_t kept = sizeof(struct updates_head);
+		for (size_t position = 0, end = 0; updates_next(bytes->data, bytes->size, &position, &update);
+		     end = position) {
+			if (update.reader == reader) {
+				apply_update(cluster, session, &update);
+				continue;
+			}
+			memmove((char *)bytes->data + kept, (char *)bytes->data + sizeof(struct updates_head) + end,
+			        position - end);
+			kept += position - end;
+		}
+		bytes->size = kept > sizeof(struct updates_head) ? kept : 0;
 	}
 }
 
@@ -238,12 +331,12 @@ static void take_back_unseen(struct cluster *cluster, const struct queue_session
 {
 	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all); queue != NULL;
 	     queue = TAILQ_NEXT(queue, link))
-		for (uint32_t i = 0; i < queue->count; i++) {
-			struct ticket *ticket = queue->window[i];
+		for (uint32_t i = queue->count; i > 0; i--) {
+			struct ticket *ticket = queue->window[i - 1];
 			/* The upper half of an epoch counts the member's starts. */
 			if (ticket->state == TICKET_ORPHANED && ticket->member == session->member &&
 			    ticket->epoch >> 32 == session->epoch >> 32)
-				ticket_rest(ticket, 0);
+				ticket_rest(ticket, NULL);
 		}
 }
 
@@ -263,7 +356,7 @@ static struct queue_session *session_of(struct cluster *cluster, uint64_t member
 	}
 	if (vacant == NULL)
 		return NULL;
-	end_epoch(vacant);
+	end_epoch(cluster, vacant);
 	vacant->member = member;
 	vacant->complete = false;
 	return vacant;
@@ -321,7 +414,7 @@ void sessions_receive(struct cluster *cluster, const struct message *message, co
 	if (session == NULL || message->round == 0 || message->round < session->epoch)
 		return;
 	if (message->round != session->epoch || head->number != session->received + 1)
-		end_epoch(session);
+		end_epoch(cluster, session);
 	if (head->number != session->received + 1) {
 		send_to(cluster, session, message->round, 0);
 		return;
@@ -347,8 +440,8 @@ void sessions_send(struct cluster *cluster)
 		if (!answers && !session->owed)
 			continue;
 		/* A leader that may be deposed renews no lease. */
-		session->owed = session->count > 0 && !dispatch_is_confirmed(cluster, cluster_now(cluster));
-		if (!session->owed && session->count > 0)
+		session->owed = has_takes(session) && !dispatch_is_confirmed(cluster, cluster_now(cluster));
+		if (!session->owed && has_takes(session))
 			session->renewed_ms = session->stamp_ms;
 		if (answers || !session->owed)
 			send_to(cluster, session, session->epoch, ++session->sent);
@@ -360,9 +453,9 @@ void sessions_look(struct cluster *cluster)
 	const uint64_t now_ms = cluster_now(cluster);
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
-		if (session->count > 0 &&
+		if (has_takes(session) &&
 		    now_ms >= silent_since(cluster, session) + (uint64_t)DISPATCH_SILENT * cluster->election_ms)
-			end_epoch(session);
+			end_epoch(cluster, session);
 	}
 	check_adopted(cluster);
 }

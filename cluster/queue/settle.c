@@ -1,5 +1,5 @@
 /* Acknowledgements and failed attempts gather while a round is on its way to disk, as appends do, and make one
- * entry. */
+ * entry of marks and one of slips. */
 #include "cluster/queue/ticket.h"
 
 #include "base/observe/observe.h"
@@ -37,8 +37,9 @@ static void proposed(struct cluster *cluster, struct ticket *ticket)
 		ticket_move(ticket, marks_is_handled(row, ticket->offset) ? TICKET_PROPOSED : TICKET_DEFERRED);
 		return;
 	}
+	const struct job job = retry_job_of_ticket(ticket);
 	sessions_promise(ticket);
-	retry_rest(ticket, row);
+	ticket_rest(ticket, &job);
 }
 
 /* Drops the pending tickets that entries have overtaken. */
@@ -55,7 +56,7 @@ static void refresh_pending(struct dispatch *dispatch)
 		const bool removed = queue_refresh(queue) == NULL;
 		if (removed && ticket->state == TICKET_FAILED) {
 			sessions_answer(ticket, -ECANCELED);
-			ticket_rest(ticket, 0);
+			ticket_rest(ticket, NULL);
 		} else if (removed) {
 			ticket_move(ticket, TICKET_DEFERRED);
 		} else if (queue->count == count) {
@@ -64,18 +65,19 @@ static void refresh_pending(struct dispatch *dispatch)
 	}
 }
 
-/* Whether the entry is to have the workers' pauses. The first one raises the level; while a member prevents that, they
- * stay in this leader's memory. */
-static bool stores_pauses(struct cluster *cluster)
+/* Raises the level for the workers' pauses, if there are any. While a member prevents that, they stay in this leader's
+ * memory. True if the cluster can store them. */
+static bool stores_pauses(struct cluster *cluster, bool puts_off)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	const struct ticket *ticket = TAILQ_FIRST(&dispatch->pending);
 	uint64_t old_member = 0;
-	while (ticket != NULL && (ticket->state != TICKET_FAILED || ticket->pause_ns == 0))
+	while (ticket != NULL &&
+	       (ticket->state != TICKET_FAILED || ticket->pause_ns == 0 || ticket->puts_off != puts_off))
 		ticket = TAILQ_NEXT(ticket, link);
 	if (ticket == NULL || MUTANT(PAUSE_NOT_STORED))
 		return false;
-	const int rc = command_prepare(cluster, SERVICE_JOBS_LEVEL, &old_member);
+	const int rc = command_prepare(cluster, puts_off ? SERVICE_AGENDA_LEVEL : SERVICE_JOBS_LEVEL, &old_member);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
 		cluster_check(cluster, rc, "an entry could not be proposed");
 	if (rc == -EPROTONOSUPPORT && cluster_now(cluster) >= dispatch->complain_ms) {
@@ -85,15 +87,27 @@ static bool stores_pauses(struct cluster *cluster)
 	return rc == 0;
 }
 
-void settle_propose(struct cluster *cluster)
+/* No mark can say `release TIME`. Without a slip only this leader remembers it, and the worker learns that. */
+static void put_off_unsaved(struct cluster *cluster)
+{
+	const int status = cluster->machine.logs.level < SERVICE_AGENDA_LEVEL ? -EPROTONOSUPPORT : -ENOSPC;
+	for (struct ticket *ticket = TAILQ_FIRST(&cluster->queues.dispatch.pending), *next; ticket != NULL;
+	     ticket = next) {
+		next = TAILQ_NEXT(ticket, link);
+		if (ticket->state != TICKET_FAILED || !ticket->puts_off)
+			continue;
+		const struct job job = retry_job_of_ticket(ticket);
+		sessions_answer(ticket, cluster->failure == 0 ? status : -ETIMEDOUT);
+		ticket_rest(ticket, &job);
+	}
+}
+
+static void propose_marks(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
-	if (TAILQ_EMPTY(&dispatch->pending) || !queue_leads(cluster) || cluster->machine.logs.lost)
-		return;
 	unsigned char rows[SERVICE_VALUE_SIZE_MAX];
 	size_t count = 0;
-	refresh_pending(dispatch);
-	const bool pauses = stores_pauses(cluster);
+	const bool pauses = stores_pauses(cluster, false);
 	const size_t size = pauses ? CONTROL_OUTCOME_SIZE : CONTROL_MARK_SIZE;
 	for (const struct ticket *ticket = TAILQ_FIRST(&dispatch->pending);
 	     ticket != NULL && count < sizeof rows / size && cluster->failure == 0; ticket = TAILQ_NEXT(ticket, link)) {
@@ -109,6 +123,25 @@ void settle_propose(struct cluster *cluster)
 		return;
 	for (; count > 0; count--)
 		proposed(cluster, TAILQ_FIRST(&dispatch->pending));
+}
+
+void settle_propose(struct cluster *cluster)
+{
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	const uint64_t before = cluster->machine.entry;
+	if ((TAILQ_EMPTY(&dispatch->pending) && TAILQ_EMPTY(&dispatch->revised)) || !queue_leads(cluster) ||
+	    cluster->machine.logs.lost)
+		return;
+	refresh_pending(dispatch);
+	stores_pauses(cluster, true);
+	slips_save_failures(cluster);
+	put_off_unsaved(cluster);
+	propose_marks(cluster);
+	slips_publish(cluster, true);
+	/* A worker that has its answer finds the reader's figures up to date. */
+	for (struct ticket *ticket = TAILQ_LAST(&dispatch->proposed, ticket_list);
+	     ticket != NULL && ticket->entry > before; ticket = TAILQ_PREV(ticket, ticket_list, link))
+		ticket->entry = cluster->machine.entry;
 }
 
 void settle_answer(struct cluster *cluster)

@@ -26,6 +26,7 @@ void queues_init(struct cluster *cluster)
 	TAILQ_INIT(&queues->takes.arriving);
 	TAILQ_INIT(&queues->dispatch.all);
 	TAILQ_INIT(&queues->dispatch.touched);
+	TAILQ_INIT(&queues->dispatch.revised);
 	TAILQ_INIT(&queues->dispatch.pending);
 	TAILQ_INIT(&queues->dispatch.proposed);
 }
@@ -350,7 +351,7 @@ void queues_look(struct cluster *cluster)
 bool queues_busy(const struct cluster *cluster)
 {
 	const struct queues *queues = &cluster->queues;
-	return queues->takes.count > 0 || !TAILQ_EMPTY(&queues->dispatch.all) ||
+	return queues->takes.count > 0 || !TAILQ_EMPTY(&queues->dispatch.all) || queues->dispatch.surveys ||
 	       (cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL && !queues->dispatch.adopted);
 }
 
@@ -358,6 +359,7 @@ void queues_finish(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
 	queue_destroy_all(cluster);
+	intake_finish(cluster);
 	for (struct take *take = TAILQ_FIRST(&takes->all), *next; take != NULL; take = next) {
 		next = TAILQ_NEXT(take, link);
 		free(take);

@@ -6,14 +6,15 @@
 
 /* ---- Tickets ---- */
 
-#define IN_WINDOW (TICKETS_OUT | TICKETS_ACKED | STATE(TICKET_FAILED) | STATE(TICKET_RESTING))
+#define BUSY (TICKETS_OUT | TICKETS_ACKED | STATE(TICKET_FAILED))
+#define IN_WINDOW (BUSY | STATE(TICKET_RESTING))
 #define WITH_TAKE (STATE(TICKET_WAITING) | STATE(TICKET_OUT))
-#define BETWEEN_ATTEMPTS (STATE(TICKET_FAILED) | STATE(TICKET_RESTING))
 #define WITHOUT_TAKE (STATE(TICKET_ORPHANED) | STATE(TICKET_RESTING) | STATE(TICKET_SET_ASIDE))
 #define END STATE(TICKET_ENDED)
 
 static const uint32_t moves[TICKET_STATES] = {
-	[TICKET_NEW] = STATE(TICKET_WAITING) | STATE(TICKET_OUT) | STATE(TICKET_PROPOSED) | STATE(TICKET_RESTING),
+	[TICKET_NEW] = STATE(TICKET_WAITING) | STATE(TICKET_OUT) | STATE(TICKET_PROPOSED) | STATE(TICKET_SET_ASIDE) |
+                       END,
 	[TICKET_WAITING] = STATE(TICKET_OUT) | END,
 	[TICKET_OUT] = STATE(TICKET_ACKED) | STATE(TICKET_FAILED) | STATE(TICKET_RESTING) | STATE(TICKET_ORPHANED) |
                        END,
@@ -21,7 +22,7 @@ static const uint32_t moves[TICKET_STATES] = {
 	[TICKET_ACKED] = STATE(TICKET_PROPOSED) | STATE(TICKET_DEFERRED) | END,
 	[TICKET_DEFERRED] = STATE(TICKET_ACKED) | END,
 	[TICKET_FAILED] = STATE(TICKET_RESTING) | STATE(TICKET_OUT) | END,
-	[TICKET_RESTING] = STATE(TICKET_SET_ASIDE) | STATE(TICKET_RESTING) | STATE(TICKET_OUT) | END,
+	[TICKET_RESTING] = STATE(TICKET_OUT) | END,
 	[TICKET_PROPOSED] = END,
 	[TICKET_SET_ASIDE] = END,
 };
@@ -63,12 +64,21 @@ static void update_window(struct queue *queue, struct ticket *ticket)
 		assert(i == queue->count || queue->window[i]->offset != ticket->offset); /* no record is out twice */
 		memmove(queue->window + i + 1, queue->window + i, (queue->count++ - i) * sizeof(struct ticket *));
 		queue->window[i] = ticket;
-		queue->cluster->queues.dispatch.in_windows++;
 	} else {
 		assert(i < queue->count && queue->window[i] == ticket);
 		memmove(queue->window + i, queue->window + i + 1, (--queue->count - i) * sizeof(struct ticket *));
-		queue->cluster->queues.dispatch.in_windows--;
 	}
+}
+
+/* The ticket has got its record, or has it no longer. */
+static void update_job(struct queue *queue, const struct ticket *ticket)
+{
+	const bool busy = STATE_IN(ticket->state, BUSY);
+	queue->cluster->queues.dispatch.in_windows += busy ? 1 : UINT32_MAX;
+	if (ticket->state == TICKET_PROPOSED)
+		agenda_remove(queue, ticket->offset);
+	else
+		agenda_note_hand(queue, ticket->offset, busy);
 }
 
 void ticket_move(struct ticket *ticket, enum ticket_state next)
@@ -85,8 +95,8 @@ void ticket_move(struct ticket *ticket, enum ticket_state next)
 	queue->counts[next]++;
 	if (ticket->at_once)
 		queue->at_once += (next == TICKET_WAITING) - (last == TICKET_WAITING);
-	if (ticket->pause_ns != 0)
-		queue->retry.postponed += STATE_IN(next, BETWEEN_ATTEMPTS) - STATE_IN(last, BETWEEN_ATTEMPTS);
+	if (STATE_IN(last, BUSY) != STATE_IN(next, BUSY))
+		update_job(queue, ticket);
 	if (STATE_IN(last, IN_WINDOW) != STATE_IN(next, IN_WINDOW))
 		update_window(queue, ticket);
 	if (next == TICKET_PROPOSED || next == TICKET_SET_ASIDE)
@@ -94,7 +104,7 @@ void ticket_move(struct ticket *ticket, enum ticket_state next)
 	assert(!STATE_IN(next, ticket->session == NULL ? WITH_TAKE : WITHOUT_TAKE));
 	assert(ticket->session == NULL || ticket->session->slots[ticket->id % SERVICE_TAKES_MAX] == ticket);
 	assert(!STATE_IN(next, IN_WINDOW) || queue->grant != 0);
-	assert(queue->retry.postponed <= queue->counts[TICKET_FAILED] + queue->counts[TICKET_RESTING]);
+	assert(!STATE_IN(next, IN_WINDOW) || queue->agenda.loaded);
 	/* An entry would read a failure of attempt 0 as an acknowledgement. */
 	assert(!STATE_IN(next, TICKETS_OUT | STATE(TICKET_FAILED)) || ticket->attempt != 0);
 }
@@ -125,14 +135,20 @@ struct ticket *ticket_create(struct queue *queue, const struct update *update)
 	return ticket;
 }
 
-void ticket_rest(struct ticket *ticket, uint64_t delay_ms)
+void ticket_rest(struct ticket *ticket, const struct job *job)
 {
 	struct queue *queue = ticket->queue;
+	const struct job returned = {.offset = ticket->offset,
+	                             .time_ms = (int64_t)cluster_now(queue->cluster),
+	                             .cause = JOB_RETURNED,
+	                             .seen = true};
 	ticket_move(ticket, TICKET_RESTING);
-	ticket->due_ms = cluster_now(queue->cluster) + delay_ms;
-	ticket->failed_ms = 0;
-	if (ticket->due_ms < queue->due_ms)
-		queue->due_ms = ticket->due_ms;
+	const struct job *known = timetable_find(&queue->agenda.jobs, ticket->offset);
+	const bool saved = job != NULL ? job->saved : known != NULL && known->saved;
+	if (job != NULL || known == NULL)
+		agenda_put(queue, job != NULL ? job : &returned);
+	if (ticket->declined && (saved || ticket->reason == NULL))
+		ticket_end(ticket, 0);
 	queue_touch(queue);
 }
 
@@ -146,6 +162,42 @@ void ticket_end(struct ticket *ticket, int status)
 }
 
 /* ---- Queues ---- */
+
+uint64_t queue_first_kept(const struct queue *queue, const struct readers_row *row)
+{
+	const struct catalog_row *log = catalog_row(&queue->cluster->machine.logs, queue->log);
+	return log != NULL && log->log.first_offset > row->reader.offset ? log->log.first_offset : row->reader.offset;
+}
+
+uint64_t queue_log_end(const struct queue *queue)
+{
+	const struct catalog_row *log = catalog_row(&queue->cluster->logs.served, queue->log);
+	return log == NULL ? 0 : log->log.next_offset;
+}
+
+const struct catalog_row *queue_agenda(const struct queue *queue)
+{
+	const struct catalog *table = &queue->cluster->machine.logs;
+	const struct readers_row *row = readers_row(&table->readers, queue->reader);
+	return row != NULL ? agendas_find(table, row) : NULL;
+}
+
+uint32_t queue_busy(const struct queue *queue)
+{
+	return queue->count - queue->counts[TICKET_RESTING];
+}
+
+bool queue_is_worked(const struct readers_row *row)
+{
+	return row->holder == READERS_WORKERS ||
+	       (row->holder == 0 && service_delivery_settings(&row->reader.delivery) != 0);
+}
+
+const char *queue_log_name(const struct cluster *cluster, uint32_t log)
+{
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, log);
+	return row == NULL ? "" : row->log.name;
+}
 
 void queue_touch(struct queue *queue)
 {
@@ -188,6 +240,7 @@ struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct 
 		return NULL;
 	*queue = (struct queue){.cluster = cluster, .reader = reader, .log = row->reader.log};
 	TAILQ_INIT(&queue->waiting);
+	agenda_init(queue, row);
 	TAILQ_INSERT_TAIL(&dispatch->all, queue, link);
 	service_watch_log(&cluster->service, &queue->watch, queue->log, log_changed, queue);
 	return dispatch->slots[reader % SERVICE_READER_SLOTS] = queue;
@@ -199,13 +252,13 @@ const struct readers_row *queue_refresh(struct queue *queue)
 	if (row == NULL)
 		return NULL;
 	const uint64_t grant = row->holder == READERS_WORKERS ? row->grant : 0;
-	for (uint32_t i = grant == queue->grant ? queue_search(queue, row->reader.offset) : queue->count; i > 0; i--)
+	const bool rewound = row->rewound > queue->agenda.rewound, goes_on = grant == queue->grant && !rewound;
+	for (uint32_t i = goes_on ? queue_search(queue, row->reader.offset) : queue->count; i > 0; i--)
 		ticket_end(queue->window[i - 1], -ECANCELED);
-	if (grant != queue->grant) {
-		queue->cursor = 0;
-		queue->retry.restored = false;
-	}
+	queue->cursor = goes_on ? queue->cursor : 0;
+	queue->aside.end = rewound ? 0 : queue->aside.end;
 	queue->grant = grant;
+	agenda_refresh(queue, row);
 	return row;
 }
 
@@ -230,6 +283,9 @@ void queue_destroy(struct queue *queue, int status)
 	assert(queue->tickets == 0);
 	if (queue->touched)
 		TAILQ_REMOVE(&dispatch->touched, queue, touch);
+	if (queue->revised)
+		TAILQ_REMOVE(&dispatch->revised, queue, revise);
+	agenda_finish(queue);
 	TAILQ_REMOVE(&dispatch->all, queue, link);
 	dispatch->slots[queue->reader % SERVICE_READER_SLOTS] = NULL;
 	service_unwatch(&cluster->service, &queue->watch);
@@ -249,12 +305,15 @@ void queue_destroy_all(struct cluster *cluster)
 		assert(dispatch->sessions[i].count == 0);
 		free(dispatch->sessions[i].slots);
 		updates_finish(&dispatch->sessions[i].updates);
+		updates_finish(&dispatch->sessions[i].deferred);
 		dispatch->sessions[i] = (struct queue_session){0};
 	}
+	waiting_finish(cluster);
+	assert(dispatch->jobs == 0 && dispatch->in_windows == 0);
 	free(dispatch->slots);
 	dispatch->slots = NULL;
 	dispatch->term = dispatch->confirmed_ms = 0;
-	dispatch->adopted = false;
+	dispatch->adopted = dispatch->surveys = false;
 }
 
 bool queue_leads(struct cluster *cluster)
@@ -266,6 +325,7 @@ bool queue_leads(struct cluster *cluster)
 	if (leads && dispatch->term == 0) {
 		dispatch->term = cluster->term;
 		dispatch->since_ms = cluster_now(cluster);
+		dispatch->surveys = cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
 	}
 	return leads;
 }

@@ -2,21 +2,22 @@
  * out, or for both. A take's first update in an epoch finds or creates its ticket.
  *
  *   NEW --> WAITING --given--> OUT --ok--> ACKED --in an entry--> PROPOSED --applied--> ENDED
- *                               |            +<--> DEFERRED                               ^
- *                               +--failed--> FAILED --in an entry--+                      | applied
- *                               +--unseen--------------------------+--> RESTING ----> SET_ASIDE
- *                               +<--> ORPHANED --lease is over-----+         no attempt left
+ *    |                          |            +<--> DEFERRED                               ^
+ *    |                          +--failed or put off--> FAILED --in an entry--+           |
+ *    |                          +--unseen-------------------------------------+--> RESTING
+ *    |                          +<--> ORPHANED --lease is over----------------+           |
+ *    +--a dead letter--> SET_ASIDE --applied----------------------------------------------+
  *
- * A leader that *adopts* what an earlier one gave out skips ahead from NEW: to OUT, to PROPOSED if the record is
- * handled, or to RESTING if it has failed before. A RESTING ticket ends when a WAITING one gets its record. A late `ok`
- * brings a FAILED or RESTING one back to OUT. The take of a FAILED one gets its answer from a new PROPOSED one. Any
- * ticket ends with its term or its reader, and one in the window also when a move, a trim, a skip or a hold overtakes
- * it. */
+ * A leader that *adopts* what an earlier one gave out skips ahead from NEW: to OUT, or to PROPOSED if the record is
+ * handled. A record that waits is a job in the timetable (agenda.h). Its ticket rests only for what the job lacks: the
+ * token for a late `ok`, which brings a FAILED or RESTING one back to OUT, or a reason that no slip has. The take of a
+ * FAILED one gets its answer from a new PROPOSED one. Any ticket ends with its term or its reader, and one in the window
+ * also when a move, a trim, a skip or a hold overtakes it. */
 #ifndef CLOG_CLUSTER_QUEUE_TICKET_H
 #define CLOG_CLUSTER_QUEUE_TICKET_H
 
 #include "base/state/state.h"
-#include "cluster/state.h"
+#include "cluster/queue/agenda.h"
 
 enum ticket_state {
 	TICKET_NEW,       /* its creator moves it on at once */
@@ -25,8 +26,8 @@ enum ticket_state {
 	TICKET_ORPHANED,  /* its session has ended; the record stays out until due_ms, and a take may resume it */
 	TICKET_ACKED,     /* the acknowledgement waits for the next entry */
 	TICKET_DEFERRED,  /* it found no room among the marks, or no reader; the next look tries again */
-	TICKET_FAILED,    /* the failed attempt waits for the next entry */
-	TICKET_RESTING,   /* a record without a take; at due_ms it comes again or is set aside */
+	TICKET_FAILED,    /* the failed attempt, or the `release TIME`, waits for the next entry */
+	TICKET_RESTING,   /* its record waits in the timetable */
 	TICKET_PROPOSED,  /* `entry` has its take's word; the ticket ends when that is applied */
 	TICKET_SET_ASIDE, /* the same for a dead letter */
 	TICKET_ENDED,     /* ticket_end frees it */
@@ -51,41 +52,45 @@ struct ticket {
 	bool declined; /* its worker has handed the record back, and cannot acknowledge it any more */
 	int status;    /* its take's answer once `entry` is applied */
 	uint64_t due_ms, entry;
-	/* Of the record's last failed attempt. */
-	char *reason;       /* NULL: not known */
-	uint64_t pause_ns;  /* as in struct service_mark; set before the ticket fails or rests */
-	uint64_t failed_ms; /* when its pause began; 0: it rests for another cause */
+	/* Of its worker's word. */
+	char *reason;      /* NULL: none. It stays with the record until the next word, unless a slip has it */
+	uint64_t pause_ns; /* as in struct service_mark */
+	bool puts_off;     /* the word is `release TIME` */
 };
 
-/* A reader that takes wait for or have records of. */
+/* A reader that has takes or waiting jobs, or may get these (agenda_is_wanted). */
 struct queue {
-	TAILQ_ENTRY(queue) link, touch;
-	bool touched;
-	bool idle; /* it has no records for its takes: only an entry can change that */
+	TAILQ_ENTRY(queue) link, touch, revise;
+	bool touched, revised; /* it is in the dispatch's list of that name */
+	bool idle;             /* it has no records for its takes: only an entry can change that */
 	struct cluster *cluster;
 	struct service_watch watch;
 	uint32_t reader, log;
 	uint64_t grant;  /* under which its records are out; 0: the reader does not belong to the workers */
-	uint64_t cursor; /* each unhandled record below it is in the window */
+	uint64_t cursor; /* each unhandled record below it is in the window or the timetable */
 	struct ticket_list waiting;
 	struct ticket **window;   /* by offset: the tickets from TICKET_OUT to TICKET_RESTING, one for each record */
 	uint32_t count, capacity; /* of the window, which has room for all tickets */
 	uint32_t tickets;
 	uint32_t counts[TICKET_STATES]; /* of the tickets in each state; TICKET_ENDED only grows */
 	uint32_t at_once;               /* the waiting tickets that are at_once */
-	uint64_t due_ms;                /* no record that rests is due before */
+	uint32_t deferred;              /* updates that wait in the sessions for its agenda */
+	uint64_t unknown_ms;            /* until then takes whose deferred updates were dropped may have records */
 	uint64_t turn_ms, hold_ms;      /* until when it is the takes' turn, and a hold waits */
 	uint64_t patience_ms;           /* for which a hold stops the takes before they get another turn */
-	uint64_t complain_ms;           /* no event about a record that cannot be set aside before */
+	bool job_went_last;             /* the last record that went out came from the timetable */
+	struct agenda agenda;
 	struct {
-		bool restored;      /* each record with a failed attempt has a ticket under this grant */
-		bool went_last;     /* the last record that went out had failed before */
-		uint32_t postponed; /* the FAILED and RESTING tickets that have a pause_ns */
-		uint32_t credit;    /* new records that may go out although too many wait, since one has succeeded */
-		uint64_t probe_ms;  /* one may go out then in any case */
-		uint64_t first_ns, most_ns; /* the reader's retry=, by which the pauses were set */
-		uint32_t attempts;          /* likewise, since no pause follows the last attempt */
-	} retry;
+		uint32_t failures;    /* first attempts that have failed in a row */
+		uint64_t probe_ms;    /* a new record may go out then in spite of the brake */
+		uint64_t complain_ms; /* no event before */
+	} brake;
+	struct {
+		uint64_t from, again_ms; /* jobs below that offset have failed to go, and are tried again then */
+		uint64_t complain_ms;    /* no event about that before */
+		/* Jobs below the end are past these limits of the log. The trim waits at `spared` since that time. */
+		uint64_t end, retain_bytes, retain_ns, spared, since_ms;
+	} aside;
 	struct {
 		uint64_t offset, time_ns; /* of the record that was looked up last; time_ns 0: none was */
 		uint64_t end, end_ms;     /* the records below `end` existed at that time */
@@ -101,6 +106,18 @@ struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct 
 /* Ends the tickets that entries have overtaken: a move, a trim, a hold. Gives the machine's row; NULL if the reader is
  * being removed. */
 const struct readers_row *queue_refresh(struct queue *queue);
+/* The reader's place; or the log's beginning, if a trim has passed the place while it did not belong to the workers. */
+uint64_t queue_first_kept(const struct queue *queue, const struct readers_row *row);
+/* The end of its log, as far as that is applied. */
+uint64_t queue_log_end(const struct queue *queue);
+/* The machine's row of its agenda, or NULL. */
+const struct catalog_row *queue_agenda(const struct queue *queue);
+/* Its tickets in the window that do not rest. */
+uint32_t queue_busy(const struct queue *queue);
+/* Whether workers have the reader, or nobody has it and it has a delivery. */
+bool queue_is_worked(const struct readers_row *row);
+/* A served log's name for an event; empty if it is gone. */
+const char *queue_log_name(const struct cluster *cluster, uint32_t log);
 /* dispatch_advance serves the queue in this turn or the next. */
 void queue_touch(struct queue *queue);
 /* The same for all that are not idle. */
@@ -116,8 +133,9 @@ void queue_destroy_all(struct cluster *cluster);
 struct ticket *ticket_create(struct queue *queue, const struct update *update);
 /* Makes every move: checks it, and keeps the lists, the window and the counts. It needs no memory. */
 void ticket_move(struct ticket *ticket, enum ticket_state next);
-/* Moves it to TICKET_RESTING, until the delay is over. */
-void ticket_rest(struct ticket *ticket, uint64_t delay_ms);
+/* Its record goes into the timetable as that job; with NULL as it was before, or else as JOB_RETURNED. The ticket rests
+ * or ends, and must have no take. */
+void ticket_rest(struct ticket *ticket, const struct job *job);
 /* Answers its take, if it has one, and frees it. */
 void ticket_end(struct ticket *ticket, int status);
 
@@ -130,6 +148,8 @@ void sessions_give(struct ticket *ticket);
 void sessions_answer(struct ticket *ticket, int status);
 /* The same as sessions_answer with 0, once the last entry is applied. */
 void sessions_promise(struct ticket *ticket);
+/* Applies the updates that have waited for a reader's agenda. */
+void sessions_replay(struct cluster *cluster, uint32_t reader);
 /* Sends what there is to tell. */
 void sessions_send(struct cluster *cluster);
 /* Ends the sessions of silent members, and checks whether any records are left to adopt. */
@@ -143,24 +163,13 @@ bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms);
 bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row);
 void dispatch_look(struct cluster *cluster);
 
-/* ---- retry.c ---- */
+/* ---- brake.c ---- */
 
-/* Takes the details of the update that makes the ticket fail. */
-void retry_note(struct ticket *ticket, const struct update *update);
-/* Lets a ticket whose failed attempt is in an entry rest for its pause. */
-void retry_rest(struct ticket *ticket, const struct readers_row *row);
-/* Gives the failed records that have no ticket one that rests, and follows changes of the reader's retry=. False
- * without memory. */
-bool retry_prepare(struct queue *queue, const struct readers_row *row);
-/* When retry_prepare would let the record of a failed attempt come again. */
-uint64_t retry_restored_due_ms(const struct cluster *cluster, const struct readers_row *row,
-                               const struct service_mark *mark);
-/* Whether the ticket's record is to be set aside. */
-bool retry_is_exhausted(const struct ticket *ticket, const struct readers_row *row);
-/* How many records wait for a retry and need not count as in flight. */
-uint32_t retry_waiting(const struct queue *queue, const struct readers_row *row);
-/* Whether a new record may go out although that makes `excess` more unhandled ones than in_flight. If so, it must. */
-bool retry_admits(struct queue *queue, const struct readers_row *row, uint32_t excess, uint64_t now_ms);
+/* Whether a record that has never failed may go out now; and notes that one does. */
+bool brake_admits(struct queue *queue, uint64_t now_ms);
+void brake_note(struct queue *queue, uint64_t now_ms);
+/* Whether the record at the cursor will find room among the marks and the jobs, whatever becomes of it. */
+bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t now_ms);
 
 /* ---- delay.c ---- */
 
@@ -177,9 +186,19 @@ void settle_answer(struct cluster *cluster);
 
 /* ---- aside.c ---- */
 
-/* Sets the record of a ticket that rests aside, now or later; the ticket may leave the window. */
-void aside_begin(struct ticket *ticket);
+/* Whether retention waits for the queue's jobs to become dead letters. */
+bool aside_is_awaited(struct queue *queue, const struct readers_row *row);
+/* Makes dead letters of some of these, and of the spent ones. */
+void aside_advance(struct queue *queue, const struct readers_row *row);
 /* Reports a TICKET_SET_ASIDE whose entry is applied. */
 void aside_done(const struct ticket *ticket);
+
+/* ---- holders.c, waiting.c ---- */
+
+/* Sends an answer with its rows; origin 0 is this member. */
+void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result, struct updates *rows);
+/* Goes on with the listings that wait; drops them. */
+void waiting_resume(struct cluster *cluster);
+void waiting_finish(struct cluster *cluster);
 
 #endif

@@ -30,13 +30,15 @@ enum update_kind {
 	UPDATE_STAYS,     /* no worker is attached, but one may come back with the token */
 	UPDATE_OK,
 	UPDATE_FAILED,
-	UPDATE_UNSEEN, /* with attempt 0 it withdraws a take that has no record */
+	UPDATE_UNSEEN, /* with attempt 0 it withdraws a take that has no record; with a pause it is `release TIME` */
 	/* From the leader. */
 	UPDATE_GIVEN,
 	UPDATE_OVER, /* ends every take. -EALREADY: the record is acknowledged, perhaps by another worker */
 	/* In the answer to CONTROL_HOLDERS. token is the member's id, and attempt 0 stands for the whole reader. */
 	UPDATE_HOLDER,
-	UPDATE_FAILING, /* in the answer to CONTROL_FAILING. since_ns is when the record may come again */
+	/* In the answer to CONTROL_FAILING or CONTROL_WAITING. since_ns is when the record may come again. id, token and
+	 * grant are the cause, since_ns and pause_ns of its slip. */
+	UPDATE_FAILING,
 };
 _Static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new ones at the end");
 
@@ -56,6 +58,12 @@ struct update {
 	uint64_t pause_ns;  /* as in struct service_mark */
 	bool presumed;      /* the worker has not handed the record back itself, and may yet say `ok` */
 };
+
+/* Whether it says `release TIME`. */
+static inline bool update_puts_off(const struct update *update)
+{
+	return update->kind == UPDATE_UNSEEN && update->pause_ns != 0;
+}
 
 /* A message that is being written. All zeros at first. */
 struct updates {

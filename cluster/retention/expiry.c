@@ -178,8 +178,9 @@ static void propose(struct cluster *cluster)
 		return;
 	if (expiry->read.kind == LOG_READ_LOCATE && expiry->trim.offset <= served->log.first_offset)
 		served->sized_end = expiry->log.stream_end;
-	const uint64_t kept = MUTANT(KEEP_IGNORED) ? UINT64_MAX
-	                                           : readers_kept(&cluster->machine.logs.readers, row->log.id);
+	uint64_t kept = MUTANT(KEEP_IGNORED) ? UINT64_MAX : readers_kept(&cluster->machine.logs.readers, row->log.id);
+	if (!service_log_spares_keys(&row->log))
+		kept = aside_spares(cluster, &row->log, kept < expiry->trim.offset ? kept : expiry->trim.offset);
 	const bool found = expiry->trim.offset <= kept;
 	if (!found) {
 		/* A full disk may wait for this reader, and the step of a long limit is an hour. */

@@ -17,6 +17,7 @@
 #define SERVICE_IN_FLIGHT_MAX 1024u /* records of one reader that are in hand */
 #define SERVICE_BRAKE_FAILURES 1024u /* new records that fail in a row, before the reader only probes with new ones */
 #define SERVICE_PROBE_MS 10000u     /* between two such probes */
+#define SERVICE_LATE_MAX 4096U      /* records of one reader that wait, and can still get a late `ok` */
 #define SERVICE_TAKES_MAX 16384u    /* that wait or have a record, at one member */
 #define SERVICE_HOLDERS_MAX 1024u   /* rows of an answer to SERVICE_FIND_HOLDERS */
 

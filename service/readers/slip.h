@@ -42,7 +42,7 @@ struct service_slip {
 };
 
 #define SERVICE_SLIP_SIZE 29U /* bytes, without the reason */
-#define SERVICE_SLIP_SIZE_MAX (SERVICE_SLIP_SIZE + SERVICE_FAILURE_SIZE - 1)
+#define SERVICE_SLIP_SIZE_MAX (SERVICE_SLIP_SIZE + SERVICE_FAILURE_SIZE - 1) /* with the longest one */
 
 /* Returns the size. */
 size_t service_slip_encode(const struct service_slip *slip, unsigned char data[SERVICE_SLIP_SIZE_MAX]);

@@ -91,3 +91,31 @@ void jobs_end(size_t at, struct service_take *take, enum service_take_end how)
 	service_take_end(many_service(at), take, how);
 	several_settle(&several);
 }
+
+int jobs_say(size_t at, struct service_take *take, const char *text)
+{
+	struct service_word word;
+	assert_int_equal(service_word_parse(&word, text, strlen(text), NULL), 0);
+	const int rc = service_take_say(many_service(at), take, &word);
+	return rc != 0 ? rc : jobs_outcome(take);
+}
+
+void jobs_expect_after(struct service_take *take, uint64_t ms, uint64_t offset, uint32_t attempt)
+{
+	several_pass(&several, ms - JOBS_SLACK_MS);
+	assert_int_equal(take->state, SERVICE_TAKE_WAITING);
+	several_pass(&several, 2 * (uint64_t)JOBS_SLACK_MS);
+	assert_int_equal(take->state, SERVICE_TAKE_IN_HAND);
+	jobs_expect(take, offset, attempt);
+}
+
+void jobs_fill(unsigned count)
+{
+	static struct sent sent[64];
+	for (unsigned done = 0; done < count; done += 64) {
+		for (unsigned i = 0; i < 64; i++)
+			many_send_text(0, &sent[i], jobs_log, "job");
+		for (unsigned i = 0; i < 64; i++)
+			assert_int_equal(several_answer(&several, &sent[i]), 0);
+	}
+}

@@ -29,5 +29,13 @@ int jobs_outcome(struct service_take *take);
 /* Acknowledges and waits. Returns the status. */
 int jobs_ok(size_t at, struct service_take *take);
 void jobs_end(size_t at, struct service_take *take, enum service_take_end how);
+/* Says a word and waits. Returns the take's status. */
+int jobs_say(size_t at, struct service_take *take, const char *text);
+
+#define JOBS_SLACK_MS 300 /* in which a leader notices that a pause is over */
+/* The take gets the record after that time, and not before. */
+void jobs_expect_after(struct service_take *take, uint64_t ms, uint64_t offset, uint32_t attempt);
+/* Appends records in few entries, a multiple of 64. */
+void jobs_fill(unsigned count);
 
 #endif

@@ -8,28 +8,9 @@
 #define HOUR_NS (3600 * SECOND_NS)
 #define WAITS(take) assert_int_equal((take)->state, SERVICE_TAKE_WAITING)
 #define COMMAND(at, KIND, ...) MANY(at, KIND, .log = jobs_log, .reader = jobs_reader, __VA_ARGS__)
-#define SLACK_MS 300 /* in which a leader notices that a pause is over */
+#define SLACK_MS JOBS_SLACK_MS
 
 static struct service_failing failing[SERVICE_FAILING_MAX];
-
-/* Says a word and waits. Returns the take's status. */
-static int say(size_t at, struct service_take *take, const char *text)
-{
-	struct service_word word;
-	assert_int_equal(service_word_parse(&word, text, strlen(text), NULL), 0);
-	const int rc = service_take_say(many_service(at), take, &word);
-	return rc != 0 ? rc : jobs_outcome(take);
-}
-
-/* The take gets the record after that time, and not before. */
-static void expect_after(struct service_take *take, uint64_t ms, uint64_t offset, uint32_t attempt)
-{
-	several_pass(&several, ms - SLACK_MS);
-	WAITS(take);
-	several_pass(&several, 2 * (uint64_t)SLACK_MS);
-	assert_int_equal(take->state, SERVICE_TAKE_IN_HAND);
-	jobs_expect(take, offset, attempt);
-}
 
 static uint32_t level(size_t at)
 {
@@ -44,7 +25,12 @@ static void the_pause_doubles_up_to_the_most(void **state)
 	static const uint64_t pauses_ms[] = {2000, 4000, 7000, 7000};
 	for (uint32_t i = 0; i < 4; i++) {
 		jobs_end(0, take, SERVICE_TAKE_FAILED);
-		expect_after(take = jobs_ask(0), pauses_ms[i], 0, i + 2);
+		take = jobs_ask(0);
+		several_pass(&several, pauses_ms[i] - 1);
+		WAITS(take);
+		several_pass(&several, pauses_ms[i] / 10 + SLACK_MS);
+		assert_int_equal(take->state, SERVICE_TAKE_IN_HAND);
+		jobs_expect(take, 0, i + 2);
 	}
 }
 
@@ -52,9 +38,9 @@ static void a_shorter_retry_setting_shortens_the_pauses_under_way(void **state)
 {
 	jobs_found(1, 1);
 	JOBS_DELIVER(.retry_ns = HOUR_NS, .retry_most_ns = HOUR_NS);
-	assert_int_equal(say(0, jobs_take(0, 0, 1), "retry later"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry later"), 0);
 	JOBS_DELIVER(.retry_ns = SECOND_NS, .retry_most_ns = SECOND_NS);
-	expect_after(jobs_ask(0), 1000, 0, 2);
+	jobs_expect_after(jobs_ask(0), 1000, 0, 2);
 }
 
 static void a_record_that_gets_more_attempts_before_it_is_set_aside_keeps_its_pause(void **state)
@@ -65,17 +51,17 @@ static void a_record_that_gets_more_attempts_before_it_is_set_aside_keeps_its_pa
 	JOBS_DELIVER(.attempts = 1, .dead_letter = jobs_failed);
 	struct service_take *take = jobs_take(0, 0, 1);
 	many_rot(0, ".store", "rotten", 0); /* so that its copy has to wait */
-	assert_int_equal(say(0, take, "retry 20s"), 0);
+	assert_int_equal(jobs_say(0, take, "retry 20s"), 0);
 	JOBS_DELIVER(.attempts = 2, .dead_letter = jobs_failed);
 	many_rot(0, ".store", "sotten", 0);
 	assert_int_equal(many_log(0, jobs_failed).next_offset, 0);
-	expect_after(jobs_ask(0), 20000, 0, 2);
+	jobs_expect_after(jobs_ask(0), 20000, 0, 2);
 }
 
 static void fewer_attempts_end_the_pause_of_a_record_that_has_none_left(void **state)
 {
 	jobs_found(1, 1);
-	assert_int_equal(say(0, jobs_take(0, 0, 1), "retry 1h"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 1h"), 0);
 	JOBS_DELIVER(.attempts = 1, .dead_letter = jobs_failed);
 	several_pass(&several, SLACK_MS);
 	assert_int_equal(many_log(0, jobs_failed).next_offset, 1);
@@ -85,17 +71,17 @@ static void release_counts_no_attempt_and_needs_no_new_level(void **state)
 {
 	jobs_found(3, 1);
 	struct service_take *take = jobs_take(1, 0, 1), *next = jobs_ask(2);
-	assert_int_equal(say(1, take, "release"), 0);
-	assert_int_equal(say(1, take, "ok"), -EALREADY);
+	assert_int_equal(jobs_say(1, take, "release"), 0);
+	assert_int_equal(jobs_say(1, take, "ok"), -EALREADY);
 	jobs_expect(next, 0, 1);
-	assert_int_equal(say(2, next, "retry later no answer"), 0);
+	assert_int_equal(jobs_say(2, next, "retry later no answer"), 0);
 	assert_int_equal(level(0), SERVICE_QUEUE_LEVEL);
 }
 
 static void a_workers_pause_outlasts_its_leader(void **state)
 {
 	jobs_found(3, 1);
-	assert_int_equal(say(0, jobs_take(0, 0, 1), "retry 20s busy"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 20s busy"), 0);
 	several_kill(&several, 0);
 	struct service_take *take = jobs_ask(1);
 	several_pass(&several, 20000);
@@ -128,9 +114,9 @@ static void without_every_member_the_words_work_from_memory(void **state)
 	several_kill(&several, 2);
 	several_pass(&several, SEVERAL_LONG_MS);
 	struct service_take *first = jobs_take(1, 0, 1), *second = jobs_take(1, 1, 1);
-	assert_int_equal(say(1, second, "fail"), 0);
-	assert_int_equal(say(1, first, "retry 5s"), 0);
-	expect_after(jobs_ask(1), 5000, 0, 2);
+	assert_int_equal(jobs_say(1, second, "fail"), 0);
+	assert_int_equal(jobs_say(1, first, "retry 5s"), 0);
+	jobs_expect_after(jobs_ask(1), 5000, 0, 2);
 	assert_int_equal(many_log(0, jobs_failed).next_offset, 1);
 	assert_int_equal(level(0), SERVICE_QUEUE_LEVEL);
 }
@@ -138,11 +124,11 @@ static void without_every_member_the_words_work_from_memory(void **state)
 static void fail_sets_aside_at_once_or_is_a_failed_attempt(void **state)
 {
 	jobs_found(3, 2);
-	assert_int_equal(say(1, jobs_take(1, 0, 1), "fail malformed"), 0);
+	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "fail malformed"), 0);
 	struct service_take *take = jobs_take(1, 0, 2);
 	assert_int_equal(level(0), SERVICE_QUEUE_LEVEL);
 	JOBS_DELIVER(.attempts = 9, .dead_letter = jobs_failed, .retry_ns = HOUR_NS, .retry_most_ns = HOUR_NS);
-	assert_int_equal(say(1, take, "fail malformed"), 0);
+	assert_int_equal(jobs_say(1, take, "fail malformed"), 0);
 	jobs_take(2, 1, 1);
 	assert_int_equal(many_log(0, jobs_failed).next_offset, 1);
 	assert_int_equal(jobs_seen(2).failing, 0);
@@ -154,13 +140,13 @@ static void a_late_ok_succeeds_until_another_worker_has_had_the_record(void **st
 	JOBS_DELIVER(.in_flight = 3, .timeout_ns = SECOND_NS);
 	struct service_take *first = jobs_take(1, 0, 1), *second = jobs_take(1, 1, 1), *third = jobs_take(1, 2, 1);
 	several_pass(&several, 2000);
-	assert_int_equal(say(1, third, "working"), -ECANCELED);
-	assert_int_equal(say(1, third, "fail"), -ECANCELED);
-	assert_int_equal(say(1, third, "ok"), 0);
+	assert_int_equal(jobs_say(1, third, "working"), -ECANCELED);
+	assert_int_equal(jobs_say(1, third, "fail"), -ECANCELED);
+	assert_int_equal(jobs_say(1, third, "ok"), 0);
 	struct service_take *other = jobs_take(2, 0, 2);
-	assert_int_equal(say(2, jobs_take(2, 1, 2), "release"), 0);
-	assert_int_equal(say(1, first, "ok"), -ECANCELED);
-	assert_int_equal(say(1, second, "ok"), -ECANCELED);
+	assert_int_equal(jobs_say(2, jobs_take(2, 1, 2), "release"), 0);
+	assert_int_equal(jobs_say(1, first, "ok"), -ECANCELED);
+	assert_int_equal(jobs_say(1, second, "ok"), -ECANCELED);
 	assert_int_equal(jobs_ok(2, other), 0);
 	assert_int_equal(jobs_seen(0).offset, 1);
 	assert_int_equal(jobs_seen(0).handled, 1);
@@ -173,10 +159,10 @@ static void a_receipt_that_has_handed_its_record_back_cannot_acknowledge(void **
 	JOBS_DELIVER(.in_flight = 2);
 	for (uint64_t offset = 0; offset < 2; offset++) {
 		struct service_take *take = jobs_take(1, offset, 1);
-		assert_int_equal(say(1, take, words[offset]), 0);
+		assert_int_equal(jobs_say(1, take, words[offset]), 0);
 		take = jobs_start(2, (struct service_take){.token = take->token, .offset = offset, .attempt = 1});
 		assert_int_equal(jobs_outcome(take), -ECANCELED);
-		assert_int_equal(say(2, take, "ok"), -ECANCELED);
+		assert_int_equal(jobs_say(2, take, "ok"), -ECANCELED);
 	}
 }
 
@@ -189,7 +175,7 @@ static void failing_has_a_row_for_each_record_until_it_is_done(void **state)
 		takes[i] = jobs_take(1, i, 1);
 	jobs_end(1, takes[0], SERVICE_TAKE_FAILED);
 	assert_int_equal(jobs_ok(1, takes[1]), 0);
-	assert_int_equal(say(1, takes[2], "retry 0 503 from\tthe shop\n"), 0);
+	assert_int_equal(jobs_say(1, takes[2], "retry 0 503 from\tthe shop\n"), 0);
 	assert_int_equal(jobs_outcome(takes[3]), -ECANCELED);
 	struct service_take *again = jobs_take(2, 2, 2);
 	for (size_t at = 0; at < 3; at++) {
@@ -197,7 +183,7 @@ static void failing_has_a_row_for_each_record_until_it_is_done(void **state)
 		assert_int_equal(jobs_seen(at).failing, 3);
 		assert_int_equal(COMMAND(at, FIND_FAILING, .failing = failing), 3);
 		assert_string_equal(failing[0].reason, "the handler ended without ok");
-		assert_in_range(failing[0].next_ns - host->time_ns(host), HOUR_NS - 5 * SECOND_NS, HOUR_NS);
+		assert_in_range(failing[0].next_ns - host->time_ns(host), HOUR_NS - 5 * SECOND_NS, HOUR_NS / 10 * 11);
 		assert_string_equal(failing[1].reason, "503 from the shop");
 		assert_int_equal(failing[1].offset, 2);
 		assert_int_equal(failing[1].next_ns, 0);
@@ -211,7 +197,7 @@ static void failing_has_a_row_for_each_record_until_it_is_done(void **state)
 static void a_receipt_for_a_later_attempt_is_adopted_during_the_restored_pause(void **state)
 {
 	jobs_found(1, 2);
-	assert_int_equal(say(0, jobs_take(0, 0, 1), "retry"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry"), 0);
 	const struct service_take before = *jobs_take(0, 0, 2);
 	JOBS_DELIVER(.in_flight = 2, .retry_ns = HOUR_NS, .retry_most_ns = HOUR_NS);
 	several_kill(&several, 0);
@@ -223,30 +209,18 @@ static void a_receipt_for_a_later_attempt_is_adopted_during_the_restored_pause(v
 	assert_int_equal(jobs_ok(0, after), 0);
 }
 
-/* Appends records in few entries. */
-static void fill(unsigned count)
-{
-	static struct sent sent[64];
-	for (unsigned done = 0; done < count; done += 64) {
-		for (unsigned i = 0; i < 64; i++)
-			many_send_text(0, &sent[i], jobs_log, "job");
-		for (unsigned i = 0; i < 64; i++)
-			assert_int_equal(several_answer(&several, &sent[i]), 0);
-	}
-}
-
 static void an_outage_costs_few_records_and_ends_with_the_first_success(void **state)
 {
-	const uint64_t reach = SERVICE_BRAKE_FAILURES + 4;
+	const uint64_t reach = SERVICE_BRAKE_FAILURES;
 	jobs_found(1, 0);
-	fill(2 * SERVICE_BRAKE_FAILURES);
+	jobs_fill(2 * SERVICE_BRAKE_FAILURES);
 	JOBS_DELIVER(.in_flight = 4, .retry_ns = HOUR_NS, .retry_most_ns = HOUR_NS);
 	for (uint64_t offset = 0; offset < reach; offset++)
 		jobs_end(0, jobs_take(0, offset, 1), SERVICE_TAKE_FAILED);
 	struct service_take *probe = jobs_ask(0), *second = jobs_ask(0), *third = jobs_ask(0), *fourth = jobs_ask(0);
-	expect_after(probe, SERVICE_PROBE_MS, reach, 1);
+	jobs_expect_after(probe, SERVICE_PROBE_MS, reach, 1);
 	jobs_end(0, probe, SERVICE_TAKE_FAILED);
-	expect_after(second, SERVICE_PROBE_MS - SLACK_MS, reach + 1, 1);
+	jobs_expect_after(second, SERVICE_PROBE_MS - SLACK_MS, reach + 1, 1);
 	WAITS(third);
 	assert_int_equal(jobs_ok(0, second), 0);
 	assert_int_equal(third->state, SERVICE_TAKE_IN_HAND);
@@ -258,9 +232,9 @@ static void waiting_records_hold_others_up_only_by_default_or_in_order(void **st
 {
 	jobs_found(1, 6);
 	JOBS_DELIVER(.in_flight = 2);
-	assert_int_equal(say(0, jobs_take(0, 0, 1), "retry 1h"), 0);
-	assert_int_equal(say(0, jobs_take(0, 1, 1), "retry"), 0);
-	assert_int_equal(say(0, jobs_take(0, 2, 1), "retry"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 1h"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 1, 1), "retry"), 0);
+	assert_int_equal(jobs_say(0, jobs_take(0, 2, 1), "retry"), 0);
 	struct service_take *take = jobs_ask(0);
 	WAITS(take);
 	jobs_expect(take, 1, 2);
@@ -276,10 +250,10 @@ static void retries_and_new_records_take_turns(void **state)
 	jobs_found(1, 5);
 	JOBS_DELIVER(.in_flight = 2, .retry_ns = SECOND_NS, .retry_most_ns = SECOND_NS);
 	for (uint64_t offset = 0; offset < 3; offset++)
-		assert_int_equal(say(0, jobs_take(0, offset, 1), "retry"), 0);
+		assert_int_equal(jobs_say(0, jobs_take(0, offset, 1), "retry"), 0);
 	several_pass(&several, 2000);
 	for (uint64_t offset = 0; offset < 2; offset++) {
-		assert_int_equal(say(0, jobs_take(0, offset, 2), "retry"), 0);
+		assert_int_equal(jobs_say(0, jobs_take(0, offset, 2), "retry"), 0);
 		assert_int_equal(jobs_ok(0, jobs_take(0, 3 + offset, 1)), 0);
 	}
 }
@@ -294,12 +268,12 @@ static void a_delay_holds_each_record_back_also_at_a_new_leader(void **state)
 	several_pass(&several, 20000);
 	many_fill(0, jobs_log, 1, 10);
 	assert_int_equal(jobs_outcome(jobs_start(1, (struct service_take){.at_once = true})), -ENODATA);
-	expect_after(jobs_ask(1), 5000, 0, 1);
+	jobs_expect_after(jobs_ask(1), 5000, 0, 1);
 	several_kill(&several, 0);
 	several_pass(&several, 10000 - SLACK_MS);
 	struct service_take *second = jobs_ask(2);
 	assert_int_equal(second->state, SERVICE_TAKE_IN_HAND);
-	expect_after(jobs_ask(2), 15000, 2, 1);
+	jobs_expect_after(jobs_ask(2), 15000, 2, 1);
 }
 
 static void a_paused_reader_gives_nothing_out_and_takes_answers(void **state)
@@ -359,7 +333,7 @@ static void a_skip_ends_one_record_and_leaves_the_others(void **state)
 	assert_int_equal(COMMAND(2, SKIP, .offset = 1), 0);
 	assert_int_equal(COMMAND(2, SKIP, .offset = 3), 0);
 	assert_int_equal(jobs_outcome(skipped), -ECANCELED);
-	assert_int_equal(say(1, skipped, "ok"), -ECANCELED);
+	assert_int_equal(jobs_say(1, skipped, "ok"), -ECANCELED);
 	assert_int_equal(jobs_ok(1, kept), 0);
 	jobs_take(1, 4, 1);
 	assert_int_equal(jobs_seen(1).failing, 1);

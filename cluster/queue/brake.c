@@ -1,0 +1,92 @@
+/* When a reader holds new records back.
+ *
+ * If SERVICE_BRAKE_FAILURES first attempts fail in a row and their jobs wait, the cause is likely an outage, and more
+ * records would only use up attempts. But those that wait may do so for an hour after the outage has ended. So one new
+ * record goes out as a probe now and then, and any success lifts the brake. */
+#include "cluster/queue/ticket.h"
+
+#include "base/observe/observe.h"
+
+#include <sys/param.h>
+
+#define COMPLAIN_MS 60000U /* between two events for one reader */
+/* Above this, the marks that all readers share are left to records in flight. */
+#define WAITING_MARKS_MAX (MARKS_SHARED_MAX / 3 * 2)
+
+/* NULL if it is too early for another event. */
+static const struct readers_row *complains(struct queue *queue, uint64_t now_ms)
+{
+	if (now_ms < queue->brake.complain_ms)
+		return NULL;
+	queue->brake.complain_ms = now_ms + COMPLAIN_MS;
+	return readers_row(&queue->cluster->machine.logs.readers, queue->reader);
+}
+
+static void report_full(struct queue *queue, uint64_t now_ms)
+{
+	const struct cluster *cluster = queue->cluster;
+	const struct readers_row *row = complains(queue, now_ms);
+	const char *advice = slips_are_possible(queue) ? "wake or skip jobs that wait" : "free space on the disks";
+	if (cluster->machine.logs.level < SERVICE_AGENDA_LEVEL)
+		advice = "run clog cluster raise, which makes room for a million";
+	if (row != NULL)
+		observe_event(OBSERVE_WARNING, "queue_full", OBSERVE_TEXT("log", queue_log_name(cluster, queue->log)),
+		              OBSERVE_TEXT("reader", row->reader.name),
+		              OBSERVE_NUMBER("waiting", queue->agenda.jobs.count), OBSERVE_TEXT("advice", advice));
+}
+
+static void report_outage(struct queue *queue, uint64_t now_ms)
+{
+	const struct readers_row *row = complains(queue, now_ms);
+	if (row != NULL)
+		observe_event(OBSERVE_WARNING, "queue_braked",
+		              OBSERVE_TEXT("log", queue_log_name(queue->cluster, queue->log)),
+		              OBSERVE_TEXT("reader", row->reader.name),
+		              OBSERVE_NUMBER("failures", queue->brake.failures));
+}
+
+bool brake_admits(struct queue *queue, uint64_t now_ms)
+{
+	const struct cluster *cluster = queue->cluster;
+	struct timetable *jobs = &queue->agenda.jobs;
+	if (jobs->count == 0 || now_ms >= queue->brake.probe_ms)
+		return true;
+	if (MIN(queue->brake.failures, timetable_count(jobs, JOBS_FAILED)) >= SERVICE_BRAKE_FAILURES) {
+		report_outage(queue, now_ms);
+		return false;
+	}
+	if (cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows < WAITING_MARKS_MAX ||
+	    slips_are_possible(queue))
+		return true;
+	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, queue->reader);
+	if (queue_busy(queue) + timetable_count(jobs, JOBS_AGAIN) < MAX(row->reader.delivery.in_flight, 1))
+		return true;
+	report_full(queue, now_ms);
+	return false;
+}
+
+void brake_note(struct queue *queue, uint64_t now_ms)
+{
+	queue->brake.probe_ms = now_ms + SERVICE_PROBE_MS;
+}
+
+bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
+{
+	const struct cluster *cluster = queue->cluster;
+	const uint32_t jobs = queue->agenda.jobs.count, busy = queue_busy(queue);
+	if (queue->cursor == row->reader.offset)
+		return true;
+	if (busy >= 2 * SERVICE_IN_FLIGHT_MAX)
+		return false;
+	/* Below the level of agendas, a job without a failed mark will need a mark yet. */
+	const uint32_t unmarked = cluster->machine.logs.level < SERVICE_AGENDA_LEVEL
+	                                  ? jobs - MIN(jobs, row->failed_count)
+	                                  : 0;
+	const struct marks_need need = {busy + unmarked, cluster->queues.dispatch.in_windows + unmarked,
+	                                slips_are_possible(queue)};
+	if (agenda_has_room(queue) && marks_admit(&cluster->machine.logs, row, need))
+		return true;
+	if (jobs > 0)
+		report_full(queue, now_ms);
+	return false;
+}
