@@ -6,6 +6,7 @@
 #include "client/private.h"
 
 #include "proto/log.pb-c.h"
+#include "service/readers/queue.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -27,6 +28,7 @@ enum content {
 	CONTENT_PLAIN,      /* no record has attributes */
 	CONTENT_ATTRIBUTED, /* some have, but not all have a key */
 	CONTENT_KEYED,
+	CONTENT_DUE, /* some have a due time, which the log's retention may refuse: such an append stays alone */
 };
 
 struct batch {
@@ -88,7 +90,7 @@ static void prepare(struct task *task)
 	for (size_t i = 0; i < SERVICE_APPEND_LOCKS; i++)
 		if (batch->locks[i] != 0)
 			at = put_fixed(framing_put_varint(at, TAG_LOCKS), batch->locks[i]);
-	if (is_fenced(batch->locks) && batch->by_key)
+	if ((is_fenced(batch->locks) || batch->content == CONTENT_DUE) && batch->by_key)
 		at = framing_put_varint(framing_put_varint(at, TAG_BY_KEY), 1);
 	task->body = batch->body;
 	task->body_size = (size_t)(at - batch->body);
@@ -228,6 +230,8 @@ static enum content content_of(const struct service_batch *records)
 {
 	if (records->attribute_sizes == NULL)
 		return CONTENT_PLAIN;
+	if (service_dues_of(records, 0).any)
+		return CONTENT_DUE;
 	return service_batch_has_keys(records) ? CONTENT_KEYED : CONTENT_ATTRIBUTED;
 }
 
@@ -240,7 +244,7 @@ static struct batch *find_open(struct client *client, const struct service_appen
 		return NULL;
 	if (append->expected != SERVICE_ANYWHERE || batch->expected != SERVICE_ANYWHERE)
 		return NULL;
-	if (is_fenced(append->locks) || is_fenced(batch->locks))
+	if (is_fenced(append->locks) || is_fenced(batch->locks) || batch->content == CONTENT_DUE)
 		return NULL;
 	if (batch->count + records->count > CLIENT_BATCH_COUNT || batch->content != content_of(records))
 		return NULL;
@@ -338,12 +342,14 @@ static void done(struct task *task, int status);
 /* The oldest method that cannot mistake the batch. */
 static const struct task_kind *kind_of(const struct batch *batch)
 {
-	static const struct task_kind kinds[] = {KIND("Produce", NULL), KIND("ProduceTo", CLIENT_ONE_LOG),
+	static const struct task_kind kinds[] = {KIND("Produce", NULL),
+	                                         KIND("ProduceTo", CLIENT_ONE_LOG),
 	                                         KIND("ProduceAttributed", "has no keys and headers"),
 	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION),
-	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS)};
-	if (is_fenced(batch->locks))
-		return &kinds[4];
+	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS),
+	                                         KIND("ProduceFenced", "has no due times")};
+	if (is_fenced(batch->locks) || batch->content == CONTENT_DUE)
+		return &kinds[is_fenced(batch->locks) ? 4 : 5];
 	return &kinds[batch->by_key ? 3 : batch->content != CONTENT_PLAIN ? 2 : batch->log != SERVICE_DEFAULT_LOG];
 }
 

@@ -91,6 +91,8 @@ void table_merge(struct table *table, const struct service_log *log, uint64_t en
 	bool changed = raise_to(&row->log.first_offset, log->first_offset);
 	changed |= raise_to(&start, service_log_start(log));
 	row->log.compacted = row->log.first_offset - start;
+	changed |= log->has_due && !row->log.has_due;
+	row->log.has_due |= log->has_due; /* it is never cleared */
 	table->news |= raise_to(&row->log.stream_begin, log->stream_begin);
 	if (raise_to(&row->time_offset, log->next_offset))
 		row->log.time_ns = log->time_ns;
@@ -164,6 +166,7 @@ static int decode(const Clog__V1__LogInfo *info, struct service_log *log)
 	                            .retain_bytes = info->retain_bytes,
 	                            .retain_ns = info->retain_ns,
 	                            .cap = info->cap,
+	                            .has_due = info->has_due,
 	                            .compacted = MIN(info->compacted, info->first_offset),
 	                            .kept_count = info->kept_count,
 	                            .kept_size = info->kept_size};

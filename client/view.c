@@ -75,6 +75,7 @@ static void take_log(struct client *client, const Clog__V1__State *told)
 	                          .retain_bytes = told->retain_bytes,
 	                          .retain_ns = told->retain_ns,
 	                          .cap = told->cap,
+	                          .has_due = told->has_due,
 	                          .compacted = MIN(told->compacted, told->first_offset),
 	                          .kept_count = told->kept_count,
 	                          .kept_size = told->kept_size};

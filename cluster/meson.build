@@ -12,7 +12,7 @@ cluster_sources = files(
   'audit.c', 'chore.c', 'clock.c', 'cluster.c', 'entries.c', 'force.c', 'gently.c', 'inspect.c', 'loop.c', 'open.c',
   'promise.c', 'replay.c', 'request.c', 'scrub.c', 'writer.c',
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/forward.c', 'append/level.c', 'append/place.c',
-  'append/produce.c', 'append/propose.c', 'append/spans.c',
+  'append/due.c', 'append/produce.c', 'append/propose.c', 'append/spans.c',
   'data/birth.c', 'data/heard.c', 'data/hint.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
   'keys/estimate.c', 'keys/find.c', 'keys/gaps.c', 'keys/guard.c', 'keys/index.c', 'keys/newest.c', 'keys/pass.c', 'keys/plan.c',
   'keys/sieve.c', 'keys/table.c',

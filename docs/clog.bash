@@ -8,7 +8,7 @@ _clog_words() {
     # begin words: made by docs/commands.py
     /) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version --server --tls --token-file --log --version' ;;
     help/) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version' ;;
-    append/*) words='--lines --split --null --key --header --time --at --json --server --tls --token-file' ;;
+    append/*) words='--lines --split --null --key --header --time --due --at --json --server --tls --token-file' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file' ;;
     key/) words='get list locks put remove rename --server --tls --token-file' ;;
@@ -101,11 +101,11 @@ _clog() {
     # begin common: made by docs/commands.py
       --server | --tls | --token-file | --log | --mount) _clog_keep "${typed[i]}" "${typed[i + 1]}"; ((i++)) ;;
       --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
-      --key | --header | --time | --at | --since | --until | -n | --reader | --exec | --jobs | --attempts \
-      | --dead-letter | --records | --from | --if-version | --owner | --mode | --guard | --fsname | --wait \
-      | --append-timeout | --long-lines | --inotify | --seconds | --size | --outstanding | --connections | \
-      --rate | --bytes | --age | --cap | --whole-parts | --compact | --expire-keys | --append-time | \
-      --partitions | --grant | --ttl | --out | --cluster | --host | --days | --name) ((i++)) ;;
+      --key | --header | --time | --due | --at | --since | --until | -n | --reader | --exec | --jobs | \
+      --attempts | --dead-letter | --records | --from | --if-version | --owner | --mode | --guard | \
+      --fsname | --wait | --append-timeout | --long-lines | --inotify | --seconds | --size | --outstanding \
+      | --connections | --rate | --bytes | --age | --cap | --whole-parts | --compact | --expire-keys | \
+      --append-time | --partitions | --grant | --ttl | --out | --cluster | --host | --days | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;

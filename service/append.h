@@ -47,9 +47,10 @@ struct service_append {
 	 * reach to that offset), -EKEYEXPIRED (under a session: it has ended, and these records were not sent under it
 	 * before), -EINVAL (under a session: it has another key, or other records have some of these numbers),
 	 * -EIDRM (the log was removed), -EUCLEAN (damage on the only member's disk hides where the logs end),
-	 * -EDQUOT (under a session, or of a producer: service_log_refuses), -ENOLCK (a lock that it names is not held),
-	 * -EPROTONOSUPPORT (attributes and producers need level 3, and a member runs an older version or cannot be
-	 * asked). Of a producer: -EALREADY (older than the batches that are remembered), -EILSEQ (a gap before its
+	 * -EDQUOT and -ERANGE (under a session, or of a producer: see service_append_to), -ENOLCK (a lock that it names
+	 * is not held), -EPROTONOSUPPORT (attributes and producers need level 3, due times level 5, and a member runs
+	 * an older version or cannot be asked).
+	 * Of a producer: -EALREADY (older than the batches that are remembered), -EILSEQ (a gap before its
 	 * sequence), -EKEYREVOKED (a lower epoch), -ENOKEY (its earlier batches may be forgotten, or missing: see
 	 * `oldest`). Unknown, they may yet be found in the log: -ETIMEDOUT (the deadline passed, or a session that knew
 	 * has ended), -ECONNABORTED (the service failed). */
@@ -111,7 +112,7 @@ struct service_batch {
 	const uint32_t *sizes;
 	uint32_t count;
 	/* Their encoded attributes in the same way. attribute_sizes is NULL if no record has any. The first append with
-	 * attributes raises the cluster to level 3. */
+	 * attributes raises the cluster to level 3, and the first with a due time to level 5. */
 	const void *attributes;
 	const uint32_t *attribute_sizes;
 };
@@ -124,8 +125,8 @@ struct service_builder {
 	struct buffer data, attributes;       /* the caller may read their sizes */
 	struct buffer sizes, attribute_sizes; /* private */
 };
-/* Adds a record; attributes may be NULL. -EMSGSIZE (the record or the batch), -E2BIG (the attributes), -ENOMEM: nothing
- * is added. */
+/* Adds a record; attributes may be NULL. -EMSGSIZE (the record or the batch), -E2BIG (the attributes), -EDOM (its due
+ * time is malformed), -ENOMEM: nothing is added. */
 int service_builder_add(struct service_builder *builder, const void *value, size_t size,
                         const struct service_attributes *attributes);
 /* Empties it, and keeps its memory; empties it, and frees that. */
@@ -137,7 +138,8 @@ void service_builder_finish(struct service_builder *builder);
  * -EINVAL (count is 0 or over SERVICE_BATCH_COUNT_MAX; malformed attributes, or a null value that has bytes), -EAGAIN
  * (the queue is full; when it has drained, service_ready's callback is called), -ESHUTDOWN (the service is stopping,
  * its disk failed, or the member was removed), -EIDRM, -ENOMEM, -ENODATA (the log is compacted, and a record has no
- * key), -EDQUOT (service_log_refuses). A client gives the last two as the answer. */
+ * key), -EDQUOT (service_log_refuses), -ERANGE (retention by age would drop a record before it is due). A client gives
+ * the last three as the answer. -EDOM: a due time is malformed (readers/due.h). */
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
                       const struct service_batch *batch, service_append_cb cb, void *arg);
 

@@ -1,6 +1,8 @@
 /* Batches: gathering their records, and checking them on their way to an implementation. */
 #include "service/service.h"
 
+#include "service/readers/due.h"
+
 #include <errno.h>
 #include <string.h>
 
@@ -34,6 +36,13 @@ static void add_attributes(struct service_builder *builder, const struct service
 	builder->attributes.size += size;
 }
 
+/* Whether a due time is malformed does not depend on the time of the append. */
+static bool has_malformed_due(const struct service_attributes *attributes)
+{
+	struct service_due due;
+	return service_due_read(&due, attributes, 0, NULL) < 0;
+}
+
 int service_builder_add(struct service_builder *builder, const void *value, size_t size,
                         const struct service_attributes *attributes)
 {
@@ -46,6 +55,8 @@ int service_builder_add(struct service_builder *builder, const void *value, size
 	    builder->data.size + builder->attributes.size + size + (size_t)encoded > SERVICE_BATCH_SIZE_MAX)
 		return -EMSGSIZE;
 	const bool attributed = encoded > 0 || batch->attribute_sizes != NULL;
+	if (attributes != NULL && has_malformed_due(attributes))
+		return -EDOM;
 	if (!reserve(builder, size, (size_t)encoded, attributed))
 		return -ENOMEM;
 	if (attributed)
@@ -86,6 +97,8 @@ static int check_attributes(const struct service_batch *batch)
 			return -EINVAL;
 		if (attributes.newline && batch->sizes[i] == SERVICE_RECORD_SIZE_MAX)
 			return -EMSGSIZE;
+		if (has_malformed_due(&attributes))
+			return -EDOM;
 		at += size;
 	}
 	return 0;

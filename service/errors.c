@@ -2,6 +2,7 @@
 #include "service/errors.h"
 
 #include "service/attributes.h"
+#include "service/readers/due.h"
 
 #include <string.h>
 
@@ -55,9 +56,12 @@ static const struct service_error errors[] = {
          "restore the cluster from a backup"},
 	{CODE(ENODATA), 400, 3, "a compacted log takes only records with a key",
          "give each record a key, in the header Clog-Key or the JSON field key; or PUT a value to the log's /keys/KEY"},
+	{CODE(EDOM), 400, 3, SERVICE_DUE_MALFORMED, "correct the header; a time without a zone is in UTC"},
+	{CODE(ERANGE), 409, 9, SERVICE_DUE_OVERTAKEN,
+         "PUT true to the /keep of each of the log's readers, or a longer age to its /retention"},
 	{CODE(EMEDIUMTYPE), 409, 9, "the log is not compacted", "PUT true to the log's /compact first"},
 	{CODE(ENOBUFS), 507, 8, "the log has more keys than a member can index: 1,048,576, in 128 MiB",
-	 "remove keys and compact the log, or read it by offset"},
+         "remove keys and compact the log, or read it by offset"},
 	{CODE(ENOLCK), 0, 9, "a lock that the change relies on is not held any more", NULL},
 	{CODE(EKEYEXPIRED), 0, 10, "the session has ended", NULL},
 	{CODE(ENOSYS), 0, 12, "this member cannot do that", NULL},

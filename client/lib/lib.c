@@ -76,7 +76,8 @@ int lib_leave(struct clog_log *log, const struct signals *signals, int status)
 {
 	if (status != 0 && log->client != NULL)
 		snprintf(log->sentence, sizeof log->sentence, "%s",
-		         status == -EIDRM ? "the log was removed" : client_sentence(log->client));
+		         status == -EIDRM || status == -EDOM ? service_error(status)->message
+		                                             : client_sentence(log->client));
 	lib_end_signals(signals);
 	return status;
 }

@@ -74,7 +74,8 @@ int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_
 		    builder.data.size + builder.attributes.size + overhead > CLOG_BATCH_SIZE_MAX)
 			status = -EMSGSIZE;
 	}
-	snprintf(log->sentence, sizeof log->sentence, "%s", status == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "");
+	snprintf(log->sentence, sizeof log->sentence, "%s",
+	         status == -E2BIG || status == -EDOM ? service_error(status)->message : "");
 	if (status == 0)
 		status = lib_append(log, expected, &builder.batch, first_offset);
 	service_builder_finish(&builder);

@@ -30,6 +30,7 @@ struct load {
 	size_t attributes_size;
 	uint32_t count;
 	uint32_t level; /* that it has to wait for, or 0 */
+	struct service_dues dues;
 };
 
 static struct load load_of(const struct cluster *cluster, const struct service_append *append,
@@ -44,7 +45,11 @@ static struct load load_of(const struct cluster *cluster, const struct service_a
 						 (const char *)records->attributes + load.attributes_size, size});
 		load.attributes_size += size;
 	}
-	if ((load.attributes_size > 0 || append->producer.id != 0) && level_lacks(cluster, LEVEL_OF_ATTRIBUTES))
+	if (load.attributes_size > 0 && service_due_may_be_in(records->attributes, load.attributes_size))
+		load.dues = service_dues_of(records, cluster->host->time_ns(cluster->host));
+	if (load.dues.any && level_lacks(cluster, SERVICE_AGENDA_LEVEL))
+		load.level = SERVICE_AGENDA_LEVEL;
+	else if ((load.attributes_size > 0 || append->producer.id != 0) && level_lacks(cluster, LEVEL_OF_ATTRIBUTES))
 		load.level = LEVEL_OF_ATTRIBUTES;
 	return load;
 }
@@ -134,6 +139,21 @@ static int refused(int status)
 	return status;
 }
 
+/* An append that may be a repetition is for the leader to judge: the first one may have been appended. That is not so
+ * before the cluster has its level, which a refused append should not raise. */
+static int judge(struct cluster *cluster, const struct service_append *append, const struct catalog_row *row,
+                 const struct load *load)
+{
+	const bool is_new = append->session == 0 && append->producer.id == 0;
+	if (is_new && place_is_capped(row, load->size))
+		return -EDQUOT;
+	if (!load->dues.any || (!is_new && load->level == 0))
+		return 0;
+	struct service_log log;
+	served_log(cluster, append->log, &log); /* the default log may have no row yet */
+	return due_is_overtaken(&cluster->logs.served, &log, load->dues) ? -ERANGE : 0;
+}
+
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
 	struct cluster *cluster = of(service);
@@ -147,9 +167,9 @@ int append_op(struct service *service, struct service_append *append, const stru
 	if (row != NULL && row->log.compact && !service_batch_has_keys(records))
 		return refused(-ENODATA);
 	const struct load load = load_of(cluster, append, records);
-	/* An append that may be a repetition is for the leader to judge: the first one may have been appended. */
-	if (row != NULL && append->session == 0 && append->producer.id == 0 && place_is_capped(row, load.size))
-		return refused(-EDQUOT);
+	int rc = judge(cluster, append, row, &load);
+	if (rc != 0)
+		return refused(rc);
 	const size_t counted = load.size + load.attributes_size + (size_t)load.count * RECORD_OVERHEAD;
 	if (cluster->appends.queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
 	    (cluster->appends.queue_count > 0 && cluster->appends.queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
@@ -161,7 +181,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 	if ((append->log != SERVICE_DEFAULT_LOG || append->producer.id != 0 || load.attributes_size > 0) &&
 	    !fits_with_runs(batch, append, &load))
 		return -EMSGSIZE;
-	int rc = batch_add_records(batch, records, load.size, load.attributes_size);
+	rc = batch_add_records(batch, records, load.size, load.attributes_size);
 	if (rc != 0)
 		/* An empty batch may stay: the next append takes it. */
 		return rc == -ENOBUFS ? -EMSGSIZE : refused(rc); /* interfaces count what is too large */

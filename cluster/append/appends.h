@@ -5,6 +5,7 @@
  *   answer.c     answers, retries and deadlines
  *   forward.c    a follower's batches, and its session
  *   level.c      raising the cluster's level for a batch that needs it
+ *   due.c        records with a due time
  *   place.c      the runs of a batch, and their offsets
  *   produce.c    the batches of idempotent producers
  *   spans.c      tracing (spans.h) */
@@ -15,7 +16,7 @@
 #include "cluster/append/spans.h"
 #include "cluster/machine/producers.h"
 #include "cluster/message.h"
-#include "service/service.h"
+#include "service/readers/queue.h"
 
 #define FORWARD_SENT_MAX 8u /* forwarded batches under the member's session; past that, the next one grows */
 
@@ -116,6 +117,22 @@ bool forward_result(struct cluster *cluster, const struct message_result *result
 bool level_lacks(const struct cluster *cluster, uint32_t level);
 /* Whether a batch has to wait for its level. If so, asks the leader to raise it; a refusal settles the batch. */
 bool level_awaited(struct cluster *cluster, const struct batch *batch);
+
+/* ---- due.c ---- */
+
+struct catalog;
+
+/* Whether a log's retention by age would drop one of these records before it is due. */
+bool due_is_overtaken(const struct catalog *table, const struct service_log *log, struct service_dues dues);
+/* The attributes of a batch's records, for due_of_run; empty if none can have a due time. */
+struct log_bytes due_notes(const struct cluster *cluster, const struct batch *batch);
+/* Takes those of the batch's next run from them. */
+struct service_dues due_of_run(const struct cluster *cluster, struct log_bytes *notes, const struct log_run *run);
+/* Whether a gathered batch has due times for a log that lacks has_due. */
+bool due_lacks_flag(const struct cluster *cluster);
+/* Makes the gathered batches wait again, and proposes that flag for those logs. It refuses a batch whose flag
+ * finds no room. Returns as core_submit. */
+int due_propose_flags(struct cluster *cluster);
 
 /* ---- place.c ---- */
 

@@ -26,7 +26,7 @@ static void raised(struct service_command *command, void *arg)
 		return;
 	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING), *next; batch != NULL; batch = next) {
 		next = batch->next;
-		if (level_lacks(cluster, batch->level))
+		if (batch->level >= command->level && level_lacks(cluster, batch->level))
 			append_settle(cluster, batch, status, 0, 0);
 	}
 }

@@ -60,7 +60,8 @@ int produce_receive(const struct cluster *cluster, struct batch *batch)
 /* ---- The leader's verdicts ---- */
 
 /* Places the run of a new part, and makes any other void. Returns the part's outcome. */
-static uint64_t place_part(struct cluster *cluster, struct log_run *run, const struct service_producer *producer)
+static uint64_t place_part(struct cluster *cluster, struct log_run *run, const struct service_producer *producer,
+                           struct service_dues dues)
 {
 	struct producers *const gathered = &cluster->appends.gathered;
 	const struct producers *const table = &cluster->machine.producers;
@@ -79,6 +80,8 @@ static uint64_t place_part(struct cluster *cluster, struct log_run *run, const s
 		return verdict == 0 ? offset : LOG_RUN_VOID + (uint64_t)-verdict;
 	if (place_is_capped(log, run->size))
 		return LOG_RUN_VOID + EDQUOT;
+	if (due_is_overtaken(&cluster->machine.logs, &log->log, dues))
+		return LOG_RUN_VOID + ERANGE;
 	catalog_place(&cluster->machine.logs, run);
 	producers_note(gathered, row, &batch, run->offset);
 	return run->offset;
@@ -87,6 +90,7 @@ static uint64_t place_part(struct cluster *cluster, struct log_run *run, const s
 bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 {
 	struct producers *const gathered = &cluster->appends.gathered;
+	struct log_bytes notes = due_notes(cluster, batch);
 	bool appends = false;
 	batch->exposed_before = batch->exposed;
 	if (producers_reserve(gathered, gathered->count + batch->run_count) != 0) {
@@ -95,7 +99,8 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 	}
 	for (uint32_t i = 0; i < batch->run_count; i++) {
 		catalog_prefetch(&cluster->machine.logs, batch->runs, i, batch->run_count);
-		batch->parts[i].outcome = place_part(cluster, &batch->runs[i], &batch->parts[i].producer);
+		batch->parts[i].outcome = place_part(cluster, &batch->runs[i], &batch->parts[i].producer,
+		                                     due_of_run(cluster, &notes, &batch->runs[i]));
 		appends = appends || batch->runs[i].offset != LOG_RUN_VOID;
 	}
 	/* Behind other batches its outcomes may depend on these, and so on their entry. */

@@ -85,6 +85,15 @@ static bool meets_cap(const struct cluster *cluster, const struct batch *batch)
 	       place_is_capped(catalog_row(&cluster->machine.logs, batch->runs[0].log), batch->runs[0].size);
 }
 
+/* Whether a client's session appends records that the log's retention would drop before they are due. */
+static bool meets_retention(const struct cluster *cluster, const struct batch *batch)
+{
+	struct log_bytes notes = batch->key != 0 ? due_notes(cluster, batch) : (struct log_bytes){0};
+	const struct catalog *table = &cluster->machine.logs;
+	const struct catalog_row *row = notes.size > 0 ? catalog_row(table, batch->runs[0].log) : NULL;
+	return row != NULL && due_is_overtaken(table, &row->log, due_of_run(cluster, &notes, batch->runs));
+}
+
 /* Decides a batch that needs no entry of its own. Returns false if it needs one. */
 static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_offset)
 {
@@ -104,6 +113,10 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	}
 	if (meets_cap(cluster, batch)) {
 		append_settle(cluster, batch, -EDQUOT, tail.entry, 0);
+		return true;
+	}
+	if (meets_retention(cluster, batch)) {
+		append_settle(cluster, batch, -ERANGE, tail.entry, 0);
 		return true;
 	}
 	if (batch->expected == SERVICE_ANYWHERE || batch->expected == next_offset)
@@ -331,6 +344,8 @@ static int propose(struct cluster *cluster, const struct gathering *gathering)
 	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame)) &&
 	           (!gathering->removes || room_admit_removal(cluster, log_frame_size(frame)) != 0)) {
 		refuse_gathered(cluster, -ENOSPC);
+	} else if (rc == 0 && due_lacks_flag(cluster)) {
+		rc = due_propose_flags(cluster);
 	} else if (rc == 0) {
 		if (!gathering->removes)
 			room_note_records(cluster);

@@ -173,6 +173,7 @@ static int handle(struct sweep *sweep, const struct service_record *record, cons
 	}
 	service_letter_restore_key(&attributes);
 	service_letter_unlabel(&attributes);
+	service_due_remove(&attributes); /* an older version leaves it in a letter */
 	int rc = judge_key(sweep, attributes.key);
 	if (rc == -EEXIST || rc == -EIO) {
 		sweep->counts[rc == -EEXIST ? OUTDATED : DAMAGED]++;

@@ -271,6 +271,7 @@ static bool own_control_fits(const struct catalog *table, const struct log_heade
 		                                       control->position <= row->log.stream_end));
 	case CONTROL_RETAIN_LOG:
 	case CONTROL_LOG_FLAG:
+	case CONTROL_HAS_DUE:
 		return row != NULL;
 	case CONTROL_CONFIGS:
 		return row != NULL && control->kept == 0 && configs_fit(table, row, control->value_size);
@@ -384,6 +385,9 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 		return 0;
 	case CONTROL_RETAIN_LOG:
 		set_retention(table, row, control);
+		return 0;
+	case CONTROL_HAS_DUE: /* as below */
+		row->log.has_due = table->level >= SERVICE_AGENDA_LEVEL;
 		return 0;
 	case CONTROL_CONFIGS: /* where damage hides the raise, the table's level has no bytes for them */
 		return configs_set(table, row, control->value,

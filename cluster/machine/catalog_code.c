@@ -42,7 +42,8 @@ struct row {
 #define CAP_FLAG 0x4000U
 #define CONFIGS_FLAG 0x2000U
 #define AGENDA_FLAG 0x1000U /* in place of COMPANION_FLAG */
-static_assert(SERVICE_LOG_FLAGS_ALL < AGENDA_FLAG, "the flags of a log share 16 bits with these four");
+#define DUE_FLAG 0x0800U
+static_assert(SERVICE_LOG_FLAGS_ALL < DUE_FLAG, "the flags of a log share 16 bits with these five");
 
 struct kept_row {
 	uint32_t owner;
@@ -82,7 +83,7 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 	const size_t size = strlen(log->name);
 	const unsigned hidden = from->agenda.reader != 0 ? AGENDA_FLAG : from->is_companion ? COMPANION_FLAG : 0;
 	const uint16_t flags = (uint16_t)(service_log_flags(log) | hidden | (log->cap != 0 ? CAP_FLAG : 0) |
-	                                  (log->configs != NULL ? CONFIGS_FLAG : 0));
+	                                  (log->configs != NULL ? CONFIGS_FLAG : 0) | (log->has_due ? DUE_FLAG : 0));
 	const struct agenda_row agenda = {htole32(from->agenda.reader), htole32(from->agenda.waiting),
 	                                  htole32(from->agenda.failing), htole64(from->agenda.woken)};
 	const uint64_t cap = htole64(log->cap);
@@ -253,15 +254,17 @@ static int take_row(struct input *input, struct catalog *table, char last[static
 	                         .token = le64toh(row.token)};
 	struct service_log *log = &to.log;
 	const size_t size = le16toh(row.name_size);
-	const unsigned flags = le16toh(row.flags) & ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG | AGENDA_FLAG);
+	const unsigned flags = le16toh(row.flags) &
+	                       ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG | AGENDA_FLAG | DUE_FLAG);
+	log->has_due = (le16toh(row.flags) & DUE_FLAG) != 0;
 	to.is_companion = (le16toh(row.flags) & (COMPANION_FLAG | AGENDA_FLAG)) != 0;
 	service_log_set_flags(log, ~0u, flags);
 	if (service_log_flags(log) != flags || catalog_flags_level(flags) > table->level ||
+	    (log->has_due && (table->level < SERVICE_AGENDA_LEVEL || to.is_companion)) ||
 	    size >= SERVICE_LOG_NAME_SIZE || !input_take(input, log->name, size) || strlen(log->name) != size ||
-	    ((le16toh(row.flags) & CAP_FLAG) != 0 && !take_cap(input, table, &to)) ||
-	    strcmp(log->name, last) <= 0 || !take_hidden(input, le16toh(row.flags), &to) ||
-	    log->first_offset > log->next_offset || log->stream_begin > log->stream_end ||
-	    log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
+	    ((le16toh(row.flags) & CAP_FLAG) != 0 && !take_cap(input, table, &to)) || strcmp(log->name, last) <= 0 ||
+	    !take_hidden(input, le16toh(row.flags), &to) || log->first_offset > log->next_offset ||
+	    log->stream_begin > log->stream_end || log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
 		return -EBADMSG;
 	if (catalog_active(table))
 		memcpy(last, log->name, sizeof log->name);

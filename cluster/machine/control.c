@@ -130,6 +130,7 @@ static void fill(const struct control *control, struct row *row)
 		set(row, control->log, control->key_size, control->token);
 		break;
 	case CONTROL_REMOVE_LOG:
+	case CONTROL_HAS_DUE:
 	case CONTROL_CREWS:
 	case CONTROL_LOCKS:
 		set(row, control->log, 0, 0);
@@ -391,6 +392,7 @@ static bool take_extended(const char *at, size_t size, const struct row *row, st
 		return size == 0 || take_cap(at, size, control);
 	case CONTROL_REMOVE_LOG:
 	case CONTROL_REMOVE_READER:
+	case CONTROL_HAS_DUE:
 	case CONTROL_CREWS:
 	case CONTROL_LOCKS:
 		return size == 0;

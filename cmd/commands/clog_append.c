@@ -1,4 +1,5 @@
 /* Appends what a file or stdin has: as one record, or each line as one (append_lines.c). */
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "cmd/commands/append_lines.h"
 #include "cmd/tool/clog.h"
@@ -7,6 +8,7 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/syntax.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -20,6 +22,7 @@ struct words {
 	bool cuts; /* --split */
 	uint64_t at; /* SERVICE_ANYWHERE: not said */
 	const char *path;
+	char due[SERVICE_DUE_SIZE]; /* the value of its header; empty: no --due */
 	struct service_attributes attributes;
 };
 
@@ -36,6 +39,32 @@ static int take_header(struct service_attributes *attributes, const char *text, 
 	                                                          : (struct service_bytes){0};
 	return service_attributes_add(attributes, name, value) == 0 ? CLOG_OK
 	                                                            : clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+}
+
+static int take_due(struct words *words, const char *text, struct clog_error *err)
+{
+	struct service_due due;
+	struct clog_error cause;
+	if (service_due_parse(&due, text, strlen(text), clock_ns(CLOCK_REALTIME), &cause) != 0)
+		return clog_refuse(err, "--due: '%s': %s", text, cause.text);
+	service_due_text(&due, words->due);
+	return CLOG_OK;
+}
+
+/* Adds the header of --due, and checks one that --header has given. */
+static int finish_due(struct words *words, struct clog_error *err)
+{
+	struct service_due due;
+	struct clog_error cause;
+	const int found = service_due_read(&due, &words->attributes, clock_ns(CLOCK_REALTIME), &cause);
+	if (found != 0 && words->due[0] != '\0')
+		return clog_refuse(err, "--due does not go with --header " SERVICE_DUE_HEADER);
+	if (found < 0)
+		return clog_refuse(err, "--header " SERVICE_DUE_HEADER ": %s", cause.text);
+	if (words->due[0] != '\0' &&
+	    service_attributes_add(&words->attributes, bytes_of(SERVICE_DUE_HEADER), bytes_of(words->due)) != 0)
+		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
+	return CLOG_OK;
 }
 
 static int take_option(struct words *words, int found, char *argv[], struct clog_error *err)
@@ -60,6 +89,8 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 		return take_header(&words->attributes, optarg, err);
 	case OPTION_APPEND_TIME:
 		return numbers_read_when("--time", optarg, &words->attributes.time_ns, err) ? CLOG_OK : CLOG_USAGE;
+	case OPTION_APPEND_DUE:
+		return take_due(words, optarg, err);
 	case OPTION_APPEND_NULL:
 		words->attributes.null = true;
 		return CLOG_OK;
@@ -80,11 +111,14 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	if (argc - optind > 1)
 		return clog_refuse_extra(argv[optind + 1], err);
 	words->path = optind < argc ? argv[optind] : NULL;
+	if (finish_due(words, err) != CLOG_OK)
+		return CLOG_USAGE;
 	const int attributes_size = service_attributes_size(&words->attributes);
 	if (attributes_size < 0)
 		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
 	if (words->json && attributes_size > 0)
-		return clog_refuse(err, "--json takes no --key, --header, --time or --null: each line has its own");
+		return clog_refuse(err,
+		                   "--json takes no --key, --header, --time, --due or --null: each line has its own");
 	if (words->cuts && (!words->lines || words->json))
 		return clog_refuse(err, "--split needs --lines, and does not go with --json");
 	if (words->attributes.null && (words->lines || words->path != NULL))

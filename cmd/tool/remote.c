@@ -411,6 +411,9 @@ const char *remote_meaning(int status)
 		return "the log has reached its cap. Trim it, or raise the cap with clog retain --cap";
 	case -ENODATA:
 		return "a record has no key";
+	case -EDOM:
+	case -ERANGE:
+		return service_error(status)->message;
 	default:
 		return strerror(-status);
 	}
@@ -418,7 +421,8 @@ const char *remote_meaning(int status)
 
 int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err)
 {
-	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDQUOT;
+	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDQUOT || status == -EDOM ||
+	                      status == -ERANGE;
 	const char *const sentence = says_all ? "" : client_sentence(remote->clients[0]);
 	clog_error_set(err, status, "%s: %s%s%s", what, remote_meaning(status), sentence[0] != '\0' ? ": " : "",
 	               sentence);

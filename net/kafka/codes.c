@@ -32,6 +32,7 @@ int16_t codes_of(int status)
 		return KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
 	case EMLINK:
 	case EDQUOT:
+	case ERANGE:
 		return KAFKA_POLICY_VIOLATION;
 	case EILSEQ:
 		return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
@@ -47,6 +48,7 @@ int16_t codes_of(int status)
 	case E2BIG:
 	case EINVAL:
 	case ENODATA:
+	case EDOM:
 		return KAFKA_INVALID_RECORD;
 	default:
 		return KAFKA_UNKNOWN_SERVER_ERROR;

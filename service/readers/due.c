@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <time.h>
 
 #define SECOND_NS UINT64_C(1000000000)
@@ -101,29 +102,68 @@ uint64_t service_due_wait(const struct service_due *due, uint64_t time_ns)
 	return !due->absolute ? due->ns : due->ns > time_ns ? due->ns - time_ns : 0;
 }
 
-bool service_due_names(const struct service_header *header)
+/* ---- The header ---- */
+
+static bool is_due(const struct service_header *header)
 {
 	return header->name.size == strlen(SERVICE_DUE_HEADER) &&
 	       memcmp(header->name.data, SERVICE_DUE_HEADER, header->name.size) == 0;
 }
 
-int service_due_read(struct service_due *due, struct service_bytes attributes, uint64_t time_ns, struct clog_error *err)
+int service_due_read(struct service_due *due, const struct service_attributes *attributes, uint64_t time_ns,
+                     struct clog_error *err)
 {
-	struct service_attributes decoded;
-	if (attributes.size <= strlen(SERVICE_DUE_HEADER) ||
-	    memmem(attributes.data, attributes.size, SERVICE_DUE_HEADER, strlen(SERVICE_DUE_HEADER)) == NULL ||
-	    service_attributes_decode(&decoded, attributes) != 0)
-		return 0;
-	for (uint32_t i = decoded.header_count; i-- > 0;) {
-		const struct service_bytes value = decoded.headers[i].value;
-		if (service_due_names(&decoded.headers[i]))
-			return parse(due, value.data, value.size, time_ns, service_parse_when_utc, err) == 0 ? 1
-			                                                                                     : -EINVAL;
+	for (uint32_t i = attributes->header_count; i-- > 0;) {
+		const struct service_bytes value = attributes->headers[i].value;
+		if (!is_due(&attributes->headers[i]))
+			continue;
+		const size_t size = value.data != NULL ? value.size : 0;
+		return parse(due, value.data, size, time_ns, service_parse_when_utc, err) == 0 ? 1 : -EINVAL;
 	}
 	return 0;
 }
 
+bool service_due_may_be_in(const void *encoded, size_t size)
+{
+	return size > strlen(SERVICE_DUE_HEADER) &&
+	       memmem(encoded, size, SERVICE_DUE_HEADER, strlen(SERVICE_DUE_HEADER)) != NULL;
+}
+
 bool service_due_find(struct service_due *due, struct service_bytes attributes, uint64_t time_ns)
 {
-	return service_due_read(due, attributes, time_ns, NULL) == 1;
+	struct service_attributes decoded;
+	return service_due_may_be_in(attributes.data, attributes.size) &&
+	       service_attributes_decode(&decoded, attributes) == 0 &&
+	       service_due_read(due, &decoded, time_ns, NULL) == 1;
+}
+
+void service_due_remove(struct service_attributes *attributes)
+{
+	uint32_t kept = 0;
+	for (uint32_t i = 0; i < attributes->header_count; i++)
+		if (!is_due(&attributes->headers[i]))
+			attributes->headers[kept++] = attributes->headers[i];
+	attributes->header_count = kept;
+}
+
+void service_dues_add(struct service_dues *dues, struct service_bytes attributes, uint64_t time_ns)
+{
+	struct service_due due;
+	if (!service_due_find(&due, attributes, time_ns))
+		return;
+	dues->any = true;
+	dues->longest_ns = MAX(dues->longest_ns, service_due_wait(&due, time_ns));
+}
+
+struct service_dues service_dues_of(const struct service_batch *batch, uint64_t time_ns)
+{
+	struct service_dues dues = {0};
+	const char *at = batch->attributes;
+	for (uint32_t i = 0; batch->attribute_sizes != NULL && i < batch->count; i++) {
+		if (batch->attribute_sizes[i] == 0)
+			continue;
+		service_dues_add(&dues, (struct service_bytes){at, batch->attribute_sizes[i]}, time_ns);
+		at += batch->attribute_sizes[i];
+	}
+	return dues;
 }

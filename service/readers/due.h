@@ -6,9 +6,16 @@
 #include "service/attributes.h"
 
 struct clog_error;
+struct service_batch;
 
 #define SERVICE_DUE_HEADER "clog.due" /* its name */
 #define SERVICE_DUE_SIZE 64U          /* bytes of its value, with a NUL */
+/* Why an append was refused with -EDOM, and with -ERANGE. */
+#define SERVICE_DUE_MALFORMED                                                                                          \
+	"the header clog.due needs a duration with a unit, such as 10m, or a time, such as 2026-12-18T09:00Z"
+#define SERVICE_DUE_OVERTAKEN                                                                                          \
+	"the log's retention by age would drop the record before it is due: the log needs a longer age, or readers "   \
+	"that all have keep"
 
 struct service_due {
 	bool absolute; /* ns is a time since 1970; otherwise a duration from the append */
@@ -25,14 +32,26 @@ const char *service_due_text(const struct service_due *due, char text[SERVICE_DU
 /* How long after time_ns, the time of the append, a record is due; 0 if at once. */
 uint64_t service_due_wait(const struct service_due *due, uint64_t time_ns);
 
-/* Reads the due time in a record's encoded attributes, alike at every member: as service_due_parse, with UTC as the
- * local zone. The last such header counts. time_ns is that of the append. Returns 1, 0 if there is no such header, or
- * -EINVAL with a sentence. */
-int service_due_read(struct service_due *due, struct service_bytes attributes, uint64_t time_ns,
+/* Reads the due time in a record's attributes, alike at every member: as service_due_parse, with UTC as the local zone.
+ * The last such header counts. time_ns is that of the append. Returns 1, 0 if there is no such header, or -EINVAL with
+ * a sentence. */
+int service_due_read(struct service_due *due, const struct service_attributes *attributes, uint64_t time_ns,
                      struct clog_error *err);
-/* The same for a stored record. False if it has no due time, or a malformed one. */
+/* The same for encoded attributes. False if they have no due time, or a malformed one. */
 bool service_due_find(struct service_due *due, struct service_bytes attributes, uint64_t time_ns);
-/* Whether a header has that name. */
-bool service_due_names(const struct service_header *header);
+/* A quick test of any number of encodings that lie together. False: none of them has a due time. */
+bool service_due_may_be_in(const void *encoded, size_t size);
+/* Removes all such headers, from a copy of a record whose time has come. */
+void service_due_remove(struct service_attributes *attributes);
+
+/* The due times of several records. All zeros at first. */
+struct service_dues {
+	bool any;
+	uint64_t longest_ns; /* of their waits */
+};
+/* Counts one more record, by its encoded attributes. */
+void service_dues_add(struct service_dues *dues, struct service_bytes attributes, uint64_t time_ns);
+/* Those of a batch that is appended at time_ns. */
+struct service_dues service_dues_of(const struct service_batch *batch, uint64_t time_ns);
 
 #endif

@@ -1,5 +1,6 @@
 #include "service/readers/letters.h"
 
+#include "service/readers/due.h"
 #include "service/readers/readers.h"
 
 #include <errno.h>
@@ -46,6 +47,7 @@ void service_letter_label(struct service_attributes *attributes, struct service_
 	snprintf(letter->offset_text, sizeof letter->offset_text, "%" PRIu64, letter->offset);
 	snprintf(letter->attempts_text, sizeof letter->attempts_text, "%" PRIu32, letter->attempts);
 	service_letter_unlabel(attributes);
+	service_due_remove(attributes);
 	for (enum label label = LOG; label < LABELS; label++) {
 		if (values[label] == NULL || values[label][0] == '\0')
 			continue;

@@ -25,9 +25,9 @@ struct service_letter {
 	char offset_text[21], attempts_text[11];
 };
 
-/* Turns a record's attributes into those of its dead letter. Headers with the five names are replaced, and the new ones
- * come last. One that would exceed the limits of attributes is left out, so the result is always valid. It borrows
- * from the letter. */
+/* Turns a record's attributes into those of its dead letter. It loses its due time. Headers with the five names are
+ * replaced, and the new ones come last. One that would exceed the limits of attributes is left out, so the result is
+ * always valid. It borrows from the letter. */
 void service_letter_label(struct service_attributes *attributes, struct service_letter *letter);
 /* Removes the headers with the five names. */
 void service_letter_unlabel(struct service_attributes *attributes);

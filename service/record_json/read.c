@@ -272,7 +272,7 @@ static int add(struct service_builder *batch, struct service_bytes value, const 
 	if (rc == -EMSGSIZE)
 		return clog_error_set(err, rc, "it is larger than %u bytes, or the batch is full",
 		                      SERVICE_RECORD_SIZE_MAX);
-	return rc == 0 ? 0 : clog_error_set(err, rc, rc == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "no memory");
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s", rc == -ENOMEM ? "no memory" : service_error(rc)->message);
 }
 
 int record_json_read(struct record_json_reader *reader, json_t *json, struct service_builder *batch,

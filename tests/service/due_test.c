@@ -37,6 +37,14 @@ static struct service_bytes encode(const char *const pairs[])
 }
 #define HEADERS(...) encode((const char *const[]){__VA_ARGS__, NULL})
 
+static int read_of(struct service_bytes encoded)
+{
+	struct service_attributes attributes;
+	struct service_due due;
+	assert_int_equal(service_attributes_decode(&attributes, encoded), 0);
+	return service_due_read(&due, &attributes, NINE, NULL);
+}
+
 /* Also checks that a header with its text means the same. */
 static void expect(const char *typed, const char *expected)
 {
@@ -57,7 +65,7 @@ static void refuse(const char *typed, const char *cause)
 	struct service_due due;
 	if (service_due_parse(&due, typed, strlen(typed), NINE, &err) != -EINVAL || strstr(err.text, cause) == NULL)
 		fail_msg("'%s' gives '%s'", typed, err.text);
-	assert_int_equal(service_due_read(&due, HEADERS("clog.due", typed), NINE, NULL), -EINVAL);
+	assert_int_equal(read_of(HEADERS("clog.due", typed)), -EINVAL);
 	assert_false(service_due_find(&due, HEADERS("clog.due", typed), NINE));
 }
 
@@ -149,11 +157,10 @@ static void the_last_header_counts(void **state)
 	struct service_due due;
 	assert_true(service_due_find(&due, HEADERS("clog.due", "bad", "clog.due", "1h", "other", "2h"), NINE));
 	assert_int_equal(due.ns, HOUR);
-	assert_int_equal(service_due_read(&due, HEADERS("clog.due", "1h", "clog.due", NULL), NINE, NULL), -EINVAL);
-	assert_int_equal(
-		service_due_read(&due, HEADERS("clog.due2", "1h", "a", "clog.due", "Clog.Due", "x"), NINE, NULL), 0);
-	assert_int_equal(service_due_read(&due, (struct service_bytes){0}, NINE, NULL), 0);
-	assert_int_equal(service_due_read(&due, BYTES("\377 clog.due"), NINE, NULL), 0);
+	assert_int_equal(read_of(HEADERS("clog.due", "1h", "clog.due", NULL)), -EINVAL);
+	assert_int_equal(read_of(HEADERS("clog.due2", "1h", "a", "clog.due", "Clog.Due", "x")), 0);
+	assert_false(service_due_find(&due, (struct service_bytes){0}, NINE));
+	assert_false(service_due_find(&due, BYTES("\377 clog.due"), NINE));
 }
 
 static void a_past_time_waits_for_nothing(void **state)

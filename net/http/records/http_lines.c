@@ -60,7 +60,9 @@ static int add(struct output *output, char *line, size_t size)
 	if (rc == -EMSGSIZE)
 		return clog_error_set(output->err, rc, "the lines and their attributes have more than %u bytes",
 		                      SERVICE_BATCH_SIZE_MAX);
-	return rc == 0 ? 0 : clog_error_set(output->err, rc, rc == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "no memory");
+	return rc == 0 ? 0
+	               : clog_error_set(output->err, rc, "%s",
+	                                rc == -ENOMEM ? "no memory" : service_error(rc)->message);
 }
 
 int http_lines_split(char *text, size_t size, bool cuts, const struct service_attributes *attributes,

@@ -159,7 +159,8 @@ static void on_appended(struct service_append *append, void *arg)
 	part->answer->offset = append->status == 0 ? (int64_t)append->first_offset : -1;
 	if (append->span.context.sampled)
 		end_span(part);
-	if (append->status == -EPROTONOSUPPORT || append->status == -ENODATA || append->status == -EDQUOT)
+	if (append->status == -EPROTONOSUPPORT || append->status == -ENODATA || append->status == -EDQUOT ||
+	    append->status == -ERANGE)
 		conn_tell(request->connection, part->topic->name, service_error(append->status)->message);
 	if (append->status == -ENOKEY) {
 		const struct rewind_batch refused = arrival_of(request, part);
@@ -239,6 +240,8 @@ static int append_part(struct request *request, struct part *part)
 		observe_refused_appends(rc, 1);
 	if (rc < 0)
 		part->answer->message = service_error(rc)->message;
+	if (rc == -ERANGE)
+		conn_tell(request->connection, part->topic->name, part->answer->message);
 	if (rc == SERVICE_PENDING && trace_on())
 		part->append.span = begin_span(&unpacker->records.batch);
 	part->answer->error = codes_of(rc);

@@ -27,7 +27,8 @@ bool changes_same_log(const struct service_log *a, const struct service_log *b)
 	return a->id == b->id && a->first_offset == b->first_offset && a->next_offset == b->next_offset &&
 	       a->stream_begin == b->stream_begin && a->retain_bytes == b->retain_bytes &&
 	       a->retain_ns == b->retain_ns && a->cap == b->cap && service_log_flags(a) == service_log_flags(b) &&
-	       a->compacted == b->compacted && a->kept_count == b->kept_count && a->kept_size == b->kept_size;
+	       a->compacted == b->compacted && a->kept_count == b->kept_count && a->kept_size == b->kept_size &&
+	       a->has_due == b->has_due;
 }
 
 /* ---- The shared table ---- */

@@ -30,6 +30,7 @@ void list_describe(struct service_log *log, Clog__V1__LogInfo *info)
 	info->retain_ns = log->retain_ns;
 	info->whole_parts = log->whole_parts;
 	info->flags = service_log_flags(log);
+	info->has_due = log->has_due;
 	info->compacted = log->compacted;
 	info->kept_count = log->kept_count;
 	info->kept_size = log->kept_size;

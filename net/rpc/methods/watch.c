@@ -143,6 +143,7 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->condition = state->condition;
 	told->whole_parts = log->whole_parts;
 	told->flags = service_log_flags(log);
+	told->has_due = log->has_due;
 	told->compacted = log->compacted;
 	told->kept_count = log->kept_count;
 	told->kept_size = log->kept_size;

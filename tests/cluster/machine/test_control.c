@@ -267,6 +267,7 @@ static void numbers_and_levels_never_change(void **state)
 		{CONTROL_PASS, 31, 4, true},          {CONTROL_COMPACT, 32, 4, false},
 		{CONTROL_COMPRESS, 33, 4, true},      {CONTROL_CONFIGS, 40, 5, true},
 		{CONTROL_LOCK_FLOOR, 41, 5, true},    {CONTROL_LOCKS, 42, 5, false},
+		{CONTROL_HAS_DUE, 47, 5, true},
 	};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		unsigned char data[2 * CONTROL_SIZE];
