@@ -33,7 +33,8 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'logs/survey': [], 'retention/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
-    'queue/retries': [], 'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
+    'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],
+    'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
     'keys/races': [], 'locks/locks': [], 'locks/lock_leases': [], 'logs/places': [], 'durability': [], 'outage': []}
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
