@@ -181,9 +181,10 @@ static void wake_ends_one_wait_or_those_after_failures_for_good(void **state)
 	found(3, 4);
 	JOBS_DELIVER(.in_flight = 4, RETRY(HOUR_NS));
 	static const char *const words[] = {"retry later a", "retry 1h b", "release 1h c", "release 1h d"};
-	for (uint64_t offset = 0; offset < 4; offset++)
+	for (uint64_t offset = 0; offset < 4; offset++) {
 		assert_int_equal(jobs_say(1, jobs_take(1, offset, 1), words[offset]), 0);
-	several_pass(&several, 1000);
+		several_pass(&several, 100);
+	}
 	assert_int_equal(COMMAND(2, WAKE, .offset = 4), -EINVAL);
 	assert_int_equal(COMMAND(2, WAKE, .offset = SERVICE_WAKE_ALL), 2);
 	assert_int_equal(COMMAND(2, WAKE, .offset = 3), 1);
