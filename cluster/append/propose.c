@@ -336,6 +336,9 @@ static void refuse_gathered(struct cluster *cluster, int status)
 static int propose(struct cluster *cluster, const struct gathering *gathering)
 {
 	struct log_frame *frame = NULL;
+	/* This comes first, because joining changes the frame of a single batch. */
+	if (due_lacks_flag(cluster))
+		return due_propose_flags(cluster);
 	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), gathering->viewed, &frame);
 	if (rc == -ENOBUFS) {
 		/* The sender left no room for the row of its session. */
@@ -344,8 +347,6 @@ static int propose(struct cluster *cluster, const struct gathering *gathering)
 	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame)) &&
 	           (!gathering->removes || room_admit_removal(cluster, log_frame_size(frame)) != 0)) {
 		refuse_gathered(cluster, -ENOSPC);
-	} else if (rc == 0 && due_lacks_flag(cluster)) {
-		rc = due_propose_flags(cluster);
 	} else if (rc == 0) {
 		if (!gathering->removes)
 			room_note_records(cluster);
