@@ -83,6 +83,8 @@ bool agenda_is_wanted(const struct cluster *cluster, const struct readers_row *r
 bool intake_advance(struct queue *queue, const struct readers_row *row);
 /* Ends the loading if the agenda has nothing more to read. */
 void intake_complete(struct queue *queue, const struct readers_row *row);
+/* Whether a record is in the window or a job. */
+bool intake_has(const struct queue *queue, uint64_t offset);
 /* Moves an offset to the next record that is not handled, in the window, or a job. False if that is still further on:
  * the queue is touched then. */
 bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *offset);

@@ -2,7 +2,8 @@
  *
  * If SERVICE_BRAKE_FAILURES first attempts fail in a row and their jobs wait, the cause is likely an outage, and more
  * records would only use up attempts. But those that wait may do so for an hour after the outage has ended. So one new
- * record goes out as a probe now and then, and any success lifts the brake. */
+ * record goes out as a probe now and then, and any success lifts the brake. The probe is the newest record, because
+ * the cause may also be a long run of bad jobs, with good ones behind it. */
 #include "cluster/queue/ticket.h"
 
 #include "base/observe/observe.h"
@@ -10,6 +11,7 @@
 #include <sys/param.h>
 
 #define COMPLAIN_MS 60000U /* between two events for one reader */
+#define PROBE_STEPS 8192U  /* records at the log's end among which a probe is looked for */
 /* Above this, the marks that all readers share are left to records in flight. */
 #define WAITING_MARKS_MAX (MARKS_SHARED_MAX / 3 * 2)
 
@@ -45,13 +47,19 @@ static void report_outage(struct queue *queue, uint64_t now_ms)
 		              OBSERVE_NUMBER("failures", queue->brake.failures));
 }
 
+static bool suspects_outage(struct queue *queue)
+{
+	return queue->brake.failures >= SERVICE_BRAKE_FAILURES &&
+	       timetable_count(&queue->agenda.jobs, JOBS_FAILED) >= SERVICE_BRAKE_FAILURES;
+}
+
 bool brake_admits(struct queue *queue, uint64_t now_ms)
 {
 	const struct cluster *cluster = queue->cluster;
 	struct timetable *jobs = &queue->agenda.jobs;
 	if (jobs->count == 0 || now_ms >= queue->brake.probe_ms)
 		return true;
-	if (MIN(queue->brake.failures, timetable_count(jobs, JOBS_FAILED)) >= SERVICE_BRAKE_FAILURES) {
+	if (suspects_outage(queue)) {
 		report_outage(queue, now_ms);
 		return false;
 	}
@@ -63,6 +71,18 @@ bool brake_admits(struct queue *queue, uint64_t now_ms)
 		return true;
 	report_full(queue, now_ms);
 	return false;
+}
+
+uint64_t brake_choose(struct queue *queue, const struct readers_row *row)
+{
+	const uint64_t end = queue_log_end(queue);
+	if (!suspects_outage(queue) || row->reader.delivery.delay_ns != 0 || row->reader.delivery.in_flight <= 1 ||
+	    !intake_knows(queue, end))
+		return queue->cursor;
+	for (uint64_t offset = end - 1; offset > queue->cursor && end - offset < PROBE_STEPS; offset--)
+		if (!marks_is_handled(row, offset) && !intake_has(queue, offset))
+			return offset;
+	return queue->cursor;
 }
 
 void brake_note(struct queue *queue, uint64_t now_ms)

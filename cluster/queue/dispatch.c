@@ -177,7 +177,7 @@ static bool give_job(struct queue *queue, const struct readers_row *row, uint64_
 	return true;
 }
 
-/* Gives out the record at the cursor: 0, -EAGAIN, or VERDICT_WAIT if a step is under way. */
+/* Gives out a new record: 0, -EAGAIN, or VERDICT_WAIT if a step is under way. */
 static int give_new(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	if (queue->cursor >= queue_log_end(queue) || !is_in_reach(queue, row, queue->cursor) ||
@@ -187,7 +187,7 @@ static int give_new(struct queue *queue, const struct readers_row *row, uint64_t
 		return agenda_has_room(queue) ? VERDICT_WAIT : -EAGAIN;
 	const int rc = brake_admits(queue, now_ms) ? delay_check(queue, row, now_ms) : -EAGAIN;
 	if (rc == 0)
-		give(queue, queue->cursor, now_ms);
+		give(queue, brake_choose(queue, row), now_ms);
 	return rc;
 }
 

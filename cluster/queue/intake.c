@@ -179,7 +179,7 @@ void intake_complete(struct queue *queue, const struct readers_row *row)
 
 /* ---- Due times ---- */
 
-static bool is_known(const struct queue *queue, uint64_t offset)
+bool intake_has(const struct queue *queue, uint64_t offset)
 {
 	return queue_ticket(queue, offset) != NULL || timetable_find(&queue->agenda.jobs, offset) != NULL;
 }
@@ -188,7 +188,7 @@ bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *o
 {
 	for (uint32_t steps = 0; steps < SEEK_STEPS; steps++, ++*offset) {
 		*offset = marks_unhandled(row, MAX(*offset, queue->agenda.place), NULL);
-		if (!is_known(queue, *offset))
+		if (!intake_has(queue, *offset))
 			return true;
 	}
 	go_on_soon(queue);
@@ -203,7 +203,7 @@ static bool take_record(struct queue *queue, const struct readers_row *row, cons
 	struct service_due due;
 	if (record->attributes.size == 0 || !service_due_find(&due, record->attributes, record->time_ns) ||
 	    record->offset < queue->agenda.place || marks_is_handled(row, record->offset) ||
-	    is_known(queue, record->offset))
+	    intake_has(queue, record->offset))
 		return true;
 	const uint64_t pause_ns = due.absolute ? due.ns - MIN(due.ns, record->time_ns) : due.ns;
 	const struct service_slip slip = {.offset = record->offset,

@@ -168,6 +168,8 @@ void dispatch_look(struct cluster *cluster);
 /* Whether a record that has never failed may go out now; and notes that one does. */
 bool brake_admits(struct queue *queue, uint64_t now_ms);
 void brake_note(struct queue *queue, uint64_t now_ms);
+/* The new record that goes out next: the one at the cursor, or a probe. */
+uint64_t brake_choose(struct queue *queue, const struct readers_row *row);
 /* Whether the record at the cursor will find room among the marks and the jobs, whatever becomes of it. */
 bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t now_ms);
 

@@ -182,7 +182,7 @@ static bool is_affordable_copy(const struct cluster *cluster, const struct log_f
 	catalog_change_of(frame, &change);
 	const struct log_run *runs = change.data;
 	const struct catalog_row *row = change.size > 0 ? catalog_row(&cluster->machine.logs, runs[0].log) : NULL;
-	return (change.aside.reader != 0 || (row != NULL && row->is_companion) ||
+	return (change.aside.reader != 0 || (row != NULL && row->is_companion && row->agenda.reader == 0) ||
 	        room_is_removal(cluster, frame, runs, change.size / sizeof *runs)) &&
 	       log_headroom(cluster->log) >= LOG_HEADROOM_MOVES;
 }

@@ -218,13 +218,14 @@ static void an_outage_costs_few_records_and_ends_with_the_first_success(void **s
 	for (uint64_t offset = 0; offset < reach; offset++)
 		jobs_end(0, jobs_take(0, offset, 1), SERVICE_TAKE_FAILED);
 	struct service_take *probe = jobs_ask(0), *second = jobs_ask(0), *third = jobs_ask(0), *fourth = jobs_ask(0);
-	jobs_expect_after(probe, SERVICE_PROBE_MS, reach, 1);
+	jobs_expect_after(probe, SERVICE_PROBE_MS, 2 * reach - 1, 1);
 	jobs_end(0, probe, SERVICE_TAKE_FAILED);
-	jobs_expect_after(second, SERVICE_PROBE_MS - SLACK_MS, reach + 1, 1);
+	jobs_expect_after(second, SERVICE_PROBE_MS - SLACK_MS, 2 * reach - 2, 1);
 	WAITS(third);
 	assert_int_equal(jobs_ok(0, second), 0);
 	assert_int_equal(third->state, SERVICE_TAKE_IN_HAND);
 	assert_int_equal(fourth->state, SERVICE_TAKE_IN_HAND);
+	assert_true(third->offset == reach && fourth->offset == reach + 1);
 	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = failing), reach + 1);
 }
 
