@@ -97,7 +97,8 @@ struct clog_attributes {
 /* As clog_append_many, with attributes for each record, unless that is NULL. They count towards CLOG_BATCH_SIZE_MAX, with 4 more
  * bytes a record. Unless `expected` is CLOG_ANYWHERE, the first record must get that offset, as for clog_append_at. Refused
  * besides: -E2BIG (a record's attributes), -EINVAL (an unknown flag, or CLOG_NULL_VALUE with bytes or CLOG_NEWLINE),
- * -EPROTONOSUPPORT (a member needs an upgrade). */
+ * -EPROTONOSUPPORT (a member needs an upgrade). The header clog.due, such as "10m" or "2026-12-18T09:00Z", keeps a record
+ * from workers until then: -EDOM (it is malformed), -ERANGE (the log's retention would drop the record before). */
 int clog_append_with(struct clog_log *log, uint64_t expected, const struct clog_bytes *records,
                      const struct clog_attributes *attributes, size_t count, uint64_t *first_offset);
 

@@ -332,13 +332,22 @@ static void refuse_gathered(struct cluster *cluster, int status)
 		append_settle(cluster, BATCH_FIRST(cluster, BATCH_GATHERED), status, 0, 0);
 }
 
+/* Records that a full disk refuses must not use up the room of trims with their flags. */
+static int propose_flags(struct cluster *cluster, const struct gathering *gathering)
+{
+	if (has_room(cluster, (uint32_t)gathering->frame_size))
+		return due_propose_flags(cluster);
+	refuse_gathered(cluster, -ENOSPC);
+	return 0;
+}
+
 /* Proposes or refuses the gathered batches. Otherwise it returns as core_submit, and they may still be gathered. */
 static int propose(struct cluster *cluster, const struct gathering *gathering)
 {
 	struct log_frame *frame = NULL;
 	/* This comes first, because joining changes the frame of a single batch. */
 	if (due_lacks_flag(cluster))
-		return due_propose_flags(cluster);
+		return propose_flags(cluster, gathering);
 	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), gathering->viewed, &frame);
 	if (rc == -ENOBUFS) {
 		/* The sender left no room for the row of its session. */

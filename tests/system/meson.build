@@ -113,6 +113,7 @@ timeouts = {
   'compaction_disks': 180,
   'compression': 180,
   'caps': 120,
+  'due_times': 120,
   'replaced': 120,
   'permissions': 120,
   'hostile_peers': 180,
