@@ -160,6 +160,8 @@ static void place(struct sim *sim, struct check_append *append)
 	space_check_placed(append);
 	if (append->stream != NULL || append->attributed)
 		pairs_use(sim, append->log, append->stream != NULL ? FEATURE_PRODUCERS : FEATURE_ATTRIBUTES);
+	if (append->due_time.ns != 0)
+		pairs_use(sim, append->log, FEATURE_DUE);
 	append->node->committed_us = world->now_us;
 	append->placed = true;
 	append->place = offset;
@@ -202,7 +204,8 @@ static void take_record(struct sim *sim, const struct log_frame *frame, uint32_t
 		return;
 	if (i == 0)
 		place(sim, append);
-	check_add_record(sim, log, frame, item, (struct check_record){.append = append->number, .i = i});
+	check_add_record(sim, log, frame, item,
+	                 (struct check_record){.append = append->number, .i = i, .due_time = times_due(append, i)});
 }
 
 /* The frame's only record must be a copy of the one that it sets aside, or sends back. */
@@ -250,7 +253,7 @@ static void take_records(struct sim *sim, const struct log_frame *frame)
 		log_frame_item(frame, item, &data, &size);
 		const struct check_append *found = recognize(check, data, size, &i);
 		bool goes_on = append != NULL && next < append->count;
-		if (!goes_on && keys_take_item(sim, frame, item, found != NULL))
+		if (!goes_on && (agenda_take_item(sim, frame, item) || keys_take_item(sim, frame, item, found != NULL)))
 			continue;
 		if (found == NULL || i != (goes_on ? next : 0) || (goes_on && found != append)) {
 			world_break(&sim->world, "the record at %" PRIu64 " is none that was to be there",
@@ -370,7 +373,7 @@ static void check_leader(struct node *node)
 		check->leader_capacity = 2 * check->leader_capacity + 64;
 		check->leaders = world_allocate(check->leaders, check->leader_capacity * sizeof *check->leaders);
 	}
-	check->leaders[check->leader_count++] = (struct check_leader){.term = term, .member = node->id};
+	check->leaders[check->leader_count++] = (struct check_leader){term, node->id, node->index};
 	node->sim->counts.elections++;
 	world_trace(&node->sim->world, "%s leads in term %" PRIu64, node->name, term);
 }

@@ -9,6 +9,8 @@
 #include "cluster/machine/machine.h"
 #include "log/log.h"
 #include "service/service.h"
+#include "tests/sim/queue/agenda.h"
+#include "tests/sim/queue/times.h"
 
 struct check_stream;
 struct control;
@@ -49,6 +51,7 @@ struct check_append {
 	bool patient;            /* it has no deadline */
 	bool attributed;         /* some of its records have attributes */
 	unsigned key_count;      /* its records have one of so many keys; 0: none */
+	struct service_due due_time; /* of some of its records; ns 0: none */
 	bool sure;               /* nothing can keep it from being done */
 	enum check_fate fate;
 	int status;            /* of the answer */
@@ -88,6 +91,7 @@ struct check_record {
 	uint64_t time_ns;
 	uint64_t seen_us; /* when it was committed, as far as the checker has seen */
 	struct check_letter letter;
+	struct service_due due_time; /* ns 0: none */
 	/* In a life with keys (keys/keys.h). */
 	unsigned char *bytes; /* its size bytes, and then its attributes */
 	struct service_bytes attributes;
@@ -127,8 +131,9 @@ struct check_log {
 	uint64_t features_used; /* those that are events, as FEATURE_BIT */
 	uint64_t least_kept;   /* bytes that any retention asked for left; UINT64_MAX while there was none */
 	uint64_t forgotten;    /* the last entry that moved or removed its SERVICE_REDRIVE_READER */
+	uint32_t agenda_of;    /* the reader whose agenda it is; 0: it is none */
 	/* Compaction. */
-	struct check_log *owner;     /* of a companion; else NULL */
+	struct check_log *owner;     /* of a companion, or of an agenda's reader; else NULL */
 	struct check_log *companion; /* NULL: none */
 	struct check_era era, *eras; /* the last one, and all */
 	size_t era_count;
@@ -146,12 +151,20 @@ struct check_job {
 	bool acknowledged; /* that is committed, or the record is set aside, */
 	bool confirmed;    /* and the worker was told so */
 	bool target;       /* a user has asked to move the reader here */
-	uint32_t failures;
+	uint32_t failures;   /* that are committed */
+	uint64_t counted_us; /* since when */
+	uint32_t marked;     /* the failures in its failed mark; 0: it has none */
+	struct agenda_slip slip;
+	uint64_t changed; /* the last entry with a mark or a slip for it */
+	struct times_wait wait;
+	/* What users have done or asked for. A move of the reader does not undo it. */
 	uint32_t failed; /* the last attempt in which a worker has failed, vanished or taken too long */
-	bool given_up;   /* a worker has said `fail` */
+	struct times_moment failed_at; /* when the first one did */
+	bool given_up;                 /* a worker has said `fail` */
+	bool released;                 /* or `release TIME` */
+	bool far;                      /* or has asked for TIMES_FAR_NS */
 	bool skip_asked;
-	uint32_t postponed; /* the last attempt after which a worker's pause is confirmed, */
-	uint64_t due_us;    /* and when that is over */
+	struct times_wakes wakes;
 };
 
 /* A named reader, as far as it is committed. */
@@ -170,6 +183,7 @@ struct check_reader {
 	bool for_workers; /* they have a grant */
 	bool timed;       /* a timeout was asked for */
 	bool unordered; /* more than one record in flight was asked for */
+	bool lettered;  /* a dead-letter log was asked for */
 	bool pause_asked, resume_asked;
 	uint64_t paused_us, delayed_us; /* since when it is paused, and has a delay; 0: it is not, and has none */
 	unsigned moves_asked;
@@ -177,10 +191,14 @@ struct check_reader {
 	uint64_t moved_us;      /* 0: never */
 	struct check_job *jobs; /* by offset */
 	uint64_t job_count;
+	struct check_log *agenda; /* NULL: none */
+	uint64_t woken;           /* failures whose slips lie below this offset of it are due */
+	struct times_wakes wakes; /* of all jobs */
 };
 
 struct check_leader {
 	uint64_t term, member;
+	unsigned node;
 };
 
 struct check {
@@ -328,7 +346,12 @@ struct check_job *check_job(struct check_reader *reader, uint64_t offset);
 /* Moves a reader's place up to the offset, and over what workers have acknowledged; and counts what they have above it. */
 void check_advance(struct check_reader *reader, uint64_t offset);
 uint64_t check_acknowledged(const struct check_reader *reader);
-uint32_t check_failing(const struct check_reader *reader);
+/* The offset below which all of a reader's jobs are done or trimmed. */
+uint64_t check_first_open(const struct sim *sim, const struct check_reader *reader);
+/* Counts the open jobs that have failed; with `put_off`, also those that have a slip for another cause. */
+uint32_t check_waiting(const struct sim *sim, const struct check_reader *reader, bool put_off);
+/* A mark or a slip with more failed attempts than the job has had is committed. */
+void check_count_failure(struct sim *sim, const struct check_reader *reader, struct check_job *job, uint32_t failures);
 /* Whether a trim, or a pass, of the log takes records from the reader. Groups also read kept records. */
 bool check_loses(const struct sim *sim, uint32_t id, uint32_t log, bool by_pass);
 /* Each takes a committed entry into the truth: a move; a trim of the log, which places may follow; marks; a dead letter. */
@@ -346,6 +369,8 @@ void check_failed(const struct worker *worker);
 void check_move_asked(struct check_reader *reader, uint64_t offset);
 bool check_is_target(const struct check_reader *reader, uint64_t offset);
 void check_take(const struct worker *worker);
+/* Whether a leader has given the worker its record after that time. */
+bool check_is_fresh(const struct worker *worker, uint64_t us);
 /* Whether it has a record that no other process may have. */
 bool check_has_record(const struct worker *worker);
 /* As check_reader_lags, which calls it. */

@@ -202,6 +202,8 @@ static bool well_refused(const struct check_append *append, int status)
 		return append->of->key_count == 0 && sim->check.logs[append->log].compact_asked;
 	case -EDQUOT:
 		return space_may_refuse(append->sim, &sim->check.logs[append->log]);
+	case -ERANGE: /* an age was asked for, which would drop the record before it is due */
+		return append->of->due_time.ns != 0 && sim->check.logs[append->log].least_kept == 0;
 	case -ENOSPC:
 		return schedule_was_full(sim);
 	case -EHOSTUNREACH:
@@ -258,7 +260,7 @@ void check_answer(struct check_append *append, int status)
 		append->node->acknowledged_us = sim->world.now_us;
 		acknowledged(append);
 	} else if (append->sure && append->expected == SERVICE_ANYWHERE && status != -EIDRM && status != -ENODATA &&
-	           status != -EDQUOT) {
+	           status != -EDQUOT && status != -ERANGE) {
 		world_break(&sim->world, "append %" PRIu64 " is answered with %d, and hardly a message was lost",
 		            append->number, status);
 	} else if (append->patient && (status == -ETIMEDOUT || status == -EHOSTUNREACH) && !may_give_up(append)) {

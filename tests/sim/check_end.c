@@ -167,7 +167,7 @@ bool check_settled(struct sim *sim, const char **why)
 		if (check_reader_lags(sim, id, UINT32_MAX, sim->check.last))
 			return false;
 	const uint64_t last = sim->check.last;
-	if (!keys_settled(sim, why) || sim->check.last != last)
+	if (!agenda_settled(sim, why) || !keys_settled(sim, why) || sim->check.last != last)
 		return false;
 	*why = "a member does not say ok";
 	for (size_t i = 0; i < members->count && sim_checks(sim, SIM_CHECK_HEALTH); i++)

@@ -7,6 +7,7 @@
 #include "cluster/machine/control.h"
 #include "log/writing/job.h"
 #include "tests/sim/look.h"
+#include "tests/sim/queue/letters.h"
 #include "tests/sim/sim.h"
 
 uint64_t check_position(const struct check_log *log, uint64_t offset)
@@ -95,6 +96,7 @@ static void take_trim(struct sim *sim, const struct control *control)
 		if (control->offset > check_kept(sim, control->log))
 			world_break(&sim->world, "retention trims log %u to %" PRIu64 ", past a reader with keep",
 			            control->log, control->offset);
+		letters_check_expiry(sim, control->log, control->offset);
 		sim->counts.events[SIM_KEPT] += control->offset == check_kept(sim, control->log);
 	}
 	check_skipped(sim, control->log, control->offset, false);
@@ -111,6 +113,9 @@ static void take_remove(struct sim *sim, uint32_t id)
 		world_break(&sim->world, "log %u is removed with live records", id);
 	keys_take_removal(sim, log);
 	log->removed = sim->check.last;
+	for (uint32_t reader = 1; reader < CHECK_READERS_MAX; reader++)
+		if (sim->check.readers[reader].log == id)
+			agenda_drop(sim, &sim->check.readers[reader]);
 	sim->counts.events[SIM_REMOVED]++;
 }
 
@@ -147,7 +152,7 @@ void check_logs_take(struct sim *sim, const struct log_frame *frame)
 		take_settings(sim, &control);
 	if (control.log >= CHECK_LOGS_MAX)
 		world_break(&sim->world, "a command names log %u, and not so many were asked for", control.log);
-	else if (keys_take_control(sim, &control, change.header.time_ns))
+	else if (agenda_take_control(sim, &control) || keys_take_control(sim, &control, change.header.time_ns))
 		return;
 	else if (control.type == CONTROL_CREATE_LOG)
 		take_create(sim, &control);
@@ -291,8 +296,8 @@ bool check_reclaimed(const struct node *node)
 	       check->stream_size - base.stream_size <= 2 * alive + 3 * (uint64_t)node->sim->segment_size;
 }
 
-/* Moves a read's offset past the records that it gets. False when it gets none. */
-static bool read_on(struct log *log, struct log_read *read)
+/* Moves a read's offset past the records that it gets. False when it gets none. With `tells` the log notes damage. */
+static bool read_on(struct log *log, struct log_read *read, bool tells)
 {
 	struct log_record record;
 	const void *data;
@@ -300,8 +305,8 @@ static bool read_on(struct log *log, struct log_read *read)
 		return false;
 	log_read_run(read, true);
 	const bool good = read->status == 0;
-	read->status = 0; /* or the log would note the damage */
-	read->unreadable = false;
+	read->status = tells ? read->status : 0;
+	read->unreadable = tells && read->unreadable;
 	log_read_end(log, read);
 	for (uint32_t at = 0; good && log_read_next(read, &at, &record, &data);)
 		read->offset++;
@@ -320,13 +325,15 @@ bool check_unreadable(struct node *node, struct service_read *found)
 		const struct service_log shown = look_served(node->cluster, id);
 		read.log = id;
 		read.offset = shown.first_offset;
+		/* No user can read an agenda, so this stands in for a scrub that would take a day to come. */
+		const bool tells = check->logs[id].agenda_of != 0 && node->sim->schedule.calm && node->door.scrub_ms == 0;
 		while (good && read.offset < shown.next_offset)
-			good = read_on(look_log(node->cluster), &read);
+			good = read_on(look_log(node->cluster), &read, tells);
 	}
 	*found = (struct service_read){.kind = SERVICE_RANGE, .log = read.log, .offset = read.offset};
 	const struct check_log *log = &check->logs[read.log];
 	/* Users come to a companion's records only through its owner. */
-	if (!good && log->owner != NULL && read.offset < log->next_offset)
+	if (!good && log->owner != NULL && log->agenda_of == 0 && read.offset < log->next_offset)
 		*found = (struct service_read){.kind = SERVICE_RANGE,
 		                               .log = (uint32_t)(log->owner - check->logs),
 		                               .offset = log->records[read.offset].origin,
@@ -429,14 +436,15 @@ struct service_bytes check_attributes(const struct check_append *append, uint32_
 	const uint64_t number = append->number + i;
 	struct service_attributes attributes;
 	unsigned char name[KEYS_NAME_SIZE_MAX];
-	if (!append->attributed || (number % 4 == 0 && append->key_count == 0))
+	char due[SERVICE_DUE_SIZE];
+	if (!append->attributed || (number % 4 == 0 && append->key_count == 0 && times_due(append, i).ns == 0))
 		return (struct service_bytes){0};
 	service_attributes_init(&attributes);
 	if (append->key_count > 0)
 		attributes.key = keys_name(2 + 2 * (unsigned)(number * number % 101 % append->key_count), name);
 	attributes.newline = check_has_newline(append, i);
 	attributes.time_ns = append->number * CHECK_COUNT_MAX + i + 1;
-	if (number % 4 == 2)
+	if (!times_add_header(append, i, &attributes, due) && number % 4 == 2)
 		service_attributes_add(&attributes, (struct service_bytes){&number, sizeof number},
 		                       (struct service_bytes){value, number % sizeof value});
 	service_attributes_encode(&attributes, code);

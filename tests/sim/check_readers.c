@@ -83,6 +83,7 @@ void check_readers_take(struct sim *sim, const struct control *control)
 	case CONTROL_MOVE_READER:
 		if (control->type == CONTROL_MOVE_READER && control->offset <= reader->offset)
 			check_moved(sim, reader);
+		agenda_drop(sim, reader);
 		reader->for_workers = false;
 		reader->log = control->log;
 		reader->offset = reader->handled = control->offset;
@@ -92,6 +93,7 @@ void check_readers_take(struct sim *sim, const struct control *control)
 		break;
 	case CONTROL_REMOVE_READER:
 		reader->removed = true;
+		agenda_drop(sim, reader);
 		if (reader->own)
 			coordinator_check_expiry(sim, control->reader);
 		break;
@@ -221,7 +223,8 @@ bool check_readers_shown(const struct node *node)
 		     shown.handled != check_acknowledged(reader) || shown.skipped != reader->skipped ||
 		     shown.of_group != reader->of_group || shown.paused != (reader->paused_us != 0) ||
 		     !check_same_delivery(&shown.delivery, &reader->delivery) ||
-		     shown.failing != check_failing(reader)))
+		     shown.failing != check_waiting(node->sim, reader, false) ||
+		     shown.waiting != check_waiting(node->sim, reader, true)))
 			return false;
 	}
 	return true;

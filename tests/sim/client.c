@@ -82,10 +82,13 @@ bool client_give(struct node *node, struct client *client, struct check_append *
 		append->attributed = append->key_count > 0 ||
 		                     (client != NULL && features_on(sim, FEATURE_ATTRIBUTES) &&
 		                      append->number > sim->options.seed % 50 && append->number % 3 != 0);
+		if (client != NULL)
+			times_dress(append);
 	}
 	build(append->of, &builder);
 	/* Raising the level needs every member. */
-	if (append->of->attributed && level_lacks(node->cluster, LEVEL_OF_ATTRIBUTES))
+	if ((append->of->attributed && level_lacks(node->cluster, LEVEL_OF_ATTRIBUTES)) ||
+	    (append->of->due_time.ns != 0 && level_lacks(node->cluster, SERVICE_AGENDA_LEVEL)))
 		append->sure = false;
 	if (client != NULL)
 		client->out++;

@@ -29,6 +29,7 @@ static void take_row(struct sim *sim, struct commits_row row, bool own)
 		            reader->idle_hours);
 	if (row.offset < reader->offset) {
 		check_moved(sim, reader);
+		agenda_drop(sim, reader);
 		reader->offset = reader->handled = row.offset;
 		reader->placed = sim->check.last;
 	}

@@ -3,6 +3,7 @@
 
 #include "tests/sim/queue/jobs.h"
 #include "tests/sim/queue/letters.h"
+#include "tests/sim/queue/waiting.h"
 #include "tests/sim/sim.h"
 
 void sim_count(struct sim *sim, enum fault fault)
@@ -98,6 +99,7 @@ static void begin(struct sim *sim)
 	operator_start(sim);
 	refusals_start(sim);
 	backups_start(sim);
+	waiting_start(sim);
 }
 
 static void end(struct sim *sim)

@@ -55,6 +55,16 @@ enum sim_event {
 	SIM_FAILED,    /* an attempt */
 	SIM_RESUMED,   /* a take, under its token */
 	SIM_POSTPONED, /* a worker's pause was confirmed */
+	SIM_RELEASED,  /* the time of a `release` was */
+	SIM_SLIP,      /* a new one was committed */
+	SIM_SLIP_COPIED,
+	SIM_SLIPPED, /* a failed mark has made way for its slip */
+	SIM_AGENDA_TRIMMED,
+	SIM_AGENDA_REMOVED, /* since it was empty */
+	SIM_WOKEN,          /* one job */
+	SIM_WOKEN_ALL,
+	SIM_LISTED,  /* a waiting job */
+	SIM_RESCUED, /* one has become a dead letter before retention took it */
 	SIM_LATE_OK,
 	SIM_SKIPPED_ONE, /* by an operator */
 	SIM_SET_ASIDE,

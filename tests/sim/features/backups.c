@@ -18,6 +18,13 @@ static bool has_log(const struct catalog *table, uint32_t id, const struct check
 	        (service_log_start(&row->log) == log->era.start && check_same_settings(log, &row->log)));
 }
 
+static bool has_marks(const struct readers_row *row, struct check_reader *reader, uint64_t offset)
+{
+	const struct check_job *job = check_job(reader, offset);
+	const bool done = offset < reader->offset || job->acknowledged;
+	return marks_is_handled(row, offset) == done && (done || marks_failures(row, offset) == job->marked);
+}
+
 static bool has_reader(const struct catalog *table, uint32_t id, struct check_reader *reader,
                        const struct check_log *log)
 {
@@ -27,9 +34,9 @@ static bool has_reader(const struct catalog *table, uint32_t id, struct check_re
 		return false;
 	/* A group also reads the kept records. */
 	for (uint64_t at = reader->own ? log->era.start : log->first_offset; at < log->next_offset; at++)
-		if (marks_is_handled(row, at) != (at < reader->offset || check_job(reader, at)->acknowledged))
+		if (!has_marks(row, reader, at))
 			return false;
-	return row->reader.failing == check_failing(reader);
+	return true;
 }
 
 static void check_restored(struct sim *sim, const struct catalog *table)

@@ -5,7 +5,7 @@
 #define MS_NS UINT64_C(1000000)
 
 static const enum feature mine[] = {FEATURE_BYTES, FEATURE_AGE, FEATURE_WHOLE_PARTS, FEATURE_APPEND_TIME,
-                                    FEATURE_LEVELS};
+                                    FEATURE_LEVELS, FEATURE_AGENDA};
 
 static struct service_command draw_command(struct world *world, enum feature feature, uint32_t log)
 {
@@ -25,6 +25,8 @@ static struct service_command draw_command(struct world *world, enum feature fea
 		return (struct service_command){.kind = SERVICE_WHOLE_PARTS, .log = log, .on = on};
 	case FEATURE_APPEND_TIME:
 		return (struct service_command){.kind = SERVICE_APPEND_TIME, .log = log, .on = on};
+	case FEATURE_AGENDA:
+		return (struct service_command){.kind = SERVICE_RAISE, .level = on ? 1 : SERVICE_AGENDA_LEVEL};
 	default:
 		return (struct service_command){.kind = SERVICE_RAISE,
 		                                .level = world_between(world, 1, SERVICE_LEVEL_MAX)};

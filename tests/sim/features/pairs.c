@@ -12,7 +12,7 @@ static uint64_t of_reader(const struct check_reader *reader)
 	return IF(!reader->of_group, READERS) | IF(reader->of_group, GROUPS) | IF(reader->keep, KEEP) |
 	       IF(reader->paused_us, PAUSED) | IF(reader->for_workers, WORKERS) |
 	       IF(delivery->in_flight > 1, IN_FLIGHT) | IF(delivery->timeout_ns, TIMEOUT) |
-	       IF(delivery->retry_ns, RETRY) | IF(delivery->delay_ns, DELAY);
+	       IF(delivery->retry_ns, RETRY) | IF(delivery->delay_ns, DELAY) | IF(reader->agenda, AGENDA);
 }
 
 static uint64_t of_log(const struct sim *sim, const struct check_log *log)

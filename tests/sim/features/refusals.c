@@ -179,6 +179,7 @@ static struct service_command draw_mistake(struct node *node)
 		{.kind = SERVICE_COMPACT, .log = absent, .on = true},
 		{.kind = SERVICE_CREATE_LOG, .name = SERVICE_DEFAULT_LOG_NAME},
 		{.kind = SERVICE_SKIP, .log = its_log, .reader = reader, .offset = FAR_OFFSET},
+		{.kind = SERVICE_WAKE, .log = its_log, .reader = reader, .offset = FAR_OFFSET},
 		{.kind = SERVICE_MOVE_READER, .log = its_log, .reader = reader, .offset = FAR_OFFSET},
 		{.kind = SERVICE_DELIVERY,
 	         .log = its_log,

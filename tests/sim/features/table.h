@@ -32,7 +32,12 @@
 	FEATURE(BACKUPS, "backups", 500, BACKUPS, 1)                                                                   \
 	FEATURE(LEVELS, "levels", 250, LEVELS, SERVICE_LEVEL_MAX) /* they are also raised by command */                \
 	FEATURE(MISTAKES, "mistakes", 400, MISTAKES, 1)           /* commands that must be refused */                  \
-	FEATURE(LOCKS, "locks", 600, COMPACT, 5)
+	FEATURE(LOCKS, "locks", 600, COMPACT, 5)                                                                       \
+	FEATURE(LISTINGS, "listings", 600, WORKERS, 1) /* of failing and waiting jobs */                               \
+	FEATURE(AGENDA, "agenda", 600, WORKERS, 5)     /* the level is raised for it at some moment */                 \
+	FEATURE(RELEASE, "release", 600, AGENDA, 5)    /* with a time */                                               \
+	FEATURE(DUE, "due", 600, AGENDA, 5)                                                                            \
+	FEATURE(WAKE, "wake", 600, AGENDA, 5)
 
 #define FEATURE_KIND(kind, ...) FEATURE_##kind,
 enum feature { FEATURES(FEATURE_KIND) FEATURE_COUNT };

@@ -44,23 +44,30 @@ uint64_t check_acknowledged(const struct check_reader *reader)
 	return count;
 }
 
-uint32_t check_failing(const struct check_reader *reader)
+uint64_t check_first_open(const struct sim *sim, const struct check_reader *reader)
+{
+	return MAX(reader->offset, sim->check.logs[reader->log].first_offset);
+}
+
+uint32_t check_waiting(const struct sim *sim, const struct check_reader *reader, bool put_off)
 {
 	uint32_t count = 0;
-	for (uint64_t offset = reader->offset; offset < reader->job_count; offset++)
-		count += !reader->jobs[offset].acknowledged && reader->jobs[offset].failures > 0;
+	for (uint64_t offset = check_first_open(sim, reader); offset < reader->job_count; offset++) {
+		const struct check_job *job = &reader->jobs[offset];
+		count += !job->acknowledged && (job->failures > 0 || (put_off && job->slip.entry != 0));
+	}
 	return count;
 }
 
 void check_moved(struct sim *sim, struct check_reader *reader)
 {
 	reader->moved_us = sim->world.now_us;
-	for (uint64_t offset = 0; offset < reader->job_count; offset++)
-		reader->jobs[offset] = (struct check_job){.worked = reader->jobs[offset].worked,
-		                                          .target = reader->jobs[offset].target,
-		                                          .failed = reader->jobs[offset].failed,
-		                                          .given_up = reader->jobs[offset].given_up,
-		                                          .skip_asked = reader->jobs[offset].skip_asked};
+	for (struct check_job *job = reader->jobs; job < reader->jobs + reader->job_count; job++) {
+		job->acknowledged = job->confirmed = false;
+		job->failures = job->marked = 0;
+		job->slip = (struct agenda_slip){0};
+		job->wait = (struct times_wait){0};
+	}
 }
 
 void check_move_asked(struct check_reader *reader, uint64_t offset)
@@ -77,7 +84,7 @@ bool check_is_target(const struct check_reader *reader, uint64_t offset)
 static bool has_marks(const struct check_reader *reader)
 {
 	for (uint64_t offset = reader->offset; offset < reader->job_count; offset++)
-		if (reader->jobs[offset].acknowledged || reader->jobs[offset].failures > 0)
+		if (reader->jobs[offset].acknowledged || reader->jobs[offset].marked > 0)
 			return true;
 	return false;
 }
@@ -107,7 +114,19 @@ static struct check_job *open_job(struct sim *sim, const struct marks_change *ch
 	if (job->acknowledged || change->offset < reader->offset)
 		world_break(&sim->world, "record %" PRIu64 " of reader %u is settled twice", change->offset,
 		            change->reader);
+	job->changed = sim->check.last;
 	return job;
+}
+
+void check_count_failure(struct sim *sim, const struct check_reader *reader, struct check_job *job, uint32_t failures)
+{
+	sim->counts.events[SIM_FAILED]++;
+	job->failures = failures;
+	job->counted_us = sim->world.now_us;
+	/* No worker asks for a shorter pause than the first one of retry=. */
+	if (reader->delivery.retry_ns != 0 && failures == job->failed)
+		job->wait = (struct times_wait){job->failed_at, reader->delivery.retry_ns / 1000, sim->world.now_us,
+		                                failures + 1, true};
 }
 
 static void take_mark(struct sim *sim, struct marks_change change)
@@ -121,10 +140,11 @@ static void take_mark(struct sim *sim, struct marks_change change)
 		world_break(&sim->world,
 		            "attempt %u counts against record %" PRIu64 " of reader %u, and no worker failed in it",
 		            change.failures, change.offset, change.reader);
-	sim->counts.events[change.failures != 0             ? SIM_FAILED
-	                   : change.offset > reader->offset ? SIM_PASSED
-	                                                    : SIM_WORKED]++;
-	job->failures = change.failures;
+	if (change.failures != 0)
+		check_count_failure(sim, reader, job, change.failures);
+	else
+		sim->counts.events[change.offset > reader->offset ? SIM_PASSED : SIM_WORKED]++;
+	job->marked = change.failures;
 	job->acknowledged = change.failures == 0;
 	check_advance(reader, 0);
 }
@@ -139,10 +159,13 @@ const struct check_reader *check_set_aside(struct sim *sim, const struct marks_c
 {
 	struct check_reader *reader = &sim->check.readers[aside->reader];
 	struct check_job *job = open_job(sim, aside);
-	if (reader->delivery.attempts == 0 || (job->failures < reader->delivery.attempts && !job->given_up))
+	const bool used_up = job->failures >= reader->delivery.attempts || job->given_up;
+	const bool expires = !reader->keep && (job->failures > 0 || job->slip.entry != 0) &&
+	                     check_retention_allows(&sim->check.logs[reader->log], aside->offset + 1);
+	if (reader->delivery.attempts == 0 || !(used_up || expires))
 		world_break(&sim->world, "record %" PRIu64 " of reader %u is set aside after %u of %u attempts",
 		            aside->offset, aside->reader, job->failures, reader->delivery.attempts);
-	sim->counts.events[SIM_SET_ASIDE]++;
+	sim->counts.events[used_up ? SIM_SET_ASIDE : SIM_RESCUED]++;
 	job->acknowledged = true;
 	check_advance(reader, 0);
 	return reader;
@@ -165,7 +188,10 @@ void check_worked(const struct worker *worker)
 void check_failed(const struct worker *worker)
 {
 	struct check_job *job = check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset);
-	job->failed = MAX(job->failed, worker->take.attempt);
+	if (worker->take.attempt <= job->failed)
+		return;
+	job->failed = worker->take.attempt;
+	job->failed_at = times_now(worker->sim);
 }
 
 /* A worker hears that its record was taken away. */
@@ -187,6 +213,11 @@ static bool is_current(const struct worker *worker)
 {
 	const struct check_reader *reader = &worker->sim->check.readers[worker->take.reader];
 	return reader->moved_us == 0 || worker->asked_us > reader->moved_us + MOVING_US;
+}
+
+bool check_is_fresh(const struct worker *worker, uint64_t us)
+{
+	return worker->asked_us > us || check_has_record(worker);
 }
 
 bool check_has_record(const struct worker *worker)
@@ -218,6 +249,22 @@ static void check_alone(const struct worker *worker)
 			world_break(&sim->world, "a worker gets a record of reader %u, which is held", take->reader);
 }
 
+static bool may_be_put_off(const struct sim *sim, const struct check_reader *reader, uint64_t offset)
+{
+	return reader->jobs[offset].released || times_may_be_due(&sim->check.logs[reader->log].records[offset]);
+}
+
+/* With in_flight=1, only a job that was put off leaves the order. It passes no job that has failed. */
+static void check_order(struct sim *sim, const struct service_take *take)
+{
+	const struct check_reader *reader = &sim->check.readers[take->reader];
+	for (uint64_t at = reader->offset; !reader->unordered && at < take->offset; at++)
+		if (!reader->jobs[at].acknowledged && !may_be_put_off(sim, reader, at) &&
+		    (reader->jobs[at].failures > 0 || !may_be_put_off(sim, reader, take->offset)))
+			world_break(&sim->world, "record %" PRIu64 " of reader %u passes record %" PRIu64, take->offset,
+			            take->reader, at);
+}
+
 void check_take(const struct worker *worker)
 {
 	struct sim *sim = worker->sim;
@@ -246,13 +293,12 @@ void check_take(const struct worker *worker)
 	if (job->confirmed)
 		world_break(&sim->world, "record %" PRIu64 " of reader %u comes again after its ok", take->offset,
 		            take->reader);
-	if (!reader->unordered && take->offset > reader->offset)
-		world_break(&sim->world, "record %" PRIu64 " of reader %u passes record %" PRIu64, take->offset,
-		            take->reader, reader->offset);
-	if (take->offset >= client_sees(worker->node, reader->log).next_offset)
+	if (take->offset >= client_sees(worker->node, reader->log).next_offset) {
 		world_break(&sim->world, "%s hands out a record that it does not have", worker->node->name);
-	else
-		jobs_check_given(worker);
+		return;
+	}
+	check_order(sim, take);
+	jobs_check_given(worker);
 	if (check_has_record(worker))
 		check_alone(worker);
 }

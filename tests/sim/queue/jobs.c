@@ -29,7 +29,8 @@ static void say(struct worker *worker, struct service_word word)
 	struct node *node = worker->node;
 	if (service_take_say(node->service, &worker->take, &word) == 0)
 		worker->word = word;
-	worker->said_us = worker->sim->world.now_us;
+	worker->said = times_now(worker->sim);
+	worker->said_entry = worker->sim->check.last;
 	worker->stored = worker->sim->check.machine.logs.level >= SERVICE_JOBS_LEVEL;
 	node_after(node);
 }
@@ -51,7 +52,16 @@ bool jobs_answer(struct worker *worker)
 {
 	struct world *world = &worker->sim->world;
 	const uint64_t dice = features_on(worker->sim, FEATURE_WORDS) ? world_between(world, 0, 99) : 99;
+	struct check_job *job = check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset);
 	struct service_word word = {.kind = SERVICE_WORD_RETRY, .reason = "it is so"};
+	if (features_on(worker->sim, FEATURE_RELEASE) && world_chance(world, 300)) {
+		word.kind = SERVICE_WORD_RELEASE;
+		word.pause_ns = times_draw_ns(worker->sim);
+		job->released = true;
+		job->far = job->far || word.pause_ns == TIMES_FAR_NS;
+		say(worker, word);
+		return true;
+	}
 	if (dice >= 85)
 		return false;
 	if (dice >= 70) {
@@ -59,13 +69,13 @@ bool jobs_answer(struct worker *worker)
 		return true;
 	}
 	if (dice < 35)
-		word.pause_ns = world_between(world, SECOND_US, 8 * SECOND_US) * US_NS;
+		word.pause_ns = times_draw_ns(worker->sim);
 	else if (dice < 60)
 		word.kind = dice < 45 ? SERVICE_WORD_RELEASE : SERVICE_WORD_FAIL;
 	if (word.kind != SERVICE_WORD_RELEASE)
 		check_failed(worker);
-	if (word.kind == SERVICE_WORD_FAIL)
-		check_job(&worker->sim->check.readers[worker->take.reader], worker->take.offset)->given_up = true;
+	job->given_up = job->given_up || word.kind == SERVICE_WORD_FAIL;
+	job->far = job->far || word.pause_ns == TIMES_FAR_NS;
 	say(worker, word);
 	return true;
 }
@@ -74,7 +84,7 @@ bool jobs_say_late_ok(struct worker *worker)
 {
 	const struct service_take *take = &worker->take;
 	if (!features_on(worker->sim, FEATURE_WORDS) || take->status != -ECANCELED || take->attempt == 0 ||
-	    worker->said_us != 0)
+	    worker->said.us != 0)
 		return false;
 	worker->late = true;
 	check_worked(worker);
@@ -124,6 +134,7 @@ void jobs_take_skip(struct sim *sim, const struct control *control)
 		world_break(&sim->world, "record %" PRIu64 " of reader %u is skipped %s", control->offset,
 		            control->reader, job->skip_asked ? "although it is done" : "unasked");
 	job->acknowledged = true;
+	job->changed = sim->check.last;
 	reader->skipped++;
 	sim->counts.events[SIM_SKIPPED_ONE]++;
 	check_advance(reader, 0);
@@ -135,19 +146,19 @@ void jobs_check_word(const struct worker *worker)
 	const struct service_take *take = &worker->take;
 	struct check_reader *reader = &sim->check.readers[take->reader];
 	struct check_job *job = check_job(reader, take->offset);
-	pairs_use(sim, reader->log, FEATURE_WORDS);
-	if (worker->word.kind == SERVICE_WORD_RELEASE || job->acknowledged || take->offset < reader->offset)
+	const bool fails = worker->word.kind != SERVICE_WORD_RELEASE;
+	const uint64_t pause_us = worker->word.pause_ns / US_NS;
+	pairs_use(sim, reader->log, fails || pause_us == 0 ? FEATURE_WORDS : FEATURE_RELEASE);
+	if ((!fails && pause_us == 0) || job->acknowledged || take->offset < check_first_open(sim, reader))
 		return;
-	if (job->failures < take->attempt)
+	if (job->failures < take->attempt && (fails || job->slip.entry <= worker->said_entry))
 		world_break(&sim->world,
 		            "%s confirms attempt %u of record %" PRIu64 " of reader %u, and that is not committed",
 		            worker->node->name, take->attempt, take->offset, take->reader);
-	if (worker->word.pause_ns == 0 || !worker->stored)
+	if (pause_us == 0 || (fails && !worker->stored))
 		return;
-	job->postponed = take->attempt;
-	/* Clocks differ a little. */
-	job->due_us = worker->said_us + worker->word.pause_ns / US_NS * 3 / 4;
-	sim->counts.events[SIM_POSTPONED]++;
+	job->wait = (struct times_wait){worker->said, pause_us, sim->world.now_us, take->attempt + fails, fails};
+	sim->counts.events[fails ? SIM_POSTPONED : SIM_RELEASED]++;
 }
 
 /* How long a delay takes at least. The next leader's time of day may be ahead of the one that a record has got. */
@@ -171,15 +182,13 @@ static const char *why_early(const struct worker *worker, struct check_reader *r
 	const uint64_t sent_us = record->append == CHECK_NO_APPEND ? 0
 	                                                           : sim->check.appends[record->append]->of->sent_us;
 	const uint64_t now_us = sim->world.now_us;
-	if (job->postponed != 0 && take->attempt == job->postponed + 1 && now_us < job->due_us)
-		return "before the pause that a worker has asked for is over";
 	if (reader->paused_us != 0 && !reader->resume_asked && worker->asked_us > reader->paused_us + STALE_US)
 		return "while the reader is paused";
 	if (reader->delayed_us != 0 && worker->asked_us > reader->delayed_us + STALE_US && take->attempt == 1 &&
 	    !schedule_happens(sim, FAULT_CLOCK) &&
 	    now_us < sent_us + least_delay_us(sim, reader->delivery.delay_ns))
 		return "before its delay is over";
-	return NULL;
+	return times_why_early(worker, reader, job);
 }
 
 void jobs_check_given(const struct worker *worker)

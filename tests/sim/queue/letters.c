@@ -13,6 +13,7 @@
 #include "tests/sim/sim.h"
 
 #define TRACKERS_MAX 6u /* in a life: they take readers' ids */
+#define SPARED_US (50 * (uint64_t)WORLD_SECOND) /* for at least so long retention waits for a dead letter */
 
 /* An operator's redrive, which stays at one member. */
 struct run {
@@ -93,8 +94,37 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 		return take_redriven(sim, frame, aside, copy);
 	check_set_aside(sim, aside);
 	pairs_use(sim, reader->log, FEATURE_DEAD_LETTERS);
-	copy->letter = (struct check_letter){aside->reader, reader->jobs[aside->offset].failures, aside->offset};
+	const struct check_job *job = &reader->jobs[aside->offset];
+	if (agenda_slip(job) != NULL && agenda_is_readable(sim) &&
+	    memmem(bytes, size, job->slip.reason, strlen(job->slip.reason)) == NULL)
+		world_break(&sim->world, "the dead letter of record %" PRIu64 " of reader %u lacks the reason in its slip",
+		            aside->offset, aside->reader);
+	copy->letter = (struct check_letter){aside->reader, job->failures, aside->offset};
 	return reader->delivery.dead_letter;
+}
+
+static void check_rescued(struct sim *sim, uint32_t id, uint64_t offset)
+{
+	const struct check_reader *reader = &sim->check.readers[id];
+	const struct check_record *records = sim->check.logs[reader->log].records;
+	for (uint64_t at = check_first_open(sim, reader); at < MIN(offset, reader->job_count); at++) {
+		const struct check_job *job = &reader->jobs[at];
+		if (!job->acknowledged && (job->failures > 0 || job->slip.entry != 0) &&
+		    sim->world.now_us < records[at].seen_us + SPARED_US)
+			world_break(&sim->world, "retention drops record %" PRIu64 " of reader %u, which waits", at, id);
+	}
+}
+
+void letters_check_expiry(struct sim *sim, uint32_t log, uint64_t offset)
+{
+	if (schedule_was_full(sim) || sim->check.logs[log].cap != 0)
+		return;
+	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
+		const struct check_reader *reader = &sim->check.readers[id];
+		if (check_reader_exists(sim, id) && reader->log == log && reader->delivery.attempts != 0 &&
+		    (reader->holder == 0 || reader->holder == READERS_WORKERS))
+			check_rescued(sim, id, offset);
+	}
 }
 
 /* Whether a record leaves its key's value, or its absence, as it was. */
@@ -138,16 +168,29 @@ static void add_header(struct service_attributes *attributes, const char *name, 
 	                       (struct service_bytes){value, (uint32_t)strlen(value)});
 }
 
+/* A due time is a record's only header. Its copies lose it. */
+static struct service_bytes without_due_time(struct service_bytes encoded, unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX])
+{
+	struct service_attributes attributes;
+	service_attributes_decode(&attributes, encoded);
+	attributes.header_count = 0;
+	service_attributes_encode(&attributes, code);
+	return (struct service_bytes){code, (uint32_t)service_attributes_size(&attributes)};
+}
+
 bool letters_same_attributes(const struct check *check, const struct check_record *record, struct service_bytes given)
 {
 	unsigned char own[CHECK_ATTRIBUTES_SIZE_MAX], code[CHECK_ATTRIBUTES_SIZE_MAX + 3 * SERVICE_LOG_NAME_SIZE];
+	unsigned char undated[CHECK_ATTRIBUTES_SIZE_MAX];
 	if (record->bytes != NULL && !keys_same(given, record->attributes))
 		return false;
 	if (record->append == CHECK_NO_APPEND)
 		return true;
 	struct service_bytes wanted = check_attributes(check->appends[record->append], record->i, own);
+	if (record->due_time.ns == 0 && times_due(check->appends[record->append], record->i).ns != 0)
+		wanted = without_due_time(wanted, undated);
 	if (record->letter.reader == 0)
-		return given.size == wanted.size && (given.size == 0 || memcmp(given.data, own, given.size) == 0);
+		return keys_same(given, wanted);
 	const struct check_reader *origin = &check->readers[record->letter.reader];
 	struct service_attributes attributes, found;
 	char offset[24], attempts[12];

@@ -19,6 +19,8 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
                       struct check_record *copy);
 /* The copy is now the log's last record. It has the original's key, and has changed no value that a user wrote. */
 void letters_check_key(struct sim *sim, struct check_log *log, const struct check_record *original);
+/* Retention is about to trim a log to the offset. The jobs that wait there are dead letters by now, if they can be. */
+void letters_check_expiry(struct sim *sim, uint32_t log, uint64_t offset);
 /* Whether a read has given the right attributes for a record. */
 bool letters_same_attributes(const struct check *check, const struct check_record *record, struct service_bytes given);
 

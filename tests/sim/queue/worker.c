@@ -70,7 +70,7 @@ static void ask(struct worker *worker, bool again)
 	}
 	worker->resumes = take->attempt != 0;
 	worker->word = (struct service_word){.kind = SERVICE_WORD_OK};
-	worker->said_us = 0;
+	worker->said.us = 0;
 	worker->late = false;
 	worker->life = node->life;
 	if (take->reader != 0 && service_take(node->service, take, on_take, worker) == 0)
@@ -98,6 +98,7 @@ static void work(struct worker *worker)
 	struct node *node = worker->node;
 	const bool poison = worker->take.offset % 13 == 5 && worker->take.attempt < 4;
 	const uint64_t dice = sim->trial.narrow.on ? 10 : sim->schedule.calm ? 99 : world_between(&sim->world, 0, 99);
+	const uint64_t failing = features_on(sim, FEATURE_AGENDA) ? 65 : features_on(sim, FEATURE_WORDS) ? 40 : 25;
 	if (dice < 3) {
 		end(worker, SERVICE_TAKE_UNSEEN);
 	} else if (dice < 5) {
@@ -107,7 +108,7 @@ static void work(struct worker *worker)
 	} else if (dice < 20) {
 		worker->busy_us = sim->world.now_us;
 		service_take_working(node->service, &worker->take);
-	} else if (dice < (features_on(sim, FEATURE_WORDS) ? 40 : 25) || (poison && dice < 99)) {
+	} else if (dice < failing || (poison && dice < 99)) {
 		if (jobs_answer(worker))
 			return;
 		end(worker, SERVICE_TAKE_FAILED);
@@ -165,6 +166,7 @@ static void deliver(struct node *node, uint32_t id)
 	jobs_add_times(sim, id, &asked.delivery);
 	sim->check.readers[id].timed = sim->check.readers[id].timed || asked.delivery.timeout_ns != 0;
 	sim->check.readers[id].unordered = sim->check.readers[id].unordered || asked.delivery.in_flight > 1;
+	sim->check.readers[id].lettered = sim->check.readers[id].lettered || asked.delivery.attempts != 0;
 	client_command(node, &asked);
 }
 

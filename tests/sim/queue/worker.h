@@ -4,6 +4,7 @@
 #define CLOG_TESTS_SIM_QUEUE_WORKER_H
 
 #include "service/readers/queue.h"
+#include "tests/sim/queue/times.h"
 
 struct node;
 struct sim;
@@ -22,7 +23,8 @@ struct worker {
 	uint64_t turn;     /* which of its events counts */
 	bool resumes;
 	struct service_word word; /* the last one that it has said of this take, by jobs.h */
-	uint64_t said_us;         /* 0: none */
+	struct times_moment said; /* us 0: none */
+	uint64_t said_entry;      /* the last one that was committed by then */
 	bool stored;              /* the cluster had the level for pauses by then */
 	bool late;                /* it was a late `ok` */
 };

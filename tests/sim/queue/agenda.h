@@ -1,0 +1,50 @@
+/* agenda: the readers' agendas by the checker's own account, from the committed entries.
+ *
+ * A slip has a cause in what users did, and counts no attempt backwards. It stays until its job is done or its successor
+ * is committed. Only a wake shortens a wait, and only a new failure or `release TIME` lengthens one. A move back drops
+ * the agenda. In the end no agenda has many dead slips. */
+#ifndef CLOG_TESTS_SIM_QUEUE_AGENDA_H
+#define CLOG_TESTS_SIM_QUEUE_AGENDA_H
+
+#include "service/readers/slip.h"
+
+struct check_job;
+struct check_log;
+struct check_reader;
+struct control;
+struct log_frame;
+struct sim;
+
+#define AGENDA_REASON_SIZE 64U      /* of those that workers and members give here */
+#define AGENDA_ROUNDING_NS 5000000U /* by which a leader may move a time that it has read */
+
+/* A job's last committed slip. */
+struct agenda_slip {
+	uint64_t entry; /* 0: the job has none */
+	uint64_t at;    /* its offset in the agenda */
+	uint64_t time_ns; /* when it is due, not counting a pause that the reader's delivery decides */
+	uint32_t failures;
+	enum service_cause cause;
+	char reason[AGENDA_REASON_SIZE];
+};
+
+/* Each takes something committed into the truth, and returns whether it was about agendas: an item of a frame; a
+ * command. */
+bool agenda_take_item(struct sim *sim, const struct log_frame *frame, uint32_t item);
+bool agenda_take_control(struct sim *sim, const struct control *control);
+/* The reader has been moved back or removed. */
+void agenda_drop(struct sim *sim, struct check_reader *reader);
+
+/* The slip that counts for an open job, or NULL. */
+const struct agenda_slip *agenda_slip(const struct check_job *job);
+bool agenda_is_failure(enum service_cause cause);
+/* Whether two times are the same, but for rounding. */
+bool agenda_is_near(uint64_t a_ns, uint64_t b_ns);
+/* Whether no read of a slip can have failed. A leader does without a reason that it cannot read. */
+bool agenda_is_readable(const struct sim *sim);
+/* Whether a wake of all jobs has ended the slip's wait. */
+bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip *slip);
+/* Whether all agendas are as small as they must become; else *why says what is wrong. */
+bool agenda_settled(const struct sim *sim, const char **why);
+
+#endif

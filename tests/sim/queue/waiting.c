@@ -1,0 +1,263 @@
+#include "tests/sim/queue/waiting.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "tests/sim/sim.h"
+
+#define SECOND_US ((uint64_t)WORLD_SECOND)
+#define SECOND_NS UINT64_C(1000000000)
+#define REPEATED_US (3 * SECOND_US) /* for so long after its answer, a copy of a request may arrive */
+#define FAR_WAKES_MAX 16U           /* for one reader at a time */
+
+struct call {
+	struct service_command command;
+	struct node *node;
+	uint64_t life;
+	uint64_t since; /* the last entry that was committed when it began */
+	struct service_failing rows[];
+};
+
+static void ask(struct node *node, struct service_command command, void (*cb)(struct service_command *, void *))
+{
+	const bool lists = command.kind != SERVICE_WAKE;
+	struct call *call = world_allocate(NULL, sizeof *call + (lists ? SERVICE_FAILING_MAX * sizeof *call->rows : 0));
+	*call = (struct call){.command = command, .node = node, .life = node->life, .since = node->sim->check.last};
+	call->command.log = node->sim->check.readers[command.reader].log;
+	if (lists)
+		call->command.failing = call->rows;
+	if (service_command(node->service, &call->command, cb, call) != SERVICE_PENDING)
+		free(call);
+	node_after(node);
+}
+
+/* Whether the call has succeeded, and the checker knows as much of its reader as the member did. */
+static bool can_judge(const struct call *call)
+{
+	struct node *node = call->node;
+	const struct service_command *command = &call->command;
+	world_trace(&node->sim->world, "%s answers command %d for reader %u with %d and %" PRIu64, node->name,
+	            (int)command->kind, command->reader, command->status, command->value);
+	if (node_mute(node) || node->life != call->life || command->status != 0)
+		return false;
+	check_member(node);
+	return !check_lags(node->sim) && check_reader_exists(node->sim, command->reader) &&
+	       node->sim->check.readers[command->reader].placed <= call->since;
+}
+
+/* Whether the job has been open, with the same slip and mark, since before the call. */
+static bool is_unchanged(const struct call *call, const struct check_reader *reader, uint64_t offset)
+{
+	return offset >= check_first_open(call->node->sim, reader) && offset < reader->job_count &&
+	       !reader->jobs[offset].acknowledged && reader->jobs[offset].changed <= call->since;
+}
+
+/* Whether an entry that is not committed yet may have finished the job. */
+static bool may_be_done(const struct sim *sim, const struct check_reader *reader, uint64_t offset)
+{
+	const struct check_log *log = &sim->check.logs[reader->log];
+	const struct check_job *job = &reader->jobs[offset];
+	return job->worked || job->skip_asked || job->given_up || offset < reader->handled || reader->moves_asked > 0 ||
+	       (reader->lettered && job->failed > 0) || offset < log->trim_asked || log->least_kept != UINT64_MAX ||
+	       log->compact_asked;
+}
+
+/* ---- Listings ---- */
+
+/* A leader lists what it has proposed, too. */
+static const char *why_wrong_row(const struct call *call, struct check_reader *reader, const struct service_failing *row)
+{
+	struct sim *sim = call->node->sim;
+	const struct check_job *job = check_job(reader, row->offset);
+	const struct agenda_slip *slip = agenda_slip(job);
+	if (row->attempts > job->failed)
+		return "with an attempt in which no worker has failed";
+	if (row->attempts == 0 && (call->command.kind == SERVICE_FIND_FAILING ||
+	                           !(job->released || times_may_be_due(&sim->check.logs[reader->log].records[row->offset]))))
+		return "although it has no cause to wait";
+	if (job->acknowledged && job->changed <= call->since && reader->moves_asked == 0)
+		return "although it is done";
+	if (!is_unchanged(call, reader, row->offset) || reader->moves_asked > 0)
+		return NULL;
+	if (row->attempts < job->failures)
+		return "with fewer attempts than it has had";
+	if (slip == NULL || job->failed > slip->failures || job->released || job->wakes.until_us != 0 ||
+	    (reader->wakes.until_us != 0 && agenda_is_failure(slip->cause)))
+		return NULL;
+	const uint64_t time_ns = row->since_ns + row->pause_ns;
+	const bool moved = time_ns > slip->time_ns + AGENDA_ROUNDING_NS ||
+	                   time_ns + times_skew_ns(sim) + AGENDA_ROUNDING_NS < slip->time_ns;
+	if (row->cause != slip->cause || (moved && sim->counts.faults[FAULT_CLOCK] == 0))
+		return "with another wait than its slip has";
+	if (strcmp(row->reason, slip->reason) != 0 && agenda_is_readable(sim))
+		return "without the reason in its slip";
+	return NULL;
+}
+
+static bool must_be_listed(const struct call *call, const struct check_reader *reader, uint64_t offset)
+{
+	return is_unchanged(call, reader, offset) && !may_be_done(call->node->sim, reader, offset) &&
+	       (reader->jobs[offset].failures > 0 ||
+	        (call->command.kind == SERVICE_FIND_WAITING && reader->jobs[offset].slip.entry != 0));
+}
+
+static void check_listing(const struct call *call)
+{
+	struct sim *sim = call->node->sim;
+	const struct service_command *command = &call->command;
+	struct check_reader *reader = &sim->check.readers[command->reader];
+	const struct service_failing *row = call->rows, *end = row + command->failing_count;
+	const char *why = NULL;
+	uint64_t offset = command->failing_from;
+	for (; why == NULL && offset < sim->check.logs[reader->log].next_offset; offset++) {
+		if (row < end && row->offset == offset)
+			why = why_wrong_row(call, reader, row++);
+		else if (must_be_listed(call, reader, offset))
+			why = "nowhere, although it waits";
+	}
+	if (why != NULL)
+		world_break(&sim->world, "%s lists record %" PRIu64 " of reader %u %s", call->node->name, offset - 1,
+		            command->reader, why);
+	else if (row < end)
+		world_break(&sim->world, "%s lists record %" PRIu64 " of reader %u out of order", call->node->name,
+		            row->offset, command->reader);
+	sim->counts.events[SIM_LISTED] += command->failing_count;
+	pairs_use(sim, reader->log, FEATURE_LISTINGS);
+}
+
+static void on_listing(struct service_command *command, void *arg)
+{
+	if (can_judge(arg))
+		check_listing(arg);
+	free(arg);
+}
+
+static void fire_listing(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	struct world *world = &sim->world;
+	struct node *node = sim_any_up(sim);
+	const uint32_t id = holder_any_reader(sim);
+	const struct check_reader *reader = &sim->check.readers[id];
+	if (node != NULL && !node_asleep(node) && holder_knows(node, id) && (sim->schedule.calm || !sim->schedule.hushed))
+		ask(node,
+		    (struct service_command){
+			    .kind = world_chance(world, 700) ? SERVICE_FIND_WAITING : SERVICE_FIND_FAILING,
+			    .reader = id,
+			    .failing_from = world_chance(world, 700) ? 0 : reader->offset + world_between(world, 0, 8)},
+		    on_listing);
+	world_after(world, world_between(world, 1, 2 * SECOND_US), fire_listing, sim, token);
+}
+
+/* ---- Wakes ---- */
+
+static struct times_wakes *wakes_of(struct check_reader *reader, uint64_t offset)
+{
+	return offset == SERVICE_WAKE_ALL ? &reader->wakes : &check_job(reader, offset)->wakes;
+}
+
+/* Whether the job's slip still has it wait for far longer than clocks differ. */
+static bool sleeps_on(const struct call *call, const struct check_reader *reader, uint64_t offset)
+{
+	const struct sim *sim = call->node->sim;
+	struct cluster_host *host = &call->node->door;
+	const struct agenda_slip *slip = is_unchanged(call, reader, offset) ? agenda_slip(&reader->jobs[offset]) : NULL;
+	if (slip == NULL || agenda_is_woken(reader, slip) || sim->counts.faults[FAULT_CLOCK] > 0 ||
+	    (call->command.offset == SERVICE_WAKE_ALL && !agenda_is_failure(slip->cause)))
+		return false;
+	/* The job may be about to become a dead letter. On a full disk only the leader remembers a wake. */
+	if ((reader->lettered && slip->failures > 0) || schedule_was_full(sim))
+		return false;
+	return slip->time_ns > host->time_ns(host) + 3 * SECOND_NS;
+}
+
+static void check_wake(const struct call *call)
+{
+	struct sim *sim = call->node->sim;
+	const struct service_command *command = &call->command;
+	const struct check_reader *reader = &sim->check.readers[command->reader];
+	const bool all = command->offset == SERVICE_WAKE_ALL;
+	for (uint64_t at = all ? 0 : command->offset; at < (all ? reader->job_count : command->offset + 1); at++)
+		if (sleeps_on(call, reader, at))
+			world_break(&sim->world, "%s confirms a wake of record %" PRIu64 " of reader %u, which still waits",
+			            call->node->name, at, command->reader);
+	sim->counts.events[all ? SIM_WOKEN_ALL : SIM_WOKEN] += command->woken_count > 0;
+	pairs_use(sim, reader->log, FEATURE_WAKE);
+}
+
+static void on_wake(struct service_command *command, void *arg)
+{
+	struct call *call = arg;
+	struct sim *sim = call->node->sim;
+	if (can_judge(call)) {
+		struct times_wakes *wakes = wakes_of(&sim->check.readers[command->reader], command->offset);
+		wakes->open--;
+		wakes->until_us = sim->world.now_us + REPEATED_US;
+		check_wake(call);
+	}
+	free(call);
+}
+
+static void wake(struct sim *sim, uint32_t id, uint64_t offset)
+{
+	struct node *node = sim_any_up(sim);
+	if (node == NULL || node_asleep(node) || !holder_knows(node, id))
+		return;
+	struct times_wakes *wakes = wakes_of(&sim->check.readers[id], offset);
+	wakes->open++;
+	wakes->until_us = MAX(wakes->until_us, sim->world.now_us);
+	world_trace(&sim->world, "%s is asked to wake record %" PRId64 " of reader %u", node->name, (int64_t)offset, id);
+	ask(node, (struct service_command){.kind = SERVICE_WAKE, .reader = id, .offset = offset}, on_wake);
+}
+
+/* Mostly a job that waits. */
+static void wake_any(struct sim *sim, uint32_t id)
+{
+	const struct check_reader *reader = &sim->check.readers[id];
+	const uint64_t end = sim->check.logs[reader->log].next_offset;
+	uint64_t offset = reader->offset + world_between(&sim->world, 0, 8);
+	while (offset < MIN(end, reader->job_count) && reader->jobs[offset].acknowledged)
+		offset++;
+	if (world_chance(&sim->world, 200))
+		wake(sim, id, SERVICE_WAKE_ALL);
+	else if (offset < end)
+		wake(sim, id, offset);
+}
+
+static void wake_far(struct sim *sim, uint32_t id)
+{
+	struct check_reader *reader = &sim->check.readers[id];
+	const struct check_log *log = &sim->check.logs[reader->log];
+	unsigned count = 0;
+	for (uint64_t at = check_first_open(sim, reader); at < log->next_offset && count < FAR_WAKES_MAX; at++) {
+		const struct check_job *job = check_job(reader, at);
+		if (job->acknowledged || !times_is_far(sim, &log->records[at], job) ||
+		    job->wakes.until_us > sim->world.now_us)
+			continue;
+		count++;
+		wake(sim, id, at);
+	}
+}
+
+static void fire_wake(void *arg, uint64_t token)
+{
+	struct sim *sim = arg;
+	const uint32_t any = holder_any_reader(sim);
+	for (uint32_t id = 1; sim->schedule.calm && id < CHECK_READERS_MAX; id++)
+		if (check_reader_lags(sim, id, UINT32_MAX, sim->check.last))
+			wake_far(sim, id);
+	if (!sim->schedule.calm && !sim->schedule.hushed && any != 0)
+		wake_any(sim, any);
+	world_after(&sim->world, world_between(&sim->world, 1, 2 * SECOND_US), fire_wake, sim, token);
+}
+
+void waiting_start(struct sim *sim)
+{
+	struct world *world = &sim->world;
+	if (features_on(sim, FEATURE_LISTINGS))
+		world_after(world, SECOND_US, fire_listing, sim, 0);
+	if (features_on(sim, FEATURE_WAKE))
+		world_after(world, world_between(world, 0, sim->schedule.end_us / 2), fire_wake, sim, 0);
+}
