@@ -275,15 +275,15 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	return command_propose(cluster, control);
 }
 
-/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks above it
- * in every version. Workers also keep their grant, and so the later records that they have in hand. */
+/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks and slips
+ * above it in every version. Workers also keep their grant, and so the later records that they have in hand. */
 static int move_reader(struct cluster *cluster, const struct control *control, const struct readers_row *row)
 {
 	const bool forward = control->offset > row->reader.offset, works = row->holder == READERS_WORKERS;
 	const struct readers_place place = readers_swap((struct readers_place){
 		control->reader, READERS_SET, row->holder, works ? row->grant : 0, control->offset});
 	const struct control set = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
-	const bool keeps = forward && (works || marks_count(row) > 0) && !MUTANT(MOVE_FORGETS);
+	const bool keeps = forward && (works || marks_count(row) > 0 || row->agenda != 0) && !MUTANT(MOVE_FORGETS);
 	if (control->on && !forward)
 		return 0;
 	/* Any consumer may move a reader, and must not use up the room of trims. */

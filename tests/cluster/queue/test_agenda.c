@@ -294,6 +294,17 @@ static void a_move_back_forgets_all_waits_but_due_times(void **state)
 	assert_int_equal(rows[0].offset, 2);
 }
 
+static void a_forward_move_keeps_the_slips_of_a_reader_without_workers(void **state)
+{
+	found(1, 1);
+	append_due("1h");
+	assert_int_equal(COMMAND(0, WAKE, .offset = 1), 1);
+	assert_int_equal(COMMAND(0, MOVE_READER, .offset = 1), 0);
+	struct service_take *take = jobs_ask(0);
+	several_pass(&several, 1000);
+	assert_int_equal(take->state, SERVICE_TAKE_IN_HAND);
+}
+
 static void a_damaged_slip_makes_only_its_job_early(void **state)
 {
 	found(1, 3);
@@ -386,6 +397,7 @@ int main(void)
 		several_test(a_stale_receipt_is_judged_by_the_agenda),
 		several_test(dead_slips_are_trimmed_and_live_ones_kept),
 		several_test(a_move_back_forgets_all_waits_but_due_times),
+		several_test(a_forward_move_keeps_the_slips_of_a_reader_without_workers),
 		several_test(a_damaged_slip_makes_only_its_job_early),
 		several_test(on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later),
 		several_test(retention_makes_waiting_jobs_dead_letters_first),
