@@ -3,6 +3,7 @@
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/marks.h"
+#include "cluster/mutant.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -306,7 +307,8 @@ int readers_apply(struct catalog *catalog, const struct control *control, const 
 		return 0;
 	case CONTROL_MOVE_READER: /* the holder keeps it, under a new grant */
 		marks_clear(readers, row);
-		agendas_drop(catalog, row, header->entry);
+		if (!MUTANT(MOVE_KEEPS_AGENDA))
+			agendas_drop(catalog, row, header->entry);
 		set(readers, (struct readers_place){control->reader, READERS_SET, row->holder, 0, control->offset});
 		return 0;
 	case CONTROL_DELIVERY:

@@ -78,7 +78,7 @@ int aside_submit(struct cluster *cluster, struct log_frame *frame)
 
 static bool can_save_jobs(const struct readers_row *row)
 {
-	return row->reader.delivery.attempts != 0 && !row->reader.keep &&
+	return row->reader.delivery.attempts != 0 && !row->reader.keep && !MUTANT(RETENTION_DROPS_JOBS) &&
 	       (row->holder == 0 || row->holder == READERS_WORKERS);
 }
 

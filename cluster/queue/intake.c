@@ -129,10 +129,12 @@ static bool take_slip(struct queue *queue, const struct readers_row *row, const 
 {
 	const struct catalog_row *agenda = queue_agenda(queue);
 	struct service_slip slip;
+	if (MUTANT(SLIPS_NOT_READ))
+		return true;
 	if (agenda == NULL || !service_slip_decode(&slip, data, record->size) || slip.offset < queue->agenda.place ||
 	    slip.offset >= queue_log_end(queue) || marks_is_handled(row, slip.offset))
 		return true;
-	if (record->offset < agenda->agenda.woken &&
+	if (record->offset < agenda->agenda.woken && !MUTANT(WAKE_ALL_FORGOTTEN) &&
 	    (slip.cause == SERVICE_CAUSE_FAILURE || slip.cause == SERVICE_CAUSE_RETRY)) {
 		slip.cause = SERVICE_CAUSE_RETRY;
 		slip.pause_ns = 0;
@@ -149,7 +151,8 @@ static bool take_slip(struct queue *queue, const struct readers_row *row, const 
 static void take_mark(struct queue *queue, const struct marks_failure *mark)
 {
 	const struct job *known = timetable_find(&queue->agenda.jobs, mark->offset);
-	struct job job = known != NULL && known->failures >= mark->failures ? *known : retry_job_of_mark(queue, mark);
+	const bool slip_counts = known != NULL && (known->failures >= mark->failures || MUTANT(SLIP_HIDES_MARK));
+	struct job job = slip_counts ? *known : retry_job_of_mark(queue, mark);
 	job.saved = false;
 	job.has_slip = known != NULL;
 	job.slip = known != NULL ? known->slip : 0;
@@ -224,7 +227,7 @@ static bool take_record(struct queue *queue, const struct readers_row *row, cons
 static bool has_due_times(const struct queue *queue)
 {
 	const struct catalog_row *log = catalog_row(&queue->cluster->machine.logs, queue->log);
-	return log != NULL && log->log.has_due;
+	return log != NULL && log->log.has_due && !MUTANT(DUE_IGNORED);
 }
 
 bool intake_knows(struct queue *queue, uint64_t end)

@@ -176,7 +176,7 @@ struct job retry_job_of_ticket(const struct ticket *ticket)
 	struct service_slip slip = slip_of_failure(ticket->offset, ticket->attempt, ticket->pause_ns, UINT64_MAX);
 	if (ticket->puts_off) {
 		slip.cause = SERVICE_CAUSE_RELEASE;
-		slip.failures = known != NULL ? known->failures : 0;
+		slip.failures = (known != NULL ? known->failures : 0) + MUTANT(RELEASE_COUNTS);
 	}
 	struct job job = retry_job_of_slip(queue->cluster, &slip);
 	job.seen = true;
@@ -184,7 +184,8 @@ struct job retry_job_of_ticket(const struct ticket *ticket)
 		return job;
 	job.has_slip = known->has_slip;
 	job.slip = known->slip;
-	if (ticket->puts_off && known->cause == SERVICE_CAUSE_RELEASE && known->time_ms > job.time_ms)
+	if (ticket->puts_off && known->cause == SERVICE_CAUSE_RELEASE && known->time_ms > job.time_ms &&
+	    !MUTANT(RELEASE_SHORTENS))
 		job.time_ms = known->time_ms;
 	return job;
 }

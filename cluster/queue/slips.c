@@ -206,7 +206,7 @@ static void plan_trim(struct queue *queue, const struct service_log *log, struct
 	agenda->used_ms = change->waiting > 0 ? now_ms : agenda->used_ms;
 	const uint64_t timeouts = (now_ms - agenda->used_ms) / cluster->election_ms;
 	if (agenda->rule.rewrite_end <= log->first_offset) {
-		const bool begins = length > 0 &&
+		const bool begins = length > 0 && !MUTANT(AGENDA_GROWS) &&
 		                    (length > 2 * live + DEAD_SLIPS || agenda->damaged || timeouts >= TRIM_TIMEOUTS);
 		agenda->rule.rewrite_end = begins ? log->next_offset : 0;
 		agenda->rewrite_position = log->stream_end;
@@ -214,7 +214,8 @@ static void plan_trim(struct queue *queue, const struct service_log *log, struct
 		if (begins)
 			timetable_revise(&agenda->jobs, NULL, NULL);
 	}
-	if (agenda->rule.rewrite_end != 0 && timetable_count(&agenda->jobs, JOBS_STALE) == 0) {
+	if (agenda->rule.rewrite_end != 0 &&
+	    (timetable_count(&agenda->jobs, JOBS_STALE) == 0 || MUTANT(LIVE_SLIPS_TRIMMED))) {
 		change->offset = agenda->rule.rewrite_end;
 		change->position = agenda->rewrite_position;
 	}

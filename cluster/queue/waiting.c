@@ -155,7 +155,7 @@ struct sweep {
 static void wake_failure(struct job *job, void *arg)
 {
 	struct sweep *sweep = arg;
-	if (job->cause == SERVICE_CAUSE_FAILURE || job->cause == SERVICE_CAUSE_RETRY)
+	if (job->cause == SERVICE_CAUSE_FAILURE || job->cause == SERVICE_CAUSE_RETRY || MUTANT(WAKE_ALL_ENDS_ALL))
 		sweep->count += retry_wake(sweep->rule, job, sweep->now_ms);
 }
 
@@ -186,7 +186,7 @@ static int wake_one(struct queue *queue, uint64_t offset, uint64_t *count)
 		queue->cluster->queues.dispatch.awaits_intake = true;
 		return VERDICT_WAIT;
 	}
-	job.saved = false;
+	job.saved = MUTANT(WAKE_NOT_STORED);
 	agenda_put(queue, &job);
 	slips_save_jobs(queue, offset);
 	*count = 1;

@@ -362,6 +362,7 @@ const struct mutant mutants[] = {
          INSIDE(BROKER_NOT_SOUGHT),
          .bound = 2000},
 #include "tests/mutants/mutants_logs.def"
+#include "tests/mutants/mutants_agenda.def"
 #include "tests/mutants/mutants_keys.def"
 #include "tests/mutants/mutants_locks.def"
 };

@@ -321,19 +321,38 @@ static void a_damaged_slip_makes_only_its_job_early(void **state)
 	assert_int_equal(slips_at(0), 2);
 }
 
-static void on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later(void **state)
+static struct memory_disk *fill_disk(void)
 {
 	struct sent sent = {0};
 	static char filler[4096];
-	several.options.segment_size = 256U << 10;
-	found(1, 2);
-	JOBS_DELIVER(.in_flight = 2);
 	struct memory_disk *disk = several_member(&several, 0)->memory;
 	memory_disk_set_capacity(disk, memory_disk_used(disk));
 	for (uint32_t size = sizeof filler; size > 0; size /= sent.append.status == 0 ? 1 : 2) {
 		many_send(0, &sent, (struct service_target){jobs_failed, SERVICE_ANYWHERE}, filler, size);
 		several_answer(&several, &sent);
 	}
+	return disk;
+}
+
+static void a_failed_mark_with_more_attempts_counts_instead_of_the_slip(void **state)
+{
+	several.options.segment_size = 256U << 10;
+	found(1, 1);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 0"), 0);
+	fill_disk();
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 2), "retry 1h"), 0);
+	assert_true(row_at(0)->failed_count == 1 && slips_at(0) == 1);
+	restart();
+	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = rows), 1);
+	assert_true(rows[0].attempts == 2 && rows[0].pause_ns > HOUR_NS / 2);
+}
+
+static void on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later(void **state)
+{
+	several.options.segment_size = 256U << 10;
+	found(1, 2);
+	JOBS_DELIVER(.in_flight = 2);
+	struct memory_disk *disk = fill_disk();
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 1h full"), 0);
 	assert_int_equal(jobs_say(0, jobs_take(0, 1, 1), "release 1h"), -ENOSPC);
 	assert_true(row_at(0)->failed_count == 1 && slips_at(0) == 0);
@@ -399,6 +418,7 @@ int main(void)
 		several_test(a_move_back_forgets_all_waits_but_due_times),
 		several_test(a_forward_move_keeps_the_slips_of_a_reader_without_workers),
 		several_test(a_damaged_slip_makes_only_its_job_early),
+		several_test(a_failed_mark_with_more_attempts_counts_instead_of_the_slip),
 		several_test(on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later),
 		several_test(retention_makes_waiting_jobs_dead_letters_first),
 		several_test(retention_counts_the_jobs_that_it_cannot_save),
