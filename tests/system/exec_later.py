@@ -8,6 +8,7 @@ import signal
 from clog_client import ADDRESS
 from clog_exec import ExecTest, write
 from cluster import clog
+from full_disk import fill, mount
 from member import main, read
 from wait import until
 
@@ -158,7 +159,7 @@ class Later(LaterTest):
         self.add(b"true", "--due=1h")
         self.add(b"true")
         self.expect(worker, "1.1")
-        self.set("wake", "0")
+        self.clog("--log", self.log, "reader", "wake", "r", "0")
         self.expect(worker, "0.1")
         self.assertEqual(self.stop(worker), b"")
 
@@ -168,7 +169,7 @@ class Later(LaterTest):
             worker = self.start(COMMAND, "-f", *options)
             self.expect(worker, "0.1", "1.1")
             self.assertEqual(self.waiting(), [(0, 0, "not yet")])
-            self.set("wake", "0")
+            self.clog("--log", self.log, "reader", "wake", "r", "0")
             self.expect(worker, "0.1")
             self.assertEqual(self.stop(worker), b"")
 
@@ -203,6 +204,24 @@ class Later(LaterTest):
         self.assertEqual(self.work(COMMAND, "--token-file", token), b"0.1\n0.1\n1.1\n")
         self.assertRegex(self.said, b"^clog: this process times the pause of `release`[^\n]*\n$")
         self.assertEqual(read(self.member.path("status/level")), b"2\n")
+
+
+class FullDisk(LaterTest):
+    def new_member(self, name="one", *options):
+        member = super().new_member(name, *options)
+        mount(member, "-t", "tmpfs", "-o", "size=360m", "none")
+        return member
+
+    def test_release_neither_stops_the_worker_nor_runs_the_job_again(self):
+        self.clog("cluster", "raise")
+        self.queue(b"echo release 1h >&0", b"true", b"echo release 1h >&0", b"true")
+        for size in 1000000, 50000, 1000, 1:
+            fill(self.member.path("append"), bytes(size))
+        worker = self.start(COMMAND, "-f")
+        self.expect(worker, "0.1", "1.1", "2.1", "3.1")
+        until(lambda: self.lag() == 2)
+        self.assertEqual([row[:2] for row in self.waiting()], [(0, 0), (2, 0)])
+        self.stop(worker)
 
 
 if __name__ == "__main__":
