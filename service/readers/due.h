@@ -24,8 +24,8 @@ struct service_due {
 
 /* Reads what a user has typed: a duration ("10m", "+10m", "in 10m"), or a time as service_parse_when takes it, on this
  * process's clock. White space may surround it. "0", "now" and an age ("-1h") give a duration of 0. A time of day
- * without a day is the next one, unless it has passed within the last minute. A small bare number is refused: its author
- * has forgotten a unit. -EINVAL with a sentence. */
+ * without a day is the next one, unless it has passed within the last minute. A small bare number is refused: its
+ * author has forgotten a unit. -EINVAL with a sentence. */
 int service_due_parse(struct service_due *due, const char *text, size_t size, uint64_t now_ns, struct clog_error *err);
 /* Writes the header's value, in a form that means the same on every machine. Returns text. */
 const char *service_due_text(const struct service_due *due, char text[SERVICE_DUE_SIZE]);
