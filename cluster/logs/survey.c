@@ -175,10 +175,10 @@ bool survey_result(struct cluster *cluster, const struct message *message)
 		return false;
 	/* A leader of an older version refuses the question. */
 	const bool told = message->result.status == 0 && message->size % CREWS_ROW_SIZE == 0;
-	note_all_crews(cluster, command->log, told ? (struct crew){0} : CREW_NOT_KNOWN);
-	for (size_t at = 0; told && at < message->size; at += CREWS_ROW_SIZE) {
+	note_all_crews(cluster, command->log, told ? (struct crew){.age_ms = SERVICE_NOT_KNOWN} : CREW_NOT_KNOWN);
+	for (size_t at = 0; told && at < message->size;) {
 		struct crew crew;
-		const uint32_t reader = crews_decode((const char *)message->data + at, &crew);
+		const uint32_t reader = crews_decode(message->data, message->size, &at, &crew);
 		if (readers_row(&cluster->logs.served.readers, reader) != NULL)
 			note_crew(cluster, reader, crew);
 	}
@@ -231,12 +231,13 @@ struct service_activity survey_activity_op(struct service *service, const struct
 	if (note == NULL)
 		return SERVICE_NO_ACTIVITY;
 	const struct crew crew = surveyed && !cluster_ready(cluster) ? note->crew : crews_count(cluster, reader->id);
+	const bool scheduled = crews_has_schedule(&cluster->logs.served, row);
 	return (struct service_activity){.workers = crew.workers,
 	                                 .in_flight = crew.in_flight,
 	                                 .failing = row->reader.failing,
 	                                 .waiting = row->reader.waiting,
 	                                 .dead = service_dead_letters(service, &row->reader),
-	                                 .age_ms = age_of(cluster, row, note, surveyed)};
+	                                 .age_ms = scheduled ? crew.age_ms : age_of(cluster, row, note, surveyed)};
 }
 
 void survey_finish(struct cluster *cluster)

@@ -7,19 +7,69 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define MS_NS UINT64_C(1000000)
+
+/* ---- Counting ---- */
+
+bool crews_has_schedule(const struct catalog *table, const struct readers_row *row)
+{
+	if (row->reader.waiting == 0 || (row->holder != 0 && row->holder != READERS_WORKERS))
+		return false; /* a holder ignores due times */
+	return row->reader.waiting > row->reader.failing || catalog_row(table, row->reader.log)->log.has_due;
+}
+
+static int64_t ms_since(struct cluster *cluster, uint64_t time_ns)
+{
+	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	return (int64_t)((now_ns - MIN(now_ns, time_ns)) / MS_NS);
+}
+
+/* The longest time for which a job has been due, a record has been in hand, or a new record has waited its turn. */
+static int64_t age_of(struct queue *queue, const struct readers_row *row)
+{
+	struct cluster *cluster = queue->cluster;
+	struct lookup_answer found;
+	if (!queue->agenda.loaded || !intake_seek(queue, row, &queue->cursor))
+		return SERVICE_NOT_KNOWN;
+	const int64_t now_ms = (int64_t)cluster_now(cluster);
+	const int64_t due_ms = timetable_due_ms(&queue->agenda.jobs, JOBS(AGAIN) | JOBS(FRESH) | JOBS(HOLDING));
+	int64_t age_ms = now_ms - MIN(now_ms, due_ms);
+	for (uint32_t i = 0; i < queue->count; i++)
+		if ((STATE(queue->window[i]->state) & TICKETS_OUT) != 0)
+			age_ms = MAX(age_ms, ms_since(cluster, queue->window[i]->since_ns));
+	if (queue->cursor >= queue_log_end(queue))
+		return age_ms;
+	if (lookup_record(cluster, LOG_READ_STAT, queue->log, queue->cursor, &found) != 0)
+		return SERVICE_NOT_KNOWN;
+	const int64_t delay_ms = (int64_t)(row->reader.delivery.delay_ns / MS_NS);
+	return MAX(age_ms, ms_since(cluster, found.record.time_ns) - delay_ms);
+}
+
 struct crew crews_count(struct cluster *cluster, uint32_t reader)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, reader);
 	if (!queue_leads(cluster) || row == NULL || dispatch_inherits(cluster, row))
 		return CREW_NOT_KNOWN;
 	struct crew crew = {.workers = row->holder != 0 && row->holder != READERS_WORKERS &&
-	                               !lease_has_lapsed(cluster, row)};
-	const struct queue *queue = queue_find(cluster, reader, NULL);
-	if (queue != NULL) {
-		crew.in_flight = (int32_t)(queue->counts[TICKET_OUT] + queue->counts[TICKET_ORPHANED]);
-		crew.workers += (int32_t)(queue->counts[TICKET_OUT] + queue->counts[TICKET_WAITING]);
-	}
+	                               !lease_has_lapsed(cluster, row),
+	                    .age_ms = SERVICE_NOT_KNOWN};
+	struct queue *queue = queue_find(cluster, reader, NULL);
+	if (queue == NULL)
+		return crew;
+	crew.in_flight = (int32_t)(queue->counts[TICKET_OUT] + queue->counts[TICKET_ORPHANED]);
+	crew.workers += (int32_t)(queue->counts[TICKET_OUT] + queue->counts[TICKET_WAITING]);
+	if (crews_has_schedule(&cluster->machine.logs, row))
+		crew.age_ms = age_of(queue, row);
 	return crew;
+}
+
+/* ---- Telling ---- */
+
+static int add_row(struct buffer *rows, uint32_t reader, uint32_t first, uint32_t second)
+{
+	const uint32_t code[] = {htole32(reader), htole32(first), htole32(second)};
+	static_assert(sizeof code == CREWS_ROW_SIZE, "no gaps");
+	return buffer_add(rows, code, sizeof code);
 }
 
 void crews_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log)
@@ -28,23 +78,30 @@ void crews_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uin
 	const struct readers_row *row;
 	struct message_result result = {.number = number};
 	struct buffer rows = {0};
-	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
+	for (uint32_t i = readers_first(readers, log);
+	     result.status == 0 && (row = readers_of_log(readers, i, log)) != NULL; i++) {
 		const struct crew crew = crews_count(cluster, row->reader.id);
-		const uint32_t code[] = {htole32(row->reader.id), htole32((uint32_t)crew.workers),
-		                         htole32((uint32_t)crew.in_flight)};
-		static_assert(sizeof code == CREWS_ROW_SIZE, "no gaps");
-		if ((crew.workers != 0 || crew.in_flight != 0) && buffer_add(&rows, code, sizeof code) != 0)
-			result.status = -ENOMEM;
+		const uint64_t age_ms = (uint64_t)crew.age_ms;
+		if (crew.workers != 0 || crew.in_flight != 0 || crew.age_ms >= 0)
+			result.status = add_row(&rows, row->reader.id, (uint32_t)crew.workers,
+			                        (uint32_t)crew.in_flight);
+		if (result.status == 0 && crew.age_ms >= 0)
+			result.status = add_row(&rows, row->reader.id, (uint32_t)age_ms, (uint32_t)(age_ms >> 32));
 	}
 	request_send_result(cluster, origin, &result, rows.data, rows.size);
 	buffer_finish(&rows);
 }
 
-uint32_t crews_decode(const void *row, struct crew *crew)
+uint32_t crews_decode(const void *rows, size_t size, size_t *position, struct crew *crew)
 {
-	uint32_t code[CREWS_ROW_SIZE / sizeof(uint32_t)];
-	memcpy(code, row, sizeof code);
-	crew->workers = MAX((int32_t)le32toh(code[1]), SERVICE_NOT_KNOWN);
-	crew->in_flight = MAX((int32_t)le32toh(code[2]), SERVICE_NOT_KNOWN);
-	return le32toh(code[0]);
+	uint32_t code[2][CREWS_ROW_SIZE / sizeof(uint32_t)] = {0};
+	const size_t copied = MIN(sizeof code, size - *position);
+	memcpy(code, (const char *)rows + *position, copied);
+	const bool has_age = copied == sizeof code && code[1][0] == code[0][0];
+	const int64_t age_ms = (int64_t)((uint64_t)le32toh(code[1][2]) << 32 | le32toh(code[1][1]));
+	crew->workers = MAX((int32_t)le32toh(code[0][1]), SERVICE_NOT_KNOWN);
+	crew->in_flight = MAX((int32_t)le32toh(code[0][2]), SERVICE_NOT_KNOWN);
+	crew->age_ms = has_age ? MAX(age_ms, SERVICE_NOT_KNOWN) : SERVICE_NOT_KNOWN;
+	*position += has_age ? sizeof code : sizeof code[0];
+	return le32toh(code[0][0]);
 }

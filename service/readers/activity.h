@@ -17,7 +17,8 @@ struct service_activity {
 	int64_t failing;   /* as in struct service_reader, but a server of an older version does not tell */
 	int64_t dead;      /* records that wait in its dead-letter log; 0 without one */
 	/* For how long its oldest unhandled record has been due: since it was appended, less the reader's delay=. 0 if
-	 * no record is due. */
+	 * no record is due. While the reader has jobs that were put off or have a due time, only the leader knows it: a
+	 * waiting job then counts from when it is due, and a record in hand from when it was taken. */
 	int64_t age_ms;
 	int64_t waiting; /* as in struct service_reader */
 };

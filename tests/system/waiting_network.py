@@ -11,15 +11,18 @@ import time
 import grpc
 from grpc import StatusCode
 
-from clog_client import ADDRESS
+from clog_client import ADDRESS, ClientTest
 from clog_logs import U64, LogsTest, Options, Record
+from cluster import ClusterTest
 from grpc_readers import code, named
 from grpc_work import Worker, library, which
+from http_client import Door
 from jobs_network import CLEAN_REASON, HOUR_NS, ODD_REASON, READER, JobsTest
 from member import main
 from stubs import clog_pb2, clog_pb2_grpc, log_pb2
 from wait import until
 
+JSON = "application/json"
 PAGE = 4096
 WAKE_ALL = U64(2**64 - 1)
 
@@ -69,8 +72,8 @@ class Interfaces(WaitingTest):
         rows = self.admin.ListWaiting(named()).failing
         self.assertEqual([(row.offset, row.attempts, row.Cause.Name(row.cause), row.reason) for row in rows],
                          [(0, 0, "RELEASE", CLEAN_REASON), (1, 1, "RETRY", ""), (2, 0, "RELEASE", ""), (4, 0, "DUE", "")])
-        self.assertEqual((rows[0].pause_ns, rows[0].next_ns), (HOUR_NS, rows[0].since_ns + HOUR_NS))
-        self.assertGreaterEqual(rows[0].since_ns, before_ns)
+        for due_ns in rows[0].next_ns, rows[0].since_ns + rows[0].pause_ns:
+            self.assertTrue(before_ns + HOUR_NS * 0.99 < due_ns < time.time_ns() + HOUR_NS * 1.01, due_ns)
         self.assertEqual([row.offset for row in self.admin.ListWaiting(named(offset=2)).failing], [2, 4])
         self.assertEqual([row[0] for row in self.failing()], [1])
         for stray in ({"reason": "without a pause"}, {"pause_ns": 1, "final": True}):
@@ -185,6 +188,39 @@ class Pages(WaitingTest):
                                             (lib.clog_reader_waiting, PAGE, 7, failed[:PAGE])):
             status, rows = list_by_library(call, log, most)
             self.assertEqual((status, [row[0] for row in rows]), (result, offsets))
+
+
+class Follower(ClientTest, ClusterTest):
+    certificates = False
+
+    def add_member(self, number, *more):
+        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", "--http", f"{self.net}.{number}:7480")
+
+    def test_the_first_use_needs_every_member(self):
+        _, own, other = sorted(self.members, key=lambda one, leader=self.leading(): one is not leader)
+        self.target, door = ("--server", f"{self.net}.{own.name[1:]}:8400"), Door(f"{self.net}.{own.name[1:]}:7480")
+
+        def put_off():
+            receipt = door.ask("POST", READER + "/take").headers["Clog-Receipt"]
+            return door.post(f"{READER}/release?receipt={receipt}", '{"pause_ms":3600000,"reason":"later"}', JSON)
+        self.clog("append", "--lines", feed=b"a\nb\n")
+        self.clog("reader", "create", "r")
+        self.clog("reader", "delivery", "r", "retry=1h")
+        other.kill()
+        until(lambda: b"unreachable" in self.clog("member", "list"), what="the leader misses it")
+        self.assertEqual(door.get(READER + "/waiting").json, {"waiting": []})
+        self.clog("reader", "wake", "r", "all", status=1)
+        self.assertIn(f"member {other.name} cannot be reached, and the first wake needs every member", self.complaint)
+        refusal = put_off()
+        self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "the pause is not stored"))
+        self.assertEqual(door.get("/v1/level").json, 4)
+
+        other.launch()
+        until(lambda: door.post(READER + "/wake", "0", JSON).status == 200, what="all members can raise the level")
+        self.assertEqual(put_off().status, 204)
+        self.assertEqual([(row["why"], row["reason"]) for row in door.get(READER + "/waiting").json["waiting"]],
+                         [("release", "later")])
+        until(lambda: door.get(READER).json["waiting"] == 1, what="the follower counts it")
 
 
 class OlderServer(LogsTest, clog_pb2_grpc.ClogServicer):

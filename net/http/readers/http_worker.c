@@ -52,6 +52,7 @@ static void answer(struct http_request *request, int status)
 {
 	if (request == NULL)
 		return;
+	const bool puts_off = request->target.route->step == HTTP_STEP_RELEASE && request->body_size > 0;
 	if (status == 0 || status == -ENODATA)
 		http_answer(request, 204, NULL, NULL, NULL, 0);
 	else if (status == -ECANCELED)
@@ -63,6 +64,12 @@ static void answer(struct http_request *request, int status)
 	else if (status == -ETIMEDOUT)
 		http_answer_advice(request, 504, NULL, status, "the worker's answer is not known to be committed",
 		                   "take the next record: an unhandled one comes again");
+	else if (puts_off && (status == -ENOSPC || status == -EPROTONOSUPPORT))
+		http_answer_advice(request, service_error(status)->http, NULL, status,
+		                   status == -ENOSPC
+		                           ? "the pause is not stored: there is no room for it"
+		                           : "the pause is not stored: a member is too old, or cannot be reached",
+		                   "take the next record: this one comes again, perhaps early");
 	else
 		http_answer_error(request, status, NULL);
 }

@@ -125,6 +125,53 @@ static void what_the_leader_does_not_tell_is_not_known(void **state)
 	}
 }
 
+static void expect_ages(int64_t age_s)
+{
+	for (size_t at = 0; at < 3; at++) {
+		assert_true(survey(at).age_ms >= 0);
+		expect_age(at, age_s);
+	}
+}
+
+static void a_scheduled_job_has_no_age_before_it_is_due(void **state)
+{
+	jobs_found(3, 1);
+	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "release 60s"), 0);
+	several_pass(&several, 10200);
+	expect_ages(0);
+	assert_int_equal(survey(2).waiting, 1);
+	assert_int_equal(metric(0, "reader_age_seconds"), 0);
+	assert_int_equal(metric(1, "reader_age_seconds"), UNKNOWN);
+
+	/* It hides neither a new record, nor a worker that hangs. */
+	many_fill(0, jobs_log, 1, 100);
+	several_pass(&several, 10000);
+	expect_ages(10);
+	struct service_take *take = jobs_take(2, 1, 1);
+	several_pass(&several, 20000);
+	expect_ages(20);
+	assert_int_equal(jobs_ok(2, take), 0);
+	expect_ages(0);
+
+	several_elect(&several, 1);
+	several_pass(&several, 5000);
+	expect_ages(0);
+	several_pass(&several, 115000);
+	assert_in_range(survey(0).age_ms, 100000, 110000); /* the election has taken some time */
+}
+
+static void a_holder_ignores_due_times_and_so_does_its_age(void **state)
+{
+	jobs_found(1, 1);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "release 1h"), 0);
+	struct service_hold hold = {.reader = jobs_reader, .token = 7};
+	assert_int_equal(service_hold(many_service(0), &hold, ignore, NULL), 0);
+	several_pass(&several, 10000);
+	assert_true(hold.held);
+	expect_age(0, 10);
+	service_release(many_service(0), &hold, false);
+}
+
 static void the_age_is_that_of_the_oldest_unhandled_record_less_the_delay(void **state)
 {
 	jobs_found(1, 1);
@@ -214,6 +261,8 @@ int main(void)
 		several_test(a_holder_is_a_worker_until_its_member_is_gone),
 		several_test(a_new_leader_does_not_count_before_it_has_heard_of_the_takes),
 		several_test(what_the_leader_does_not_tell_is_not_known),
+		several_test(a_scheduled_job_has_no_age_before_it_is_due),
+		several_test(a_holder_ignores_due_times_and_so_does_its_age),
 		several_test(the_age_is_that_of_the_oldest_unhandled_record_less_the_delay),
 		several_test(a_disk_that_hangs_costs_only_the_age_and_one_read),
 		several_test(more_readers_than_one_turn_reads_all_get_their_age),
