@@ -25,7 +25,7 @@ class Waiting(DashboardTest):
         self.http.ask("PUT", SEND + "/delivery", "in_flight=4 retry=1h")
 
     def append(self, count, **more):
-        records = [encode(b"job") | more] * count
+        records = [{"value": encode(b"job"), **more}] * count
         self.assertEqual(self.http.post("/v1/logs/mail/records", json.dumps(records), JSON).status, 201)
 
     def take(self):

@@ -89,10 +89,11 @@ class Interfaces(WaitingTest):
             self.fails("reader wake r " + words, sentence, 2)
         self.assertEqual(self.clog("reader", "wake", "r", "all"), b"woke 1 failed record\n")
         self.assertEqual(which(worker.next(take=1)), (b"b\n", 2))
-        self.assertEqual((self.clog("reader", "wake", "r", "0", "3"), self.complaint),
+        self.assertEqual((self.clog("reader", "wake", "r", "0", "3", quiet=False), self.complaint),
                          (b"woke 1 record\n", "clog: record 3 was not waiting\n"))
         self.assertEqual(which(worker.next(take=1)), (b"a\n", 1))
-        self.fails("reader wake r 2 5 4", "were woken, but at offset 5, nothing was changed: the log has no record")
+        self.fails("reader wake r 2 5 4", "were woken, but at offset 5, nothing was changed")
+        self.assertIn("the log has no record at that offset yet", self.complaint)
         self.assertEqual([which(worker.next(take=1)), worker.event(take=1, at_once=True)], [(b"c\n", 1), "EMPTY"])
         self.assertEqual(json.loads(self.clog("reader", "wake", "r", "4", "--json")), {"woken": 1})
         for fields in ("all=1 woken=1", "offset=0 woken=1", "offset=3 woken=0"):
@@ -200,27 +201,28 @@ class Follower(ClientTest, ClusterTest):
         _, own, other = sorted(self.members, key=lambda one, leader=self.leading(): one is not leader)
         self.target, door = ("--server", f"{self.net}.{own.name[1:]}:8400"), Door(f"{self.net}.{own.name[1:]}:7480")
 
-        def put_off():
+        def hand_back(word):
             receipt = door.ask("POST", READER + "/take").headers["Clog-Receipt"]
-            return door.post(f"{READER}/release?receipt={receipt}", '{"pause_ms":3600000,"reason":"later"}', JSON)
+            return door.post(f"{READER}/{word}?receipt={receipt}", '{"pause_ms":3600000,"reason":"later"}', JSON)
         self.clog("append", "--lines", feed=b"a\nb\n")
         self.clog("reader", "create", "r")
-        self.clog("reader", "delivery", "r", "retry=1h")
+        self.clog("reader", "delivery", "r", "retry=1h", "in_flight=2")
         other.kill()
         until(lambda: b"unreachable" in self.clog("member", "list"), what="the leader misses it")
-        self.assertEqual(door.get(READER + "/waiting").json, {"waiting": []})
+        self.assertEqual(hand_back("retry").status, 204)
+        self.assertEqual([row["why"] for row in door.get(READER + "/waiting").json["waiting"]], ["retry"])
         self.clog("reader", "wake", "r", "all", status=1)
         self.assertIn(f"member {other.name} cannot be reached, and the first wake needs every member", self.complaint)
-        refusal = put_off()
+        refusal = hand_back("release")
         self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "the pause is not stored"))
         self.assertEqual(door.get("/v1/level").json, 4)
 
         other.launch()
-        until(lambda: door.post(READER + "/wake", "0", JSON).status == 200, what="all members can raise the level")
-        self.assertEqual(put_off().status, 204)
+        until(lambda: door.post(READER + "/wake", "1", JSON).status == 200, what="all members can raise the level")
+        self.assertEqual(hand_back("release").status, 204)
         self.assertEqual([(row["why"], row["reason"]) for row in door.get(READER + "/waiting").json["waiting"]],
-                         [("release", "later")])
-        until(lambda: door.get(READER).json["waiting"] == 1, what="the follower counts it")
+                         [("retry", "later"), ("release", "later")])
+        until(lambda: door.get(READER).json["waiting"] == 2, what="the follower counts it")
 
 
 class OlderServer(LogsTest, clog_pb2_grpc.ClogServicer):
