@@ -4,7 +4,7 @@
 
 #define TEXT(text) ((struct service_bytes){text, (uint32_t)strlen(text)})
 #define HOUR_NS (3600 * UINT64_C(1000000000))
-#define TO(log, ...) ((struct service_target){log, SERVICE_ANYWHERE, __VA_ARGS__})
+#define TO(...) ((struct service_target){.expected = SERVICE_ANYWHERE, .log = __VA_ARGS__})
 
 static void count_answer(struct service_append *append, void *arg)
 {
