@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#define WARN_MS 3600000U /* between two events about a reader whose holder ignores its times */
 #define LABELS_MAX 64u /* in one request: they must not hold up the renewals that a new leader waits for */
 
 static struct cluster *of(struct service *service)
@@ -171,6 +172,23 @@ static void expire(struct cluster *cluster, struct hold_claim *claim, const stru
 	              OBSERVE_NUMBER("pid", claim->hold->worker.pid));
 }
 
+/* A holder gets its records in order, whatever their times. */
+static void warn_of_times(struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row,
+                          uint64_t now_ms)
+{
+	uint64_t *const next_ms = &cluster->logs.holds.table->warn_ms[claim->reader % SERVICE_READER_SLOTS];
+	const struct catalog_row *log = now_ms < *next_ms ? NULL : catalog_row(&cluster->logs.served, row->reader.log);
+	if (log == NULL || (row->reader.delivery.delay_ns == 0 && !log->log.has_due))
+		return;
+	*next_ms = now_ms + WARN_MS;
+	observe_event(OBSERVE_WARNING, "holder_ignores_times", OBSERVE_TEXT("log", log->log.name),
+	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
+	              OBSERVE_NUMBER("pid", claim->hold->worker.pid),
+	              OBSERVE_TEXT("advice", row->reader.delivery.delay_ns != 0
+	                                             ? "delay= holds records back only from take: use that"
+	                                             : "due times hold records back only from take: use that"));
+}
+
 static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	return MUTANT(LEASE_KEPT) ? UINT64_MAX : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
@@ -227,8 +245,10 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 	if (leased && now_ms >= timeout_at(claim, row) && !MUTANT(HOLD_TIMEOUT_IGNORED))
 		expire(cluster, claim, row);
 	hold->held = claim->state == CLAIM_HELD;
-	if (hold->held)
+	if (hold->held) {
 		table->review_ms = MIN(table->review_ms, MIN(lapse_ms, timeout_at(claim, row)));
+		warn_of_times(cluster, claim, row, now_ms);
+	}
 	if (claim->state == CLAIM_EXPIRED || hold->status != 0)
 		claim->offered = claim->acknowledged;
 	hold->delayed = claim->state == CLAIM_WAITING && own && cluster->leader != 0 &&
