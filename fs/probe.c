@@ -58,12 +58,14 @@ static void find_exit(struct process_facts *facts)
 	char target[PATH_MAX];
 	const pid_t caller = facts->caller;
 	const bool may_trace = read_link(caller, "", "cwd", target) == 0;
+	const unsigned long flags = read_stat(process_of(caller), STAT_FLAGS); /* of the main thread */
 	/* exit(3) ends all other threads by a signal, too. The main thread stays until the last has gone; if another
 	 * one has called exit, the flags err on the safe side. */
 	if (may_trace)
 		facts->exit_status = (int)read_stat(caller, STAT_EXIT_CODE);
-	else if (read_stat(caller, STAT_FLAGS) & read_stat(process_of(caller), STAT_FLAGS) & FLAG_SIGNALED)
+	else if (read_stat(caller, STAT_FLAGS) & flags & FLAG_SIGNALED)
 		facts->exit_status = SIGKILL;
+	facts->has_executed = flags != 0 && !(flags & FLAG_FORKED);
 	facts->killed = facts->exit_status > 0 && (facts->exit_status & 0x7f) != 0;
 }
 

@@ -84,6 +84,7 @@ struct process_facts {
 	uint32_t descriptors;            /* how many are open; 0: unknown, as before Linux 6.2 */
 	bool is_fork;                    /* it has executed nothing since it was created */
 	bool duplicates;                 /* see process_note_duplicate */
+	bool has_executed;               /* it is exiting, and its process has executed a program since its creation */
 	bool killed;     /* it is exiting because a signal has ended its process */
 	int exit_status; /* as wait(2) gives it, but any signal may appear as SIGKILL; -1: unknown */
 	uint64_t learnt_ms; /* of the loop's clock; 0: they are a guess that was not kept */

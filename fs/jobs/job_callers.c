@@ -67,6 +67,28 @@ bool job_callers_only_looks(const struct job *job, fuse_req_t req)
 	       process_child_towards(opener_of(job), caller->pid) == 0;
 }
 
+/* ---- Handlers that read nothing ----
+ *
+ * `ok` needs a sign that a handler has run for the record. A handler that reads waits for its record, but one that does
+ * not may have ended before there was one, and bash's echo then gets a record by its fstat(2). So the other sign is a
+ * program that the opener has started, and that exits without a failure once the record is there.
+ * A shell's child that has found no program to execute is no such sign. */
+
+static bool may_be_handler(const struct job *job, pid_t process)
+{
+	return (job_kept(job)->flags & (JOB_SHOWN | JOB_READ | JOB_HANDLED)) == JOB_SHOWN && process != opener_of(job);
+}
+
+static void note_handler(struct job *job, pid_t caller)
+{
+	if (!may_be_handler(job, process_of(caller)) || !process_is_exiting(caller))
+		return;
+	const struct process_facts facts = *process_facts(caller);
+	if (facts.has_executed && (facts.exit_status <= 0 || process_may_have_exited(caller)) &&
+	    process_child_towards(opener_of(job), caller) != 0)
+		job_kept(job)->flags |= JOB_HANDLED;
+}
+
 /* ---- Children of failed handlers ----
  *
  * A handler is the opener or one of its children. One that leaves processes behind and succeeds has passed its job on.
@@ -92,7 +114,8 @@ bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller)
 	if (job == NULL || (job_kept(job)->flags & (JOB_SHOWN | JOB_DONE)) != JOB_SHOWN)
 		return false;
 	const pid_t process = process_of(caller);
-	return (process == (pid_t)job_kept(job)->handler || process_has_children(process)) &&
+	return (process == (pid_t)job_kept(job)->handler || may_be_handler(job, process) ||
+	        process_has_children(process)) &&
 	       process_is_exiting(caller);
 }
 
@@ -154,6 +177,7 @@ void job_callers_closed(struct job *job, pid_t caller)
 	kept->flags |= process == opener_of(job) ? JOB_OPENER_CLOSED : 0;
 	if (!(kept->flags & JOB_SHOWN) || (process == opener_of(job) && !process_is_exiting(caller)))
 		return;
+	note_handler(job, caller);
 	if (process_has_children(process))
 		note_parent(job, process);
 	if (process != (pid_t)kept->handler)

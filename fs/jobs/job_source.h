@@ -28,6 +28,7 @@ enum {
 	JOB_LOST = 512,           /* the mount has handed the record back */
 	JOB_OPENER_CLOSED = 1024, /* the opener has closed a descriptor of it, as a shell does when it redirects */
 	JOB_FAILED = 2048,        /* keep_job.handler has exited with a failure */
+	JOB_HANDLED = 4096,       /* a program has run for its record, and has not read it (job_callers.c) */
 };
 
 /* An `ok N` under way. The kernel lets one write at a time into a node. */

@@ -215,6 +215,12 @@ static int ok(struct job *job, uint64_t position)
 static int decline(struct job *job)
 {
 	const int rc = tell(job);
+	const bool puts_off = job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0;
+	if (puts_off && (rc == -ENOSPC || rc == -EPROTONOSUPPORT))
+		return job_words_refuse(job, rc,
+		                        rc == -ENOSPC
+		                                ? "there is no room to store the time, so the record may come early"
+		                                : "a member runs an older version, so the record may come early");
 	if (rc != -EPROTONOSUPPORT)
 		return rc;
 	return job_words_refuse(job, rc, "a member runs an older version, which knows no such word");

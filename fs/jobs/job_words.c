@@ -84,7 +84,20 @@ static int find_progress(const struct job *job, const struct write *write, uint6
 		*position = kept->furthest;
 	/* wc -c only asks for the size. But so does a shell's echo before it writes, which proves nothing. */
 	const bool sized = sizer != 0 && sizer != writer && (is_take || kept->size == 0);
-	return (kept->flags & JOB_READ) || sized || ((kept->flags & JOB_SHOWN) && *position > 0) ? 0 : -ENODATA;
+	const bool handled = (kept->flags & (JOB_READ | JOB_HANDLED)) || sized;
+	return handled || ((kept->flags & JOB_SHOWN) && *position > 0) ? 0 : -ENODATA;
+}
+
+/* A handler that has put its record off must not have it acknowledged by the script around it. */
+static int refuse_decline(struct job *job, const struct write *write)
+{
+	struct service_word word;
+	if (service_word_parse(&word, write->data, write->size, NULL) != 0 || word.kind != SERVICE_WORD_RELEASE ||
+	    word.pause_ns == 0)
+		return job_words_refuse(job, -EINVAL,
+		                        "release, retry and fail are for take: close pending to hand its records back");
+	job_kept(job)->flags |= JOB_DECLINED;
+	return job_words_refuse(job, -EINVAL, "only take can put a record off: pending now refuses ok, so close it");
 }
 
 static int read_decline(struct job *job, const struct write *write, uint64_t position, enum job_saying *saying)
@@ -92,8 +105,7 @@ static int read_decline(struct job *job, const struct write *write, uint64_t pos
 	struct keep_job *kept = job_kept(job);
 	struct clog_error err;
 	if (job->source->decline == NULL)
-		return job_words_refuse(job, -EINVAL,
-		                        "release, retry and fail are for take: close pending to hand its records back");
+		return refuse_decline(job, write);
 	if (kept->flags & (JOB_DONE | JOB_ACCEPTED))
 		return -EALREADY;
 	kept->flags |= JOB_DECLINED;
@@ -105,6 +117,8 @@ static int read_decline(struct job *job, const struct write *write, uint64_t pos
 		return job_words_refuse(job, -EINVAL, err.text);
 	if (job->word.kind == SERVICE_WORD_RETRY && !(kept->flags & JOB_SHOWN))
 		return job_words_refuse(job, -ENODATA, "retry came before the handler had a record");
+	if (job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0 && !(kept->flags & JOB_SHOWN))
+		return job_words_refuse(job, -ENODATA, "release with a time came before the handler had a record");
 	if (job->word.kind == SERVICE_WORD_FAIL && find_progress(job, write, &position) != 0)
 		return job_words_refuse(job, -ENODATA, "fail came before the handler had read its record");
 	*saying = kept->flags & JOB_SHOWN ? JOB_SAYS_DECLINE : JOB_SAYS_NOTHING;
@@ -116,7 +130,8 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 	const struct rest text = {write->data, write->data + write->size};
 	const uint32_t flags = job_kept(job)->flags;
 	/* bash writes each line of a reason by itself, so any text may follow. */
-	const bool handed_back = (flags & JOB_DECLINED) && ((flags & JOB_DONE) || !(flags & JOB_SHOWN));
+	const bool handed_back = job->source->decline != NULL && (flags & JOB_DECLINED) &&
+	                         ((flags & JOB_DONE) || !(flags & JOB_SHOWN));
 	struct clog_error err;
 	*saying = JOB_SAYS_NOTHING;
 	job->word_passed = false;
@@ -127,7 +142,7 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 		return handed_back ? 0 : read_decline(job, write, *position, saying);
 	if (job->source->count != NULL && says_lines(text, &job->tally.lines)) {
 		*saying = JOB_SAYS_LINES;
-		return find_progress(job, write, position);
+		return flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
 	}
 	if (service_word_parse(&job->word, write->data, write->size, &err) != 0) {
 		const char *reason = job->source->count != NULL ? "pending takes ok, ok N or working" : err.text;
@@ -138,5 +153,6 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 		return handed_back ? -EALREADY : 0;
 	}
 	*saying = JOB_SAYS_OK;
-	return flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
+	const int rc = flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
+	return rc == -ENODATA ? job_words_refuse(job, rc, "ok came before the handler had read anything") : rc;
 }

@@ -209,6 +209,27 @@ class Waiting(JobsTest):
         self.assertEqual([(one.stdout.read(), one.wait(20)) for one in idle], [(b"started\n3\n", 0)] * 3)
         self.assertEqual(self.place(), 3)
 
+    def test_a_handler_that_runs_for_a_job_need_not_read_it(self):
+        self.dead_letters()
+        for shell in SHELLS:
+            for handler, word in ("/bin/true", "ok"), ("timeout 9 sh -c :", "ok"), ("/bin/true", "fail"):
+                self.append(b"a\n")
+                self.run_program([*shell, "-c", f"{{ [ -f /dev/stdin ] && {handler} && echo {word} >&0; }} <> {TAKE}"])
+        self.wait_for_offset(9)
+        self.assertEqual(read(self.member.path("dead/next")), b"3\n")
+
+    def test_ok_fails_if_no_handler_has_run_for_the_job(self):
+        self.deliver("retry=1ms")
+        self.append(b"a\n")
+        wait = "[ -f /dev/stdin ]; "
+        scripts = ["/bin/true", "/bin/true; " + wait + ":", wait + "./missing", wait + "./missing | /bin/true",
+                   wait + "sh -c 'kill -9 $$'"] + ([] if unit_user.WANTED else [wait + "/bin/false"])
+        for shell in SHELLS:
+            for script in scripts:
+                self.run_program([*shell, "-c", f"{{ {script}; echo ok >&0; }} <> {TAKE}"], status=1)
+        self.assertEqual(self.place(), 0)
+        self.assert_told(self.member, "ok came before the handler had read anything")
+
     @needs_status
     def test_a_failed_handlers_child_does_not_keep_the_record(self):
         handlers = ['sh -c "cat; $0; exit 1"', 'read x; echo $x; sh -c "$0; kill -9 \\$\\$"']
