@@ -25,6 +25,9 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 	case NODE_LINES:
 		lines_open(req, node, file);
 		break;
+	case NODE_DUE_FILE:
+		due_open(fs, req, node, file);
+		break;
 	case NODE_RECORD:
 		records_open(fs, req, node, file);
 		break;
@@ -47,6 +50,7 @@ void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		break;
 	case NODE_READER_HOLDERS:
 	case NODE_READER_FAILING:
+	case NODE_READER_WAITING:
 	case NODE_LOCKS:
 		holders_open(fs, req, node, file);
 		break;
@@ -73,6 +77,7 @@ void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t 
 	switch (node_kind(node)) {
 	case NODE_APPEND:
 	case NODE_LINES:
+	case NODE_DUE_FILE:
 		acknowledgement_answer(fs, req, size, file);
 		break;
 	case NODE_RECORD:

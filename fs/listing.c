@@ -16,7 +16,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define LOGS_NUMBER (1u << NODE_KIND_BITS)
+#define LOGS_NUMBER ((unsigned)NODE_EXTENDED)
 
 /* An answer being filled. */
 struct listing {
@@ -127,6 +127,7 @@ static enum node_kind listed_end(const struct fs *fs)
 /* Adds the nodes that have a name of their own; each one's number is its kind's. */
 static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 {
+	struct keep *const keep = &listing->fs->keep;
 	const enum node_kind end = node_kind(folder) == NODE_LOG ? listed_end(listing->fs) : NODE_KIND_LIMIT;
 	for (uint64_t kind = number > NODE_ROOT ? number : NODE_ROOT + 1; kind < end; kind++) {
 		const struct node_type *type = node_type((enum node_kind)kind);
@@ -135,11 +136,11 @@ static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 		bool of_member = node_kind(folder) == NODE_MEMBER;
 		uint64_t node = node_in(listing->log.id, kind,
 		                        of_member ? node_number(folder) : tree_number(listing->fs, kind));
+		/* These only give the inode number, so a failure can wait for the lookup. */
 		if (node_kind(folder) == NODE_READER)
-			node = node_as(folder, kind);
-		if (kind ==
-		    NODE_STREAM) /* its inode number depends on where it begins; a failure shows at the lookup */
-			(void)node_make(&listing->fs->keep, listing->log.id, kind, listing->log.stream_begin, &node);
+			(void)node_make(keep, listing->log.id, kind, node_log_number(keep, folder), &node);
+		if (kind == NODE_STREAM)
+			(void)node_make(keep, listing->log.id, kind, listing->log.stream_begin, &node);
 		/* Who reads all files of a folder would wait in follow for ever, and consume a reader's records. */
 		if (node_is_follow(node) || kind == NODE_READER_TAKE || kind == NODE_READER_PENDING ||
 		    (kind == NODE_LEADER && node_number(node) == 0))

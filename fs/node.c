@@ -34,11 +34,14 @@
 #define SPREAD UINT64_C(0x13c6ef372fe94f9) /* 2^57 by the golden ratio: its multiples lie far apart */
 #define INO_NUMBER_MAX (UINT64_MAX >> (11 + NODE_KIND_BITS)) /* so that a double holds the st_ino */
 #define INO_SPREAD UINT64_C(0x4f1bbcdcbfa5)                  /* 2^47 by the golden ratio */
-#define SINCE_KIND (NODE_KIND_LIMIT - 1)                     /* in the id of a stream in since/; no flag has it */
+#define CODES (1U << NODE_KIND_BITS)                         /* that the kind's field of an id can hold */
+#define SINCE_KIND (CODES - 1)                               /* in the id of a stream in since/; no flag has it */
+#define ESCAPE 60U                                           /* in the id of a node of an extended kind */
+static_assert(NODE_EXTENDED == CODES && NODE_KIND_LIMIT <= 2 * CODES, "an extended kind must fit its bits");
 static_assert((KEEP_WINDOWS_MAX * WINDOW_SIZE) << NODE_KIND_BITS == WINDOWED, "a window must fit its bits");
 
-/* The kinds of the flags, named as in service/flags.h. They never change, like those in node.h. A new flag or file
- * takes an unused number below SINCE_KIND: two rows with one number do not compile. */
+/* The kinds of the flags, named as in service/flags.h. They never change, like those in node.h. All numbers below
+ * NODE_EXTENDED are taken, so a new flag gets its kind there. Two rows with one number do not compile. */
 enum {
 	NODE_KEEP_READER = NODE_READER_KEEP,
 	NODE_APPEND_TIME = 57,
@@ -111,6 +114,10 @@ static const struct node_type types[NODE_KIND_LIMIT] = {
 	[NODE_KEY] = {NULL, NODE_KEYS, WRITABLE, AUTH_READ, AUTH_PRODUCE, false, 0, 0, KEY_BLOCK},
 	[NODE_COMPRESSION] = {"compression", NODE_STATUS, WRITABLE, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
 	[NODE_LOCKS] = {"locks", NODE_LOG, READABLE, AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_DUE] = {"due", NODE_LOG, FOLDER, AUTH_PRODUCE, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
+	[NODE_DUE_FILE] = {NULL, NODE_DUE, WRITABLE, AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS, WRITE_BLOCK},
+	[NODE_READER_WAITING] = {"waiting", NODE_READER, READABLE, AUTH_READ, AUTH_ADMIN, false, 1, 0, PAGE},
+	[NODE_READER_WAKE] = {"wake", NODE_READER, WRITABLE, AUTH_READ, AUTH_CONSUME, false, 1, 0, PAGE},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 
 const struct node_type *node_type(enum node_kind kind)
@@ -119,23 +126,40 @@ const struct node_type *node_type(enum node_kind kind)
 	return &types[kind];
 }
 
+/* What the number's field of an id holds. */
+static uint64_t field_for(enum node_kind kind, uint64_t number)
+{
+	assert(kind > NODE_NONE && kind < NODE_KIND_LIMIT);
+	return kind < NODE_EXTENDED ? number : number << NODE_KIND_BITS | (kind - NODE_EXTENDED);
+}
+
+static uint64_t join(enum node_kind kind, uint64_t field)
+{
+	assert(field <= NODE_NUMBER_MAX);
+	return field << NODE_KIND_BITS | (kind < NODE_EXTENDED ? kind : ESCAPE);
+}
+
+static uint64_t number_in(uint64_t id, uint64_t field)
+{
+	return id % CODES == ESCAPE ? field >> NODE_KIND_BITS : field;
+}
+
 uint64_t node_id(enum node_kind kind, uint64_t number)
 {
-	assert(kind > NODE_NONE && kind < NODE_KIND_LIMIT && number <= NODE_NUMBER_MAX);
-	return number << NODE_KIND_BITS | kind;
+	return join(kind, field_for(kind, number));
 }
 
 enum node_kind node_kind(uint64_t id)
 {
-	uint64_t kind = id & ((1u << NODE_KIND_BITS) - 1);
+	const uint64_t kind = id % CODES == ESCAPE ? NODE_EXTENDED + id / CODES % CODES : id % CODES;
 	if (kind == SINCE_KIND)
 		return NODE_STREAM;
-	return types[kind].mode != 0 ? (enum node_kind)kind : NODE_NONE;
+	return kind < NODE_KIND_LIMIT && types[kind].mode != 0 ? (enum node_kind)kind : NODE_NONE;
 }
 
 uint64_t node_number(uint64_t id)
 {
-	return id >> NODE_KIND_BITS;
+	return number_in(id, id >> NODE_KIND_BITS);
 }
 
 static uint64_t ino_of(uint64_t id, uint32_t log, uint64_t number)
@@ -145,32 +169,34 @@ static uint64_t ino_of(uint64_t id, uint32_t log, uint64_t number)
 	/* Shippers remember these, so the formula must never change. */
 	if (kind == NODE_PART)
 		return node_id(kind, (log * SPREAD + number) & NODE_NUMBER_MAX);
-	if (since || kind == NODE_RECORD || kind == NODE_CLAIM)
+	if (since || kind == NODE_RECORD || kind == NODE_CLAIM || kind == NODE_DUE_FILE)
 		number += log * INO_SPREAD + (since ? UINT64_C(1) << 32 : 0); /* past the logs' own streams */
 	else if (kind == NODE_STREAM && number != 0)
 		number += log * INO_SPREAD + INO_NUMBER_MAX / 2; /* far from the log's since/ */
 	else if (kind == NODE_LOG || types[kind].folder == NODE_LOG)
 		number = log;
-	return (number & INO_NUMBER_MAX) << NODE_KIND_BITS | kind;
+	return join(kind, field_for(kind, number) & INO_NUMBER_MAX);
 }
 
 uint64_t node_in(uint32_t log, enum node_kind kind, uint64_t count)
 {
 	if (log == SERVICE_DEFAULT_LOG)
-		return node_id(kind, count);
-	return OF_LOG | node_id(kind, log * DIRECT_SIZE + count % DIRECT_SIZE);
+		return join(kind, field_for(kind, count) & NODE_NUMBER_MAX);
+	return OF_LOG | join(kind, log * DIRECT_SIZE + field_for(kind, count) % DIRECT_SIZE);
 }
 
 int node_make(struct keep *keep, uint32_t log, enum node_kind kind, uint64_t number, uint64_t *id)
 {
+	const uint64_t field = field_for(kind, number);
 	uint32_t window;
-	if (log == SERVICE_DEFAULT_LOG || number < DIRECT_SIZE) {
+	assert(field <= NODE_NUMBER_MAX);
+	if (log == SERVICE_DEFAULT_LOG || field < DIRECT_SIZE) {
 		*id = node_in(log, kind, number);
 		return 0;
 	}
-	const int rc = keep_window(keep, (number / WINDOW_SIZE) << 32 | log, &window);
+	const int rc = keep_window(keep, (field / WINDOW_SIZE) << 32 | log, &window);
 	if (rc == 0)
-		*id = OF_LOG | WINDOWED | node_id(kind, window * WINDOW_SIZE + number % WINDOW_SIZE);
+		*id = OF_LOG | WINDOWED | join(kind, window * WINDOW_SIZE + field % WINDOW_SIZE);
 	return rc;
 }
 
@@ -181,6 +207,7 @@ bool node_is_plain(uint64_t id)
 
 uint64_t node_as(uint64_t id, enum node_kind kind)
 {
+	assert(kind < NODE_EXTENDED && id % CODES != ESCAPE);
 	return id >> NODE_KIND_BITS << NODE_KIND_BITS | kind;
 }
 
@@ -191,7 +218,7 @@ uint64_t node_since(uint64_t stream)
 
 bool node_is_since(uint64_t id)
 {
-	return id % NODE_KIND_LIMIT == SINCE_KIND;
+	return id % CODES == SINCE_KIND;
 }
 
 bool node_is_of_reader(uint64_t id)
@@ -204,6 +231,12 @@ bool node_is_follow(uint64_t id)
 	return node_kind(id) == NODE_FOLLOW || node_kind(id) == NODE_READER_FOLLOW;
 }
 
+bool node_appends(uint64_t id)
+{
+	const enum node_kind kind = node_kind(id);
+	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM || kind == NODE_DUE_FILE;
+}
+
 bool node_is_job(uint64_t id)
 {
 	return node_kind(id) == NODE_TAKE_JOB || node_kind(id) == NODE_PENDING_JOB;
@@ -211,14 +244,14 @@ bool node_is_job(uint64_t id)
 
 static uint64_t window_key(const struct keep *keep, uint64_t id)
 {
-	return keep->windows[node_number(id) / WINDOW_SIZE % KEEP_WINDOWS_MAX];
+	return keep->windows[id / CODES / WINDOW_SIZE % KEEP_WINDOWS_MAX];
 }
 
 uint32_t node_log(const struct keep *keep, uint64_t id)
 {
 	if (node_is_plain(id))
 		return SERVICE_DEFAULT_LOG;
-	return (uint32_t)(id & WINDOWED ? window_key(keep, id) : node_number(id) / DIRECT_SIZE);
+	return (uint32_t)(id & WINDOWED ? window_key(keep, id) : id / CODES / DIRECT_SIZE);
 }
 
 uint64_t node_log_number(const struct keep *keep, uint64_t id)
@@ -226,8 +259,8 @@ uint64_t node_log_number(const struct keep *keep, uint64_t id)
 	if (node_is_plain(id))
 		return node_number(id);
 	if (!(id & WINDOWED))
-		return node_number(id) % DIRECT_SIZE;
-	return (window_key(keep, id) >> 32) * WINDOW_SIZE + node_number(id) % WINDOW_SIZE;
+		return number_in(id, id / CODES % DIRECT_SIZE);
+	return number_in(id, (window_key(keep, id) >> 32) * WINDOW_SIZE + id / CODES % WINDOW_SIZE);
 }
 
 uint64_t node_log_ino(const struct keep *keep, uint64_t id)

@@ -10,7 +10,10 @@
  *
  * A log's id and a large number do not fit in together. A window stands for a log and the high bits of numbers, in a table
  * that lasts as long as the mount (keep.h). Neither a window nor a log's id is ever reused, so nothing that the kernel has
- * cached of a removed log can be taken for another's. Any kind may have any number in any log. */
+ * cached of a removed log can be taken for another's. Any kind may have any number in any log.
+ *
+ * Six bits hold only the kinds below NODE_EXTENDED. For an *extended* kind they hold an escape code, and the lowest six
+ * bits of the number's field say which kind it is. Older versions have no kind of that code, and answer ESTALE. */
 #ifndef CLOG_FS_NODE_H
 #define CLOG_FS_NODE_H
 
@@ -84,12 +87,19 @@ enum node_kind {
 	NODE_COMPRESSION,
 	NODE_KIND_COUNT, /* up to here there is no gap; those that follow lie between the flags */
 	NODE_LOCKS = 58,
+	/* No extended kind is in the top folder, whose listing gives their places to the logs. */
+	NODE_EXTENDED = 64,
+	NODE_DUE = NODE_EXTENDED,
+	NODE_DUE_FILE, /* number: as of append */
+	NODE_READER_WAITING,
+	NODE_READER_WAKE,
+	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56, "other versions use these numbers: add new ones at the end");
+_Static_assert(NODE_COMPRESSION == 56 && NODE_READER_WAKE == 67,
+               "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6
-#define NODE_KIND_LIMIT (1u << NODE_KIND_BITS)
-#define NODE_NUMBER_MAX (UINT64_MAX >> (NODE_KIND_BITS + 1))
+#define NODE_NUMBER_MAX (UINT64_MAX >> (NODE_KIND_BITS + 1)) /* of an extended kind: NODE_KIND_BITS bits less */
 
 /* What is the same for all nodes of a kind. */
 struct node_type {
@@ -121,7 +131,7 @@ int node_make(struct keep *keep, uint32_t log, enum node_kind kind, uint64_t num
 /* The same where the number is 0, or a count whose high bits do not matter. */
 uint64_t node_in(uint32_t log, enum node_kind kind, uint64_t count);
 bool node_is_plain(uint64_t id);
-/* The node of another kind with the same log and number. */
+/* The node of another kind with the same log and number. Neither kind may be extended. */
 uint64_t node_as(uint64_t id, enum node_kind kind);
 /* The node of a file in since/, made of a stream's. It is of the same kind, and differs only in its st_ino. */
 uint64_t node_since(uint64_t stream);
@@ -129,6 +139,8 @@ bool node_is_since(uint64_t id);
 /* Whether it is a reader's folder or a file in one; whether it is a log's or a reader's follow. */
 bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
+/* Whether a write to it appends records at once: append, lines, and what is created in records/ or due/. */
+bool node_appends(uint64_t id);
 /* Whether it is what a reader's take or pending leads to. */
 bool node_is_job(uint64_t id);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every

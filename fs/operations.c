@@ -123,25 +123,22 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 		tree_attr(fs_of(req), req, node);
 }
 
-static bool is_writable(enum node_kind kind)
+static bool is_writable(fuse_ino_t node)
 {
-	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM || kind == NODE_READER_SKIP ||
-	       admin_writable(kind);
+	return node_appends(node) || skip_takes(node_kind(node)) || admin_writable(node_kind(node));
 }
 
 /* Whether the node lets its caller set modes, owners, times and extended attributes, to no effect. Programs that copy a file
  * do that after they have written, and would call the whole copy a failure. */
 static bool takes_attributes(fuse_req_t req, fuse_ino_t node)
 {
-	const enum node_kind kind = node_kind(node);
-	return kind == NODE_APPEND || kind == NODE_LINES || kind == NODE_CLAIM ||
-	       (draft_is(kind) && draft_is_written_by(fs_of(req), req));
+	return node_appends(node) || (draft_is(node_kind(node)) && draft_is_written_by(fs_of(req), req));
 }
 
 /* Truncating and touching what can be written changes nothing, and programs that do it by habit go on. */
 static int setattr_check(fuse_req_t req, fuse_ino_t node, const struct stat *attr, int set)
 {
-	if (!is_writable(node_kind(node)))
+	if (!is_writable(node))
 		return -EPERM;
 	struct stat now;
 	tree_attr_begin(fs_of(req), node, 0, &now);
@@ -191,7 +188,7 @@ static bool open_allowed(fuse_req_t req, fuse_ino_t node, int flags)
 {
 	enum node_kind kind = node_kind(node);
 	bool change = (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
-	if (change && !node_is_job(node) && (!is_writable(kind) || kind == NODE_CLAIM)) {
+	if (change && !node_is_job(node) && (!is_writable(node) || kind == NODE_CLAIM)) {
 		reply_error(req, kind == NODE_NONE ? -ESTALE : -EPERM);
 		return false;
 	}
@@ -227,6 +224,9 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_
 	if (node != 0) {
 		if (caller_may_change(req, node))
 			draft_create(fs_of(req), req, node, file);
+	} else if (node_kind(folder) == NODE_DUE) {
+		if (caller_may_change(req, folder))
+			due_create(fs_of(req), req, folder, name, file);
 	} else if (node_kind(folder) != NODE_RECORDS) {
 		reply_error(req, -EPERM);
 	} else if (caller_may_change(req, folder)) {
@@ -312,7 +312,7 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 {
 	const struct write write = {
 		.req = req, .node = node, .file = *file, .data = data, .size = size, .position = position};
-	if (!is_writable(node_kind(node)) && !node_is_job(node)) {
+	if (!is_writable(node) && !node_is_job(node)) {
 		reply_error(req, -EPERM);
 		return;
 	}
@@ -326,7 +326,7 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 		reply_error(req, -EFBIG);
 	else if (draft_is(node_kind(node)))
 		draft_write(fs_of(req), &write);
-	else if (node_kind(node) == NODE_READER_SKIP)
+	else if (skip_takes(node_kind(node)))
 		skip_write(fs_of(req), &write);
 	else if (admin_writable(node_kind(node)))
 		admin_write(fs_of(req), &write, data, size);
@@ -358,7 +358,7 @@ static bool is_done_with(fuse_req_t req, fuse_ino_t node, const struct fuse_file
 static void on_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
 	const struct write end = {.req = req, .node = node, .file = *file, .closes = file->flush};
-	if (!is_open(req, node, file) || (is_writable(node_kind(node)) && may_be_done(req)))
+	if (!is_open(req, node, file) || (is_writable(node) && may_be_done(req)))
 		return;
 	if (draft_is(node_kind(node)))
 		draft_end(fs_of(req), req, file, DRAFT_CLOSED);
@@ -373,7 +373,7 @@ static void on_flush(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fil
 static void on_fsync(fuse_req_t req, fuse_ino_t node, int data_only, struct fuse_file_info *file)
 {
 	(void)data_only;
-	if (!is_open(req, node, file) || (is_writable(node_kind(node)) && may_be_done(req)))
+	if (!is_open(req, node, file) || (is_writable(node) && may_be_done(req)))
 		return;
 	if (draft_is(node_kind(node)))
 		draft_end(fs_of(req), req, file, DRAFT_SYNCED);

@@ -82,6 +82,7 @@ struct fs {
 	LIST_HEAD(, mover) movers;                               /* of files/movers.c */
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */
 	bool has_draft_writer;                                   /* if there is one */
+	bool gathers_settings;                                   /* files/draft_settings.c may have some to look at */
 	struct aliases aliases;
 	void (*ended)(void *arg);
 	void *ended_arg;
@@ -329,7 +330,7 @@ struct command {
 	/* Answers the request, which may be NULL. */
 	void (*answered)(struct command *command, fuse_req_t req, int status);
 };
-/* Gives the command to the service. When it refuses it, answered() is called at once. */
+/* Gives the command to the service. When it refuses it, answered() is called at once. req may be NULL. */
 void command_start(struct command *command, struct fs *fs, fuse_req_t req);
 
 /* ---- submit.c: appends on their way through the service ---- */
@@ -340,6 +341,7 @@ struct submit {
 	struct pending pending;
 	struct handle *handle; /* that it comes by: kept as long as this */
 	uint64_t expected;     /* the offset of the first record; SERVICE_ANYWHERE: any */
+	struct service_bytes attributes; /* of a single record, encoded; borrowed by submit_start */
 	/* Answers the request, which may be NULL. */
 	void (*answered)(struct submit *submit, fuse_req_t req, int status);
 };
@@ -353,6 +355,8 @@ void submit_set_timeout(struct fs *fs, uint64_t timeout_ms);
 void submit_hurry(struct fs *fs);
 /* Whether an append that was answered with that status has certainly appended nothing. */
 bool submit_refused(int status);
+/* Whether an event may explain a refused append now. It then bars the next one for a moment. */
+bool submit_may_explain(struct fs *fs);
 
 /* ---- write.c: what writes and the ends of lines go by ---- */
 

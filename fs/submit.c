@@ -1,6 +1,7 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
+#include "service/readers/due.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -9,6 +10,7 @@
 /* Appends wait, and none was acknowledged for so long: it may be an outage. */
 #define OUTAGE_MS 250u
 #define EXPLAIN_MS 1000u /* between two events about refused appends */
+#define TOO_OLD "a member is unreachable, or runs a version of clog that has no due times: upgrade it"
 
 void submit_set_timeout(struct fs *fs, uint64_t timeout_ms)
 {
@@ -34,15 +36,28 @@ bool submit_refused(int status)
 	return status != 0 && !service_unknown(status);
 }
 
-/* "No data available" and "Disk quota exceeded" do not tell the writer what is wrong. */
+bool submit_may_explain(struct fs *fs)
+{
+	if (uv_now(fs->poll.loop) < fs->explain_ms)
+		return false;
+	fs->explain_ms = uv_now(fs->poll.loop) + EXPLAIN_MS;
+	return true;
+}
+
+/* "No data available", "Disk quota exceeded" and "out of range" do not tell the writer what is wrong. */
 static void explain(struct fs *fs, const struct handle *handle, int status)
 {
 	struct service_log log;
-	if ((status != -ENODATA && status != -EDQUOT) || uv_now(fs->poll.loop) < fs->explain_ms ||
-	    logs_of(fs, handle->kept->node, &log) != 0)
+	const bool of_time = status == -ERANGE ||
+	                     (status == -EPROTONOSUPPORT && node_kind(handle->kept->node) == NODE_DUE_FILE);
+	if ((status != -ENODATA && status != -EDQUOT && !of_time) || logs_of(fs, handle->kept->node, &log) != 0 ||
+	    !submit_may_explain(fs))
 		return;
-	fs->explain_ms = uv_now(fs->poll.loop) + EXPLAIN_MS;
-	if (status == -EDQUOT)
+	if (of_time)
+		observe_event(OBSERVE_WARNING, "due_refused", OBSERVE_TEXT("log", log.name),
+		              OBSERVE_NUMBER("uid", handle->opener.uid),
+		              OBSERVE_TEXT("reason", status == -ERANGE ? SERVICE_DUE_OVERTAKEN : TOO_OLD));
+	else if (status == -EDQUOT)
 		observe_event(OBSERVE_WARNING, "append_capped", OBSERVE_TEXT("log", log.name),
 		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_NUMBER("cap", log.cap),
 		              OBSERVE_TEXT("advice", service_error(status)->advice));
@@ -84,7 +99,9 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	if (fs->draining)
 		return -ESHUTDOWN;
 	const struct trace_scope span = trace_enter(&(struct trace_context){0});
-	const struct service_batch batch = {data, sizes, count};
+	const struct service_bytes *const attributes = &submit->attributes;
+	const struct service_batch batch = {data, sizes, count, attributes->data,
+	                                    attributes->size > 0 ? &attributes->size : NULL};
 	const struct service_target target = {.log = node_log(&fs->keep, submit->handle->kept->node),
 	                                      .expected = submit->expected,
 	                                      .patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL};

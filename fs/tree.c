@@ -42,6 +42,7 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind)
 	case NODE_APPEND:
 	case NODE_LINES:
 	case NODE_CLAIM:
+	case NODE_DUE_FILE:
 	case NODE_KEY:
 		/* A node of its own for each opening: the kernel lets one write at a time into a node. */
 		return fs->keep.head->lookups = (fs->keep.head->lookups + 1) & NODE_NUMBER_MAX;
@@ -104,8 +105,7 @@ static int attributes(struct fs *fs, uint64_t node, struct stat *attr)
 		rc = link_target(fs, node, &target);
 		if (rc == 0)
 			size = strlen(target.path);
-	} else if (S_ISREG(attr->st_mode) && kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM &&
-	           !node_is_follow(node) && !node_is_job(node)) {
+	} else if (S_ISREG(attr->st_mode) && !node_appends(node) && !node_is_follow(node) && !node_is_job(node)) {
 		rc = text_render(fs, node, &text, &size);
 		if (rc == 0)
 			free(text);
@@ -148,17 +148,19 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 	/* The file's size must not shrink by a trim: who opens it after one sees another node. */
 	if (kind == NODE_STREAM)
 		return node_make(&fs->keep, log.id, kind, log.stream_begin, node);
+	if (node_kind(folder) == NODE_READER)
+		return node_make(&fs->keep, log.id, kind, node_log_number(&fs->keep, folder), node);
 	uint64_t number = node_kind(folder) == NODE_MEMBER ? node_number(folder) : tree_number(fs, kind);
 	if (kind == NODE_LEADER && number == 0)
 		return -ENOENT;
-	*node = node_kind(folder) == NODE_READER ? node_as(folder, kind) : node_in(log.id, kind, number);
+	*node = node_in(log.id, kind, number);
 	return 0;
 }
 
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr)
 {
 	const enum node_kind kind = node_kind(node);
-	if (kind != NODE_APPEND && kind != NODE_LINES && kind != NODE_CLAIM && kind != NODE_KEYS && kind != NODE_KEY)
+	if (!node_appends(node) && kind != NODE_KEYS && kind != NODE_KEY)
 		return;
 	const struct auth_principal caller = access_caller(req);
 	struct service_log log;

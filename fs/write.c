@@ -43,6 +43,7 @@ int write_try(struct fs *fs, const struct write *write)
 		return lines_end(fs, write);
 	switch (node_kind(write->node)) {
 	case NODE_APPEND:
+	case NODE_DUE_FILE:
 		return append_write(fs, write);
 	case NODE_LINES:
 		return lines_write(fs, write);
@@ -67,8 +68,7 @@ static bool leaderless(const struct fs *fs)
 void write_note_poller(struct fs *fs, const struct fuse_file_info *file)
 {
 	struct handle *const handle = handle_of(fs, file);
-	if (handle != NULL && connection_poller(fs) != 0 &&
-	    (handle->type == &handle_append || handle->type == &handle_lines || handle->type == &handle_claim))
+	if (handle != NULL && connection_poller(fs) != 0 && node_appends(handle->kept->node))
 		handle->write_poller = connection_poller(fs);
 }
 

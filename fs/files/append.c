@@ -1,4 +1,4 @@
-/* append: one write is one record. */
+/* append, and the files in due/: one write is one record. */
 #include "fs/mount/connection.h"
 #include "fs/private.h"
 
@@ -83,12 +83,15 @@ int append_write(struct fs *fs, const struct write *write)
 	 * this answer the rest is not sent. */
 	if (write->size > SERVICE_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
+	char attributes[DUE_ATTRIBUTES_SIZE];
 	struct append_request *request = malloc(sizeof *request);
 	if (request == NULL)
 		return -ENOMEM;
 	request->size = (uint32_t)write->size;
 	request->submit = (struct submit){
 		.handle = handle_of(fs, &write->file), .expected = SERVICE_ANYWHERE, .answered = answered};
+	if (node_kind(write->node) == NODE_DUE_FILE)
+		request->submit.attributes = due_attributes(request->submit.handle, attributes);
 	int rc = submit_start(&request->submit, fs, write->req, write->data, &request->size, 1);
 	if (rc != 0)
 		free(request);

@@ -16,8 +16,15 @@ struct write;
 
 /* Whether nodes of that kind are texts that can be written. */
 bool admin_writable(enum node_kind kind);
-/* Does what a text says, and answers the write. */
+/* Does what a text says, and answers the write, whose request may be NULL. */
 void admin_write(struct fs *fs, const struct write *write, const char *text, size_t size);
+/* Gets the outcome of the two calls below, now or later, and answers the write of that size. The caller keeps the
+ * write's handle until then. */
+typedef void (*admin_cb)(struct handle *handle, fuse_req_t req, size_t size, int status);
+/* As admin_write. */
+void admin_write_then(struct fs *fs, const struct write *write, const char *text, size_t size, admin_cb then);
+/* Finds out whether that would succeed for a retention or a delivery, and changes no setting. */
+void admin_try(struct fs *fs, const struct write *write, const char *text, size_t size, admin_cb then);
 /* Whether a text can be written to retention, or to a reader's delivery. */
 bool admin_is_valid(const struct write *write, const char *text, size_t size);
 #define ADMIN_TEXT_SIZE 512u /* bytes of what may be written, its NUL included: more is nothing that is understood */
@@ -51,7 +58,8 @@ void draft_read_by(struct fs *fs, fuse_req_t req);
 /* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone,
  * and one that /proc hides is refused. */
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
-/* Forgets deletions that no creation has followed. */
+/* Forgets deletions that no creation has followed, and applies settings whose writer has fallen silent. Returns whether
+ * to call it again for those. */
 void draft_expire(struct fs *fs, uint64_t now_ms);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
@@ -71,6 +79,16 @@ void acknowledgement_answer(struct fs *fs, fuse_req_t req, size_t size, const st
 
 void append_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 int append_write(struct fs *fs, const struct write *write);
+
+/* ---- due.c: names that are created in due/. append.c takes their writes and reads ---- */
+
+#define DUE_ATTRIBUTES_SIZE 128U /* bytes: more than a record's attributes with only a due time take */
+
+void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file);
+/* Opens such a file once more, by /proc. */
+void due_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+/* Encodes the attributes of a record that is written to it. */
+struct service_bytes due_attributes(const struct handle *handle, char room[static DUE_ATTRIBUTES_SIZE]);
 
 /* ---- lines.c ---- */
 

@@ -1,5 +1,5 @@
-/* holders, failing and locks: a line for each process that has a reader's record or the whole reader, for each record
- * that has failed, or for each lock on a log's keys, as the leader knows at the opening. */
+/* holders, failing, waiting and locks: a line for each process that has a reader's record or the whole reader, for each
+ * record that has failed or waits, or for each lock on a log's keys, as the leader knows at the opening. */
 #include "fs/files/readers.h"
 
 #include "fs/locks/locks.h"
@@ -20,13 +20,14 @@ struct holders_opening {
 static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *opening)
 {
 	const struct service_command *command = &opening->command.command;
-	const bool failing = command->kind == SERVICE_FIND_FAILING;
-	const uint64_t count = failing ? MIN(command->failing_count, SERVICE_FAILING_MAX)
-	                               : MIN(command->holder_count, SERVICE_HOLDERS_MAX);
+	const uint64_t count = service_lists_jobs(command->kind) ? MIN(command->failing_count, SERVICE_FAILING_MAX)
+	                                                         : MIN(command->holder_count, SERVICE_HOLDERS_MAX);
 	char line[SERVICE_READER_TEXT_SIZE];
 	for (uint64_t i = 0; i < count; i++) {
-		if (failing)
+		if (command->kind == SERVICE_FIND_FAILING)
 			service_failing_print(&command->failing[i], line);
+		else if (command->kind == SERVICE_FIND_WAITING)
+			service_waiting_print(&command->failing[i], line);
 		else
 			service_holder_print(fs->service, &command->holders[i], line);
 		fprintf(out, "%s\n", line);
@@ -81,8 +82,8 @@ static struct service_command question_for(const struct fs *fs, uint64_t node)
 		return command;
 	}
 	command.reader = (uint32_t)node_log_number(&fs->keep, node);
-	if (node_kind(node) == NODE_READER_FAILING) {
-		command.kind = SERVICE_FIND_FAILING;
+	if (node_kind(node) == NODE_READER_FAILING || node_kind(node) == NODE_READER_WAITING) {
+		command.kind = node_kind(node) == NODE_READER_FAILING ? SERVICE_FIND_FAILING : SERVICE_FIND_WAITING;
 		command.failing = service_shared_rows()->failing;
 	} else {
 		command.kind = SERVICE_FIND_HOLDERS;

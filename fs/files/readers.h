@@ -15,9 +15,11 @@ void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
 
-/* Opens holders, failing or a log's locks, which only the leader knows: -EHOSTUNREACH without one. */
+/* Opens holders, failing, waiting or a log's locks, which only the leader knows: -EHOSTUNREACH without one. */
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
-/* Answers a write to skip, once its records are skipped. */
+/* Whether files of that kind take offsets: skip and wake. */
+bool skip_takes(enum node_kind kind);
+/* Answers a write to such a file, once its records are skipped or woken. */
 void skip_write(struct fs *fs, const struct write *write);
 
 #endif

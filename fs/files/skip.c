@@ -1,9 +1,10 @@
-/* skip: each offset that is written becomes a SERVICE_SKIP, one after the other. */
+/* skip and wake: each offset that is written becomes a SERVICE_SKIP or a SERVICE_WAKE, one after the other. */
 #include "fs/files/readers.h"
 
 #include "base/observe/observe.h"
 #include "fs/files/skip_text.h"
 #include "service/gate/gate.h"
+#include "service/readers/queue.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -11,9 +12,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define ALLOWED "up to 4096 offsets, in decimal, with white space between them"
 #define REFUSED UINT64_MAX /* as keep_file.value, which is otherwise the cut of skip_text_parse */
 
-/* A write, while its offsets are skipped. */
+/* A write, while its offsets are skipped or woken. */
 struct skipping {
 	struct gate_caller caller;
 	uint64_t node;
@@ -27,15 +29,21 @@ struct skip_step {
 	struct skipping *skipping;
 };
 
+bool skip_takes(enum node_kind kind)
+{
+	return kind == NODE_READER_SKIP || kind == NODE_READER_WAKE;
+}
+
 static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping);
 
 static void answered(struct command *command, fuse_req_t req, int status)
 {
 	struct skipping *skipping = ((struct skip_step *)command)->skipping;
 	struct fs *fs = command->pending.fs;
-	char path[FS_PATH_SIZE], text[24], reason[SERVICE_REASON_SIZE];
+	char path[FS_PATH_SIZE], text[24] = "all", reason[SERVICE_REASON_SIZE];
 	logs_path(fs, skipping->node, path);
-	snprintf(text, sizeof text, "%" PRIu64, command->command.offset);
+	if (command->command.offset != SERVICE_WAKE_ALL)
+		snprintf(text, sizeof text, "%" PRIu64, command->command.offset);
 	gate_record(&skipping->caller, &command->command, status,
 	            &(struct gate_file){path, text, reply_errno(status),
 	                                service_log_reason(fs->service, &command->command, status, reason)});
@@ -55,7 +63,8 @@ static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping)
 		free(skipping);
 		return;
 	}
-	struct service_command command = {.kind = SERVICE_SKIP,
+	const bool wakes = node_kind(skipping->node) == NODE_READER_WAKE;
+	struct service_command command = {.kind = wakes ? SERVICE_WAKE : SERVICE_SKIP,
 	                                  .log = node_log(&fs->keep, skipping->node),
 	                                  .reader = (uint32_t)node_log_number(&fs->keep, skipping->node),
 	                                  .offset = skipping->list.offsets[skipping->done++]};
@@ -82,8 +91,13 @@ void skip_write(struct fs *fs, const struct write *write)
 		return;
 	}
 	const char *flaw = "an earlier write to this open file was refused";
-	if (handle->kept->value != REFUSED)
+	const bool wakes = node_kind(write->node) == NODE_READER_WAKE;
+	if (wakes && handle->kept->value == 0 && skip_text_is_all(write->data, write->size)) {
+		skipping->list.offsets[skipping->list.count++] = SERVICE_WAKE_ALL;
+		flaw = NULL;
+	} else if (handle->kept->value != REFUSED) {
 		flaw = skip_text_parse(&skipping->list, &handle->kept->value, write->data, write->size);
+	}
 	if (flaw == NULL) {
 		gate_init(&skipping->caller, "mount", fs->service, fs->auth, &handle->opener, NULL);
 		skipping->node = write->node;
@@ -95,8 +109,7 @@ void skip_write(struct fs *fs, const struct write *write)
 	logs_path(fs, write->node, path);
 	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", path), OBSERVE_NUMBER("size", write->size),
 	              OBSERVE_NUMBER("uid", handle->opener.uid),
-	              OBSERVE_TEXT("allowed", "up to 4096 offsets, in decimal, with white space between them"),
-	              OBSERVE_TEXT("reason", flaw));
+	              OBSERVE_TEXT("allowed", wakes ? ALLOWED "; or all" : ALLOWED), OBSERVE_TEXT("reason", flaw));
 	handle->kept->value = REFUSED;
 	free(skipping);
 	reply_error(write->req, -EINVAL);

@@ -45,3 +45,17 @@ const char *skip_text_parse(struct skip_list *list, uint64_t *cut, const char *t
 	}
 	return NULL;
 }
+
+static size_t pass_separators(const char *text, size_t size, size_t at)
+{
+	for (size_t gap; at < size && (gap = separator_size(text, size, at)) > 0;)
+		at += gap;
+	return at;
+}
+
+bool skip_text_is_all(const char *text, size_t size)
+{
+	static const char word[] = "all";
+	const size_t at = pass_separators(text, size, 0), end = at + strlen(word);
+	return end <= size && memcmp(text + at, word, strlen(word)) == 0 && pass_separators(text, size, end) == size;
+}

@@ -1,7 +1,8 @@
-/* skip_text: the offsets in what is written to a reader's skip. */
+/* skip_text: the offsets in what is written to a reader's skip or wake. */
 #ifndef CLOG_FS_FILES_SKIP_TEXT_H
 #define CLOG_FS_FILES_SKIP_TEXT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -16,5 +17,7 @@ struct skip_list {
  * offsets. So *cut carries the first half to the next write: it is 1 more than that number, or 0. Returns a static
  * sentence if the text is invalid, else NULL. */
 const char *skip_text_parse(struct skip_list *list, uint64_t *cut, const char *text, size_t size);
+/* Whether the text is the word `all`, with nothing but separators around it. */
+bool skip_text_is_all(const char *text, size_t size);
 
 #endif

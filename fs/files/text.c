@@ -153,8 +153,11 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 		return render_delivery(fs, &reader, principal, text, size);
 	case NODE_READER_HOLDERS: /* only an opening asks the leader */
 	case NODE_READER_FAILING:
+	case NODE_READER_WAITING:
 	case NODE_LOCKS:
 	case NODE_READER_SKIP:
+	case NODE_READER_WAKE:
+	case NODE_DUE_FILE:
 		return print(text, size, "%s", "");
 	case NODE_HEALTH:
 		return render_health(&state, text, size);

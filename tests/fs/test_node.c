@@ -33,7 +33,7 @@ static void an_id_of_no_kind_is_known_as_none(void **state)
 {
 	(void)state;
 	assert_int_equal(node_kind(0), NODE_NONE);
-	assert_int_equal(node_kind(60), NODE_NONE);
+	assert_int_equal(node_kind(63 << 6 | 60), NODE_NONE);
 }
 
 static uint64_t plain_ino(enum node_kind kind, uint64_t number)
@@ -138,6 +138,36 @@ static uint64_t ino(struct keep *keep, uint32_t log, enum node_kind kind, uint64
 	return node_log_ino(keep, id);
 }
 
+static void extended_kinds_have_any_log_and_reader_and_a_code_that_no_release_uses(void **state)
+{
+	(void)state;
+	static const uint64_t numbers[] = {0, 1, (1U << 18) - 1, 1U << 18, 1U << 30, UINT32_MAX};
+	static const uint32_t logs[] = {0, 1, UINT32_MAX};
+	struct keep keep;
+	uint64_t id;
+	assert_int_equal(keep_create(&keep), 0);
+	for (enum node_kind kind = NODE_EXTENDED; kind < NODE_KIND_LIMIT; kind++) {
+		assert_int_not_equal(node_type(kind)->folder, NODE_ROOT);
+		for (size_t l = 0; l < sizeof logs / sizeof logs[0]; l++) {
+			for (size_t n = 0; n < sizeof numbers / sizeof numbers[0]; n++) {
+				assert_int_equal(node_make(&keep, logs[l], kind, numbers[n], &id), 0);
+				assert_int_equal(id % 64, 60);
+				assert_int_equal(node_kind(id), kind);
+				assert_int_equal(node_log(&keep, id), logs[l]);
+				assert_int_equal(node_log_number(&keep, id), numbers[n]);
+				assert_int_equal(node_kind(node_log_ino(&keep, id)), kind);
+				assert_true(node_log_ino(&keep, id) < UINT64_C(1) << 53);
+			}
+			id = node_in(logs[l], kind, NODE_NUMBER_MAX);
+			assert_int_equal(node_kind(id), kind);
+			assert_int_equal(node_log(&keep, id), logs[l]);
+		}
+	}
+	assert_int_not_equal(ino(&keep, 1, NODE_DUE, 0, false), ino(&keep, 2, NODE_DUE, 0, false));
+	assert_int_not_equal(ino(&keep, 1, NODE_READER_WAKE, 1, false), ino(&keep, 1, NODE_READER_WAKE, 2, false));
+	keep_close(&keep);
+}
+
 static void inode_numbers_differ_and_fit_a_double(void **state)
 {
 	(void)state;
@@ -191,6 +221,7 @@ int main(void)
 		cmocka_unit_test(flags_keep_their_released_kinds),
 		cmocka_unit_test(what_may_be_written_is_known),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),
+		cmocka_unit_test(extended_kinds_have_any_log_and_reader_and_a_code_that_no_release_uses),
 		cmocka_unit_test(inode_numbers_differ_and_fit_a_double),
 		cmocka_unit_test(past_the_last_window_only_new_ones_are_refused),
 	};

@@ -191,7 +191,8 @@ class Reading(ReaderTest):
                          [b"./parts/00000000000000000000.log", b"./records/0", b"./stream"])
         self.shell("tar -cf packed mnt/log && rsync -a mnt/log/ copy && du -a mnt/log")
         self.assertEqual(self.shell("ls copy/readers/billing copy/since").split()[1:],
-                         b"delivery failing holders keep lag offset paused skip skipped copy/since:".split())
+                         b"delivery failing holders keep lag offset paused skip skipped waiting wake "
+                         b"copy/since:".split())
         self.assertEqual(self.follow().read(99), b"fox\ndog\n")
 
     def test_bad_input_is_refused(self):

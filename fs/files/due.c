@@ -1,0 +1,106 @@
+/* due: a name in due/ is a due time, and each write to it appends a record with that time.
+ *
+ * No lookup finds such a name. So every open(2) with O_CREAT arrives as a creation, which brings the name and gets a
+ * node of its own. The open file keeps the time, and nothing else has to. Its handle is that of an empty text, which
+ * 0.4.0 takes over and refuses all writes to: it would append them without their time. */
+#include "fs/private.h"
+
+#include "base/clock/clock.h"
+#include "base/error/error.h"
+#include "base/observe/observe.h"
+#include "service/readers/due.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+
+static struct service_due due_of(const struct handle *handle)
+{
+	return (struct service_due){.absolute = handle->kept->dirty != 0, .ns = handle->kept->value};
+}
+
+/* Returns NULL when the request is answered. */
+static struct handle *create(fuse_req_t req, uint64_t node, struct service_due due, struct fuse_file_info *file)
+{
+	struct handle *const handle = handle_create(req, &handle_newer_text, node, access_caller(req));
+	if (handle == NULL)
+		return NULL;
+	handle->kept->dirty = due.absolute;
+	handle->kept->value = due.ns;
+	file->fh = handle_number(handle);
+	file->direct_io = 1;
+	file->noflush = 1;
+	return handle;
+}
+
+static void refuse(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, const char *reason)
+{
+	struct service_log log;
+	if (logs_of(fs, folder, &log) == 0 && submit_may_explain(fs))
+		observe_event(OBSERVE_WARNING, "due_refused", OBSERVE_TEXT("log", log.name), OBSERVE_TEXT("due", name),
+		              OBSERVE_NUMBER("uid", fuse_req_ctx(req)->uid), OBSERVE_TEXT("reason", reason));
+	reply_error(req, -EINVAL);
+}
+
+void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file)
+{
+	struct clog_error err = {0};
+	struct service_due due;
+	struct stat attr;
+	if (service_due_parse(&due, name, strlen(name), clock_ns(CLOCK_REALTIME), &err) != 0) {
+		refuse(fs, req, folder, name, err.text);
+		return;
+	}
+	const uint64_t node = node_in(node_log(&fs->keep, folder), NODE_DUE_FILE, tree_number(fs, NODE_DUE_FILE));
+	struct handle *const handle = create(req, node, due, file);
+	if (handle == NULL)
+		return;
+	tree_attr_begin(fs, node, 0, &attr);
+	tree_own(fs, req, node, &attr);
+	if (!reply_created(req, node, &attr, file))
+		handle_destroy(handle);
+}
+
+/* Gives the time of the node's open files. False if there is none, or the count in the ids has come round and files
+ * with different times share the node. */
+static bool find_due(const struct fs *fs, uint64_t node, struct service_due *due)
+{
+	bool found = false;
+	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
+		if (fs->handles[i] == NULL || fs->handles[i]->kept->node != node)
+			continue;
+		const struct service_due its = due_of(fs->handles[i]);
+		if (found && (its.absolute != due->absolute || its.ns != due->ns))
+			return false;
+		*due = its;
+		found = true;
+	}
+	return found;
+}
+
+void due_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	struct service_due due = {0};
+	if (!find_due(fs, node, &due)) {
+		reply_error(req, -ESTALE);
+		return;
+	}
+	struct handle *const handle = create(req, node, due, file);
+	if (handle != NULL)
+		handle_open(req, file, handle);
+}
+
+struct service_bytes due_attributes(const struct handle *handle, char room[static DUE_ATTRIBUTES_SIZE])
+{
+	const struct service_due due = due_of(handle);
+	struct service_attributes attributes;
+	char text[SERVICE_DUE_SIZE];
+	service_due_text(&due, text);
+	service_attributes_init(&attributes);
+	service_attributes_add(&attributes, (struct service_bytes){SERVICE_DUE_HEADER, sizeof SERVICE_DUE_HEADER - 1},
+	                       (struct service_bytes){text, (uint32_t)strlen(text)});
+	const int size = service_attributes_size(&attributes);
+	assert(size > 0 && (unsigned)size <= DUE_ATTRIBUTES_SIZE);
+	service_attributes_encode(&attributes, room);
+	return (struct service_bytes){room, (uint32_t)size};
+}
