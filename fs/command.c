@@ -23,5 +23,7 @@ void command_start(struct command *command, struct fs *fs, fuse_req_t req)
 		return;
 	}
 	session_wait(fs);
-	pending_start(&command->pending, fs, req);
+	command->pending.fs = fs;
+	if (req != NULL)
+		pending_start(&command->pending, fs, req);
 }

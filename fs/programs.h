@@ -15,6 +15,7 @@ enum program_habit {
 	PROGRAM_SURVEYS,    /* calls stat(2) on the open files of other processes (jobs/job_callers.c) */
 	PROGRAM_LISTS,      /* calls stat(2) on files that it never reads (likewise) */
 	PROGRAM_SEEKS_BACK, /* reads a block, takes a line of it and seeks back (files/cursor.c) */
+	PROGRAM_RELAYS,     /* writes its input to a file in the pieces in which it comes (files/draft_settings.c) */
 	PROGRAM_HAS_APPLETS /* its first argument names the program */
 };
 

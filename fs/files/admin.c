@@ -7,9 +7,10 @@
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
 #include "fs/inotify/inotify.h"
-#include "service/text/retention.h"
 #include "service/gate/gate.h"
+#include "service/readers/queue.h"
 #include "service/text/reader_text.h"
+#include "service/text/retention.h"
 #include "service/text/typed.h"
 
 #include <errno.h>
@@ -25,6 +26,9 @@ struct admin_command {
 	size_t size;                       /* of the write; 0 where it is none */
 	char file[FS_PATH_SIZE];           /* for the events */
 	char text[ADMIN_TEXT_SIZE];
+	struct service_command meant; /* of admin_try, whose `command` stands in for it */
+	struct handle *handle;        /* of a write */
+	admin_cb then;                /* likewise */
 	char list[]; /* acl: what was written; a new reader: its name */
 };
 
@@ -55,8 +59,8 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	const bool creates = command->command.kind == SERVICE_CREATE_LOG;
 	if (status == 0 && req != NULL && (creates || command->command.kind == SERVICE_REMOVE_LOG))
 		inotify_note_log(fuse_req_userdata(req), admin->file, (uint32_t)command->command.id, creates);
-	if (status == 0 && admin->size > 0)
-		reply_written(req, admin->size);
+	if (admin->then != NULL)
+		admin->then(admin->handle, req, admin->size, status);
 	else if (status == 0 && req != NULL && creates)
 		logs_reply_entry(req, (uint32_t)command->command.id);
 	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_READER)
@@ -93,19 +97,25 @@ static struct admin_command *admin_create(const struct fs *fs, struct auth_princ
 	return admin;
 }
 
-static void start(struct admin_command *admin, struct fs *fs, fuse_req_t req)
+static int judge(struct admin_command *admin)
 {
 	const int rc = gate_judge(&admin->caller, &admin->command.command);
-	if (rc == 0) {
-		command_start(&admin->command, fs, req);
-		return;
-	}
 	if (admin->command.command.kind == SERVICE_DELIVERY && (rc == -EINVAL || rc == -ENOENT))
 		observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", admin->file),
 		              OBSERVE_TEXT("text", admin->text), OBSERVE_NUMBER("uid", admin->caller.principal.uid),
 		              OBSERVE_TEXT("reason", admin->caller.refusal));
+	return rc == -EAGAIN ? -EACCES : rc;
+}
+
+static void start(struct admin_command *admin, struct fs *fs, fuse_req_t req)
+{
+	const int rc = judge(admin);
+	if (rc == 0) {
+		command_start(&admin->command, fs, req);
+		return;
+	}
 	free(admin);
-	reply_error(req, rc == -EAGAIN ? -EACCES : rc);
+	reply_error(req, rc);
 }
 
 /* Takes what was written as a text: without the newline at its end. False when it is none. */
@@ -285,17 +295,15 @@ void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const c
 	start(admin, fs, req);
 }
 
-void admin_write(struct fs *fs, const struct write *write, const char *data, size_t size)
+/* Makes the command of a text. *made stays NULL after an error, and for a comment. */
+static int compose(struct fs *fs, const struct write *write, const char *data, size_t size, struct admin_command **made)
 {
 	const char *allowed = NULL;
 	struct clog_error err = {0};
 	const struct handle *handle = handle_of(fs, &write->file);
 	struct admin_command *admin = admin_create(fs, handle->opener, 0);
-	if (admin == NULL) {
-		reply_error(write->req, -ENOMEM);
-		return;
-	}
-	mapped_look(fs, UINT64_MAX); /* the command may trim */
+	if (admin == NULL)
+		return -ENOMEM;
 	name_node(fs, write->node, admin->file);
 	admin->command.command.log = node_log(&fs->keep, write->node);
 	bool text = take_text(data, size, admin->text);
@@ -303,11 +311,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	tidy(admin->text, words);
 	if (text && is_comment(admin->text, words)) {
 		free(admin);
-		if (write->size > 0)
-			reply_written(write->req, write->size);
-		else
-			reply_error(write->req, 0);
-		return;
+		return 0;
 	}
 	int rc = parse(write, words, &admin->command.command, &allowed, &err) && text ? 0 : -EINVAL;
 	if (rc == 0 && admin->command.command.kind == SERVICE_DELIVERY)
@@ -320,8 +324,7 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 			OBSERVE_TEXT("reason", err.text)};
 		observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, text && err.text[0] != '\0' ? 5 : 4);
 		free(admin);
-		reply_error(write->req, rc);
-		return;
+		return rc;
 	}
 	if (service_typed_is_ambiguous(words, &err))
 		observe_event(OBSERVE_WARNING, "input_ambiguous", OBSERVE_TEXT("file", admin->file),
@@ -329,7 +332,98 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	admin->size = write->size;
 	if (node_is_of_reader(write->node))
 		admin->command.command.reader = (uint32_t)node_log_number(&fs->keep, write->node);
-	start(admin, fs, write->req);
+	*made = admin;
+	return 0;
+}
+
+/* Returns the command if it is to be started. Otherwise then() has been called. */
+static struct admin_command *prepare(struct fs *fs, const struct write *write, const char *data, size_t size,
+                                     admin_cb then)
+{
+	struct admin_command *admin = NULL;
+	int rc = compose(fs, write, data, size, &admin);
+	rc = admin != NULL ? judge(admin) : rc;
+	if (admin == NULL || rc != 0) {
+		free(admin);
+		then(handle_of(fs, &write->file), write->req, write->size, rc);
+		return NULL;
+	}
+	admin->handle = handle_of(fs, &write->file);
+	admin->then = then;
+	return admin;
+}
+
+void admin_write_then(struct fs *fs, const struct write *write, const char *data, size_t size, admin_cb then)
+{
+	mapped_look(fs, UINT64_MAX); /* the command may trim */
+	struct admin_command *admin = prepare(fs, write, data, size, then);
+	if (admin != NULL)
+		command_start(&admin->command, fs, write->req);
+}
+
+static void answer_write(struct handle *handle, fuse_req_t req, size_t size, int status)
+{
+	(void)handle;
+	if (status == 0 && size > 0)
+		reply_written(req, size);
+	else
+		reply_error(req, status);
+}
+
+void admin_write(struct fs *fs, const struct write *write, const char *data, size_t size)
+{
+	admin_write_then(fs, write, data, size, answer_write);
+}
+
+/* A command that changes no setting, and fails where the one that is meant would for lack of a majority, room or level.
+ * The settings must also fit the readers, and a client knows those only once it has asked. */
+static struct service_command stand_in(struct service *service, const struct service_command *meant)
+{
+	struct service_command command = {.kind = SERVICE_TRIM, .log = meant->log};
+	struct service_state state;
+	char sentence[SERVICE_REASON_SIZE];
+	service_state(service, &state);
+	const bool retains = meant->kind == SERVICE_RETAIN;
+	const unsigned level = retains && meant->retain.cap == SERVICE_CAP_NONE ? 1 : service_command_level(meant);
+	if (service_change_flaw(service, meant, sentence) != NULL ||
+	    (retains && meant->retain.time_ns != 0 && state.level >= SERVICE_JOBS_LEVEL))
+		command.kind = SERVICE_FIND_READERS;
+	else if (level > state.level && level > SERVICE_QUEUE_LEVEL)
+		command = (struct service_command){.kind = SERVICE_RAISE, .level = level};
+	else if (!retains)
+		command = (struct service_command){.kind = SERVICE_DELIVERY,
+		                                   .log = meant->log,
+		                                   .reader = meant->reader,
+		                                   .kept = SERVICE_DELIVERY_ALL};
+	return command;
+}
+
+static void stood_in(struct command *command, fuse_req_t req, int status)
+{
+	struct admin_command *admin = (struct admin_command *)command;
+	char sentence[SERVICE_REASON_SIZE];
+	/* The server of a clog mount may be too old to keep settings, and yet take the text. */
+	if (status == -EPROTONOSUPPORT && command->command.kept != 0 && admin->meant.kept == 0 &&
+	    service_command_level(&admin->meant) == SERVICE_QUEUE_LEVEL)
+		status = 0;
+	if (status == 0 && service_change_flaw(admin->caller.service, &admin->meant, sentence) != NULL)
+		status = -EINVAL;
+	command->command = admin->meant;
+	if (status == 0)
+		admin->then(admin->handle, req, admin->size, 0);
+	else
+		answered(command, req, status);
+}
+
+void admin_try(struct fs *fs, const struct write *write, const char *data, size_t size, admin_cb then)
+{
+	struct admin_command *admin = prepare(fs, write, data, size, then);
+	if (admin == NULL)
+		return;
+	admin->meant = admin->command.command;
+	admin->command.command = stand_in(fs->service, &admin->meant);
+	admin->command.answered = stood_in;
+	command_start(&admin->command, fs, write->req);
 }
 
 void admin_remove(struct fs *fs, fuse_req_t req, const char *name)

@@ -2,17 +2,13 @@
  *
  * An access list comes into force as a whole: at fsync(2), or when the process that opened the file closes it. Before
  * that each write is answered once its lines are found right and a majority can be reached, because few programs look
- * at what close(2) returns. A retention is set by each write that ends a line, to all that was written since the file
- * was opened: a part of its lines keeps more than the whole, never less. A line without an end may go on, and waits for
- * the close. A delivery is set by every write, since a part of it does no harm, and only a write can tell a shell of a
- * refusal. With O_APPEND each line changes the settings that it names, and keeps the others.
+ * at what close(2) returns. draft_settings.c has the rules for a retention and a delivery.
  *
  * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in
  * between: the old text stays in force until the new one is there. Unlike a key, it also stays if none comes, since
  * the removal of a list would open the cluster to all. */
-#include "fs/private.h"
+#include "fs/files/draft.h"
 
-#include "base/buffer/buffer.h"
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/files/movers.h"
@@ -27,20 +23,6 @@
 #define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
 #define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
 #define NOT_RECREATED "the program that deleted it has written no new one, so it stays"
-
-/* Invariants, which are asserted when a write begins to wait and when a close applies the text:
- *
- * - Only a text that is dirty (handle.kept) and not spoiled waits for its close. A delivery never does.
- * - A close applies no text that is spoiled or lost. */
-struct draft {
-	struct handle handle;
-	char *shown; /* to its reader: the text as it was when the file was opened */
-	size_t shown_size;
-	struct buffer text;   /* what was written since */
-	struct writers writers;
-	bool spoiled;         /* a write was refused: what is there is not the whole text */
-	bool lost;            /* likewise, and nobody was told: the text went with the process that had it */
-};
 
 /* ---- Processes ---- */
 
@@ -114,7 +96,7 @@ bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node)
 	return find_deletion(fs, req, node) != NULL;
 }
 
-void draft_expire(struct fs *fs, uint64_t now_ms)
+bool draft_expire(struct fs *fs, uint64_t now_ms)
 {
 	char path[FS_PATH_SIZE];
 	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
@@ -128,6 +110,7 @@ void draft_expire(struct fs *fs, uint64_t now_ms)
 			              OBSERVE_TEXT("reason", NOT_RECREATED));
 		movers_remove(mover);
 	}
+	return draft_settings_look(fs);
 }
 
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req)
@@ -158,6 +141,10 @@ static int save(struct handle *handle)
 	                            .opener = draft->writers.opener,
 	                            .writer = draft->writers.writer,
 	                            .spoiled = draft->spoiled};
+	if (handle->kept->dirty && node_kind(handle->kept->node) == NODE_READER_DELIVERY) {
+		handle->kept->value |= DRAFT_WAS_DIRTY;
+		handle->kept->dirty = false;
+	}
 	int rc = handle_add(handle, &saved, sizeof saved);
 	if (rc == 0)
 		rc = handle_add(handle, draft->shown, draft->shown_size);
@@ -168,6 +155,9 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct draft *const draft = (struct draft *)handle;
 	struct saved saved;
+	handle->kept->dirty |= (handle->kept->value & DRAFT_WAS_DIRTY) != 0;
+	handle->kept->value &= ~DRAFT_WAS_DIRTY;
+	handle->fs->gathers_settings = true;
 	draft->lost = draft->spoiled = bytes == NULL && handle->kept->dirty;
 	if (bytes == NULL)
 		return 0;
@@ -254,8 +244,7 @@ bool draft_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, cons
 
 /* ---- Writing ---- */
 
-/* Adds a piece to what was written; at the beginning, the text begins anew. */
-static int add(struct draft *draft, const struct write *write, size_t size_max)
+int draft_add(struct draft *draft, const struct write *write, size_t size_max)
 {
 	struct buffer text = draft->text;
 	if (write->position == 0)
@@ -269,7 +258,7 @@ static int add(struct draft *draft, const struct write *write, size_t size_max)
 	return 0;
 }
 
-static void refuse(const struct draft *draft, size_t size, const char *reason)
+void draft_refuse(const struct draft *draft, size_t size, const char *reason)
 {
 	char path[FS_PATH_SIZE];
 	observe_event(OBSERVE_WARNING, "admin_refused",
@@ -288,17 +277,17 @@ static int add_to_list(struct draft *draft, const struct write *write)
 		rc = clog_error_set(&err, -EINVAL,
 		                    "a list is written whole, from its beginning, and nothing is added to one");
 	else
-		rc = add(draft, write, AUTH_ACL_SIZE_MAX);
+		rc = draft_add(draft, write, AUTH_ACL_SIZE_MAX);
 	if (rc == -EMSGSIZE)
 		clog_error_set(&err, rc, "the access list is larger than %u bytes", AUTH_ACL_SIZE_MAX);
 	if (rc == 0)
 		rc = auth_acl_check_begun(draft->text.data, draft->text.size, &err);
 	if (rc != 0 && rc != -ENOMEM)
-		refuse(draft, (size_t)write->position + write->size, err.text);
+		draft_refuse(draft, (size_t)write->position + write->size, err.text);
 	return rc;
 }
 
-/* A write of what waits for the close. It is answered when a trim to 0 has been committed, which changes nothing, and
+/* A list's first write. It is answered when a trim to 0 has been committed, which changes nothing, and
  * which needs the same rights and the same majority. */
 struct writing {
 	struct command command;
@@ -327,7 +316,7 @@ static void take_trim(struct command *command, fuse_req_t req, int status)
 
 static void answer_later(struct fs *fs, struct draft *draft, const struct write *write)
 {
-	assert(draft->handle.kept->dirty && !draft->spoiled && node_kind(write->node) != NODE_READER_DELIVERY);
+	assert(draft->handle.kept->dirty && !draft->spoiled);
 	struct writing *const writing = calloc(1, sizeof *writing);
 	if (writing == NULL) {
 		draft->spoiled = true;
@@ -356,47 +345,18 @@ static void write_list(struct fs *fs, struct draft *draft, const struct write *w
 		answer_later(fs, draft, write);
 }
 
-static bool awaits_close(const struct write *write)
-{
-	const enum node_kind kind = node_kind(write->node);
-	return kind == NODE_ACL || (kind == NODE_RETENTION && write->data[write->size - 1] != '\n');
-}
-
-static void write_settings(struct fs *fs, struct draft *draft, const struct write *write)
-{
-	const size_t size_max = ADMIN_TEXT_SIZE - 1;
-	draft->handle.kept->value = (unsigned)write->file.flags & O_APPEND; /* a close does not have the flags */
-	/* A line that was added is done with. To set it again would undo what others have changed since. */
-	const char *const earlier = draft->text.data;
-	if (draft->handle.kept->value != 0 && draft->text.size > 0 && earlier[draft->text.size - 1] == '\n')
-		draft->text.size = 0;
-	bool right = add(draft, write, size_max) == 0 &&
-	             admin_is_valid(write, draft->text.data, draft->text.size);
-	if (!right) {
-		/* The piece alone, as a program writes it that keeps the file open. */
-		draft->text.size = 0;
-		right = add(draft, write, size_max) == 0 &&
-		        admin_is_valid(write, draft->text.data, draft->text.size);
-	}
-	draft->spoiled = false;
-	draft->handle.kept->dirty = right && awaits_close(write);
-	if (draft->handle.kept->dirty)
-		answer_later(fs, draft, write);
-	else
-		admin_write(fs, write, right ? draft->text.data : write->data, right ? draft->text.size : write->size);
-}
-
 void draft_write(struct fs *fs, const struct write *write)
 {
 	struct draft *const draft = draft_of(fs, &write->file);
 	fs->draft_writer = caller(write->req);
 	fs->has_draft_writer = true;
-	if (awaits_close(write) && refuses_hidden(fs, write->req, write->node, write->size))
+	const bool is_list = node_kind(write->node) == NODE_ACL;
+	if ((is_list || draft_settings_line_goes_on(write)) && refuses_hidden(fs, write->req, write->node, write->size))
 		draft->spoiled = true;
-	else if (node_kind(write->node) == NODE_ACL)
+	else if (is_list)
 		write_list(fs, draft, write);
 	else
-		write_settings(fs, draft, write);
+		draft_settings_write(draft, write);
 }
 
 /* ---- Closing ---- */
@@ -405,14 +365,18 @@ static void spoil_killed(struct draft *draft)
 {
 	draft->spoiled = true;
 	if (draft->handle.kept->dirty)
-		refuse(draft, draft->text.size, WRITERS_KILLED);
+		draft_refuse(draft, draft->text.size, WRITERS_KILLED);
 }
 
 /* Whether what was written, and is not in force, is the whole text now. */
 static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 {
 	struct starters *const starters = &draft->handle.starters;
-	if (end == DRAFT_CLOSED && !draft->spoiled && writers_closed(&draft->writers, starters, pid))
+	/* Gathered lines must not be dropped for a doubt: their program may have ended well. */
+	const bool gathers = draft->handle.kept->value & DRAFT_GATHERS;
+	if (end == DRAFT_CLOSED && !draft->spoiled &&
+	    !(gathers && process_was_killed(pid) && process_may_have_exited(pid)) &&
+	    writers_closed(&draft->writers, starters, pid))
 		spoil_killed(draft);
 	if (!draft->handle.kept->dirty || draft->spoiled ||
 	    (end == DRAFT_CLOSED && !writers_done(&draft->writers, starters, pid)))
@@ -428,23 +392,24 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	struct draft *const draft = draft_of(fs, file);
 	if (draft != NULL && draft->lost) {
 		draft->lost = false;
-		refuse(draft, 0, "clogd crashed while it was written");
+		draft_refuse(draft, 0, "clogd crashed while it was written");
 		reply_error(req, -EIO);
 		return;
 	}
 	if (draft == NULL || !is_whole(draft, caller(req), end)) {
 		const bool is_dropped = draft != NULL && draft->spoiled && draft->handle.kept->dirty;
+		if (draft != NULL && end == DRAFT_CLOSED && node_kind(draft->handle.kept->node) != NODE_ACL &&
+		    process_of(caller(req)) == draft->writers.opener)
+			draft_settings_opener_closed(draft);
 		reply_error(req, is_dropped && end == DRAFT_SYNCED ? -EIO : 0);
 		return;
 	}
 	assert(!draft->spoiled && !draft->lost);
-	draft->handle.kept->dirty = false;
-	if (node_kind(draft->handle.kept->node) == NODE_RETENTION) {
-		struct write whole = {.req = req, .node = draft->handle.kept->node, .file = *file};
-		whole.file.flags = (int)draft->handle.kept->value;
-		admin_write(fs, &whole, draft->text.data, draft->text.size);
+	if (node_kind(draft->handle.kept->node) != NODE_ACL) {
+		draft_settings_apply(draft, req);
 		return;
 	}
+	draft->handle.kept->dirty = false;
 	const int rc = auth_acl_check(draft->text.data, draft->text.size, &err);
 	if (rc == 0) {
 		auth_acl_clean(draft->text.data, draft->text.size);
@@ -452,6 +417,6 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		return;
 	}
 	draft->spoiled = true;
-	refuse(draft, draft->text.size, err.text);
+	draft_refuse(draft, draft->text.size, err.text);
 	reply_error(req, rc);
 }

@@ -60,7 +60,7 @@ void draft_read_by(struct fs *fs, fuse_req_t req);
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
 /* Forgets deletions that no creation has followed, and applies settings whose writer has fallen silent. Returns whether
  * to call it again for those. */
-void draft_expire(struct fs *fs, uint64_t now_ms);
+bool draft_expire(struct fs *fs, uint64_t now_ms);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
 bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node);

@@ -127,7 +127,7 @@ struct keep_file {
 	};
 	uint64_t node;
 	uint64_t opener;          /* access_pack */
-	/* follow: the position in the joined stream, a reader's in the file; claim: the offset; draft: O_APPEND or 0 */
+	/* follow: the position in the joined stream, a reader's in the file; claim: the offset; draft: files/draft.h */
 	uint64_t value;
 	union {
 		uint64_t rest;   /* where the bytes are that a process has added at its end */

@@ -126,13 +126,12 @@ static void look(uv_timer_t *timer)
 	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
 	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
 	const bool has_locks = locks_look(fs, uv_now(timer->loop));
-	draft_expire(fs, uv_now(timer->loop));
+	const bool has_settings = draft_expire(fs, uv_now(timer->loop));
 	const bool has_movers = movers_look(fs);
 	const bool owes_wakeup = write_look(fs);
-	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches &&
-	    !has_locks && !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) &&
-	    fs->deferred == NULL &&
-	    (fs->patience_ms == 0 || fs->follows == NULL))
+	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches && !has_locks &&
+	    !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && !has_settings &&
+	    fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 

@@ -19,6 +19,8 @@ timeouts = {
   'lines': 120,
   'mount_busy': 120,
   'mount_jobs': 120,
+  'mount_later': 120,
+  'mount_settings': 120,
   'mount_keys': 180,
   'keys_closes': 180,
   'key_requests': 120,
@@ -198,6 +200,10 @@ test('mount_locks_unit_user', python, args: ['-B', files('mount_locks.py'), clog
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_locks'])
 test('mount_jobs_unit_user', python, args: ['-B', files('mount_jobs.py'), clogd, 'Waiting'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_jobs'])
+foreach name : ['mount_later', 'mount_settings']
+  test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd, 'AtAMember', 'Continuing'],
+    env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
+endforeach
 # The faults wait for many leases to run out.
 foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_safer_forms': 'SaferForms'}
   test(name, python, args: ['-B', files('lock.py'), clogd, tests], depends: clog,

@@ -3,16 +3,18 @@
     from_040.py build/cmd/clogd
 """
 
+import errno
 import glob
 import os
 import shutil
+import subprocess
 
 import released
 import versions  # before the next one: it puts tests/system on the path
 from member import MemberTest, mounts
 from mount_mapped import Mapping, page_after
 from mount_parts import SIZE, lines
-from users import write
+from users import outcome, write
 from versions import BUILDS, NEW, OLD, Installed, program, read, until
 
 SERVER = "127.0.0.1:8400"
@@ -137,6 +139,30 @@ class Trims(From040):
             self.assertTrue(mapping.reads(page_after(first * SIZE)))
             copied = Mapping(self, self.member.path(f"log/parts/{first:020}.log"), lines(first, 279))
             self.assertTrue(copied.reads(0, 1))
+        self.assert_told(self.member, "event=mount_continued", 3)
+
+    def test_files_that_it_does_not_know_do_no_harm_on_the_way_back(self):
+        self.start(OLD)
+        self.shell("mkdir mnt/jobs mnt/jobs/readers/r; echo in_flight=2 > mnt/jobs/readers/r/delivery")
+        append = self.enterContext(open(self.member.path("jobs/append"), "wb", buffering=0))
+        self.change(NEW)
+        due, wake, waiting = (self.enterContext(open(self.member.path("jobs", name), mode, buffering=0))
+                              for name, mode in (("due/1h", "wb"), ("readers/r/wake", "wb"), ("readers/r/waiting", "rb")))
+        # 0.4.0 must not take a delivery that waits for its close for an access list.
+        writer = self.spawn(["bash", "-c", "{ until read -t 0.5; do echo '#'; done; } > mnt/jobs/readers/r/delivery"],
+                            stdin=subprocess.PIPE)
+        until(lambda: b"pos:\t0" not in read(f"/proc/{writer.pid}/fdinfo/1"))
+        self.change(OLD)
+        writer.communicate(b"\n")
+        self.assertEqual([outcome(due.write, b"early"), outcome(wake.write, b"all"), outcome(waiting.read, 9)],
+                         [errno.EPERM, errno.EPERM, errno.ESTALE])
+        self.assertNotEqual(outcome(open, self.member.path("jobs/due/1h"), "wb"), 0)
+        wake.close()
+        append.write(b"a")
+        self.change(NEW)
+        due.write(b"b")
+        self.assertEqual(os.getxattr(self.member.path("jobs/records/1"), "user.clog.header.clog.due"), b"1h")
+        self.assertEqual(self.shell("cat mnt/acl mnt/jobs/stream mnt/jobs/readers/r/delivery"), b"abin_flight=2\n")
         self.assert_told(self.member, "event=mount_continued", 3)
 
 

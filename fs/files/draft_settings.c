@@ -1,0 +1,214 @@
+/* draft_settings: what is written to retention and delivery. A text applies as a whole or not at all.
+ *
+ * A program that has opened the file itself chooses its writes. Each of them sets all that was written since the file
+ * was opened, or with O_APPEND changes the settings that it names. Only a retention's line without an end may go on,
+ * and waits for the close.
+ *
+ * A shell does not choose: bash's printf writes line by line, and so may any program whose output is redirected. Such
+ * lines are *gathered*, and apply at the close (files/writers.h). A shell ignores the error of a close, so each write
+ * tries the text so far (admin_try). After a refusal nothing of the text applies.
+ *
+ * A loop may keep the file open and write a new text from time to time. So gathered lines also apply when no more have
+ * come for a while, and a line that repeats a setting ends the gathering for good. */
+#include "fs/files/draft.h"
+
+#include "fs/process.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+/* About 2 s. Looks are counted, because a time would also pass while this process is paused and a line waits for it. */
+#define QUIET_LOOKS 40U
+#define TEXT_SIZE_MAX (ADMIN_TEXT_SIZE - 1)
+
+static bool ends_line(const struct draft *draft)
+{
+	return draft->text.size > 0 && ((const char *)draft->text.data)[draft->text.size - 1] == '\n';
+}
+
+static bool is_pending(const struct draft *draft)
+{
+	return draft->handle.kept->dirty && !draft->spoiled;
+}
+
+/* Whether there is a text that needs no further write. */
+static bool may_apply(const struct draft *draft)
+{
+	return is_pending(draft) && (ends_line(draft) || node_kind(draft->handle.kept->node) != NODE_RETENTION);
+}
+
+static void forget(struct draft *draft)
+{
+	draft->handle.kept->dirty = draft->spoiled = false;
+	draft->refusal = 0;
+	draft->text.size = 0;
+}
+
+bool draft_settings_line_goes_on(const struct write *write)
+{
+	return node_kind(write->node) == NODE_RETENTION && write->data[write->size - 1] != '\n';
+}
+
+static void apply(struct draft *draft, fuse_req_t req, size_t write_size)
+{
+	struct write whole = {.req = req, .node = draft->handle.kept->node, .size = write_size};
+	whole.file.fh = handle_number(&draft->handle);
+	whole.file.flags = (int)(draft->handle.kept->value & O_APPEND);
+	draft->handle.kept->dirty = false;
+	admin_write(draft->handle.fs, &whole, draft->text.data, draft->text.size);
+}
+
+void draft_settings_apply(struct draft *draft, fuse_req_t req)
+{
+	apply(draft, req, 0);
+}
+
+/* ---- Writing ---- */
+
+static bool is_gathered(const struct draft *draft, const struct write *write)
+{
+	const pid_t caller = fuse_req_ctx(write->req)->pid;
+	const uint64_t flags = draft->handle.kept->value;
+	char name[PROCESS_NAME_SIZE];
+	if (flags & (DRAFT_SEPARATE | DRAFT_REDIRECTED))
+		return !(flags & DRAFT_SEPARATE);
+	process_name(caller, name);
+	return process_is_shell(caller) || programs_have(name, PROGRAM_RELAYS);
+}
+
+/* Adds the write to the text. Returns whether the result is valid. */
+static bool extends(struct draft *draft, const struct write *write)
+{
+	return draft_add(draft, write, TEXT_SIZE_MAX) == 0 && admin_is_valid(write, draft->text.data, draft->text.size);
+}
+
+static void tried(struct handle *handle, fuse_req_t req, size_t size, int status)
+{
+	struct draft *const draft = (struct draft *)handle;
+	if (status == 0) {
+		reply_written(req, size);
+	} else {
+		draft->spoiled = true;
+		draft->refusal = status;
+		reply_error(req, status);
+	}
+	handle_destroy(handle);
+}
+
+static void applied_earlier(struct handle *handle, fuse_req_t req, size_t size, int status)
+{
+	if (status == 0 && req != NULL)
+		apply((struct draft *)handle, req, size);
+	else
+		reply_error(req, status);
+	handle_destroy(handle);
+}
+
+/* The write is valid only by itself, and follows gathered lines of that size. It replaces them, unless it appends. */
+static void separate(struct draft *draft, const struct write *write, size_t earlier_size)
+{
+	struct keep_file *const kept = draft->handle.kept;
+	char earlier[ADMIN_TEXT_SIZE];
+	memcpy(earlier, draft->text.data, earlier_size);
+	kept->value = (kept->value & ~DRAFT_GATHERS) | DRAFT_SEPARATE;
+	forget(draft);
+	if (draft_add(draft, write, TEXT_SIZE_MAX) != 0) {
+		reply_error(write->req, -ENOMEM);
+	} else if (kept->value & O_APPEND) {
+		handle_keep(&draft->handle);
+		admin_write_then(draft->handle.fs, write, earlier, earlier_size, applied_earlier);
+	} else {
+		apply(draft, write->req, write->size);
+	}
+}
+
+/* Answers and returns true if a gathered text cannot take the write, whatever it says. */
+static bool refuses(struct draft *draft, const struct write *write)
+{
+	static_assert(TEXT_SIZE_MAX == 511, "a sentence names it");
+	if (!draft->spoiled && !(is_pending(draft) && write->size > TEXT_SIZE_MAX - draft->text.size))
+		return false;
+	draft_refuse(draft, write->size,
+	             draft->spoiled ? "an earlier line of the text was refused" : "the text has more than 511 bytes");
+	draft->spoiled = true;
+	reply_error(write->req, draft->refusal != 0 ? draft->refusal : -EINVAL); /* bash reports only the last one */
+	return true;
+}
+
+void draft_settings_write(struct draft *draft, const struct write *write)
+{
+	struct keep_file *const kept = draft->handle.kept;
+	struct fs *const fs = draft->handle.fs;
+	const bool gathered = is_gathered(draft, write);
+	kept->value &= DRAFT_REDIRECTED | DRAFT_SEPARATE;
+	kept->value |= ((unsigned)write->file.flags & O_APPEND) | (gathered ? DRAFT_GATHERS : 0);
+	if (gathered) {
+		fs->gathers_settings = true;
+		session_look(fs);
+	}
+	if (gathered && refuses(draft, write))
+		return;
+	/* A line that was added is done with. To set it again would undo what others have changed since. */
+	if (draft->spoiled || ((kept->value & O_APPEND) && !kept->dirty && ends_line(draft)))
+		forget(draft);
+	const size_t gathered_size = gathered && may_apply(draft) ? draft->text.size : 0;
+	bool right = extends(draft, write);
+	if (!right && gathered_size > 0 && admin_is_valid(write, write->data, write->size)) {
+		separate(draft, write, gathered_size);
+		return;
+	}
+	if (!right) {
+		/* The piece alone, as a program writes it that keeps the file open. */
+		draft->text.size = 0;
+		right = extends(draft, write);
+	}
+	draft->quiet_looks = 0;
+	draft->spoiled = !right && gathered;
+	kept->dirty = right && (gathered || draft_settings_line_goes_on(write));
+	if (kept->dirty) {
+		handle_keep(&draft->handle);
+		admin_try(fs, write, draft->text.data, draft->text.size, tried);
+	} else if (right) {
+		admin_write(fs, write, draft->text.data, draft->text.size);
+	} else {
+		draft->text.size = 0;
+		admin_write(fs, write, write->data, write->size); /* refuses it, and says why */
+	}
+}
+
+/* ---- The end of a text ---- */
+
+void draft_settings_opener_closed(struct draft *draft)
+{
+	if (draft->spoiled)
+		forget(draft);
+	else if (draft->text.data == NULL)
+		draft->handle.kept->value |= DRAFT_REDIRECTED;
+}
+
+/* Whether a pause ends the draft's text. */
+static bool awaits_pause(const struct draft *draft)
+{
+	return (draft->handle.kept->value & DRAFT_GATHERS) && !draft->lost && (draft->spoiled || may_apply(draft));
+}
+
+bool draft_settings_look(struct fs *fs)
+{
+	if (!fs->gathers_settings || fs->stalled || fs->leaving)
+		return fs->gathers_settings;
+	fs->gathers_settings = false;
+	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
+		struct draft *const draft = (struct draft *)fs->handles[i];
+		if (draft == NULL || draft->handle.type != &handle_draft || !awaits_pause(draft))
+			continue;
+		if (draft->handle.uses > 1 || ++draft->quiet_looks < QUIET_LOOKS)
+			fs->gathers_settings = true;
+		else if (draft->spoiled)
+			forget(draft);
+		else if (!draft->handle.starters.interrupted)
+			draft_settings_apply(draft, NULL);
+	}
+	return fs->gathers_settings;
+}

@@ -1,0 +1,125 @@
+"""A text that is written to delivery or retention applies as a whole or not at all."""
+
+import errno
+import re
+import subprocess
+import sys
+
+import member
+from member import read
+from mount_later import Mounts
+from mount_queue import SHELLS
+from users import outcome
+from wait import until
+
+OLD = "in_flight=16 delay=1h\n"
+LINES, NEW = r"'in_flight=32\ntimeout=5m\n\n# why\ndelay=1h\n'", "in_flight=32 timeout=5m delay=1h\n"
+
+
+class Settings(Mounts):
+    marks = 0
+
+    def setUp(self):
+        super().setUp()
+        self.deliver(OLD)
+
+    def delivery(self):
+        return read(self.path("delivery")).decode()
+
+    def start(self, script, shell=("bash",)):
+        """Starts a script, and waits until it has said `open` on descriptor 8. It goes on when its input ends."""
+        process = self.spawn(self.command("exec 8>&1; " + script, shell), stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.addCleanup(process.communicate)
+        self.assertEqual(process.stdout.readline(), b"open\n")
+        return process
+
+    def applied(self, name):
+        """The texts that the mount has put in force."""
+        self.sh("echo 0 > $L/first")
+        self.marks += 1
+        until(lambda: self.told().count("event=admin_done file=log/first") == self.marks)
+        return re.findall(rf"event=admin_done file=\S*/{name} text=(.*?) uid=", self.told())
+
+
+class AtAMember(Settings):
+    def test_lines_apply_in_one_step(self):
+        python = f"{sys.executable} -uc 'print(\"in_flight=32\"); print(\"timeout=5m\"); print(\"delay=1h\")'"
+        pieces = "for line in in_flight=32 timeout=5m delay=1h; do %s $line; done"
+        scripts = [f"printf {LINES} > $R/delivery", f"printf {LINES} >> $R/delivery", f"{python} > $R/delivery",
+                   f"exec 3> $R/delivery; printf {LINES} >&3", pieces % "echo" + " > $R/delivery",
+                   pieces % "/bin/echo" + " > $R/delivery", pieces % "/bin/echo" + " | tee $R/delivery > /dev/null",
+                   pieces % "/bin/echo" + " | cat > $R/delivery"]
+        for shell in SHELLS:
+            for script in scripts:
+                self.assertEqual(self.sh(script + "; cat $R/delivery", shell), NEW, (shell, script))
+                self.deliver(OLD)
+        self.assertEqual(len(self.applied("delivery")), 1 + 2 * len(SHELLS) * len(scripts))
+
+    def test_a_retention_applies_in_one_step(self):
+        self.assertEqual(self.sh(r"printf 'bytes=1GiB\nage=7d\ncap=2GiB\n' > $L/retention; cat $L/retention"),
+                         "bytes=1GiB age=7d cap=2GiB\n")
+        self.sh(r"printf 'age=2h\nbytes=2Gb\ncap=none\n' >> $L/retention", status=1)
+        self.assertEqual((read(self.at("log/retention")), len(self.applied("retention"))),
+                         (b"bytes=1GiB age=7d cap=2GiB\n", 1))
+
+    def test_a_shell_hears_of_each_refusal_and_nothing_changes(self):
+        self.sh("echo age=2h > $L/retention")
+        long = "# %s\\n" % ("x" * 300)
+        refused = {"in_flight=0": "Invalid argument", "attempts=15": "Invalid argument", "delay=2h": "Invalid argument",
+                   "attempts=1 dead_letter=log": "Invalid argument", "attempts=1 dead_letter=missing": "No such file",
+                   r"attempts=15\ndead_letter=log": "Invalid argument", long * 2: "Invalid argument"}
+        for shell in SHELLS:
+            for text, error in refused.items():
+                for lines in text, rf"timeout=5m\n{text}\nretry=1s":
+                    self.sh(f"printf '{lines}\\n' > $R/delivery", shell, status=1)
+                    self.assertEqual(self.delivery(), OLD, (shell, lines))
+                    self.assertIn(error if shell == ["bash"] else "", self.complaint)
+            self.sh("echo age=1h > $L/retention", shell, status=1)
+        self.assertEqual((len(self.applied("delivery")), len(self.applied("retention"))), (1, 1))
+        self.assert_says("would drop records before the delay=1h")
+
+    def test_a_shell_that_keeps_the_file_open_goes_on_after_a_refusal(self):
+        for shell in SHELLS:
+            self.assertEqual(self.sh("""exec 5> $R/delivery; echo in_flight=2 >&5; cat $R/delivery
+                ! echo in_flight=0 2> /dev/null >&5 && echo in_flight=3 >&5; cat $R/delivery""", shell),
+                             "in_flight=2\nin_flight=3\n", shell)
+
+    def test_a_line_that_repeats_a_setting_begins_a_new_text(self):
+        self.assertEqual(self.sh(r"""printf 'in_flight=2 timeout=1s\nin_flight=3\n' >> $R/delivery; cat $R/delivery
+            for n in 4 5 6; do echo in_flight=$n; done > $R/delivery; cat $R/delivery"""),
+                         "in_flight=3 timeout=1s delay=1h\nin_flight=6\n")
+
+    def test_lines_apply_once_their_writer_falls_silent(self):
+        self.start("{ echo in_flight=2; /bin/echo open >&8; read go; } > $R/delivery")
+        until(lambda: self.delivery() == "in_flight=2\n")
+
+    def test_a_killed_writer_changes_nothing(self):
+        self.sh("{ echo in_flight=2; kill -9 $$; } > $R/delivery", status=-9)
+        self.assert_says("was killed before it had closed the file")
+        self.assertEqual(self.delivery(), OLD)
+
+    def test_each_write_of_a_program_that_has_opened_the_file_applies_at_once(self):
+        with open(self.path("delivery"), "wb", buffering=0) as file:
+            for text, error, result in ((b"in_flight=2\n", 0, "in_flight=2\n"), (b"x\n", errno.EINVAL, "in_flight=2\n"),
+                                        (b"in_flight=3", 0, "in_flight=3\n")):
+                self.assertEqual((outcome(file.write, text), self.delivery()), (error, result))
+
+
+@member.default_only
+class OverTheNetwork(AtAMember):
+    top = "far"
+
+
+class Continuing(Settings):
+    def test_lines_apply_in_one_step_across_a_hand_over(self):
+        # The comments keep the writer from falling silent, however long the hand-over takes to begin.
+        writer = self.start("""{ echo in_flight=32; /bin/echo open >&8
+            until read -t 0.5; do echo '#'; done; echo timeout=5m; echo delay=1h; } > $R/delivery""")
+        self.member.hand_over()
+        writer.stdin.write(b"\n")
+        writer.stdin.flush()
+        self.assertEqual((writer.wait(20), self.delivery(), len(self.applied("delivery"))), (0, NEW, 2))
+
+
+if __name__ == "__main__":
+    member.main()
