@@ -117,6 +117,8 @@ static struct novelty novelty_of(const struct service_command *command)
 		return (struct novelty){"cap", "no caps"};
 	if (command->kind == SERVICE_REDRIVE)
 		return (struct novelty){"redrive", "no redrive"};
+	if (command->kind == SERVICE_FIND_FAILING && command->failing_from != 0)
+		return (struct novelty){"page of failing records", "no pages of failing records"};
 	if (command->kind == SERVICE_WAKE || command->kind == SERVICE_FIND_WAITING)
 		return (struct novelty){"wake", "no `wake` or `waiting`"};
 	if (service_command_level(command) > SERVICE_JOBS_LEVEL)
