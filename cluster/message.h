@@ -165,5 +165,6 @@ struct message {
 };
 
 #define MESSAGE_SIZE_MAX (LOG_FRAME_SIZE_MAX + (1u << 20)) /* bytes of data */
+_Static_assert(LOG_STATE_SIZE_MAX <= MESSAGE_SIZE_MAX, "a MESSAGE_INSTALL has a whole state");
 
 #endif

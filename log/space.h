@@ -26,6 +26,12 @@
  *    therefore fits if the reserve holds three. Copies go on only while it holds five (log_headroom), and then take at
  *    most one. A record that lets others go, such as the removal of a key, counts as a copy.
  *
+ * Each index also holds the user's state, even that of an overflow store. A segment's packs and the rest of its index
+ * take at most one and a half segments of the floor's two. The other half is for two states: in the index of the last
+ * segment, and in that of the first overflow store. So the argument needs a state of at most a quarter of a segment,
+ * which LOG_STATE_SIZE_MAX is of the default size. The last deleted segment's index stays, and the one before it goes,
+ * so by 4 only the state's growth since then is not back. A full disk does without further copies of the state.
+ *
  * A user that never archives has no step 4 while it keeps old records; cluster/retention/retention.h has the rules for
  * it.
  *

@@ -157,14 +157,14 @@ static void add_records(struct log_read *read)
 	collector->status = rc;
 }
 
-void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted,
+void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted, size_t pack_size,
                    void (*moved)(struct cluster *cluster))
 {
 	*collector = (struct collector){
 		.read = {.kind = LOG_READ_RANGE, .viewed = true, .attributes = true, .then = add_records},
 		.moved = moved,
 		.wanted = *wanted,
-		.pack_size = reclaim_pack_size(cluster)};
+		.pack_size = pack_size};
 	*wanted = (struct spans){0};
 	if (log_pack_create(&collector->pack) != 0) {
 		collect_finish(collector);

@@ -100,7 +100,7 @@ static void collected(struct cluster *cluster)
 static void collect(struct cluster *cluster, struct spans *wanted, bool merging)
 {
 	cluster->retention.reclaim.merging = merging;
-	collect_start(cluster, &cluster->retention.reclaim.own, wanted, collected);
+	collect_start(cluster, &cluster->retention.reclaim.own, wanted, reclaim_pack_size(cluster), collected);
 	reclaim_soon(cluster, CHECK_MS);
 }
 

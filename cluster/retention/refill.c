@@ -11,9 +11,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define TELL_MS 60000u /* between events about the same lack */
 #define ROWS_MAX (SERVICE_LOGS_MAX + 1) /* in a question */
+/* Bytes that an answer's table and its pack share. The rest of a message is for the read that overfills the pack. */
+#define ANSWER_ROOM (MESSAGE_SIZE_MAX - 3 * LOG_READ_SIZE_MAX)
+static_assert(CATALOG_SIZE_MAX < ANSWER_ROOM, "the largest table leaves room for records");
 
 struct row {
 	uint64_t log, offset, next_offset;
@@ -242,7 +246,7 @@ void refill_serve(struct cluster *cluster)
 	 * here. */
 	const bool unsure = refill->serving.failed || (refill->serving.missed && scrub_awaits_disk(cluster));
 	const bool misleads = cluster->logs.served.lost || (unsure && log_pack_size(pack) == 0);
-	void *data = misleads || cluster->failure != 0 ? NULL : malloc(answer.size);
+	void *data = misleads || cluster->failure != 0 || answer.size > MESSAGE_SIZE_MAX ? NULL : malloc(answer.size);
 	if (data != NULL) {
 		log_pack_encode(pack, mempcpy(mempcpy(data, &code, sizeof code), cluster->machine_code, size));
 		answer.data = data;
@@ -272,7 +276,8 @@ static void take_question(struct cluster *cluster, const struct message *message
 	}
 	refill->asker = message->from;
 	refill->asker_number = message->round;
-	collect_start(cluster, &refill->serving, &wanted, refill_serve);
+	const size_t room = ANSWER_ROOM - catalog_encode(&cluster->logs.served, cluster->machine_code);
+	collect_start(cluster, &refill->serving, &wanted, MIN(room, reclaim_pack_size(cluster)), refill_serve);
 	refill_serve(cluster);
 }
 

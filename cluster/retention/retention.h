@@ -246,9 +246,9 @@ int collect_spans(struct spans *spans, const struct machine *machine, const stru
 /* Gives the stretches of the spans that are alive and that the archive lacks. -ENOMEM. */
 int collect_lacking(const struct cluster *cluster, const struct spans *spans, struct spans *lacking);
 void collect_free(struct spans *spans);
-/* Takes the spans, and begins to read their live records, passing over damage, until the pack is full. It is done when
- * the read is not out. */
-void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted,
+/* Takes the spans, and begins to read their live records, passing over damage, until the pack has `pack_size` plain
+ * bytes; its last read may add more. It is done when the read is not out. */
+void collect_start(struct cluster *cluster, struct collector *collector, struct spans *wanted, size_t pack_size,
                    void (*moved)(struct cluster *cluster));
 /* Makes one that is done idle. */
 void collect_finish(struct collector *collector);

@@ -10,6 +10,7 @@
 #define OVERFLOWS_LEFT 5u             /* in the reserve, below which it takes no copies */
 #define PACK_GROWTH_SHARE 256u        /* packs are larger than their stores by less than this part */
 #define FREE_SHARE 64u                /* of a segment: stays free even when the reserve is not whole */
+_Static_assert(2 * LOG_STATE_SIZE_MAX <= LOG_SEGMENT_SIZE_DEFAULT / 2, "the floor has room for two states (space.h)");
 
 static uint64_t least(uint64_t a, uint64_t b)
 {

@@ -3,6 +3,8 @@
 #include "tests/cluster/many.h"
 #include "tests/disk/dice.h"
 
+#include <endian.h>
+
 #define SEGMENT_SIZE (64u << 10)
 
 static uint32_t quiet, busy;
@@ -306,6 +308,38 @@ static void a_follower_without_room_for_the_live_records_is_full_until_its_disk_
 	many_expect_filled(2, quiet);
 }
 
+/* Gives a table readers with long names, and all the ranges that it may have. */
+static void inflate(struct catalog *table)
+{
+	char metadata[SERVICE_METADATA_OWN_SIZE + 1] = "";
+	memset(metadata, 'm', sizeof metadata - 1);
+	for (uint32_t id = 1; id <= SERVICE_READERS_MAX; id++) {
+		struct readers_row row = {.reader.id = id};
+		snprintf(row.reader.name, sizeof row.reader.name, "%0255u", id);
+		assert_int_equal(readers_add(table, &row), 0);
+		assert_int_equal(readers_set_metadata(&table->readers, readers_row(&table->readers, id), metadata), 0);
+	}
+	struct readers_row *row = readers_row(&table->readers, 1);
+	while (marks_add(&table->readers, row, (struct service_mark){row->ranges.end + UINT32_MAX, 1U << 30}) == 0)
+		continue;
+}
+
+static void a_large_table_leaves_fewer_records_in_an_answer(void **state)
+{
+	several.options.segment_size = LOG_SEGMENT_SIZE_DEFAULT;
+	several_found(&several, 2);
+	quiet = many_create(0, "quiet");
+	assert_int_equal(MANY(0, RAISE, .level = SERVICE_AGENDA_LEVEL), SERVICE_AGENDA_LEVEL);
+	many_fill(0, quiet, 160, 60000);
+	inflate(&several_cluster(&several, 0)->logs.served);
+	const uint64_t row[] = {htole64(quiet), 0, htole64(160)};
+	several_forge(&several, 1, 0,
+	              &(struct message){.type = MESSAGE_REFILL, .round = 1, .data = row, .size = sizeof row});
+	several_settle(&several);
+	assert_int_equal(several.nodes[1].received[MESSAGE_REFILL_RESULT], 1);
+	assert_in_range(several.biggest, MESSAGE_SIZE_MAX - RECLAIM_PACK_SIZE / 2, MESSAGE_SIZE_MAX);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -318,6 +352,7 @@ int main(void)
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
 		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
 		several_test(a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows),
+		several_test(a_large_table_leaves_fewer_records_in_an_answer),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
