@@ -20,6 +20,7 @@
 #define VALID_MS 1000u
 #define CLOSE_MS 1000u
 #define ANSWER_SIZE_MAX (128u << 10) /* bytes, with 4,096 ranges of handled records */
+#define HANDLED_MAX (2 * SERVICE_RANGES_SIZE_MAX) /* bounds of one reader's ranges, each of which takes a byte there */
 
 enum claim_state { CLAIM_RENEWING, CLAIM_RETRYING, CLAIM_ENDED };
 
@@ -37,7 +38,7 @@ struct claim {
 	uint64_t awaited;     /* the place whose commit somebody waits for */
 	uint64_t given_up_ms; /* of a released one */
 	enum claim_state state;
-	unsigned char body[FRAMING_HEAD_SIZE + 96 + CLIENT_LOG_SIZE];
+	unsigned char body[FRAMING_HEAD_SIZE + 112 + CLIENT_LOG_SIZE];
 };
 
 static void done(struct task *task, int status);
@@ -101,7 +102,26 @@ static void suspend(struct service_hold *hold, int status)
 	hold->cb(hold, hold->arg);
 }
 
-static void take(struct client *client, struct claim *claim, Clog__V1__HoldResponse *response)
+/* Adds a page of ranges. One that cannot follow the others is -EPROTO. */
+static int add_handled(struct claim *claim, const Clog__V1__HoldResponse *response)
+{
+	const size_t before = claim->handled_count, count = before + response->n_handled;
+	if (count > HANDLED_MAX || (count == before && response->handled_next != 0) ||
+	    (count > before && before > 0 && response->handled[0] <= claim->handled[before - 1]))
+		return -EPROTO;
+	if (count > before) {
+		uint64_t *const handled = reallocarray(claim->handled, count, sizeof *handled);
+		if (handled == NULL)
+			return -ENOMEM;
+		memcpy(handled + before, response->handled, response->n_handled * sizeof *handled);
+		claim->handled = handled;
+		claim->handled_count = count;
+	}
+	claim->request.handled_from = response->handled_next;
+	return 0;
+}
+
+static void take(struct client *client, struct claim *claim, const Clog__V1__HoldResponse *response)
 {
 	struct service_hold *hold = claim->hold;
 	const struct service_hold before = *hold;
@@ -113,18 +133,23 @@ static void take(struct client *client, struct claim *claim, Clog__V1__HoldRespo
 		hold->for_takes = response->for_takes;
 		hold->checked_end = claim->sent_end;
 	}
-	if (hold->held && response->grant != hold->grant) {
+	const bool is_new = hold->held && response->grant != hold->grant;
+	if (is_new) {
 		hold->grant = claim->request.grant = response->grant;
-		hold->offset = claim->request.acknowledged = claim->awaited = 0;
-		free(claim->handled);
-		claim->handled = response->handled;
-		claim->handled_count = response->n_handled;
-		response->handled = NULL;
-		response->n_handled = 0;
+		hold->offset = claim->request.acknowledged = claim->awaited = claim->handled_count = 0;
 	}
+	const bool has_page = is_new || (hold->held && claim->request.handled_from != 0);
+	const int rc = has_page ? add_handled(claim, response) : 0;
+	if (rc != 0) {
+		move(claim, CLAIM_ENDED);
+		suspend(hold, rc);
+		return;
+	}
+	/* No record goes out before all ranges are known. */
+	hold->held = hold->held && claim->request.handled_from == 0;
 	if (response->grant == hold->grant && response->offset > hold->offset)
 		hold->offset = response->offset;
-	if ((hold->held && claim->request.acknowledged > hold->offset) ||
+	if ((hold->held ? claim->request.acknowledged > hold->offset : has_page) ||
 	    claim->request.progress != claim->sent_progress)
 		ask(client, claim);
 	if (hold->held != before.held || hold->grant != before.grant || hold->offset != before.offset ||
@@ -185,7 +210,7 @@ int claims_hold(struct service *service, struct service_hold *hold)
 	claim->request.reader_id = hold->reader;
 	claim->request.token = hold->token;
 	claim->request.pid = hold->worker.pid;
-	claim->request.pauses = true;
+	claim->request.pauses = claim->request.pages = true;
 	CHAIN_JOIN(claims->first, claim, next, place);
 	hold->state = claim;
 	claims->count++;

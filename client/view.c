@@ -100,6 +100,8 @@ static void take(struct view *view, const Clog__V1__State *told)
 	state->duplicate = view->duplicate;
 	snprintf(view->kafka_fault, sizeof view->kafka_fault, "%s", told->kafka_fault);
 	state->kafka_fault = view->kafka_fault[0] != '\0' ? view->kafka_fault : NULL;
+	snprintf(view->queue_fault, sizeof view->queue_fault, "%s", told->queue_fault);
+	state->queue_fault = view->queue_fault[0] != '\0' ? view->queue_fault : NULL;
 	state->full = told->full;
 	state->level = told->level > state->level ? told->level : state->level;
 	state->condition = service_condition_of(told->condition);

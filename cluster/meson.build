@@ -23,7 +23,7 @@ cluster_sources = files(
   'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',
   'machine/machine_code.c', 'machine/marks.c', 'machine/names.c', 'machine/readers.c', 'machine/settings.c',
   'logs/groups_rosters.c', 'machine/rosters.c', 'logs/creation.c', 'machine/configs.c', 'machine/agendas.c',
-  'machine/ranges.c',
+  'machine/ranges.c', 'members/stoppage.c',
   'machine/commits.c', 'machine/delivery_code.c', 'machine/kept.c', 'machine/producers.c', 'machine/producers_code.c',
   'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',
   'members/broker.c', 'members/probation.c', 'members/progress.c', 'members/twin.c',

@@ -1383,7 +1383,7 @@ components:
           type: string
           enum: [ok, voter_unreachable, voter_behind, no_leader, catching_up, stalled, damaged, full, clock_far, probation,
                  behind, duplicate, removed, kafka, certificate, failed,
-            certificate_refused, compaction]
+            certificate_refused, compaction, queue_stopped]
         name: {type: string, nullable: true}
         id: {$ref: "#/components/schemas/Number"}
         role: {type: string, nullable: true}

@@ -187,6 +187,8 @@ void service_health(const struct service_state *state, struct service_health *he
 		say(health, "kafka", "%s", state->kafka_fault);
 	else if (state->certificate_until_s != 0)
 		say_certificate(health, state);
+	else if (state->queue_fault != NULL)
+		say(health, "queue_stopped", "%s", state->queue_fault);
 	else
 		say(health, "ok", "ok");
 	if (state->failure == 0 && !state->removed && (state->leader == 0 || state->behind)) {

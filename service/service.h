@@ -95,6 +95,7 @@ struct service_state {
 	const char *uncompacted;
 	int compaction_status;
 	const char *kafka_fault; /* why Kafka's clients cannot work, as a sentence; borrowed likewise. NULL: they can */
+	const char *queue_fault; /* which work queue has stopped at a limit, likewise. NULL: none has */
 };
 void service_state(struct service *service, struct service_state *state);
 

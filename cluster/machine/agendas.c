@@ -95,15 +95,18 @@ static struct agendas_change change_of(const struct control *control, size_t i)
 }
 
 /* A row that creates an agenda is alone in its entry, which so is taken in whole or not at all. */
+static bool creates(const struct catalog *table, const struct agendas_change *change, bool alone)
+{
+	return alone && change->log >= table->next_id && catalog_has_room(table, change->log) &&
+	       (change->offset | change->position | change->woken) == 0;
+}
+
 static bool change_fits(const struct catalog *table, const struct agendas_change *change, bool alone)
 {
 	const struct readers_row *const row = readers_row(&table->readers, change->reader);
 	const struct catalog_row *const agenda = row != NULL ? agendas_find(table, row) : NULL;
-	if (row != NULL && agenda == NULL && alone && change->log >= table->next_id)
-		return catalog_has_room(table, change->log) &&
-		       (change->offset | change->position | change->woken) == 0;
 	if (table->lost || agenda == NULL)
-		return table->lost;
+		return table->lost || (row != NULL && creates(table, change, alone));
 	const struct service_log *const log = &agenda->log;
 	if (change->log == 0)
 		return log->first_offset == log->next_offset;
@@ -124,15 +127,17 @@ bool agendas_fit(const struct catalog *table, const struct control *control)
 	return true;
 }
 
-static int apply_change(struct catalog *table, const struct agendas_change *change)
+static int apply_change(struct catalog *table, const struct agendas_change *change, bool alone)
 {
 	struct readers_row *const row = readers_row(&table->readers, change->reader);
 	/* Where damage hides the raise, the table's level has no bytes for an agenda. */
 	if (row == NULL || table->level < SERVICE_AGENDA_LEVEL)
 		return 0;
-	const int rc = row->agenda == 0 && change->log >= table->next_id ? agendas_add(table, row, change->log) : 0;
-	if (change->log == 0)
+	/* A new agenda finds an old one only where damage hides its removal. */
+	const bool is_new = creates(table, change, alone);
+	if (is_new || change->log == 0)
 		remove_agenda(table, row);
+	const int rc = is_new ? agendas_add(table, row, change->log) : 0;
 	struct catalog_row *const agenda = agendas_find(table, row);
 	if (agenda == NULL || agenda->log.id != change->log)
 		return rc;
@@ -157,7 +162,7 @@ int agendas_apply(struct catalog *table, const struct control *control)
 	for (size_t i = 0; control->type == CONTROL_AGENDAS && rc == 0 && i < control->value_size / CONTROL_AGENDA_SIZE;
 	     i++) {
 		const struct agendas_change change = change_of(control, i);
-		rc = apply_change(table, &change);
+		rc = apply_change(table, &change, control->value_size == CONTROL_AGENDA_SIZE);
 	}
 	return rc;
 }

@@ -200,7 +200,7 @@ void catalog_finish(struct catalog *table);
 	 SERVICE_ALL_METADATA_SIZE +                                                                                   \
 	 SERVICE_READERS_MAX * (80u + DELIVERY_CODE_SIZE_MAX + SERVICE_LOG_NAME_SIZE + MARKS_SIZE))
 #define CATALOG_SIZE_MAX                                                                                               \
-	(CATALOG_OLD_SIZE_MAX + SERVICE_ALL_CONFIGS_SIZE + MARKS_RANGES_SIZE_MAX +                                     \
+	(CATALOG_OLD_SIZE_MAX + SERVICE_ALL_CONFIGS_SIZE + SERVICE_RANGES_SIZE_MAX +                                   \
 	 SERVICE_READERS_MAX * RANGES_HEAD_SIZE)
 
 /* Returns the size: 0 of an empty table. */

@@ -152,7 +152,7 @@ static bool has_room(const struct readers *readers, const struct readers_row *ro
 
 static uint32_t free_size(const struct readers *readers)
 {
-	return MARKS_RANGES_SIZE_MAX - readers->ranges_size;
+	return SERVICE_RANGES_SIZE_MAX - readers->ranges_size;
 }
 
 static bool can_fail(const struct readers *readers, const struct readers_row *row, uint64_t offset)

@@ -7,7 +7,7 @@
  *
  * The ranges are run lengths (ranges.h), and the failed marks an array. Below SERVICE_AGENDA_LEVEL both sorts count
  * towards SERVICE_MARKS_MAX and MARKS_SHARED_MAX. From that level on only failed marks do, and ranges count towards
- * MARKS_RANGES_SIZE_MAX. */
+ * SERVICE_RANGES_SIZE_MAX. */
 #ifndef CLOG_CLUSTER_MACHINE_MARKS_H
 #define CLOG_CLUSTER_MACHINE_MARKS_H
 
@@ -16,7 +16,8 @@
 /* Of all readers together. A mark at a reader's place is not counted, so that every reader can always go on in
  * order. */
 #define MARKS_SHARED_MAX (SERVICE_ALL_MARKS_MAX - SERVICE_READERS_MAX)
-#define MARKS_RANGES_SIZE_MAX (4U << 20) /* bytes of all readers' ranges */
+/* Above this, the leader leaves them to records in flight: a reader whose failed records wait only probes. */
+#define MARKS_WAITING_MAX (MARKS_SHARED_MAX / 3 * 2)
 #define MARKS_SIZE 24u /* bytes of one in the catalog; below SERVICE_JOBS_LEVEL it ends before its pause */
 
 /* A row of CONTROL_OUTCOMES: one record was acknowledged (failures is 0), or has failed so many times. A row of

@@ -44,7 +44,7 @@ struct readers {
 	uint32_t count;
 	uint32_t last_id; /* the highest that was given out */
 	uint32_t shared_marks; /* that count towards MARKS_SHARED_MAX */
-	uint32_t ranges_size; /* bytes that count towards MARKS_RANGES_SIZE_MAX */
+	uint32_t ranges_size; /* bytes that count towards SERVICE_RANGES_SIZE_MAX */
 	bool ranges_by_size; /* the level is such that ranges count towards no other limit */
 	bool has_undated; /* failed marks may lack their time */
 	struct ranges_pool pages;

@@ -44,6 +44,8 @@ void state_op(struct service *service, struct service_state *state)
 	                                .settings_entry = settings_entry(cluster->settings),
 	                                .failure = cluster->failure,
 	                                .clock_ahead_s = cluster->clock.ahead_s};
+	if (cluster->members.presence.queue_fault[0] != '\0')
+		state->queue_fault = cluster->members.presence.queue_fault;
 	plan_report(cluster, state);
 }
 

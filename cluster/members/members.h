@@ -22,6 +22,8 @@ struct presence {
 	uint64_t since_ms; /* since when this member listens without a break; at first a while ahead */
 	uint64_t looked_ms;
 	const char *health; /* the word that was last told; NULL: none was, as if it were "ok" */
+	char queue_fault[SERVICE_HEALTH_SIZE]; /* stoppage.h */
+	uint64_t queues_due_ms;                /* when that is judged again */
 };
 
 struct members {

@@ -3,10 +3,12 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "cluster/members/stoppage.h"
 
 #include <string.h>
 
 #define DIALLED_MS 2000u /* after a start: by then others have dialled this member again */
+#define QUEUES_MS 1000U  /* between two looks at all readers */
 
 void presence_start(struct cluster *cluster)
 {
@@ -51,6 +53,29 @@ static void tell_health(struct cluster *cluster)
 	              OBSERVE_TEXT("was", before), OBSERVE_TEXT("reason", health.text));
 }
 
+static bool has_older_member(const struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->machine.members.count; i++) {
+		const struct peer *peer = peer_known(cluster, cluster->machine.members.members[i].id);
+		if (peer != NULL && peer->heard_ms != 0 && peer->level < SERVICE_AGENDA_LEVEL)
+			return true;
+	}
+	return false;
+}
+
+/* A rolling upgrade waits for "ok" after each member, and the level cannot rise before its end. So a stopped queue must
+ * not show until then. */
+static void look_at_queues(struct cluster *cluster, uint64_t now_ms)
+{
+	struct presence *presence = &cluster->members.presence;
+	if (now_ms < presence->queues_due_ms)
+		return;
+	presence->queues_due_ms = now_ms + QUEUES_MS;
+	stoppage_describe(&cluster->logs.served, presence->queue_fault);
+	if (cluster->members.spare || has_older_member(cluster))
+		presence->queue_fault[0] = '\0';
+}
+
 void presence_look(struct cluster *cluster, uint64_t now_ms)
 {
 	struct presence *presence = &cluster->members.presence;
@@ -64,6 +89,7 @@ void presence_look(struct cluster *cluster, uint64_t now_ms)
 	if (cluster->stopping || !machine_members_has(members, cluster->identity.id))
 		return;
 	service_tell_members(&cluster->service);
+	look_at_queues(cluster, now_ms);
 	/* By now every other one had time to be heard of, and a leader to be elected. */
 	if (is_recent(cluster, presence->since_ms))
 		return;

@@ -12,8 +12,6 @@
 
 #define COMPLAIN_MS 60000U /* between two events for one reader */
 #define PROBE_STEPS 8192U  /* records at the log's end among which a probe is looked for */
-/* Above this, the marks that all readers share are left to records in flight. */
-#define WAITING_MARKS_MAX (MARKS_SHARED_MAX / 3 * 2)
 
 /* NULL if it is too early for another event. */
 static const struct readers_row *complains(struct queue *queue, uint64_t now_ms)
@@ -63,7 +61,7 @@ bool brake_admits(struct queue *queue, uint64_t now_ms)
 		report_outage(queue, now_ms);
 		return false;
 	}
-	if (cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows < WAITING_MARKS_MAX ||
+	if (cluster->machine.logs.readers.shared_marks + cluster->queues.dispatch.in_windows < MARKS_WAITING_MAX ||
 	    slips_are_possible(queue))
 		return true;
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, queue->reader);

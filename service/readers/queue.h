@@ -31,6 +31,8 @@ struct service_mark {
 #define SERVICE_PAUSE_FINAL UINT64_MAX /* the worker has said `fail` */
 #define SERVICE_MARKS_MAX 4096u /* of one reader */
 #define SERVICE_ALL_MARKS_MAX (12288u + SERVICE_READERS_MAX) /* of all readers */
+/* From SERVICE_AGENDA_LEVEL on, those two limit only failed marks, and this the bytes of all acknowledged ranges. */
+#define SERVICE_RANGES_SIZE_MAX (4U << 20)
 
 /* A mark in a list of several readers'. */
 struct service_reader_mark {

@@ -34,6 +34,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],
+    'queue/stoppage': [],
     'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
     'keys/races': [], 'locks/locks': [], 'locks/lock_leases': [], 'logs/places': [], 'durability': [], 'outage': []}
   name = paths.name(place)
@@ -75,6 +76,12 @@ foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/cont
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', 'machine/history.c', 'machine/history_fixture.c',
     include_directories: root, dependencies: [cluster_dep, log_dep, service_dep, test_disk_dep, cmocka_dep,
     test_allocation_dep]), suite: 'cluster')
+endforeach
+
+foreach name : ['agendas', 'marks']
+  test('cluster_' + name, executable('cluster_test_' + name, 'machine/test_' + name + '.c', 'machine/tables.c',
+    include_directories: root, dependencies: [cluster_dep, test_disk_dep, cmocka_dep, test_allocation_dep]),
+    suite: 'cluster')
 endforeach
 
 # On real files, in a folder of their own.

@@ -25,6 +25,9 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	struct service_state state = {.leader = 1};
 	judge(&state, "ok", true);
 	assert_string_equal(health.text, "ok");
+	state.queue_fault = "the reader r hands out no new jobs";
+	judge(&state, "queue_stopped", true);
+	assert_string_equal(health.text, state.queue_fault);
 	state.certificate_until_s = 1;
 	judge(&state, "certificate", true);
 	state.uncompacted = "cfg";

@@ -18,6 +18,8 @@ test('record_json', executable('record_json_test', 'record_json_test.c', include
   dependencies: [record_json_dep, test_allocation_dep, dependency('cmocka')]), suite: 'service')
 test('service_delivery', executable('service_delivery_test', 'delivery_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_slip', executable('service_slip_test', 'slip_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_words', executable('service_words_test', 'words_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_key_name', executable('service_key_name_test', 'key_name_test.c', include_directories: root,

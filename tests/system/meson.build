@@ -134,6 +134,7 @@ timeouts = {
   'grpc_locks': 120,
   'clog_mount_locks': 240,
   'jobs_network': 120,
+  'open_jobs': 120,
   'waiting_network': 120,
   'clog_readers': 120,
   'clog_exec': 120,

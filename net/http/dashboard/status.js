@@ -2,7 +2,8 @@
 const heard = new Map();  // when the page last saw a member reachable, by its name
 
 // Words of a health that is a warning: appends work.
-const FAIR = ['voter_unreachable', 'voter_behind', 'clock_far', 'certificate', 'certificate_refused', 'compaction'];
+const FAIR = ['voter_unreachable', 'voter_behind', 'clock_far', 'certificate', 'certificate_refused', 'compaction',
+  'queue_stopped'];
 
 // The word for the state, its kind, and a sentence. While a voter is away, a member that is fine is not enough.
 function judge(status, members) {

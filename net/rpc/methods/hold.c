@@ -20,8 +20,8 @@ struct hold {
 	struct call *call; /* that waits; its state points here */
 	struct connection *connection; /* of the last call; NULL: it has ended */
 	uint64_t called_ms;
-	uint64_t grant, acknowledged, progress; /* by the last call, as are the next four */
-	bool release, stay, lazy, pauses;
+	uint64_t grant, acknowledged, progress, handled_from; /* by the last call, as are the next five */
+	bool release, stay, lazy, pauses, pages;
 };
 
 static int compare(const void *left, const void *right)
@@ -41,11 +41,12 @@ static void drop(struct hold *hold)
 	free(hold);
 }
 
-/* Fills in the ranges that workers have acknowledged; the caller frees them. -ENOMEM. */
-static int list_handled(struct hold *hold, Clog__V1__HoldResponse *response)
+/* Fills in a page of the ranges that workers have acknowledged; the caller frees them. -ENOMEM, or -EOVERFLOW if the
+ * client would miss the other pages, and so run finished jobs again. */
+static int list_handled(struct hold *hold, uint64_t at, Clog__V1__HoldResponse *response)
 {
 	struct service *service = hold->rpc->service;
-	uint64_t at = hold->hold.offset, end;
+	uint64_t end;
 	if (service_hold_unhandled(service, &hold->hold, at, &end) == at && end == UINT64_MAX)
 		return 0;
 	response->handled = malloc(sizeof *response->handled * 2 * SERVICE_MARKS_MAX);
@@ -58,7 +59,8 @@ static int list_handled(struct hold *hold, Clog__V1__HoldResponse *response)
 		response->handled[response->n_handled++] = at;
 		response->handled[response->n_handled++] = unhandled;
 	}
-	return 0;
+	response->handled_next = at != UINT64_MAX ? at : 0;
+	return response->handled_next == 0 || hold->pages ? 0 : -EOVERFLOW;
 }
 
 /* A client that ignores `paused` stops only if it does not hold the reader. On an empty log it keeps its lock. */
@@ -87,8 +89,14 @@ static void reply(struct hold *hold)
 	response.for_takes = service_reader_needs_takes(hold->rpc->service, hold->hold.reader);
 	response.grant = hold->hold.grant;
 	response.offset = hold->hold.offset;
-	if (response.held && response.grant != hold->grant && list_handled(hold, &response) != 0)
-		call_fail(call, -ENOMEM);
+	const bool is_new = response.grant != hold->grant;
+	const int rc = response.held && (is_new || hold->handled_from != 0)
+	                       ? list_handled(hold, is_new ? response.offset : hold->handled_from, &response)
+	                       : 0;
+	if (rc == -EOVERFLOW)
+		call_refuse(call, -EINVAL, "the reader has more open jobs than this client can follow: upgrade it");
+	else if (rc != 0)
+		call_fail(call, rc);
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
 	free(response.handled);
@@ -157,6 +165,8 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	hold->stay = request->stay;
 	hold->lazy = request->lazy;
 	hold->pauses = request->pauses;
+	hold->pages = request->pages;
+	hold->handled_from = request->handled_from;
 	if (request->progress != hold->progress && hold->hold.status == 0)
 		service_hold_busy(call->rpc->service, &hold->hold, request->busy);
 	hold->progress = request->progress;

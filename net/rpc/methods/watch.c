@@ -40,7 +40,8 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full &&
 	       a->certificate_changes == b->certificate_changes && a->cluster == b->cluster &&
 	       a->condition == b->condition && a->level == b->level && a->compresses == b->compresses &&
-	       (a->kafka_fault == NULL) == (b->kafka_fault == NULL);
+	       (a->kafka_fault == NULL) == (b->kafka_fault == NULL) &&
+	       (a->queue_fault == NULL) == (b->queue_fault == NULL);
 }
 
 static bool same_member(const struct service_member *a, const struct service_member *b)
@@ -139,6 +140,7 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->probation = state->probation;
 	told->duplicate = (char *)(state->duplicate != NULL ? state->duplicate : "");
 	told->kafka_fault = (char *)(state->kafka_fault != NULL ? state->kafka_fault : "");
+	told->queue_fault = (char *)(state->queue_fault != NULL ? state->queue_fault : "");
 	told->full = state->full;
 	told->condition = state->condition;
 	told->whole_parts = log->whole_parts;

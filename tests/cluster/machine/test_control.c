@@ -154,7 +154,7 @@ static void another_size_is_refused(void **state)
 /* Bytes that decode at all encode to the very same bytes. */
 static bool check_bytes(const unsigned char *data, size_t size)
 {
-	unsigned char again[2 * CONTROL_SIZE];
+	unsigned char again[4 * CONTROL_SIZE];
 	struct control control;
 	int rc = decode(data, size, &control);
 	if (rc != 0) {
@@ -243,6 +243,27 @@ static void the_commands_of_compaction_have_exact_sizes(void **state)
 	}
 }
 
+static void commands_about_waiting_jobs_have_their_sizes(void **state)
+{
+	static const unsigned char rows[2 * CONTROL_AGENDA_SIZE] = {1, 2, 3};
+	const struct control all[] = {{CONTROL_WAITING, .log = 1, .reader = 2, .offset = 3},
+	                              {CONTROL_WAKE, .log = 1, .reader = 2, .offset = UINT64_MAX},
+	                              {CONTROL_AGENDAS, .value = rows, .value_size = sizeof rows},
+	                              {CONTROL_SLIPPED, .value = rows, .value_size = 5 * CONTROL_MARK_SIZE}};
+	const size_t row_sizes[] = {0, 0, 40, 16};
+	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+		unsigned char data[CONTROL_SIZE + sizeof rows] = {0};
+		struct control decoded;
+		assert_int_equal(control_decode(data, control_encode(&all[i], data), &decoded), 0);
+		assert_true(decoded.log == all[i].log && decoded.reader == all[i].reader &&
+		            decoded.offset == all[i].offset && decoded.value_size == all[i].value_size);
+		for (size_t size = 0; size <= sizeof data; size++)
+			assert_int_equal(check_bytes(data, size),
+			                 row_sizes[i] == 0 ? size == CONTROL_SIZE
+			                                   : size > CONTROL_SIZE && (size - CONTROL_SIZE) % row_sizes[i] == 0);
+	}
+}
+
 static void numbers_and_levels_never_change(void **state)
 {
 	static const struct {
@@ -267,6 +288,8 @@ static void numbers_and_levels_never_change(void **state)
 		{CONTROL_PASS, 31, 4, true},          {CONTROL_COMPACT, 32, 4, false},
 		{CONTROL_COMPRESS, 33, 4, true},      {CONTROL_CONFIGS, 40, 5, true},
 		{CONTROL_LOCK_FLOOR, 41, 5, true},    {CONTROL_LOCKS, 42, 5, false},
+		{CONTROL_WAITING, 43, 5, false},      {CONTROL_WAKE, 44, 5, false},
+		{CONTROL_AGENDAS, 45, 5, true},       {CONTROL_SLIPPED, 46, 5, true},
 		{CONTROL_HAS_DUE, 47, 5, true},
 	};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
@@ -330,6 +353,7 @@ int main(void)
 		cmocka_unit_test(a_delivery_is_longer_only_with_a_retry_or_a_delay),
 		cmocka_unit_test(outcomes_skips_and_questions_have_exact_sizes),
 		cmocka_unit_test(the_commands_of_compaction_have_exact_sizes),
+		cmocka_unit_test(commands_about_waiting_jobs_have_their_sizes),
 		cmocka_unit_test(numbers_and_levels_never_change),
 		cmocka_unit_test(types_that_are_none_are_refused),
 		cmocka_unit_test(bytes_at_random_decode_only_to_what_they_are),

@@ -1,0 +1,62 @@
+#include "cluster/members/stoppage.h"
+
+#include <stdio.h>
+
+/* Whether workers use the reader, and its log has records that are neither done nor waiting. */
+static bool has_new_records(const struct catalog *table, const struct readers_row *row)
+{
+	const struct service_reader *const reader = &row->reader;
+	return row->holder == READERS_WORKERS && !reader->paused &&
+	       reader->offset + reader->handled + reader->waiting < catalog_known(table, reader->log)->log.next_offset;
+}
+
+/* For a reader whose failures get no slips. */
+static bool lacks_marks(const struct catalog *table, const struct readers_row *row)
+{
+	const bool probes = table->readers.shared_marks >= MARKS_WAITING_MAX && row->reader.delivery.in_flight > 1 &&
+	                    row->failed_count >= row->reader.delivery.in_flight;
+	return probes || !marks_admit(table, row, (struct marks_need){0});
+}
+
+/* The limit that keeps new records from a reader's workers, as the end of a sentence; or NULL. A reader without marks
+ * or waiting jobs goes on in order. */
+static const char *limit_of(const struct catalog *table, const struct readers_row *row, uint64_t all_waiting)
+{
+	if (row->reader.waiting == 0 && marks_count(row) == 0)
+		return NULL;
+	if (table->level < SERVICE_AGENDA_LEVEL)
+		return lacks_marks(table, row)
+		               ? "the cluster's level has no room for more, and clog cluster raise would help"
+		               : NULL;
+	if (row->reader.waiting > 0 && row->reader.waiting + all_waiting >= SERVICE_WAITING_MAX)
+		return "it has used up its share of the cluster's room for waiting jobs";
+	if (!marks_admit(table, row, (struct marks_need){.slips = true}))
+		return "it has used up its share of the cluster's room for acknowledged ranges";
+	if (row->agenda == 0 && lacks_marks(table, row))
+		return "more need an agenda, and the cluster has too many logs or too little disk space for one";
+	return NULL;
+}
+
+void stoppage_describe(const struct catalog *table, char text[SERVICE_HEALTH_SIZE])
+{
+	const struct readers *const readers = &table->readers;
+	const struct service_reader *worst = NULL;
+	const char *cause = NULL;
+	uint64_t all_waiting = 0;
+	for (uint32_t i = 0; i < readers->count; i++)
+		all_waiting += readers->rows[i]->reader.waiting;
+	for (uint32_t i = 0; i < readers->count; i++) {
+		const struct readers_row *const row = readers->rows[i];
+		const char *const limit = limit_of(table, row, all_waiting);
+		if (limit != NULL && has_new_records(table, row) &&
+		    (worst == NULL || row->reader.waiting > worst->waiting)) {
+			worst = &row->reader;
+			cause = limit;
+		}
+	}
+	text[0] = '\0';
+	if (worst != NULL)
+		snprintf(text, SERVICE_HEALTH_SIZE,
+		         "the reader %.128s of the log %.128s holds new jobs back until some of its open ones are done: %s",
+		         worst->name, catalog_known(table, worst->log)->log.name, cause);
+}
