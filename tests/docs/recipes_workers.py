@@ -179,6 +179,19 @@ class Workers(member.MemberTest):
             self.member.start()
             list(pool.map(after_restart, workers))
 
+    def test_a_handler_may_read_nothing_or_put_its_job_off(self):
+        for name in "bash", "exec":
+            worker = Worker(self, name)
+            worker.save("resize", "#!/bin/sh\nif mkdir once; then echo a >> begun; echo release 1h >&0; "
+                                  "else echo b >> begun; fi\n")
+            worker.start()
+            worker.begin("a")
+            until(lambda: "why=release" in (worker.reader / "waiting").read_text(), 60, f"{name} has put a off")
+            worker.begin("b")
+            until(lambda: (worker.reader / "lag").read_text() == "1\n", 60, f"{name} has done b")
+            self.assertRegex((worker.reader / "waiting").read_text(), r"^offset=0 attempts=0 .*\n$")
+            self.assertEqual((worker.failed / "next").read_text(), "0\n")
+
     @member.root_only
     def test_the_unit_runs_a_worker_and_stops_it_in_order(self):
         worker = Worker(self, "unit")
