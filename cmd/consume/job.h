@@ -86,6 +86,7 @@ struct jobs {
 	struct service_delivery lent; /* what this process has given the reader on a full disk; attempts 0: nothing */
 	struct {
 		uint64_t look_ms; /* when to ask whether all is done */
+		uint64_t awaited; /* a record that the last look found worth waiting for, or 0 */
 		uv_timer_t timer;
 		uv_poll_t news;
 	} taking;

@@ -14,10 +14,11 @@ static bool is_for_later(const struct service_failing *row, uint64_t now_ns)
 	                                 row->cause == SERVICE_CAUSE_DUE_AT);
 }
 
-/* Counts the waiting records below the end. False if one of them is not for later, or they cannot be listed. */
-static bool count_later(const struct jobs_source *source, struct service_failing *rows, uint64_t *count)
+/* Counts the waiting records from an offset up to the end. False if they cannot be listed, or one is not for later. */
+static bool count_later(struct jobs *jobs, struct service_failing *rows, uint64_t from, uint64_t *count)
 {
-	for (uint64_t from = 0; *source->stop_signal == 0; from = rows[SERVICE_FAILING_MAX - 1].offset + 1) {
+	const struct jobs_source *source = jobs->source;
+	for (*count = 0; *source->stop_signal == 0; from = rows[SERVICE_FAILING_MAX - 1].offset + 1) {
 		struct service_command command = {.kind = SERVICE_FIND_WAITING,
 		                                  .log = source->reader.log,
 		                                  .reader = source->reader.id,
@@ -28,8 +29,10 @@ static bool count_later(const struct jobs_source *source, struct service_failing
 		const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 		size_t i = 0;
 		for (; i < command.failing_count && rows[i].offset < source->end; i++)
-			if (rows[i].offset < from || !is_for_later(&rows[i], now_ns))
+			if (rows[i].offset < from || !is_for_later(&rows[i], now_ns)) {
+				jobs->taking.awaited = rows[i].offset;
 				return false;
+			}
 		*count += i;
 		if (i < SERVICE_FAILING_MAX)
 			return true;
@@ -45,18 +48,19 @@ static bool none_is_in_hand(const struct jobs_source *source, struct service_hol
 	       (command.holder_count == 0 || rows[0].offset >= source->end);
 }
 
-/* `handled` may include records past the end. New records go out in order, so all below the end have gone out then, and
+/* The listing begins at the record that the last one stopped at, which most likely still is not for later. It does not
+ * depend on the reader's `waiting`, which a full disk may keep at 0.
+ *
+ * `handled` may include records past the end. New records go out in order, so all below the end have gone out then, and
  * one that is neither done nor waiting is in a worker's hand. */
-static bool is_rest_for_later(const struct jobs_source *source, const struct service_reader *reader, uint64_t span)
+static bool is_rest_for_later(struct jobs *jobs, union service_rows *rows, uint64_t handled, uint64_t span)
 {
-	uint64_t later = 0;
-	if (reader->waiting == 0 || reader->handled + reader->waiting < span)
+	uint64_t later;
+	if (jobs->taking.awaited != 0 && !count_later(jobs, rows->failing, jobs->taking.awaited, &later))
 		return false;
-	union service_rows *rows = malloc(sizeof *rows);
-	const bool is = rows != NULL && count_later(source, rows->failing, &later) && later > 0 &&
-	                reader->handled + later >= span && none_is_in_hand(source, rows->holders);
-	free(rows);
-	return is;
+	jobs->taking.awaited = 0;
+	return count_later(jobs, rows->failing, 0, &later) && later > 0 && handled + later >= span &&
+	       none_is_in_hand(jobs->source, rows->holders);
 }
 
 bool job_end_is_reached(struct jobs *jobs)
@@ -66,5 +70,10 @@ bool job_end_is_reached(struct jobs *jobs)
 	if (jobs_find_reader(jobs, &reader) != 0)
 		return false;
 	const uint64_t first = MAX(reader.offset, remote_log(source->remote).first_offset);
-	return reader.paused || first >= source->end || is_rest_for_later(source, &reader, source->end - first);
+	if (reader.paused || first >= source->end)
+		return true;
+	union service_rows *rows = malloc(sizeof *rows);
+	const bool reached = rows != NULL && is_rest_for_later(jobs, rows, reader.handled, source->end - first);
+	free(rows);
+	return reached;
 }

@@ -192,6 +192,10 @@ class Later(LaterTest):
             self.assertCountEqual(self.work(COMMAND, *options).split(), [b"3.1", b"3.2", b"4.1"])
             self.assertEqual(self.lag(), 3)
 
+    def test_it_ends_when_a_job_that_has_failed_is_put_off(self):
+        self.queue(b"[ $CLOG_ATTEMPT = 2 ] && echo release 1h >&0")
+        self.assertEqual(self.work(COMMAND, "--jobs=1"), b"0.1\n0.2\n")
+
     def test_it_counts_more_jobs_for_later_than_one_listing_has(self):
         self.queue()
         self.clog("--log", self.log, "append", "--lines", "--due=1h", feed=b"true\n" * 5000)
@@ -222,6 +226,7 @@ class FullDisk(LaterTest):
         until(lambda: self.lag() == 2)
         self.assertEqual([row[:2] for row in self.waiting()], [(0, 0), (2, 0)])
         self.stop(worker)
+        self.assertEqual(self.work(COMMAND, "--jobs=1"), b"")
 
 
 if __name__ == "__main__":
