@@ -297,8 +297,10 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
                 ([[record | newer, handed_back | newer]], ["unseen later"]),
                 ([[record | older, handed_back | older]], ["unseen"]),
                 ([[record, resumed]], ["unseen"]),
-                ([[record | older, None], [resumed | newer, handed_back | newer]], ["unseen", "resume", "unseen later"]),
-                ([[record | newer, None], [resumed | older, handed_back | older]], ["unseen later", "resume", "unseen"])):
+                ([[record | older, None], [resumed | newer, handed_back | newer]],
+                 ["unseen", "resume", "unseen later"]),
+                ([[record | newer, None], [resumed | older, handed_back | older]],
+                 ["unseen later", "resume", "unseen"])):
             error, sentence, _ = self.outcome(*scripts, word=("release_for", ctypes.c_uint64(1), b"why"))
             until(lambda wanted=["take", *heard]: self.heard == wanted, what="the server hears it")
             self.assertEqual((error, "without `release TIME`" in sentence),

@@ -69,7 +69,8 @@ class Listings(LogsTest):
             self.assertEqual([row[name] for name in ("lag", *FIGURES, "waiting")], [4, True, 1, 1, 1, 1, 1])
             self.assertGreater(row["age_ms"], 0)
         self.assertRegex(self.clog("--log=mail", "reader", "list").decode(),
-                         r"^NAME     OFFSET        LAG  KEEP    SKIPPED  PAUSED WORKERS IN_FLIGHT FAILING +DEAD +AGE WAITING\n"
+                         r"^NAME     OFFSET        LAG  KEEP    SKIPPED  PAUSED WORKERS IN_FLIGHT FAILING +DEAD +AGE"
+                         r" WAITING\n"
                          r"send          0          4  no            0  yes +1 +1 +1 +1 +\d+s +1\n$")
         metrics = read(self.member.path("status/metrics")).decode()
         for name in ("paused", "workers", "in_flight_records", "failing_records", "waiting_records", "dead_records"):

@@ -71,7 +71,8 @@ class Interfaces(WaitingTest):
         until(lambda: (self.reader().waiting, self.reader().failing) == (4, 1), what="all are counted")
         rows = self.admin.ListWaiting(named()).failing
         self.assertEqual([(row.offset, row.attempts, row.Cause.Name(row.cause), row.reason) for row in rows],
-                         [(0, 0, "RELEASE", CLEAN_REASON), (1, 1, "RETRY", ""), (2, 0, "RELEASE", ""), (4, 0, "DUE", "")])
+                         [(0, 0, "RELEASE", CLEAN_REASON), (1, 1, "RETRY", ""), (2, 0, "RELEASE", ""),
+                          (4, 0, "DUE", "")])
         for due_ns in rows[0].next_ns, rows[0].since_ns + rows[0].pause_ns:
             self.assertTrue(before_ns + HOUR_NS * 0.99 < due_ns < time.time_ns() + HOUR_NS * 1.01, due_ns)
         self.assertEqual([row.offset for row in self.admin.ListWaiting(named(offset=2)).failing], [2, 4])
@@ -82,7 +83,8 @@ class Interfaces(WaitingTest):
 
         self.assertRegex(self.clog("reader", "waiting", "r").decode(),
                          r'^offset=0 attempts=0 next=\d{4}-\S+Z why=release reason="say \\"no\\"\\\\ \[2J<b>é"\n'
-                         r'offset=1 attempts=1 \S+ why=retry reason=""\n.*\noffset=4 attempts=0 \S+ why=due reason=""\n$')
+                         r'offset=1 attempts=1 \S+ why=retry reason=""\n.*\n'
+                         r'offset=4 attempts=0 \S+ why=due reason=""\n$')
         self.assertEqual(self.listed("waiting"), self.door.get(READER + "/waiting").json["waiting"])
         for words, sentence in (("", "takes wake NAME OFFSET... | all"), ("all 1", "takes wake NAME"),
                                 ("1 all", "'all' is no offset"), (str(2**64 - 1), "is no offset")):
