@@ -321,6 +321,28 @@ static void a_damaged_slip_makes_only_its_job_early(void **state)
 	assert_int_equal(slips_at(0), 2);
 }
 
+static void reads_that_fail_for_a_while_cost_no_slip_and_no_due_time(void **state)
+{
+	found(1, 1);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 1h busy"), 0);
+	struct memory_disk *disk = several_member(&several, 0)->memory;
+	struct service_take *take = jobs_ask(0);
+	/* First the agenda is to be loaded, and then the log is to be searched. */
+	for (unsigned round = 0; round < 2; round++) {
+		memory_disk_fail_reads(disk, ".store");
+		if (round == 0)
+			queue_destroy_all(several_cluster(&several, 0)); /* as at the end of a term */
+		else
+			append_due("1h");
+		several_pass(&several, 15000);
+		memory_disk_fail_reads(disk, NULL);
+		several_pass(&several, 8000);
+		WAITS(take);
+	}
+	assert_int_equal(COMMAND(0, FIND_WAITING, .failing = rows), 2);
+	assert_string_equal(rows[0].reason, "busy");
+}
+
 static struct memory_disk *fill_disk(void)
 {
 	struct sent sent = {0};
@@ -418,6 +440,7 @@ int main(void)
 		several_test(a_move_back_forgets_all_waits_but_due_times),
 		several_test(a_forward_move_keeps_the_slips_of_a_reader_without_workers),
 		several_test(a_damaged_slip_makes_only_its_job_early),
+		several_test(reads_that_fail_for_a_while_cost_no_slip_and_no_due_time),
 		several_test(a_failed_mark_with_more_attempts_counts_instead_of_the_slip),
 		several_test(on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later),
 		several_test(retention_makes_waiting_jobs_dead_letters_first),
