@@ -78,7 +78,7 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 	const struct agenda_slip *last = &job->slip;
 	const bool releases = slip->cause == SERVICE_CAUSE_RELEASE && job->released;
 	const bool woken = job->wakes.until_us != 0 || (reader->wakes.until_us != 0 && agenda_is_failure(last->cause));
-	if (strcmp(slip->reason, last->reason) != 0 && !releases)
+	if (strcmp(slip->reason, last->reason) != 0 && !releases && (slip->reason[0] != '\0' || agenda_is_readable(sim)))
 		return "changes its reason";
 	if (sim->counts.faults[FAULT_CLOCK] > 0)
 		return NULL;

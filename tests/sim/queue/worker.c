@@ -53,6 +53,19 @@ static void end(struct worker *worker, enum service_take_end how)
 	node_after(node);
 }
 
+/* Where agendas are on, workers mostly go where records lie, so that many jobs come to wait. */
+static uint32_t choose_reader(struct sim *sim)
+{
+	uint32_t id = holder_any_reader(sim);
+	for (unsigned tries = 0; features_on(sim, FEATURE_AGENDA) && id != 0 && tries < 4; tries++) {
+		const struct check_reader *reader = &sim->check.readers[id];
+		if (check_first_open(sim, reader) < sim->check.logs[reader->log].next_offset)
+			break;
+		id = holder_any_reader(sim);
+	}
+	return id;
+}
+
 /* With `again` it goes on under its token, with its record if it has one. */
 static void ask(struct worker *worker, bool again)
 {
@@ -63,7 +76,7 @@ static void ask(struct worker *worker, bool again)
 		return;
 	if (!again) {
 		const bool stays = sim->schedule.calm && check_reader_exists(sim, take->reader);
-		*take = (struct service_take){.reader = stays ? take->reader : holder_any_reader(sim),
+		*take = (struct service_take){.reader = stays ? take->reader : choose_reader(sim),
 		                              .token = dice_next(&sim->world.dice) | 1,
 		                              .at_once = !sim->schedule.calm && world_chance(&sim->world, 100)};
 		worker->asked_us = sim->world.now_us;
@@ -133,8 +146,9 @@ static void fire(void *arg, uint64_t token)
 	if ((sim->schedule.hushed && !calm) || (worker_asks(worker) && node_asleep(worker->node)) || check_lags(sim))
 		return;
 	const bool broke = worker->node != NULL && (!worker_asks(worker) || take->status == -ESHUTDOWN);
+	const unsigned leaving = take->state == SERVICE_TAKE_WAITING && features_on(sim, FEATURE_AGENDA) ? 200 : 30;
 	if (broke ||
-	    (worker->node != NULL && take->state != SERVICE_TAKE_OVER && !calm && world_chance(&sim->world, 30))) {
+	    (worker->node != NULL && take->state != SERVICE_TAKE_OVER && !calm && world_chance(&sim->world, leaving))) {
 		end(worker, SERVICE_TAKE_STAY);
 		ask(worker, world_chance(&sim->world, 700));
 	} else if (worker->node == NULL || take->state == SERVICE_TAKE_OVER) {
@@ -179,7 +193,10 @@ static void fire_command(void *arg, uint64_t token)
 	const uint32_t id = holder_any_reader(sim);
 	if (node != NULL && holder_knows(node, id))
 		deliver(node, id);
-	world_after(&sim->world, world_between(&sim->world, 1, 4 * WORLD_SECOND), fire_command, sim, token);
+	/* Without a delivery, one failed job holds all others back. */
+	const bool hurries = features_on(sim, FEATURE_AGENDA) && sim->world.now_us < sim->schedule.end_us / 3;
+	world_after(&sim->world, world_between(&sim->world, 1, (hurries ? 1 : 4) * WORLD_SECOND), fire_command, sim,
+	            token);
 }
 
 void worker_start(struct sim *sim)
@@ -190,6 +207,7 @@ void worker_start(struct sim *sim)
 	sim->worker_count = (unsigned)world_between(world, 2, WORKERS_MAX);
 	for (unsigned i = 0; i < sim->worker_count; i++) {
 		sim->workers[i] = (struct worker){.sim = sim, .pause_us = world_between(world, 30, 300) * WORLD_MS};
+		sim->workers[i].pause_us /= features_on(sim, FEATURE_AGENDA) ? 3 : 1;
 		plan(&sim->workers[i], WORLD_SECOND);
 	}
 	world_after(world, world_between(world, 0, 5 * WORLD_SECOND), fire_command, sim, 0);
