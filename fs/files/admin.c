@@ -6,9 +6,9 @@
 #include "base/observe/observe.h"
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
+#include "fs/files/stand_in.h"
 #include "fs/inotify/inotify.h"
 #include "service/gate/gate.h"
-#include "service/readers/queue.h"
 #include "service/text/reader_text.h"
 #include "service/text/retention.h"
 #include "service/text/typed.h"
@@ -375,44 +375,23 @@ void admin_write(struct fs *fs, const struct write *write, const char *data, siz
 	admin_write_then(fs, write, data, size, answer_write);
 }
 
-/* A command that changes no setting, and fails where the one that is meant would for lack of a majority, room or level.
- * The settings must also fit the readers, and a client knows those only once it has asked. */
-static struct service_command stand_in(struct service *service, const struct service_command *meant)
-{
-	struct service_command command = {.kind = SERVICE_TRIM, .log = meant->log};
-	struct service_state state;
-	char sentence[SERVICE_REASON_SIZE];
-	service_state(service, &state);
-	const bool retains = meant->kind == SERVICE_RETAIN;
-	const unsigned level = retains && meant->retain.cap == SERVICE_CAP_NONE ? 1 : service_command_level(meant);
-	if (service_change_flaw(service, meant, sentence) != NULL ||
-	    (retains && meant->retain.time_ns != 0 && state.level >= SERVICE_JOBS_LEVEL))
-		command.kind = SERVICE_FIND_READERS;
-	else if (level > state.level && level > SERVICE_QUEUE_LEVEL)
-		command = (struct service_command){.kind = SERVICE_RAISE, .level = level};
-	else if (!retains)
-		command = (struct service_command){.kind = SERVICE_DELIVERY,
-		                                   .log = meant->log,
-		                                   .reader = meant->reader,
-		                                   .kept = SERVICE_DELIVERY_ALL};
-	return command;
-}
-
 static void stood_in(struct command *command, fuse_req_t req, int status)
 {
 	struct admin_command *admin = (struct admin_command *)command;
-	char sentence[SERVICE_REASON_SIZE];
-	/* The server of a clog mount may be too old to keep settings, and yet take the text. */
-	if (status == -EPROTONOSUPPORT && command->command.kept != 0 && admin->meant.kept == 0 &&
-	    service_command_level(&admin->meant) == SERVICE_QUEUE_LEVEL)
-		status = 0;
-	if (status == 0 && service_change_flaw(admin->caller.service, &admin->meant, sentence) != NULL)
-		status = -EINVAL;
+	struct admin_command *next = NULL;
+	struct service_command step = command->command;
+	status = stand_in_next(admin->caller.service, &admin->meant, &step, status);
+	if (status == STAND_IN_GOES_ON && (next = malloc(sizeof *next)) != NULL) {
+		*next = *admin; /* the mount's principals have no name, so the caller can be copied */
+		next->command = (struct command){.command = step, .answered = stood_in};
+		command_start(&next->command, admin->handle->fs, req);
+		return;
+	}
 	command->command = admin->meant;
 	if (status == 0)
 		admin->then(admin->handle, req, admin->size, 0);
 	else
-		answered(command, req, status);
+		answered(command, req, status == STAND_IN_GOES_ON ? -ENOMEM : status);
 }
 
 void admin_try(struct fs *fs, const struct write *write, const char *data, size_t size, admin_cb then)
@@ -421,7 +400,7 @@ void admin_try(struct fs *fs, const struct write *write, const char *data, size_
 	if (admin == NULL)
 		return;
 	admin->meant = admin->command.command;
-	admin->command.command = stand_in(fs->service, &admin->meant);
+	admin->command.command = stand_in_first(fs->service, &admin->meant);
 	admin->command.answered = stood_in;
 	command_start(&admin->command, fs, write->req);
 }

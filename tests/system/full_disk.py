@@ -63,6 +63,17 @@ class FullDisk(MemberTest):
         with open(self.member.path(name), "wb", buffering=0) as file:
             file.write(text)
 
+    def test_a_shell_hears_what_becomes_of_its_settings_and_jobs(self):
+        self.shell("mkdir mnt/log/readers/r; echo a >> mnt/log/due/1h")
+        self.take_the_rest()
+        for size in (RECORD, 16 << 10, 1 << 10, 1):
+            fill(self.member.path("log/append"), bytes(size))
+        self.shell("echo b >> mnt/log/due/1h", status=1)
+        self.assertIn("No space left", self.complaint)
+        self.assertEqual(self.shell(r"""cd mnt/log; printf 'in_flight=2\ndelay=1h\n' > readers/r/delivery &&
+            printf 'bytes=9GiB\nage=9d\n' > retention && cat readers/r/delivery retention"""),
+                         b"in_flight=2 delay=1h\nbytes=9GiB age=9d\n")
+
     def test_dead_segments_behind_live_ones_return(self):
         member = self.member
         for name in ("kept", "flood"):

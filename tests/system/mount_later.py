@@ -84,6 +84,7 @@ class AtAMember(Later):
         self.assertRegex(self.due(1), r"^2127-01-01T09:00(:00)?Z$")
 
     def test_due_lists_nothing_and_takes_only_times(self):
+        os.mkdir(self.at("more"))
         self.assertEqual(self.sh("ls $L | grep -x due; ls -A $L/due; grep -r x $L/due; cp -r $L/due copy"), "due\n")
         for name in "soon", "600", "2027-13-01", ".10m.swp":
             self.assertEqual(outcome(open, self.at("log/due", name), "ab"), errno.EINVAL, name)
@@ -175,7 +176,7 @@ class Continuing(Later):
             due.write(b"b")
             self.member.hand_over()
             self.assertEqual((due.read(), due.write(b"c"), due.read()), (b"1\n", 1, b"2\n"))
-            self.assertRegex(waiting.read(), rb"^offset=0 attempts=0 .* why=due\n$")
+            self.assertRegex(waiting.read(), rb'^offset=0 attempts=0 .* why=due reason=""\n$')
             wake.write(b"0")
         self.assertEqual((self.due(2), self.work(), [row[0] for row in self.waiting()]), ("2h", "a\n", [1, 2]))
 

@@ -1,11 +1,17 @@
 """A text that is written to delivery or retention applies as a whole or not at all."""
 
 import errno
+import os
 import re
 import subprocess
 import sys
+import unittest
 
+import handover
 import member
+import users
+from cluster import ClusterTest
+from keeper import KeptMember
 from member import read
 from mount_later import Mounts
 from mount_queue import SHELLS
@@ -119,6 +125,58 @@ class Continuing(Settings):
         writer.stdin.write(b"\n")
         writer.stdin.flush()
         self.assertEqual((writer.wait(20), self.delivery(), len(self.applied("delivery"))), (0, NEW, 2))
+
+
+@member.default_only
+class Crashing(Settings):
+    def new_member(self, name="one", *options):
+        self.members.append(KeptMember(name, *options))
+        return self.members[-1]
+
+    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
+    def test_the_rest_of_a_text_does_not_apply_after_a_crash(self):
+        writer = self.start("""{ echo in_flight=32; /bin/echo open >&8
+            until read -t 0.5; do echo '#'; done; echo timeout=5m; } > $R/delivery 2> /dev/null""")
+        self.member.kill()
+        self.member.start()
+        writer.stdin.write(b"\n")
+        writer.stdin.flush()
+        self.assertEqual((writer.wait(60), self.delivery()), (1, OLD))
+
+
+@member.default_only
+class Refusals(Settings):
+    def new_member(self, name="one", *options):
+        return super().new_member(name, "--allow-other", "--mode", "0666")
+
+    def test_a_shell_hears_of_missing_rights(self):
+        os.chmod(self.member.folder, 0o755)
+        self.sh(f"mkdir mnt/dead; echo 'p, user:{users.MATE}, log, consume' > mnt/acl")
+        shell = ["setpriv", "--reuid", str(users.MATE), "--regid", str(users.GROUP), "--clear-groups", "bash"]
+        self.sh(r"printf 'timeout=1s\nattempts=1 dead_letter=dead\nretry=1s\n' > $R/delivery", shell, status=1)
+        self.assertIn("Permission denied", self.complaint)
+        self.assertEqual(self.sh(r"printf 'timeout=1s\nretry=1s\n' >> $R/delivery; cat $R/delivery", shell),
+                         "in_flight=16 timeout=1s retry=1s delay=1h\n")
+
+
+@member.default_only
+class Outage(ClusterTest):
+    count = 2
+
+    def test_a_shell_hears_that_there_is_no_majority(self):
+        self.let_lead(self.members[0])
+        self.shell("mkdir mnt/log/readers/r; echo delay=1s > mnt/log/readers/r/delivery")
+        texts = ("retention", "bytes=1GiB"), ("retention", "age=1h"), ("readers/r/delivery", "in_flight=2")
+        writers = [self.spawn(["bash", "-c", f"exec 5> mnt/log/{name}; echo open; read go; echo {text} >&5"],
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+                   for name, text in texts]
+        self.assertEqual([writer.stdout.readline() for writer in writers], [b"open\n"] * 3)
+        self.members[1].kill()
+        for writer in writers:
+            writer.stdin.close()
+            writer.stdout.close()
+        self.assertEqual([writer.wait(60) for writer in writers], [1] * 3)
+        self.members[0].kill()
 
 
 if __name__ == "__main__":
