@@ -11,9 +11,9 @@
 struct agendas_change agendas_swap(struct agendas_change change)
 {
 	static_assert(sizeof change == CONTROL_AGENDA_SIZE, "no gaps");
-	return (struct agendas_change){htole32(change.reader),  htole32(change.log),   htole32(change.waiting),
-	                               htole32(change.failing), htole64(change.woken), htole64(change.offset),
-	                               htole64(change.position)};
+	return (struct agendas_change){htole32(change.reader),   htole32(change.log),    htole32(change.waiting),
+	                               htole32(change.failing),  htole64(change.woken),  htole64(change.offset),
+	                               htole64(change.position), htole64(change.put_off)};
 }
 
 /* ---- Rows ---- */
@@ -45,6 +45,7 @@ void agendas_show(const struct catalog *table, struct readers_row *row)
 	const struct catalog_row *const agenda = agendas_find(table, row);
 	row->agenda_waiting = agenda != NULL ? agenda->agenda.waiting : 0;
 	row->agenda_failing = agenda != NULL ? agenda->agenda.failing : 0;
+	row->reader.put_off = agenda != NULL ? agenda->agenda.put_off : 0;
 	readers_show(row);
 }
 
@@ -145,7 +146,7 @@ static int apply_change(struct catalog *table, const struct agendas_change *chan
 	catalog_trim(agenda, change->offset, change->position);
 	agenda->trimmed_offset = agenda->log.first_offset;
 	agenda->agenda = (struct agenda_state){change->reader, change->waiting, change->failing,
-	                                       MIN(change->woken, agenda->log.next_offset)};
+	                                       MIN(change->woken, agenda->log.next_offset), (uint32_t)change->put_off};
 	agendas_show(table, row);
 	return 0;
 }

@@ -16,6 +16,7 @@ struct agenda_state {
 	uint32_t waiting; /* open jobs that have failed or were put off */
 	uint32_t failing; /* those of them with a failed attempt */
 	uint64_t woken;   /* failures whose slips lie below this offset are due */
+	uint32_t put_off; /* waiting jobs whose cause is a due time or `release TIME` */
 };
 
 /* A row of CONTROL_AGENDAS. */
@@ -25,6 +26,7 @@ struct agendas_change {
 	uint32_t waiting, failing;
 	uint64_t woken;
 	uint64_t offset, position; /* of its first slip from now on */
+	uint64_t put_off;
 };
 /* Turns a row into its bytes, and these back into it. */
 struct agendas_change agendas_swap(struct agendas_change change);

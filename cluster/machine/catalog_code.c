@@ -53,6 +53,7 @@ struct kept_row {
 struct agenda_row {
 	uint32_t reader, waiting, failing;
 	uint64_t woken;
+	uint32_t put_off;
 } __attribute__((packed));
 
 struct reader_row {
@@ -85,7 +86,8 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 	const uint16_t flags = (uint16_t)(service_log_flags(log) | hidden | (log->cap != 0 ? CAP_FLAG : 0) |
 	                                  (log->configs != NULL ? CONFIGS_FLAG : 0) | (log->has_due ? DUE_FLAG : 0));
 	const struct agenda_row agenda = {htole32(from->agenda.reader), htole32(from->agenda.waiting),
-	                                  htole32(from->agenda.failing), htole64(from->agenda.woken)};
+	                                  htole32(from->agenda.failing), htole64(from->agenda.woken),
+	                                  htole32(from->agenda.put_off)};
 	const uint64_t cap = htole64(log->cap);
 	const struct kept_row kept = {htole32(from->kept.owner), htole64(from->kept.start), htole64(from->kept.turn),
 	                              htole64(from->kept.forgotten)};
@@ -233,7 +235,7 @@ static bool take_hidden(struct input *input, unsigned flags, struct catalog_row 
 		return false;
 	to->kept = (struct kept){le32toh(kept.owner), le64toh(kept.start), le64toh(kept.turn), le64toh(kept.forgotten)};
 	to->agenda = (struct agenda_state){le32toh(agenda.reader), le32toh(agenda.waiting), le32toh(agenda.failing),
-	                                   le64toh(agenda.woken)};
+	                                   le64toh(agenda.woken), le32toh(agenda.put_off)};
 	return true;
 }
 

@@ -75,7 +75,7 @@ static inline bool control_is_extended(const struct control *control)
 #define CONTROL_DELIVERY_SIZE_MAX (4u + DELIVERY_CODE_SIZE_MAX) /* bytes that follow its numbers */
 #define CONTROL_PASS_SIZE 16u                                   /* likewise */
 #define CONTROL_COMMIT_SIZE 24u
-#define CONTROL_AGENDA_SIZE 40U
+#define CONTROL_AGENDA_SIZE 48U
 #define CONTROL_SIZE 32u /* bytes of a command, but for what follows its numbers */
 #define CONTROL_SIZE_MAX (CONTROL_SIZE + SERVICE_KEY_SIZE - 1 + SERVICE_VALUE_SIZE_MAX) /* a name and its rows take no more than a value */
 

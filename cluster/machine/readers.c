@@ -155,6 +155,7 @@ int readers_add(struct catalog *catalog, const struct readers_row *row)
 	copy->failed = NULL;
 	copy->reader.metadata = NULL;
 	copy->reader.handled = copy->failed_count = copy->failed_capacity = 0;
+	copy->reader.put_off = 0;
 	readers_show(copy);
 	readers->rows = readers->slots + SERVICE_READER_SLOTS;
 	const uint32_t i = search(readers, row->reader.log, row->reader.name, false);

@@ -16,7 +16,7 @@ bool crews_has_schedule(const struct catalog *table, const struct readers_row *r
 	if (row->reader.waiting == 0 || (row->holder != 0 && row->holder != READERS_WORKERS))
 		return false; /* a holder ignores due times */
 	const struct catalog_row *log = catalog_row(table, row->reader.log);
-	return row->reader.waiting > row->reader.failing || (log != NULL && log->log.has_due);
+	return row->reader.put_off > 0 || (log != NULL && log->log.has_due);
 }
 
 static int64_t ms_since(struct cluster *cluster, uint64_t time_ns)

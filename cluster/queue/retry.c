@@ -49,10 +49,15 @@ static int64_t readers_pause_ms(const struct retry_rule *rule, const struct job 
 	return to_ms(pause_ns + (rule->first_ns != 0 ? jitter_ns(job, pause_ns) : 0));
 }
 
+static bool is_put_off(const struct job *job)
+{
+	return job->cause == SERVICE_CAUSE_RELEASE || job->cause == SERVICE_CAUSE_DUE ||
+	       job->cause == SERVICE_CAUSE_DUE_AT;
+}
+
 static enum job_set set_of(const struct retry_rule *rule, const struct job *job)
 {
-	const bool failed = has_readers_pause(job) || job->cause == SERVICE_CAUSE_RETRY;
-	if (!failed && job->cause != JOB_RETURNED)
+	if (is_put_off(job))
 		return job->failures == 0 ? JOBS_FRESH : JOBS_AGAIN;
 	const bool lets_pass = rule->first_ns != 0 || job->cause == SERVICE_CAUSE_RETRY ||
 	                       (job->cause == SERVICE_CAUSE_FAIL && rule->attempts != 0);
@@ -74,9 +79,9 @@ unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms)
 		sets = (sets & JOBS(HOLDING)) | JOBS(SPENT);
 		*due_ms = INT64_MAX;
 	}
-	return (job->in_hand ? 0 : sets) | (listed ? JOBS(LISTED) : 0) | (job->failures > 0 ? JOBS(FAILED) : 0) |
-	       (job->has_slip ? JOBS(SLIPPED) : 0) | (stale || (listed && !job->saved) ? JOBS(UNSAVED) : 0) |
-	       (stale ? JOBS(STALE) : 0);
+	return (job->in_hand ? 0 : sets) | (listed ? JOBS(LISTED) : 0) | (is_put_off(job) ? JOBS(PUT_OFF) : 0) |
+	       (job->failures > 0 ? JOBS(FAILED) : 0) | (job->has_slip ? JOBS(SLIPPED) : 0) |
+	       (stale || (listed && !job->saved) ? JOBS(UNSAVED) : 0) | (stale ? JOBS(STALE) : 0);
 }
 
 void retry_follow(struct queue *queue, const struct readers_row *row)

@@ -230,12 +230,13 @@ static bool make_change(struct queue *queue, struct agendas_change *change)
 	struct agenda *agenda = &queue->agenda;
 	if (row == NULL || !agenda->loaded)
 		return false;
-	const struct agendas_change before = {queue->reader,        row->log.id,       row->agenda.waiting,
-	                                      row->agenda.failing,  row->agenda.woken, row->log.first_offset,
-	                                      row->log.stream_begin};
+	const struct agendas_change before = {queue->reader,         row->log.id,        row->agenda.waiting,
+	                                      row->agenda.failing,   row->agenda.woken,  row->log.first_offset,
+	                                      row->log.stream_begin, row->agenda.put_off};
 	*change = before;
 	change->waiting = timetable_count(&agenda->jobs, JOBS_LISTED);
 	change->failing = timetable_count(&agenda->jobs, JOBS_FAILED);
+	change->put_off = timetable_count(&agenda->jobs, JOBS_PUT_OFF);
 	agenda->woken = agenda->woken > before.woken ? agenda->woken : 0;
 	change->woken = MAX(before.woken, agenda->woken);
 	plan_trim(queue, &row->log, change);

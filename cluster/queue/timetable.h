@@ -31,6 +31,7 @@ enum job_set {
 	JOBS_SPENT,   /* it is to be set aside; until then it may be holding, and is never due */
 	JOBS_LISTED,  /* it has failed or was put off */
 	JOBS_FAILED,
+	JOBS_PUT_OFF, /* by a due time or `release TIME` */
 	JOBS_SLIPPED, /* has_slip */
 	JOBS_UNSAVED, /* it needs a new slip, */
 	JOBS_STALE,   /* because its slip is to be trimmed */

@@ -78,5 +78,5 @@ bool service_reader_needs_takes(struct service *service, uint32_t id)
 	if (service_reader(service, id, &reader) != 0 || service_log(service, reader.log, &log) != 0)
 		return false;
 	return (service_delivery_settings(&reader.delivery) & ~(unsigned)SERVICE_DELIVERY_TIMEOUT) != 0 ||
-	       log.has_due || reader.waiting > reader.failing;
+	       log.has_due || reader.put_off > 0;
 }

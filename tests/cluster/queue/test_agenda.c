@@ -118,6 +118,17 @@ static void release_with_a_time_costs_no_attempt_and_holds_nothing_back(void **s
 	jobs_expect_after(jobs_ask(1), 20000, 0, 1);
 }
 
+static void a_job_that_has_failed_and_is_then_put_off_counts_as_both(void **state)
+{
+	found(1, 1);
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry"), 0);
+	assert_false(service_reader_needs_takes(many_service(0), jobs_reader));
+	assert_int_equal(jobs_say(0, jobs_take(0, 0, 2), "release 1h"), 0);
+	restart();
+	assert_true(jobs_seen(0).waiting == 1 && jobs_seen(0).failing == 1 && jobs_seen(0).put_off == 1);
+	assert_true(service_reader_needs_takes(many_service(0), jobs_reader));
+}
+
 static void release_with_a_time_says_when_only_the_leader_remembers_it(void **state)
 {
 	jobs_found(3, 1);
@@ -428,6 +439,7 @@ int main(void)
 		several_test(times_attempts_and_reasons_survive_elections),
 		several_test(a_failed_mark_keeps_its_time_and_becomes_a_slip_after_the_raise),
 		several_test(release_with_a_time_costs_no_attempt_and_holds_nothing_back),
+		several_test(a_job_that_has_failed_and_is_then_put_off_counts_as_both),
 		several_test(release_with_a_time_says_when_only_the_leader_remembers_it),
 		several_test(a_repeated_release_never_shortens_a_wait),
 		several_test(due_jobs_go_out_by_their_times_and_hold_nothing_back),
