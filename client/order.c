@@ -230,6 +230,8 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	order->forward = moves && service_moves_forward(service, command);
 	request.with_marks = request.with_pauses = command->kind == SERVICE_FIND_READERS && command->marks != NULL;
 	request.backup_level = request.with_marks ? SERVICE_LEVEL_MAX : 0;
+	request.marks_reader = request.with_marks ? command->marks_reader : 0;
+	request.marks_from = request.with_marks ? command->marks_from : 0;
 	request.with_activity = command->kind == SERVICE_FIND_READERS && command->survey;
 	request.exist_ok = request.long_names = true;
 	if (command->kind == SERVICE_REDRIVE)

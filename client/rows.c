@@ -56,6 +56,7 @@ static int take_marks(struct service_command *command, const Clog__V1__CommandRe
 	    (response->n_pauses != 0 && response->n_pauses != response->n_marks / 4))
 		return -EPROTO;
 	command->mark_count = response->n_marks / 4;
+	command->more_marks = response->more_marks && command->mark_count > 0;
 	for (size_t i = 0; i < command->mark_count; i++) {
 		const uint64_t *from = &response->marks[4 * i];
 		if ((from[0] | from[2] | from[3]) > UINT32_MAX)

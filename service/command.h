@@ -211,8 +211,11 @@ struct service_command {
 		};
 		struct {
 			/* FIND_READERS: NULL, or the caller's room for SERVICE_ALL_MARKS_MAX. It gets the marks of the
-			 * log's readers as of the same entry as their places, each reader's together and by offset. */
+			 * log's readers as of the same entry as their places: by the reader's slot, then by offset. */
 			struct service_reader_mark *marks;
+			/* Where that page begins: at this reader's slot, and there at this offset. 0 at first. */
+			uint32_t marks_reader;
+			uint64_t marks_from;
 			bool survey; /* it also gathers their activity (activity.h) */
 			/* With marks, at a client: NULL, or room for SERVICE_CONFIGS_SIZE. It gets the log's. */
 			char *configs;
@@ -242,6 +245,9 @@ struct service_command {
 		uint64_t old_member;    /* with -EPROTONOSUPPORT: it runs an older version, or cannot be asked */
 	};
 	size_t mark_count; /* FIND_READERS */
+	bool more_marks;   /* likewise: the page is full, so ask again from the end of its last mark */
+	/* Likewise, at a member: a backup below SERVICE_AGENDA_LEVEL has no room for the readers' marks or slips. */
+	bool needs_agendas;
 	unsigned lifted;   /* RETAIN, DELIVERY: the bits of the settings that went back to their defaults */
 	/* Private to the service. */
 	service_command_cb cb;

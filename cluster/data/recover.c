@@ -120,7 +120,7 @@ static void look_at_logs(struct cluster_remains *remains, const struct catalog *
 	remains->log_count = table->count - table->companions;
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct service_log *const log = &table->rows[i]->log;
-		remains->records += log->next_offset - log->first_offset;
+		remains->records += table->rows[i]->agenda.reader != 0 ? 0 : log->next_offset - log->first_offset;
 		remains->has_keys = remains->has_keys || log->compact;
 		if (log->time_ns > remains->time_ns && !table->rows[i]->is_companion)
 			remains->time_ns = log->time_ns;
@@ -228,10 +228,11 @@ int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error 
 	if (rc != 0)
 		return rc;
 	remains->damaged_packs = findings.packs;
-	remains->lacking = 0;
+	remains->lacking = remains->lacking_agendas = 0;
 	for (uint32_t i = 0; i < table->count; i++) {
 		const struct catalog_row *const row = table->rows[i], *const companion = kept_companion(table, row);
 		const bool lacks_kept = companion != NULL && lacks_records(recovery->log, &companion->log);
+		remains->lacking_agendas += row->agenda.reader != 0 && lacks_records(recovery->log, &row->log);
 		if (row->is_companion || (!lacks_kept && !lacks_records(recovery->log, &row->log)) ||
 		    remains->lacking++ > 0)
 			continue;

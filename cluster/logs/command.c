@@ -3,6 +3,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "cluster/logs/paging.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -126,7 +127,7 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 	const bool finds = command->kind == SERVICE_FIND_LOG;
 	const bool ends = command->kind == SERVICE_END || command->kind == SERVICE_FIND_READERS;
 	if (command->kind == SERVICE_FIND_READERS && command->marks != NULL)
-		command->mark_count = marks_list(&table->readers, command->log, command->marks);
+		paging_answer(table, command);
 	take_verdict(cluster, command);
 	if (command->kind == SERVICE_REDRIVE && command->status == 0)
 		redrive_finish(cluster, command);

@@ -80,15 +80,6 @@ size_t marks_list_from(const struct readers_row *row, uint64_t offset, struct se
 	return count;
 }
 
-size_t marks_list(const struct readers *readers, uint32_t log, struct service_reader_mark *marks)
-{
-	const struct readers_row *row;
-	size_t count = 0;
-	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++)
-		count += marks_list_from(row, 0, marks + count, SERVICE_ALL_MARKS_MAX - count);
-	return count;
-}
-
 /* ---- Limits ---- */
 
 /* How many of a reader's marks count towards SERVICE_MARKS_MAX. */

@@ -63,8 +63,6 @@ bool marks_admit(const struct catalog *catalog, const struct readers_row *row, s
 /* Lists at most `max` of a reader's marks in order, from the offset on; a range that covers the offset is cut there.
  * Returns how many. The next page begins at the end of the last mark. */
 size_t marks_list_from(const struct readers_row *row, uint64_t offset, struct service_reader_mark *marks, size_t max);
-/* Lists the first SERVICE_ALL_MARKS_MAX marks of a log's readers, which are all below SERVICE_AGENDA_LEVEL. */
-size_t marks_list(const struct readers *readers, uint32_t log, struct service_reader_mark *marks);
 
 /* Chooses the limits of a level. Needed whenever the table's level changes; the marks must fit these limits. */
 void marks_set_level(struct readers *readers, uint32_t level);

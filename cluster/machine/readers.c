@@ -115,6 +115,7 @@ void readers_show(struct readers_row *row)
 {
 	row->reader.failing = MAX(row->failed_count, row->agenda_failing);
 	row->reader.waiting = MAX(row->reader.failing, row->agenda_waiting);
+	row->reader.has_agenda = row->agenda != 0;
 }
 
 bool readers_log_reaches(const struct catalog *catalog, uint32_t log, uint64_t offset)

@@ -109,11 +109,12 @@ static int write_chunk(int handle, const struct backup_chunk *chunk, uint64_t po
 	return rc == 0 ? disk->write(disk, handle, chunk->data, chunk->size, position + sizeof head) : rc;
 }
 
-/* The second chunk may be NULL. */
+/* Writes the slips, then these chunks. The second may be NULL. */
 static int write_state(const struct backup *backup, const struct backup_chunk *first, const struct backup_chunk *second,
                        struct clog_error *err)
 {
 	struct log_disk *const disk = log_disk_posix();
+	const struct buffer *const slips = &backup->state.slips.chunks;
 	char path[PATH_MAX], fresh[PATH_MAX];
 	int rc = log_disk_path(path, backup->path, BACKUP_STATE, err);
 	if (rc == 0)
@@ -122,9 +123,11 @@ static int write_state(const struct backup *backup, const struct backup_chunk *f
 		return rc;
 	rc = disk->remove(disk, fresh);
 	const int handle = rc == 0 || rc == -ENOENT ? disk->open(disk, fresh, O_RDWR | O_CREAT | O_EXCL) : rc;
-	rc = handle < 0 ? handle : write_chunk(handle, first, 0);
+	rc = handle < 0 ? handle : slips->size > 0 ? disk->write(disk, handle, slips->data, slips->size, 0) : 0;
+	if (rc == 0)
+		rc = write_chunk(handle, first, slips->size);
 	if (rc == 0 && second != NULL)
-		rc = write_chunk(handle, second, sizeof(struct backup_head) + first->size);
+		rc = write_chunk(handle, second, slips->size + sizeof(struct backup_head) + first->size);
 	if (rc == 0)
 		rc = disk->sync(disk, handle);
 	if (handle >= 0)
@@ -150,6 +153,7 @@ static int encode_state(struct backup_state *state, const struct cluster_saved *
 	const int rc = backup_state_encode(state, saved);
 	*chunk = (struct backup_chunk){chunk->kind, state->term,   state->data,
 	                               state->size, state->level, state->attributes};
+	backup_chunk_count_slips(chunk, state->slips.count);
 	return rc == 0 ? 0 : clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
 }
 
@@ -165,8 +169,11 @@ int backup_begin(struct backup *backup, const struct cluster_saved *saved, struc
 static int put_end(struct backup *backup, struct clog_error *err)
 {
 	struct backup_chunk end = {.kind = BACKUP_END}, origins = {.data = backup->chunk};
+	const struct buffer *const slips = &backup->state.slips.chunks;
 	const bool fragments = backup_origins_encode(&backup->state, &origins);
 	int rc = encode_state(&backup->state, NULL, &end, err);
+	if (rc == 0 && slips->size > 0 && backup->streams)
+		rc = output_write(slips->data, slips->size, err) == 0 ? 0 : -EIO;
 	if (rc == 0 && fragments && backup->streams)
 		rc = put(&origins, err);
 	if (rc != 0 || backup->streams)

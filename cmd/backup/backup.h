@@ -6,6 +6,7 @@
 #ifndef CLOG_CMD_BACKUP_BACKUP_H
 #define CLOG_CMD_BACKUP_BACKUP_H
 
+#include "base/buffer/buffer.h"
 #include "cmd/backup/fill.h"
 #include "service/readers/queue.h"
 
@@ -16,6 +17,30 @@ struct cluster_saved;
 #define BACKUP_LOG "log"     /* in the folder: the records, as packs */
 #define BACKUP_STATE "state" /* everything else */
 #define BACKUP_LOCK "backup.lock"
+
+/* ---- Slips ---- */
+
+/* Those of a cluster, and as many of readers that only the folder still has. */
+#define BACKUP_SLIPS_MAX (2 * (uint64_t)SERVICE_WAITING_MAX)
+
+/* Why jobs wait, and until when (service/readers/slip.h). All zeros is empty. These calls set no sentence. */
+struct backup_slips {
+	struct buffer chunks; /* as they are written */
+	uint64_t count;
+};
+
+/* Adds the rows of an answer to SERVICE_FIND_WAITING. A reader's answers must follow each other by offset. -EBADMSG for
+ * a row that no slip can have, -EOVERFLOW past BACKUP_SLIPS_MAX, -ENOMEM. */
+int backup_slips_add(struct backup_slips *slips, uint32_t reader, const struct service_failing *rows, size_t count);
+/* Adds the slips that some readers have in another set. readers has their ids, by slot. Fails likewise. */
+int backup_slips_keep(struct backup_slips *slips, const struct backup_slips *from,
+                      const uint32_t readers[SERVICE_READER_SLOTS]);
+/* Takes a slip, which is borrowed for the call. An error ends the pass. */
+typedef int (*backup_slip_cb)(void *arg, uint32_t reader, const struct service_slip *slip);
+/* Gives all slips in the order in which they were added. Returns cb's error, or -ENOMEM. */
+int backup_slips_each(const struct backup_slips *slips, backup_slip_cb cb, void *arg);
+/* Frees them, and leaves an empty set. */
+void backup_slips_finish(struct backup_slips *slips);
 
 /* ---- The state ---- */
 
@@ -42,6 +67,7 @@ struct backup_state {
 	size_t reader_count;
 	const struct service_reader_mark *marks; /* theirs; likewise */
 	size_t mark_count;
+	struct backup_slips slips; /* theirs, too; of a stream, known only once it is read */
 	unsigned level;      /* that data needs (cluster_saved) */
 	bool attributes;     /* some record has attributes, or had before a trim */
 	bool compresses;     /* the cluster does, and so the backup and its restore */

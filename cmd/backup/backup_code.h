@@ -7,9 +7,9 @@
 
 #include <stdio.h>
 
-#define BACKUP_CHUNK_SIZE_MAX CLUSTER_SAVED_SIZE_MAX /* bytes after the head */
+#define BACKUP_CHUNK_SIZE_MAX (CLUSTER_SAVED_SIZE_MAX + sizeof(uint64_t)) /* bytes after the head */
 
-enum backup_kind { BACKUP_PLAN = 1, BACKUP_RECORDS, BACKUP_END, BACKUP_ORIGINS };
+enum backup_kind { BACKUP_PLAN = 1, BACKUP_RECORDS, BACKUP_END, BACKUP_ORIGINS, BACKUP_SLIPS };
 
 /* The head of a chunk, as it is written: little-endian. */
 struct backup_head {
@@ -27,7 +27,9 @@ struct backup_chunk {
 	size_t size;
 	unsigned level; /* of a state that is written: its data's */
 	bool attributes; /* one of its records has attributes; of a state: one of the backup's */
-	bool compressed; /* records that are written: backup_chunk_compress has made the data */
+	bool compressed; /* records or slips that are written: backup_chunk_compress has made the data */
+	uint64_t reader;     /* of slips: its id */
+	uint64_t slip_count; /* of a state: how many slips the backup has. Unless it is 0, it is stored behind the data */
 };
 
 uint32_t backup_checksum(const void *data, size_t size);
@@ -35,9 +37,11 @@ uint32_t backup_checksum(const void *data, size_t size);
 int backup_fail(const char *path, int rc, struct clog_error *err);
 
 struct backup_head backup_head_of(const struct backup_chunk *chunk);
-/* Compresses a chunk of records, if that makes it smaller. Its data then lies behind the plain bytes, where
+/* Compresses a chunk of records or slips, if that makes it smaller. Its data then lies behind the plain bytes, where
  * there must be room for as many again. */
 void backup_chunk_compress(struct backup_chunk *chunk);
+/* Gives a state that is to be written its count of slips, if there are any. Its data must have room for that. */
+void backup_chunk_count_slips(struct backup_chunk *chunk, uint64_t count);
 /* Reads the next chunk into chunk->data, checked and plain. -EBADMSG also at the file's end, -EPROTONOSUPPORT, -ENOMEM,
  * or the file's error. */
 int backup_chunk_read(struct backup_chunk *chunk, FILE *file);
@@ -46,6 +50,9 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file);
 size_t backup_record_encode(const struct fill_record *item, const struct fill_record *before, unsigned char *data);
 /* Decodes the record at *at over the one before it, and moves *at past it; crc32c is not set. -EBADMSG. */
 int backup_record_decode(struct fill_record *item, const struct backup_chunk *chunk, size_t *at);
+
+/* Adds the slips of a plain chunk, whose data has room for as many bytes again. Fails as backup_slips_add. */
+int backup_slips_take(struct backup_slips *slips, const struct backup_chunk *plain);
 
 /* Makes an empty one, to be finished also after -ENOMEM. */
 int backup_state_init(struct backup_state *state);

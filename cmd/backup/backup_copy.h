@@ -1,5 +1,6 @@
-/* One run of clog backup. backup_list.c asks what the cluster has, backup_match.c lines the backup up with that, and
- * backup_gap.c copies the records around whatever is missing. backup_kept.c follows the passes of compacted logs.
+/* One run of clog backup. backup_list.c and backup_jobs.c ask what the cluster has, backup_match.c lines the backup up
+ * with that, and backup_gap.c copies the records around whatever is missing. backup_kept.c follows the passes of
+ * compacted logs.
  *
  * Trouble with one log is reported, and the run goes on. Calls return CLOG_OK, or CLOG_FAILED with a sentence if it
  * cannot. */
@@ -51,8 +52,8 @@ struct copy {
 	size_t metadata_size;
 	char configs[2 * SERVICE_ALL_CONFIGS_SIZE]; /* of the sources, which may change while they are listed */
 	size_t configs_size;
-	struct service_reader_mark
-		marks[2 * SERVICE_ALL_MARKS_MAX]; /* behind those that are kept, an answer has room */
+	struct buffer marks; /* of those, as struct service_reader_mark */
+	struct backup_slips earlier_slips; /* that the folder had */
 };
 
 /* What is done for a slot, with the cluster's log and the backup's there. Either may be vacant. */
@@ -71,6 +72,12 @@ int backup_list(struct copy *copy);
 int backup_list_ends(struct copy *copy);
 /* Brings one source up to date. Also the negative status of a command. */
 int backup_list_again(struct copy *copy, struct source *source);
+
+/* ---- backup_jobs.c ---- */
+
+/* Takes the marks of an answer to SERVICE_FIND_READERS, fetches the further pages, and then the slips. Its readers must
+ * be the state's last ones, from the index `first` on. Returns 0, or the status of a command. */
+int backup_jobs_list(struct copy *copy, struct service_command *command, size_t first);
 
 /* ---- backup_match.c ---- */
 

@@ -10,8 +10,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define PROBES_MAX 32u          /* records that are tried at once behind a damaged one */
-#define FAILURES_MAX 6u         /* one after the other, each of which takes a client 10 s at most */
+#define PROBES_MAX 32u /* records that are tried at once behind a damaged one */
 
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item)
 {
@@ -84,8 +83,7 @@ static int copy_singly(struct backup_fetch *fetch, uint32_t id, uint64_t next, u
 	return rc;
 }
 
-/* Whether it may be better next time: another member leads, say. */
-static bool passes(int status)
+bool backup_fetch_passes(int status)
 {
 	return status == -EHOSTUNREACH || status == -ESHUTDOWN || status == -EAGAIN || service_unknown(status);
 }
@@ -107,7 +105,7 @@ int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *l
 		failures = ranges.offset == before ? failures : 0;
 		if (rc == -EINVAL && ranges.log == SERVICE_DEFAULT_LOG)
 			return copy_singly(fetch, log->id, ranges.offset, ranges.end);
-		if (rc == -EIO ? ranges.size == 1 : !passes(rc) || ++failures == FAILURES_MAX)
+		if (rc == -EIO ? ranges.size == 1 : !backup_fetch_passes(rc) || ++failures == BACKUP_FAILURES_MAX)
 			return rc;
 		ranges.size = rc == -EIO ? 1 : ranges.size;
 	}
@@ -163,7 +161,7 @@ static int read_kept(struct remote *remote, struct remote_question *question, ui
 			.read = {.kind = SERVICE_RANGE, .log = log, .offset = offset, .size = size, .kept = true}};
 		remote_begin(remote, question);
 		const int rc = remote_await(remote, question);
-		if (!passes(rc) || ++failures == FAILURES_MAX)
+		if (!backup_fetch_passes(rc) || ++failures == BACKUP_FAILURES_MAX)
 			return rc;
 	}
 }

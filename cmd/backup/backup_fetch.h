@@ -6,6 +6,8 @@
 
 struct remote;
 
+#define BACKUP_FAILURES_MAX 6U /* one after the other, each of which takes a client 10 s at most */
+
 struct backup_fetch {
 	struct remote *remote;
 	struct backup backup;
@@ -14,6 +16,8 @@ struct backup_fetch {
 	uint64_t count;      /* records that were copied */
 };
 
+/* Whether a call with this status may succeed next time: under another leader, say. */
+bool backup_fetch_passes(int status);
 /* Compares a record of the backup with that of its origin: 0, -EEXIST when that is another one, or the status of the
  * read. */
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item);

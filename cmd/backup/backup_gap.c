@@ -308,6 +308,8 @@ int backup_gap_copy(struct copy *copy, struct source *source, struct service_log
 {
 	const uint64_t end = copy->fetch.last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
 	int rc;
+	if (source->log.name[0] != '\0') /* its listing is no older than the records to come */
+		kept->has_due = kept->has_due || source->log.has_due;
 	do {
 		const struct log_span limit = {.log = kept->id,
 		                               .next_offset = source->log.next_offset,

@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/param.h>
 
 #define ANY_LOG "any-log-at-all.clog-backup" /* a name that only rules for all logs cover */
 
@@ -145,14 +144,13 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 	char configs[SERVICE_CONFIGS_SIZE] = "";
 	struct service_command command = {.kind = SERVICE_FIND_READERS,
 	                                  .log = source->log.id,
-	                                  .marks = copy->marks + state->mark_count,
+	                                  .marks = service_shared_rows()->marks,
 	                                  .configs = configs};
+	const size_t first = state->reader_count;
 	struct service_reader reader = {0};
 	char what[2 * SERVICE_LOG_NAME_SIZE];
 	int rc = source->log.name[0] == '\0' ? -EIDRM : remote_command(remote, &command);
 	source->has_readers = rc == 0;
-	if (rc == 0)
-		state->mark_count = MIN(state->mark_count + command.mark_count, SERVICE_ALL_MARKS_MAX);
 	if (rc == 0 && configs[0] != '\0')
 		rc = add_configs(copy, source, configs);
 	while (rc == 0 && service_reader_next(remote->service, command.log, reader.name, &reader)) {
@@ -161,6 +159,8 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 		else
 			add_reader(copy, reader);
 	}
+	if (rc == 0)
+		rc = backup_jobs_list(copy, &command, first);
 	if (rc == 0 || rc == -EIDRM || rc == -EUCLEAN)
 		return CLOG_OK;
 	snprintf(what, sizeof what, "the readers of %s cannot be listed", source->log.name);
@@ -172,35 +172,42 @@ static int keep_readers(void *arg, const struct cluster_saved *saved)
 {
 	struct copy *const copy = arg;
 	struct backup_state *const state = &copy->fetch.backup.state;
-	enum { VACANT, LISTED, KEPT } slots[SERVICE_READER_SLOTS] = {VACANT};
+	bool listed[SERVICE_READER_SLOTS] = {false};
+	uint32_t kept[SERVICE_READER_SLOTS] = {0};
+	int rc = 0;
 	for (size_t i = 0; i < state->reader_count; i++)
-		slots[copy->readers[i].id % SERVICE_READER_SLOTS] = LISTED;
+		listed[copy->readers[i].id % SERVICE_READER_SLOTS] = true;
 	for (size_t i = 0; i < saved->reader_count && state->reader_count < SERVICE_READERS_MAX; i++) {
 		const struct service_reader *const reader = &saved->readers[i];
 		if (copy->sources[reader->log % SERVICE_LOG_SLOTS].has_readers ||
-		    slots[reader->id % SERVICE_READER_SLOTS] != VACANT)
+		    listed[reader->id % SERVICE_READER_SLOTS])
 			continue;
-		slots[reader->id % SERVICE_READER_SLOTS] = KEPT;
+		kept[reader->id % SERVICE_READER_SLOTS] = reader->id;
 		add_reader(copy, *reader);
 	}
-	for (size_t i = 0; i < saved->mark_count; i++)
-		if (slots[saved->marks[i].reader % SERVICE_READER_SLOTS] == KEPT)
-			copy->marks[state->mark_count++] = saved->marks[i];
-	return 0;
+	for (size_t i = 0; rc == 0 && i < saved->mark_count; i++)
+		if (kept[saved->marks[i].reader % SERVICE_READER_SLOTS] != 0)
+			rc = buffer_add(&copy->marks, &saved->marks[i], sizeof saved->marks[i]);
+	return rc == 0 ? backup_slips_keep(&state->slips, &copy->earlier_slips, kept) : rc;
 }
 
 int backup_list(struct copy *copy)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
 	state->readers = copy->readers;
-	state->marks = copy->marks;
+	copy->earlier_slips = state->slips;
+	state->slips = (struct backup_slips){0};
 	if (state->size == 0 && !backup_wants(copy, SERVICE_DEFAULT_LOG_NAME)) /* every cluster has it */
 		*state->logs = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME};
 	if (list_logs(copy) != CLOG_OK || check_rights(copy) != CLOG_OK || backup_each(copy, list_readers) != CLOG_OK)
 		return CLOG_FAILED;
-	if (state->size > 0 && cluster_saved_decode(state->data, state->size, keep_readers, copy) != 0) {
-		clog_error_set(copy->fetch.err, -ENOMEM, "no memory");
+	const int rc = state->size > 0 ? cluster_saved_decode(state->data, state->size, keep_readers, copy) : 0;
+	if (rc != 0) {
+		clog_error_set(copy->fetch.err, rc, "the readers that only %s has cannot be kept: %s",
+		               copy->fetch.backup.path, rc == -EOVERFLOW ? "too many jobs wait" : strerror(-rc));
 		return CLOG_FAILED;
 	}
+	state->marks = copy->marks.data;
+	state->mark_count = copy->marks.size / sizeof *state->marks;
 	return list_logs(copy) == CLOG_OK ? list_logs(copy) : CLOG_FAILED;
 }

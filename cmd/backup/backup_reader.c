@@ -78,13 +78,15 @@ static int run_stream(struct backup_reader *reader, backup_cb cb, void *arg, str
 		rc = seen == NULL || chunk.data == NULL ? -ENOMEM : backup_chunk_read(&chunk, stdin);
 		if (rc == 0 && chunk.kind == BACKUP_ORIGINS)
 			rc = backup_origins_decode(&reader->state, &chunk);
+		if (rc == 0 && chunk.kind == BACKUP_SLIPS)
+			rc = backup_slips_take(&reader->state.slips, &chunk);
 		if (rc != 0)
 			backup_fail(reader->path, rc, err);
 		else if (chunk.kind == BACKUP_RECORDS)
 			rc = give_chunk(&chunk, seen, cb, arg, err);
 		else if (chunk.kind == BACKUP_ORIGINS)
 			reader->state.many = true;
-		else
+		else if (chunk.kind != BACKUP_SLIPS)
 			rc = end_stream(reader, &chunk, seen, err);
 	}
 	free(chunk.data);

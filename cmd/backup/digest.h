@@ -33,7 +33,7 @@ struct digest {
 	uint64_t cluster;        /* its id; 0: not known, of a backup, or a log that is empty or damaged */
 	uint64_t entry;          /* the last one known to be committed */
 	uint64_t damage;         /* stretches and files that fail their checksums, or are missing */
-	uint64_t records;        /* of a folder: all that it keeps, also those not known to be committed */
+	uint64_t records;        /* of a folder: all but slips, also those not known to be committed */
 	FILE *report;
 	struct digest_log *logs; /* by id, with companions (cluster.h): the default one is first */
 	size_t count;

@@ -204,6 +204,8 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 	status = run_into(&copy, argv[optind]);
 	progress_end();
 	backup_close(&copy.fetch.backup);
+	buffer_finish(&copy.marks);
+	backup_slips_finish(&copy.earlier_slips);
 	remote_close(&remote);
 	return status;
 }

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define DOUBTS_MAX 5 /* as many as find_doubts can have */
+#define DOUBTS_MAX 6 /* as many as find_doubts can have */
 #define DOUBT_SIZE 256
 
 /* Why another member may be the better choice. */
@@ -70,6 +70,11 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		         "records are missing from %" PRIu32
 		         " logs, first from %s%s: no member will be left to fetch them from",
 		         remains->lacking, remains->lacks_kept ? "the kept records of " : "", remains->lacking_name);
+	if (remains->lacking_agendas > 0)
+		snprintf(next_doubt(doubts), DOUBT_SIZE,
+		         "times and attempts of waiting jobs are missing for %" PRIu32
+		         " readers: no member will be left to fetch them from, so these jobs may come early",
+		         remains->lacking_agendas);
 	if (remains->damage > 0 && remains->log_count > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the logs are damaged between entries %" PRIu64 " and %" PRIu64

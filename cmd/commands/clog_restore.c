@@ -12,6 +12,7 @@
 #include "cmd/tool/progress.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
+#include "log/crc.h"
 #include "log/log.h"
 #include "service/keys.h"
 
@@ -67,6 +68,8 @@ struct restoring {
 	struct log_tail base;
 	bool attributes; /* a restored record has them */
 	unsigned level;  /* that the settings need; 0: any */
+	uint64_t lost_slips;    /* that found no room */
+	struct clog_error *err; /* while slips are archived */
 };
 
 static int take_level(void *arg, const struct cluster_saved *saved)
@@ -83,12 +86,51 @@ static int take_level(void *arg, const struct cluster_saved *saved)
 	return 0;
 }
 
+/* Like a kept record's copy, a slip has an entry and a time that mean nothing. */
+static int take_slip(void *arg, uint32_t reader, const struct service_slip *slip)
+{
+	struct restoring *const to = arg;
+	unsigned char data[SERVICE_SLIP_SIZE_MAX];
+	struct log_span place;
+	const int rc = cluster_restore_add_slip(to->restore, reader, slip, &place);
+	to->lost_slips += rc == -ENOSPC;
+	if (rc != 0)
+		return rc == -ENOENT || rc == -ENOSPC ? 0 : rc;
+	const uint32_t size = (uint32_t)service_slip_encode(slip, data);
+	const struct fill_record item = {.log = place.log,
+	                                 .position = place.position,
+	                                 .record = {place.offset, 1, 1, 1, size, crc32c(data, size)},
+	                                 .data = data};
+	return fill_archive(&to->fill, &item, to->err);
+}
+
+static int fill_agendas(struct restoring *to, struct clog_error *err)
+{
+	struct clog_error unwritten = {0};
+	to->err = &unwritten;
+	const int rc = backup_slips_each(&to->state->slips, take_slip, to);
+	to->err = NULL;
+	if (rc != 0)
+		return clog_error_set(err, rc, "the waiting jobs cannot be restored: %s",
+		                      unwritten.code != 0 ? unwritten.text : strerror(-rc));
+	progress_erase();
+	if (to->lost_slips > 0)
+		(void)fprintf(stderr,
+		              "clog: %" PRIu64 " waiting jobs lose their times and attempts, and may come early: the "
+		              "backup has more logs or waiting jobs than a cluster has room for. --log restores one log\n",
+		              to->lost_slips);
+	return fill_finish(&to->fill, err);
+}
+
 static int begin(struct restoring *to, const struct log_tail *base, struct clog_error *err)
 {
 	to->begun = true;
 	to->base = *base;
 	const unsigned level = MAX(to->level, to->attributes ? SERVICE_QUEUE_LEVEL : 0);
-	return cluster_restore_begin(to->restore, base, to->state->data, to->state->size, to->many, level, err);
+	int rc = cluster_restore_load(to->restore, to->state->data, to->state->size, to->many, level, err);
+	if (rc == 0 && to->state->slips.count > 0)
+		rc = fill_agendas(to, err);
+	return rc == 0 ? cluster_restore_begin(to->restore, base, err) : rc;
 }
 
 /* A stream of a single log has met a gap: the frames so far give way to a new base at the end. */

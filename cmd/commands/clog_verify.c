@@ -30,8 +30,10 @@ struct source {
 static const char *of(const struct digest_log *log)
 {
 	static char text[sizeof " that compaction has kept of " + SERVICE_LOG_NAME_SIZE];
-	snprintf(text, sizeof text, "%s of %.*s", cluster_is_companion(log->name) ? " that compaction has kept" : "",
-	         (int)strcspn(log->name, "/"), log->name);
+	const char *const hidden = cluster_is_agenda(log->name)      ? " about the waiting jobs"
+	                           : cluster_is_companion(log->name) ? " that compaction has kept"
+	                                                             : "";
+	snprintf(text, sizeof text, "%s of %.*s", hidden, (int)strcspn(log->name, "/"), log->name);
 	return log->id == SERVICE_DEFAULT_LOG ? "" : text;
 }
 
@@ -84,7 +86,7 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}
-	*compared += next - first;
+	*compared += cluster_is_agenda(log->name) ? 0 : next - first;
 	if (whole && left->checksum == right->checksum && left->damaged == right->damaged)
 		return true;
 	if (folders)
@@ -131,7 +133,7 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 		        a->name, b->name, a->digest.cluster, b->digest.cluster);
 		return false;
 	}
-	/* Each backup numbers its copies of kept records in its own way. */
+	/* Each backup numbers its copies of kept records in its own way, and each restore its slips. */
 	const bool companions = a->digest.cluster == b->digest.cluster && a->digest.cluster != 0;
 	for (size_t i = 0, j = 0;;) {
 		const uint64_t one = id_at(&a->digest, &i, companions), two = id_at(&b->digest, &j, companions);
@@ -169,7 +171,7 @@ static uint64_t count_records(const struct digest *digest)
 	if (digest->log != NULL)
 		return digest->records;
 	for (size_t i = 0; i < digest->count; i++)
-		count += digest->logs[i].next - digest->logs[i].first;
+		count += cluster_is_agenda(digest->logs[i].name) ? 0 : digest->logs[i].next - digest->logs[i].first;
 	return count;
 }
 
@@ -198,21 +200,23 @@ static int check_stream(struct source *source, struct clog_error *err)
 
 static int compare_all(struct source *sources, int count, bool any_cluster, struct clog_error *err)
 {
-	bool same = true;
+	bool same = true, compacted = false;
 	if (count == 1 && strcmp(sources->name, "-") == 0)
 		return check_stream(sources, err);
 	for (int i = 0; i < count; i++) {
 		if (digest_open(&sources[i].digest, sources[i].name, report, err) < 0)
 			return CLOG_FAILED;
 		sources[i].records = count_records(&sources[i].digest);
-		for (size_t k = 0; k < sources[i].digest.count; k++)
-			sources[i].logs += !cluster_is_companion(sources[i].digest.logs[k].name);
+		for (size_t k = 0; k < sources[i].digest.count; k++) {
+			const char *const name = sources[i].digest.logs[k].name;
+			sources[i].logs += !cluster_is_companion(name);
+			compacted = compacted || (cluster_is_companion(name) && !cluster_is_agenda(name));
+		}
 		if (tell_damage(&sources[i]))
 			same = false;
 	}
 	if (count == 1 && same)
-		tell_whole(sources->name, sources->records, sources->logs, sources->digest.count > 1,
-		           sources->digest.logs->first);
+		tell_whole(sources->name, sources->records, sources->logs, compacted, sources->digest.logs->first);
 	for (int i = 1; i < count; i++)
 		if (!compare(&sources[0], &sources[i], any_cluster))
 			same = false;

@@ -30,6 +30,7 @@ struct service_reader {
 	uint32_t failing; /* records that have failed and are not done */
 	uint32_t waiting; /* those, and the records that were put off and are not done */
 	uint32_t put_off; /* of these, the ones that wait for a due time or by `release TIME`. Only a member shows it */
+	bool has_agenda;  /* it may have slips (slip.h), which `waiting` can be slow to count */
 	struct service_delivery delivery;
 	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
 	bool of_group; /* a consumer group created it, so it expires */

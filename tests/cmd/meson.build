@@ -24,6 +24,8 @@ test('clog_cert', find_program('/usr/bin/python3'), args: ['-B', files('test_cer
 
 test('backup_files', executable('backup_test', 'backup/backup_test.c', '../log/fixture/folder.c', include_directories: root,
   dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: ['cmd', 'exhaustive', 'slow'], timeout: 300, priority: 1)
+test('backup_slips', executable('backup_slips_test', 'backup/backup_slips_test.c', '../log/fixture/folder.c',
+  include_directories: root, dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: 'cmd')
 
 # The commands of clog, with a log in memory in the place of the servers.
 foreach place : ['commands/histogram', 'tool/numbers', 'tool/target', 'tool/typos']

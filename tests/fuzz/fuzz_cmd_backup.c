@@ -1,4 +1,4 @@
-/* Any bytes as a chunk of a backup, and as the contents of one: records, a state, or origins.
+/* Any bytes as a chunk of a backup, and as the contents of one: records, a state, origins, or slips.
  *
  * The input: the bytes. */
 #include <assert.h>
@@ -26,6 +26,24 @@ static void try_records(const struct backup_chunk *chunk)
 	}
 }
 
+static int count_slip(void *arg, uint32_t reader, const struct service_slip *slip)
+{
+	assert(reader == 1 && slip->reason_size < SERVICE_FAILURE_SIZE);
+	++*(uint64_t *)arg;
+	return 0;
+}
+
+static void try_slips(const struct backup_chunk *chunk)
+{
+	struct backup_slips slips = {0};
+	uint64_t count = 0;
+	int rc = backup_slips_take(&slips, chunk);
+	assert(rc == 0 || rc == -EBADMSG);
+	rc = backup_slips_each(&slips, count_slip, &count);
+	assert(rc == 0 && count == slips.count);
+	backup_slips_finish(&slips);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct backup_state state;
@@ -41,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	assert(rc == 0 || rc == -EBADMSG || rc == -EPROTONOSUPPORT);
 	rc = backup_origins_decode(&state, &(struct backup_chunk){BACKUP_ORIGINS, 0, copy, size});
 	assert(rc == 0 || rc == -EBADMSG);
+	try_slips(&(struct backup_chunk){BACKUP_SLIPS, 0, memcpy(state.data, data, size), size, .reader = 1});
 	FILE *file = fmemopen(copy, size, "r");
 	assert(file != NULL);
 	rc = backup_chunk_read(&chunk, file);

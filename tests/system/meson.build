@@ -107,6 +107,7 @@ timeouts = {
   'backup': 180,
   'backup_logs': 180,
   'backup_gaps': 180,
+  'backup_jobs': 180,
   'backup_kept': 180,
   'backup_settings': 120,
   'key_safety': 120,

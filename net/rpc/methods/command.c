@@ -134,7 +134,7 @@ static void on_answered(struct service_command *asked, void *arg)
 	}
 	const char *loss = NULL;
 	if (command->backup_level != 0)
-		loss = list_backup_loss(call->rpc->service, asked->log, command->backup_level, !command->old_backup);
+		loss = list_backup_loss(call->rpc->service, asked, command->backup_level, !command->old_backup);
 	if (command->backup_level != 0 && asked->status == 0 && loss == NULL)
 		list_warn_of_configs(call, asked->log, command->backup_level);
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
@@ -431,6 +431,8 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 		command->old_backup = !request->with_pauses;
 		command->backup_level = request->backup_level != 0 ? request->backup_level : SERVICE_JOBS_LEVEL;
 		command->command.marks = service_shared_rows()->marks;
+		command->command.marks_reader = request->marks_reader;
+		command->command.marks_from = request->marks_from;
 	}
 	ask(call);
 	return true;

@@ -77,6 +77,7 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->info.handled = reader->handled;
 	row->info.skipped = reader->skipped;
 	row->info.failing = reader->failing;
+	row->info.has_agenda = reader->has_agenda;
 	row->info.waiting = reader->waiting;
 	if (delivery->in_flight == 0 && service_delivery_settings(delivery) == 0)
 		return;
@@ -204,6 +205,7 @@ static int list_marks(const struct service_command *command, Clog__V1__CommandRe
 	response->marks = malloc(5 * command->mark_count * sizeof *response->marks);
 	if (response->marks == NULL)
 		return -ENOMEM;
+	response->more_marks = command->more_marks;
 	response->pauses = response->marks + 4 * command->mark_count;
 	for (const struct service_reader_mark *row = command->marks; row < command->marks + command->mark_count;
 	     row++) {
@@ -218,8 +220,10 @@ static int list_marks(const struct service_command *command, Clog__V1__CommandRe
 	return 0;
 }
 
-const char *list_backup_loss(struct service *service, uint32_t id, unsigned level, bool with_pauses)
+const char *list_backup_loss(struct service *service, const struct service_command *command, unsigned level,
+                             bool with_pauses)
 {
+	const uint32_t id = command->log;
 	struct service_log log;
 	if (service_log(service, id, &log) != 0)
 		return NULL;
@@ -227,6 +231,10 @@ const char *list_backup_loss(struct service *service, uint32_t id, unsigned leve
 		return "the log is compacted, and this client would lose its kept records: upgrade it";
 	if (service_flags_level(SERVICE_OF_LOG, service_log_flags(&log)) > level)
 		return "the log has a newer setting, which this client would lose: upgrade it";
+	if (level < SERVICE_AGENDA_LEVEL && log.has_due)
+		return "the log has due times, and this client's backup would run its jobs early: upgrade it";
+	if (level < SERVICE_AGENDA_LEVEL && command->needs_agendas)
+		return "jobs are waiting, and this client would lose their times, attempts or acknowledgements: upgrade it";
 	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);) {
 		const unsigned needed = MAX(service_flags_level(SERVICE_OF_READER, service_reader_flags(&reader)),
 		                            service_delivery_level(&reader.delivery));

@@ -28,7 +28,8 @@ int list_rows(const struct service_command *command, Clog__V1__CommandResponse *
 bool list_shows(const char *name, bool long_names);
 /* What a client would silently leave out of a backup of the log, as a static sentence; NULL: nothing. The client saves
  * the flags and delivery settings up to `level`. Without `with_pauses` it is 0.3.0 or older. */
-const char *list_backup_loss(struct service *service, uint32_t id, unsigned level, bool with_pauses);
+const char *list_backup_loss(struct service *service, const struct service_command *command, unsigned level,
+                             bool with_pauses);
 /* Warns if such a client's backup lacks the log's configs. A refusal would stop backups that worked with 0.4.0, which
  * accepted these settings without storing them. */
 void list_warn_of_configs(struct call *call, uint32_t id, unsigned level);

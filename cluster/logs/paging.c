@@ -1,0 +1,50 @@
+#include "cluster/logs/paging.h"
+
+#include "cluster/machine/catalog.h"
+
+static bool has_too_many_marks(const struct readers_row *row)
+{
+	return marks_count(row) >= SERVICE_MARKS_MAX;
+}
+
+/* Of all logs, since an older backup has one limit for them. A reader with too many is refused by itself, and so does
+ * not prevent the backup of another log alone. */
+static bool have_too_many_marks(const struct readers *readers)
+{
+	size_t count = 0;
+	for (uint32_t i = 0; i < readers->count; i++)
+		count += has_too_many_marks(readers->rows[i]) ? 0 : marks_count(readers->rows[i]);
+	return count > MARKS_SHARED_MAX;
+}
+
+static bool needs_agendas(const struct catalog *table, uint32_t log)
+{
+	const struct readers *const readers = &table->readers;
+	const struct readers_row *row;
+	bool has_marks = false;
+	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
+		const struct catalog_row *const agenda = agendas_find(table, row);
+		if (has_too_many_marks(row) || (agenda != NULL && agenda->log.first_offset < agenda->log.next_offset))
+			return true;
+		has_marks = has_marks || marks_count(row) > 0;
+	}
+	return has_marks && have_too_many_marks(readers);
+}
+
+/* Slots give an order that holds while readers come and go between the pages. */
+void paging_answer(const struct catalog *table, struct service_command *command)
+{
+	const struct readers *const readers = &table->readers;
+	const bool has_readers = readers_of_log(readers, readers_first(readers, command->log), command->log) != NULL;
+	size_t count = 0;
+	for (uint32_t slot = command->marks_reader % SERVICE_READER_SLOTS; has_readers && slot < SERVICE_READER_SLOTS;
+	     slot++) {
+		const struct readers_row *const row = readers->slots[slot];
+		if (row != NULL && row->reader.log == command->log)
+			count += marks_list_from(row, row->reader.id == command->marks_reader ? command->marks_from : 0,
+			                         command->marks + count, SERVICE_ALL_MARKS_MAX - count);
+	}
+	command->mark_count = count;
+	command->more_marks = count == SERVICE_ALL_MARKS_MAX;
+	command->needs_agendas = table->level >= SERVICE_AGENDA_LEVEL && needs_agendas(table, command->log);
+}
