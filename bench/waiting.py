@@ -97,42 +97,47 @@ class Queue:
         self.check()
         return rate
 
-    def first_job_s(self) -> float:
-        """Waits for a new leader. Gives the time from then until a worker there has finished a new job."""
-        leader = until(lambda: next(filter(leads, self.members), None), 60, "another member leads")
-        begin = time.monotonic()
+    def first_job_s(self, leader: Any, begin: float) -> float:
+        """The time until a worker at a new leader has finished a new job."""
+        self.members.sort(key=lambda member: member is not leader)
         with open(leader.path("log", "append"), "ab", buffering=0) as file:
             file.write(JOB)
         with open(leader.path("log", "readers", "jobs", "take"), "r+b", buffering=0) as take:
             take.read()
             take.write(b"ok\n")
-        took = time.monotonic() - begin
-        self.members.sort(key=lambda member: member is not leader)
-        return took
+        return time.monotonic() - begin
 
     def launch(self, member: Any) -> None:
         """Returns when it has caught up."""
         member.launch()
         until(lambda: all(map(is_well, self.members)), 120, f"{member.name} is back")
-        self.check()
 
-    def resume_s(self) -> float:
-        """After kill -9 of the leader."""
+    def crash_s(self) -> float:
+        """After kill -9 of the leader, from the end of the election. It includes the dead member's lease."""
         old = self.members[0]
         old.kill()
-        took = self.first_job_s()
+        leader = until(lambda: next(filter(leads, self.members), None), 60, "another member leads")
+        took = self.first_job_s(leader, time.monotonic())
         self.launch(old)
+        self.check()
+        return took
+
+    def resume_s(self) -> float:
+        """From the request to transfer the leadership."""
+        old, new = self.members[:2]
+        begin = time.monotonic()
+        shell(f"echo leader > {old.path('cluster', new.name, 'role')}")
+        until(lambda: leads(new), 60, f"{new.name} leads")
+        took = self.first_job_s(new, begin)
+        self.check()
         return took
 
     def new_leader_mb(self) -> float:
         """The memory of a member that has just started, taken the lead, and handed out a job."""
-        old, new = self.members[0], self.members[1]
-        new.stop()
-        self.launch(new)
-        while not leads(new):
-            shell(f"echo leader > {old.path('cluster', new.name, 'role')}")
-        self.first_job_s()
-        return float(anonymous_mb(new))
+        self.members[1].stop()
+        self.launch(self.members[1])
+        self.resume_s()
+        return float(anonymous_mb(self.members[0]))
 
 
 def is_well(member: Any) -> bool:
@@ -168,6 +173,11 @@ def resume_s(waiting: int, site: Site) -> float:
     return float(site.queues[waiting].resume_s())
 
 
+def crash_s(waiting: int, site: Site) -> float:
+    """One crash."""
+    return float(site.queues[waiting].crash_s())
+
+
 def rows() -> Iterator[Row]:
     """Those that change the leader come last."""
     bind = functools.partial
@@ -188,3 +198,5 @@ def rows() -> Iterator[Row]:
             if measure is not leader_mb:
                 yield row(f"waiting-{kind}-{suffix}-growth", f"{what} with {LARGE:,}; with {SMALL:,}", "≤ 12", unit,
                           measure=bind(measure, LARGE), baseline=bind(measure, SMALL))
+        yield row(f"waiting-{kind}-1m-crash", f"the same time after the leader's crash while {LARGE:,} jobs {wait}; "
+                  "while none waits", "≤ 1.1", "s", measure=bind(crash_s, LARGE), baseline=bind(crash_s, NONE))
