@@ -83,6 +83,8 @@ KINDS = {
     "PART": File("{log}/parts/00000000000000000000.log", VALUE + LINES),
     "SINCE": Folder("{log}/since", ""),
     "SINCE_STREAM": File("{log}/since/100d", VALUE + LINES),
+    "DUE": Folder("{log}/due", ""),
+    "DUE_FILE": File("{log}/due/1ms", "", "{line}"),
     "KEYS": Folder("{log}-keys/keys", "fixed.*"),
     "KEY": File("{log}-keys/keys/fixed", VALUE),
     "LOCKS": File("{log}-keys/locks", "(mode=.*\n)*"),
@@ -101,6 +103,8 @@ KINDS = {
     "READER_HOLDERS": File(IDLE + "/holders", ""),
     "READER_SKIPPED": File(IDLE + "/skipped", "0\n"),
     "READER_FAILING": File(IDLE + "/failing", ""),
+    "READER_WAITING": File(IDLE + "/waiting", r"(offset=.*\n)*"),
+    "READER_WAKE": File(IDLE + "/wake", "", "all\n"),
     "READER_SKIP": File(IDLE + "/skip", "", **REFUSED),
     "READER_KEEP": File(IDLE + "/keep", "0\n", "0\n"),
     "PAUSE_READER": File(IDLE + "/paused", "0\n", "0\n"),
@@ -110,10 +114,10 @@ KINDS = {
 
 def missing_kinds():
     """The kinds of files in the source that have no row above."""
-    nodes = re.findall(r"^\tNODE_(\w+)(?: = \d+)?,", (ROOT / "fs/node.h").read_text(), re.M)
+    nodes = re.findall(r"^\tNODE_(\w+)(?: = \w+)?,", (ROOT / "fs/node.h").read_text(), re.M)
     flags = re.findall(r"^\tFLAG\((\w+),", (ROOT / "service/flags.h").read_text(), re.M)
     assert "KEY" in nodes and "COMPACT" in flags
-    return {*nodes, *flags} - {"NONE", "KIND_COUNT", "KEEP_READER", *KINDS}
+    return {*nodes, *flags} - {"NONE", "KIND_COUNT", "EXTENDED", "KIND_LIMIT", "KEEP_READER", *KINDS}
 
 
 def ways_of(kind):
@@ -133,6 +137,8 @@ def make(dice, mount, log, name):
         flags = os.O_WRONLY if way == "write" else os.O_RDWR if writes else os.O_RDONLY
         if kind == "CLAIM":
             flags |= os.O_CREAT | os.O_EXCL
+        elif kind == "DUE_FILE":
+            flags |= os.O_CREAT
         elif writes and kind.endswith("_KEY"):
             flags |= os.O_CREAT | os.O_TRUNC
         errors = getattr(row, "errors", ()) + (MAP_ERRORS.get(kind, ()) if way == "map" else ())
