@@ -184,7 +184,7 @@ struct check_reader {
 	bool timed;       /* a timeout was asked for */
 	bool unordered; /* more than one record in flight was asked for */
 	bool lettered;  /* a dead-letter log was asked for */
-	bool pause_asked, resume_asked;
+	bool pause_asked, resume_asked, removal_asked;
 	uint64_t paused_us, delayed_us; /* since when it is paused, and has a delay; 0: it is not, and has none */
 	unsigned moves_asked;
 	uint64_t redriven_from, unlabelled_from; /* the logs, as bits, from which runs have asked for such records */

@@ -11,8 +11,11 @@ static unsigned char image[CLUSTER_SAVED_SIZE_MAX];
 static bool has_log(const struct catalog *table, uint32_t id, const struct check_log *log)
 {
 	const struct catalog_row *row = catalog_row(table, id);
-	if (row == NULL || log->removed != 0)
-		return row == NULL && log->removed != 0;
+	if (row == NULL || log->removed != 0 || log->agenda_of != 0)
+		return row == NULL && (log->removed != 0 || log->agenda_of != 0);
+	for (uint64_t at = log->first_offset; at < log->next_offset && !row->log.has_due; at++)
+		if (log->records[at].due_time.ns != 0)
+			return false;
 	return row->log.first_offset == log->first_offset && row->log.next_offset == log->next_offset &&
 	       (log->owner != NULL ||
 	        (service_log_start(&row->log) == log->era.start && check_same_settings(log, &row->log)));
@@ -57,16 +60,23 @@ static void check_restored(struct sim *sim, const struct catalog *table)
 			world_break(&sim->world, "a backup changes reader %u", id);
 }
 
+/* A backup sees no agenda. It gets the slips from listings, which queue/waiting.c checks. */
 static int save(void *arg, const struct cluster_saved *saved)
 {
-	return cluster_saved_encode(saved, image);
+	const struct check *check = arg;
+	struct service_log logs[CHECK_LOGS_MAX];
+	struct cluster_saved seen = *saved;
+	for (size_t i = 0; i < saved->log_count; i++)
+		logs[i] = check->logs[saved->logs[i].id].agenda_of == 0 ? saved->logs[i] : (struct service_log){0};
+	seen.logs = logs;
+	return cluster_saved_encode(&seen, image);
 }
 
 static void back_up(struct sim *sim)
 {
 	struct machine restored;
 	machine_init(&restored);
-	const int size = cluster_saved_decode(image, machine_encode(&sim->check.machine, image), save, NULL);
+	const int size = cluster_saved_decode(image, machine_encode(&sim->check.machine, image), save, &sim->check);
 	if (size < 0 || machine_decode(&restored, image, (size_t)size) != 0)
 		world_break(&sim->world, "a backup cannot be %s", size < 0 ? "made" : "restored");
 	else

@@ -130,6 +130,8 @@ static bool is_undue(const struct worker *worker, const struct check_record *rec
 		return false;
 	const uint64_t sent_us = worker->sim->check.appends[record->append]->sent_us;
 	read_clocks(worker->sim, 0, &low_ns, &high_ns);
+	/* A leader has written the slip by its own clock. */
+	high_ns += job->slip.entry != 0 ? high_ns - low_ns : 0;
 	return !was_set_since(worker->sim, sent_us) && high_ns < record->time_ns + wait_ns(record) &&
 	       node_now_us(worker->node) < sent_us + wait_ns(record) / US_NS;
 }

@@ -61,7 +61,7 @@ static bool may_be_done(const struct sim *sim, const struct check_reader *reader
 	const struct check_job *job = &reader->jobs[offset];
 	return job->worked || job->skip_asked || job->given_up || offset < reader->handled || reader->moves_asked > 0 ||
 	       (reader->lettered && job->failed > 0) || offset < log->trim_asked || log->least_kept != UINT64_MAX ||
-	       log->compact_asked;
+	       log->compact_asked || reader->removal_asked || reader->of_group;
 }
 
 /* ---- Listings ---- */
