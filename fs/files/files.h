@@ -17,16 +17,16 @@ struct write;
 /* Whether nodes of that kind are texts that can be written. */
 bool admin_writable(enum node_kind kind);
 /* Does what a text says, and answers the write, whose request may be NULL. */
-void admin_write(struct fs *fs, const struct write *write, const char *text, size_t size);
+void admin_write(struct fs *fs, const struct write *write, const char *data, size_t size);
 /* Gets the outcome of the two calls below, now or later, and answers the write of that size. The caller keeps the
  * write's handle until then. */
 typedef void (*admin_cb)(struct handle *handle, fuse_req_t req, size_t size, int status);
 /* As admin_write. */
-void admin_write_then(struct fs *fs, const struct write *write, const char *text, size_t size, admin_cb then);
+void admin_write_then(struct fs *fs, const struct write *write, const char *data, size_t size, admin_cb then);
 /* Finds out whether that would succeed for a retention or a delivery, and changes no setting. */
-void admin_try(struct fs *fs, const struct write *write, const char *text, size_t size, admin_cb then);
+void admin_try(struct fs *fs, const struct write *write, const char *data, size_t size, admin_cb then);
 /* Whether a text can be written to retention, or to a reader's delivery. */
-bool admin_is_valid(const struct write *write, const char *text, size_t size);
+bool admin_is_valid(const struct write *write, const char *data, size_t size);
 #define ADMIN_TEXT_SIZE 512u /* bytes of what may be written, its NUL included: more is nothing that is understood */
 /* Sets the access list, which is copied, and answers the request. */
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);

@@ -3,7 +3,6 @@
 import errno
 import os
 import re
-import subprocess
 
 import member
 import users
@@ -75,7 +74,8 @@ class AtAMember(Later):
         for shell in SHELLS:
             self.sh("echo a >> $L/due/10m; echo b > $L/due/2127-01-01T09:00", shell)
         self.sh("""printf 'c\\nd\\n' > job; cp -p job $L/due/1h; set -C; echo e > "$L/due/2 days"; touch $L/due/5s
-            sh -c 'echo f > /dev/stdout' >> $L/due/3h; exec 3<> $L/due/4h; echo g >&3; read -r offset <&3; [ $offset = 9 ]""")
+            sh -c 'echo f > /dev/stdout' >> $L/due/3h
+            exec 3<> $L/due/4h; echo g >&3; read -r offset <&3; [ $offset = 9 ]""")
         with open(self.at("log/due/90s"), "ab", buffering=0) as file:
             self.assertEqual([file.write(b"\0h"), file.write(b"i")], [2, 1])
         self.assertEqual([read(self.at(f"log/records/{offset}")) for offset in range(self.next())],
@@ -95,7 +95,7 @@ class AtAMember(Later):
         self.assertEqual(self.next(), 0)
 
     def test_each_log_has_its_own_due(self):
-        self.sh("mkdir $L/../more $L/../more/readers/r; echo a >> $L/../more/due/1h; echo 0 > $L/../more/readers/r/wake")
+        self.sh("cd $L/..; mkdir more more/readers/r; echo a >> more/due/1h; echo 0 > more/readers/r/wake")
         self.assertEqual((read(self.at("more/stream")), self.next()), (b"a\n", 0))
         self.assertEqual(self.sh("{ cat && echo ok >&0; } <> $L/../more/readers/r/take"), "a\n")
 
@@ -181,8 +181,8 @@ class Continuing(Later):
         self.assertEqual((self.due(2), self.work(), [row[0] for row in self.waiting()]), ("2h", "a\n", [1, 2]))
 
     def test_writers_with_different_times_do_not_mix_them_up(self):
-        writers = [self.spawn(self.command(f"for _ in $(seq 25); do echo {n % 3 + 1}h >> $L/due/{n % 3 + 1}h || exit; done",
-                                           ["dash"]), stderr=subprocess.STDOUT) for n in range(6)]
+        script = "for _ in $(seq 25); do echo {0}h >> $L/due/{0}h || exit; done"
+        writers = [self.spawn(self.command(script.format(hours), ["dash"])) for hours in (1, 2, 3) * 2]
         self.assertEqual([writer.wait(60) for writer in writers], [0] * 6)
         self.assertEqual([self.due(offset) for offset in range(150)], read(self.at("log/stream")).decode().split())
 

@@ -146,8 +146,9 @@ class Trims(From040):
         self.shell("mkdir mnt/jobs mnt/jobs/readers/r; echo in_flight=2 > mnt/jobs/readers/r/delivery")
         append = self.enterContext(open(self.member.path("jobs/append"), "wb", buffering=0))
         self.change(NEW)
+        files = ("due/1h", "wb"), ("readers/r/wake", "wb"), ("readers/r/waiting", "rb")
         due, wake, waiting = (self.enterContext(open(self.member.path("jobs", name), mode, buffering=0))
-                              for name, mode in (("due/1h", "wb"), ("readers/r/wake", "wb"), ("readers/r/waiting", "rb")))
+                              for name, mode in files)
         # 0.4.0 must not take a delivery that waits for its close for an access list.
         writer = self.spawn(["bash", "-c", "{ until read -t 0.5; do echo '#'; done; } > mnt/jobs/readers/r/delivery"],
                             stdin=subprocess.PIPE)
