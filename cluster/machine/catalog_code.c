@@ -149,8 +149,8 @@ static unsigned char *put_marks(unsigned char *at, const struct readers_row *fro
 {
 	if (level >= SERVICE_AGENDA_LEVEL) {
 		for (uint32_t i = 0; i < from->failed_count; i++) {
-			const struct marks_failure *const mark = &from->failed[i];
-			at = put_mark(at, (struct service_mark){mark->offset, 1, mark->failures, mark->pause_ns}, level);
+			const struct marks_failure *const one = &from->failed[i];
+			at = put_mark(at, (struct service_mark){one->offset, 1, one->failures, one->pause_ns}, level);
 		}
 		return ranges_encode(&from->ranges, at);
 	}

@@ -67,14 +67,15 @@ size_t marks_list_from(const struct readers_row *row, uint64_t offset, struct se
 	bool has_range = ranges_next(&cursor, &range);
 	size_t count = 0;
 	for (uint32_t i = search(row, offset); count < max && (has_range || i < row->failed_count); count++) {
+		struct service_mark *const mark = &marks[count].mark;
 		marks[count].reader = row->reader.id;
 		if (has_range && (i == row->failed_count || range.offset < row->failed[i].offset)) {
 			const uint64_t first = MAX(range.offset, offset);
-			marks[count].mark = (struct service_mark){first, (uint32_t)(range.offset + range.count - first)};
+			*mark = (struct service_mark){first, (uint32_t)(range.offset + range.count - first)};
 			has_range = ranges_next(&cursor, &range);
 		} else {
 			const struct marks_failure *const failed = &row->failed[i++];
-			marks[count].mark = (struct service_mark){failed->offset, 1, failed->failures, failed->pause_ns};
+			*mark = (struct service_mark){failed->offset, 1, failed->failures, failed->pause_ns};
 		}
 	}
 	return count;

@@ -301,7 +301,8 @@ static void plan(const struct ranges *ranges, struct ranges_range range, bool jo
 static void perform(struct ranges *ranges, struct ranges_pool *pool, struct ranges_range range, const struct edit *edit)
 {
 	const uint32_t i = edit->before.page, from = edit->before.position;
-	union ranges_page *const page = ranges->page_count > 0 ? ranges->slots[i].page : insert_page(ranges, pool, 0, 0);
+	union ranges_page *const page = ranges->page_count > 0 ? ranges->slots[i].page
+	                                                       : insert_page(ranges, pool, 0, 0);
 	uint32_t to = from + edit->before.size + edit->next_size;
 	const bool crosses = to > page->size; /* the run that it joins is the first of the next page */
 	if (crosses) {

@@ -69,7 +69,8 @@ struct ranges_cost ranges_cost(const struct ranges *ranges, uint64_t offset);
 void ranges_add(struct ranges *ranges, struct ranges_pool *pool, uint64_t offset);
 /* Adds a range at or above the list's end, and joins it with the last one only if asked to. False, with no change, if
  * that takes more than `room` bytes. */
-bool ranges_append(struct ranges *ranges, struct ranges_pool *pool, struct ranges_range range, bool joins, size_t room);
+bool ranges_append(struct ranges *ranges, struct ranges_pool *pool, struct ranges_range range, bool joins,
+                   size_t room);
 /* Drops the ranges that begin below the offset. It needs no memory. */
 void ranges_drop_below(struct ranges *ranges, uint64_t offset);
 

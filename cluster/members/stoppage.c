@@ -57,6 +57,6 @@ void stoppage_describe(const struct catalog *table, char text[SERVICE_HEALTH_SIZ
 	text[0] = '\0';
 	if (worst != NULL)
 		snprintf(text, SERVICE_HEALTH_SIZE,
-		         "the reader %.128s of the log %.128s holds new jobs back until some of its open ones are done: %s",
+		         "the reader %.128s of the log %.128s holds new jobs back until open ones are done: %s",
 		         worst->name, catalog_known(table, worst->log)->log.name, cause);
 }

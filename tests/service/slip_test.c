@@ -40,8 +40,9 @@ static void causes_keep_their_numbers_and_failures_need_an_attempt(void **state)
 	static const struct {
 		enum service_cause cause;
 		const char *name;
-	} causes[] = {{SERVICE_CAUSE_FAILURE, "retry"},   {SERVICE_CAUSE_RETRY, "retry"}, {SERVICE_CAUSE_FAIL, "retry"},
-	              {SERVICE_CAUSE_RELEASE, "release"}, {SERVICE_CAUSE_DUE, "due"},     {SERVICE_CAUSE_DUE_AT, "due"}};
+	} causes[] = {{SERVICE_CAUSE_FAILURE, "retry"}, {SERVICE_CAUSE_RETRY, "retry"},
+	              {SERVICE_CAUSE_FAIL, "retry"},    {SERVICE_CAUSE_RELEASE, "release"},
+	              {SERVICE_CAUSE_DUE, "due"},       {SERVICE_CAUSE_DUE_AT, "due"}};
 	struct service_slip slip;
 	for (uint32_t failures = 0; failures < 2; failures++) {
 		service_slip_encode(&(struct service_slip){.failures = failures}, data);

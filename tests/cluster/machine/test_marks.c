@@ -127,8 +127,9 @@ static void expect_list(const struct readers_row *row, const struct model *model
 		for (const struct service_reader_mark *one = marks; one < marks + count; one++) {
 			for (; at < one->mark.offset; at++)
 				assert_true(model->records[at] == 0);
+			const uint32_t state = one->mark.failures != 0 ? one->mark.failures : HANDLED;
 			for (; at < one->mark.offset + one->mark.count; at++)
-				assert_true(model->records[at] == (one->mark.failures != 0 ? one->mark.failures : HANDLED));
+				assert_true(model->records[at] == state);
 			handled += one->mark.failures == 0 ? one->mark.count : 0;
 		}
 	}

@@ -170,7 +170,8 @@ static void take_step(bool wide, bool grows)
 		memmove(model, model + passed, model_count * sizeof *model);
 	} else {
 		const uint64_t back = dice_below(&dice, 3), ahead = grows ? some_length(wide) - 1 : 0;
-		add_to_both(expect_skip(back > 0 && model[i].offset >= back ? model[i].offset - back : end_of(i) + ahead));
+		const bool goes_back = back > 0 && model[i].offset >= back;
+		add_to_both(expect_skip(goes_back ? model[i].offset - back : end_of(i) + ahead));
 	}
 }
 
