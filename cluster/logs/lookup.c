@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 static const struct lookup_kept *find(const struct cluster *cluster, const struct lookup_question *question)
 {
@@ -73,7 +74,7 @@ static const struct lookup_kept *ask(struct cluster *cluster, const struct looku
 	                          .offset = question->number,
 	                          .position = question->number,
 	                          .entry = question->number,
-	                          .size = 1};
+	                          .size = question->kind == LOG_READ_RANGE ? LOOKUP_GROUP_SIZE : 1};
 	lookups->asked = *question;
 	lookups->outdated = false;
 	const int rc = log_read_begin(cluster->log, read);
@@ -95,6 +96,24 @@ int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log
 {
 	const int rc = lookup(cluster, (struct lookup_question){kind, true, log, number}, answer);
 	return rc < 0 ? -EIO : rc;
+}
+
+int lookup_small(struct cluster *cluster, uint32_t log, uint64_t first, uint64_t offset, struct lookup_answer *answer)
+{
+	const uint64_t from = MAX(first, offset - offset % LOOKUP_GROUP);
+	const int rc = lookup(cluster, (struct lookup_question){LOG_READ_RANGE, true, log, from}, answer);
+	if (rc == VERDICT_WAIT)
+		return rc;
+	const struct log_read group = {.data = answer->data, .data_size = (uint32_t)answer->size};
+	const void *data;
+	for (uint32_t at = 0; rc == 0 && log_read_next(&group, &at, &answer->record, &data);) {
+		if (answer->record.offset != offset)
+			continue;
+		*answer = (struct lookup_answer){answer->record, 0, (void *)data, answer->record.size};
+		return 0;
+	}
+	/* The group was read before the record came, or it ends early, or a neighbour is damaged. */
+	return lookup_record(cluster, LOG_READ_RECORD, log, offset, answer);
 }
 
 int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine)

@@ -14,9 +14,11 @@ struct machine;
 #define LOOKUP_ANSWERS_MAX 256u /* that are kept; the oldest goes */
 #define LOOKUP_BYTES_MS 5000u   /* for which an answer with bytes is kept, */
 #define LOOKUP_ERROR_MS 1000u   /* and an error */
+#define LOOKUP_GROUP 64U              /* records that lookup_small reads together, */
+#define LOOKUP_GROUP_SIZE (20U << 10) /* as far as they fit into these bytes */
 
 struct lookup_question {
-	enum log_read_kind kind; /* STAT, RECORD, LOCATE, FRAMES (for one frame) or STATE */
+	enum log_read_kind kind; /* STAT, RECORD, RANGE (of a group), LOCATE, FRAMES (for one frame) or STATE */
 	bool viewed;
 	uint32_t log;
 	uint64_t number; /* the offset, the position or the entry */
@@ -25,7 +27,7 @@ struct lookup_question {
 struct lookup_answer {
 	struct log_record record;
 	uint64_t position; /* of a viewed record in its log's stream */
-	void *data;        /* of RECORD, FRAMES and STATE; borrowed until the next lookup */
+	void *data;        /* of RECORD, RANGE, FRAMES and STATE; borrowed until the next lookup */
 	size_t size;
 };
 
@@ -48,6 +50,9 @@ int lookup(struct cluster *cluster, struct lookup_question question, struct look
 /* Looks up a log's record by its offset (STAT, RECORD) or its position (LOCATE). 0, VERDICT_WAIT or -EIO. */
 int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
                   struct lookup_answer *answer);
+/* As lookup_record with RECORD, for small records of which the caller will want many. It reads their neighbours, too,
+ * since each read checks a whole block. The log begins at `first`. The answer has no position. */
+int lookup_small(struct cluster *cluster, uint32_t log, uint64_t first, uint64_t offset, struct lookup_answer *answer);
 /* The machine at the log's base, or at the end of a sealed segment. The caller finishes it, also after an error. */
 int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine);
 /* Forgets answers that are too old; with UINT64_MAX all of them, as when the log was cut. */

@@ -94,7 +94,7 @@ int agenda_reason(struct queue *queue, const struct job *job, char reason[SERVIC
 	const uint64_t offset = agenda->log.first_offset + (uint32_t)(job->slip - agenda->log.first_offset);
 	const struct catalog_row *served = catalog_row(&cluster->logs.served, agenda->log.id);
 	const int rc = served != NULL && offset < served->log.next_offset
-	                       ? lookup_record(cluster, LOG_READ_RECORD, agenda->log.id, offset, &found)
+	                       ? lookup_small(cluster, agenda->log.id, agenda->log.first_offset, offset, &found)
 	                       : VERDICT_WAIT;
 	if (rc == 0 && service_slip_decode(&slip, found.data, found.size) && slip.offset == job->offset)
 		service_failure_copy(reason, slip.reason, slip.reason_size);
