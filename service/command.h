@@ -246,8 +246,7 @@ struct service_command {
 	};
 	size_t mark_count; /* FIND_READERS */
 	bool more_marks;   /* likewise: the page is full, so ask again from the end of its last mark */
-	/* Likewise, at a member: a backup below SERVICE_AGENDA_LEVEL has no room for the readers' marks or slips. */
-	bool needs_agendas;
+	bool many_marks;   /* likewise, at a member: they do not fit a backup below SERVICE_AGENDA_LEVEL */
 	unsigned lifted;   /* RETAIN, DELIVERY: the bits of the settings that went back to their defaults */
 	/* Private to the service. */
 	service_command_cb cb;

@@ -174,6 +174,7 @@ int cluster_restore_add_slip(struct cluster_restore *restore, uint32_t reader, c
 	log->stream_end = place->next_position;
 	agenda->agenda.waiting++;
 	agenda->agenda.failing += slip->failures > 0;
+	agenda->agenda.put_off += service_cause_puts_off(slip->cause);
 	restore->slip_count++;
 	restore->slips_size += size;
 	marks_forget(&table->readers, row, slip->offset);

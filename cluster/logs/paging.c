@@ -17,14 +17,12 @@ static bool have_too_many_marks(const struct readers *readers)
 	return count > MARKS_SHARED_MAX;
 }
 
-static bool needs_agendas(const struct catalog *table, uint32_t log)
+static bool log_has_too_many_marks(const struct readers *readers, uint32_t log)
 {
-	const struct readers *const readers = &table->readers;
 	const struct readers_row *row;
 	bool has_marks = false;
 	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
-		const struct catalog_row *const agenda = agendas_find(table, row);
-		if (has_too_many_marks(row) || (agenda != NULL && agenda->log.first_offset < agenda->log.next_offset))
+		if (has_too_many_marks(row))
 			return true;
 		has_marks = has_marks || marks_count(row) > 0;
 	}
@@ -46,5 +44,5 @@ void paging_answer(const struct catalog *table, struct service_command *command)
 	}
 	command->mark_count = count;
 	command->more_marks = count == SERVICE_ALL_MARKS_MAX;
-	command->needs_agendas = table->level >= SERVICE_AGENDA_LEVEL && needs_agendas(table, command->log);
+	command->many_marks = table->level >= SERVICE_AGENDA_LEVEL && log_has_too_many_marks(readers, command->log);
 }

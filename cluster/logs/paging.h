@@ -5,7 +5,7 @@
 struct catalog;
 struct service_command;
 
-/* Fills in the marks that the command asks for, with mark_count, more_marks and needs_agendas. */
+/* Fills in the marks that the command asks for, with mark_count, more_marks and many_marks. */
 void paging_answer(const struct catalog *table, struct service_command *command);
 
 #endif

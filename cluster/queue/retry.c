@@ -51,8 +51,7 @@ static int64_t readers_pause_ms(const struct retry_rule *rule, const struct job 
 
 static bool is_put_off(const struct job *job)
 {
-	return job->cause == SERVICE_CAUSE_RELEASE || job->cause == SERVICE_CAUSE_DUE ||
-	       job->cause == SERVICE_CAUSE_DUE_AT;
+	return service_cause_puts_off((enum service_cause)job->cause);
 }
 
 static enum job_set set_of(const struct retry_rule *rule, const struct job *job)

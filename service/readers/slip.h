@@ -28,6 +28,11 @@ enum service_cause {
 	SERVICE_CAUSE_DUE_AT,  /* it has a time of day */
 	SERVICE_CAUSES
 };
+/* Whether it is a due time or `release TIME`, and not a failure. */
+static inline bool service_cause_puts_off(enum service_cause cause)
+{
+	return cause == SERVICE_CAUSE_RELEASE || cause == SERVICE_CAUSE_DUE || cause == SERVICE_CAUSE_DUE_AT;
+}
 /* What users see: "retry", "release" or "due". Static. */
 const char *service_cause_name(enum service_cause cause);
 

@@ -15,6 +15,7 @@ from stubs import Client, clog_pb2, log_pb2
 from wait import until
 
 MARKS_PAGE, WAITING_PAGE = 22288, 4096
+BLOCK_SIZE = 65536  # of a pack
 DUE = {"headers": [{"name": b"clog.due", "value": b"1d"}]}
 
 
@@ -159,13 +160,28 @@ class Waiting(JobsBackupTest):
         self.shell("mkdir mnt/log/readers/r")
         self.assertEqual(self.answer("ok", "log"), (1, 1))
 
+    def assert_refused_as_put_off(self):
+        with self.assertRaisesRegex(grpc.RpcError, "jobs were put off, and this client's backup would run them early"):
+            self.ask_as_040()
+
+    def test_an_older_client_is_warned_of_failed_jobs_and_refused_once_one_is_put_off(self):
+        self.clog("cluster", "raise")
+        self.append(1)
+        self.answer("retry")
+        self.assertEqual(len(self.ask_as_040().readers), 1)
+        self.assert_told(self.member, "does not back up the attempts and pauses of failed jobs")
+        self.admin.WakeRecords(named(offset=0))
+        self.answer("release 1d")
+        self.assert_refused_as_put_off()
+        self.restore(self.clog("backup", "-"))
+        self.assert_refused_as_put_off()
+
     def test_the_level_is_5_only_while_a_job_waits(self):
         self.append(1)
         self.answer("release 1d")
         self.clog("backup", self.folder)
         stream = self.clog("backup", "-")
-        with self.assertRaisesRegex(grpc.RpcError, "jobs are waiting, and this client would lose their times"):
-            self.ask_as_040()
+        self.assert_refused_as_put_off()
         self.ask_as_040("log")
         self.skip([0])
         until(lambda: self.admin.ListReaders.future(named("", with_marks=True, with_pauses=True)).exception() is None,
@@ -183,9 +199,13 @@ class Waiting(JobsBackupTest):
 
     def test_a_folder_keeps_the_slips_of_other_logs_and_does_not_grow(self):
         self.fill()
+        self.append(200)
+        for number in range(200):
+            self.answer(f"retry 1d reason {number}")
         self.append(WAITING_PAGE, attributes=DUE)
         before = self.waiting()
-        self.assertEqual(len(before), WAITING_PAGE + 4)
+        self.assertEqual(len(before), WAITING_PAGE + 204)
+        self.assertEqual([row["reason"] for row in before[4:204]], [f"reason {number}" for number in range(200)])
         sizes = set()
         for only in (), (), ("--log", "log"), ("--log", "jobs"), ("--log", "log"):
             self.clog(*only, "backup", self.folder)
@@ -193,6 +213,8 @@ class Waiting(JobsBackupTest):
         self.assertLess(max(sizes), 1.1 * min(sizes))
         self.restore(self.folder)
         self.assert_waiting(before)
+        read_bytes = int(read(f"/proc/{self.member.process.pid}/io").split()[1])
+        self.assertLess(read_bytes, 100 * BLOCK_SIZE, "the reasons take far fewer reads than a block for each")
 
     def test_verify_and_recover_count_no_slips_and_find_their_damage(self):
         before = self.fill()
@@ -264,7 +286,7 @@ class Marks(JobsBackupTest):
         self.skip(range(1, count, 2))
         places, marks = before = self.marks()
         self.assertEqual((places, len(marks)), ({"r": 0, "after": 0}, MARKS_PAGE + 11))
-        with self.assertRaisesRegex(grpc.RpcError, "would lose their times, attempts or acknowledgements"):
+        with self.assertRaisesRegex(grpc.RpcError, "this client would lose acknowledgements"):
             self.ask_as_040()
         self.assertEqual(len(self.ask_as_040("other").marks), 4)
         self.clog("backup", self.folder)
@@ -291,7 +313,7 @@ class Marks(JobsBackupTest):
             self.shell(f"mkdir -p mnt/{log}/readers/r; seq 6200 > mnt/{log}/lines")
             self.ask_as_040("a")
             self.skip(range(1, 6200, 2), log=log)
-        with self.assertRaisesRegex(grpc.RpcError, "would lose their times, attempts or acknowledgements"):
+        with self.assertRaisesRegex(grpc.RpcError, "this client would lose acknowledgements"):
             self.ask_as_040("a")
         self.ask_as_040("jobs")
 

@@ -1,4 +1,4 @@
-"""The clog of 0.4.0 beside level 5: it backs up what it can hold, and it is refused where jobs would come early.
+"""The clog of 0.4.0 beside level 5: it backs up what it can hold, and it is refused where a new feature would be lost.
 
     backups.py build/cmd/clogd
 """
@@ -36,14 +36,17 @@ class Backups(from_040.From040):
             self.assertRegex(read(self.member.path("jobs/readers/crew/failing")), b"^offset=0 attempts=1 ")
             self.take(b"third", b"ok")
 
-    def test_at_level_5_it_works_unless_a_job_waits(self):
+    def test_at_level_5_it_works_unless_a_job_is_put_off(self):
         self.start(NEW)
         self.script(NEW, QUEUE + "clog cluster raise")
         self.back_up(OLD, "old")
-        before = read(self.member.folder + "/old/state")
         self.take(b"first", b"retry")
+        self.back_up(OLD, "old")
+        self.assert_told(self.member, "does not back up the attempts and pauses of failed jobs")
+        before = read(self.member.folder + "/old/state")
+        self.take(b"third", b"release 1h")
         self.back_up(OLD, "old", status=1)
-        self.assertIn("jobs are waiting, and this client would lose their times", self.complaint)
+        self.assertIn("jobs were put off, and this client's backup would run them early", self.complaint)
         self.assertEqual(read(self.member.folder + "/old/state"), before)
 
         self.back_up(NEW, "old")
@@ -51,11 +54,11 @@ class Backups(from_040.From040):
         for words in "verify old", "restore old other", "verify - < stream", "restore - other < stream":
             self.assertIn(b"written by a newer version", self.script(OLD, f"! {program(OLD)} {words} 2>&1"))
 
-        self.script(NEW, "clog --log jobs reader skip crew 0")
+        self.script(NEW, "clog --log jobs reader skip crew 2; clog --log jobs reader skip crew 0; echo last > mnt/jobs/lines")
         until(lambda: b"records copied" in self.script(OLD, "clog backup again || :"), what="nothing waits any more")
         self.back_up(NEW, "old")
         self.restore(OLD, "old")
-        self.take(b"third", b"ok")
+        self.take(b"last", b"ok")
 
 
 if __name__ == "__main__":

@@ -136,7 +136,7 @@ static void on_answered(struct service_command *asked, void *arg)
 	if (command->backup_level != 0)
 		loss = list_backup_loss(call->rpc->service, asked, command->backup_level, !command->old_backup);
 	if (command->backup_level != 0 && asked->status == 0 && loss == NULL)
-		list_warn_of_configs(call, asked->log, command->backup_level);
+		list_warn_of_backup(call, asked->log, command->backup_level);
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
 		fail(call, asked->status);
 	else if (loss != NULL) /* 0.3.0 takes -EPROTONOSUPPORT to mean that there are no readers */

@@ -233,30 +233,45 @@ const char *list_backup_loss(struct service *service, const struct service_comma
 		return "the log has a newer setting, which this client would lose: upgrade it";
 	if (level < SERVICE_AGENDA_LEVEL && log.has_due)
 		return "the log has due times, and this client's backup would run its jobs early: upgrade it";
-	if (level < SERVICE_AGENDA_LEVEL && command->needs_agendas)
-		return "jobs are waiting, and this client would lose their times, attempts or acknowledgements: upgrade it";
+	if (level < SERVICE_AGENDA_LEVEL && command->many_marks)
+		return "so many jobs are waiting that this client would lose acknowledgements: upgrade it";
 	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);) {
 		const unsigned needed = MAX(service_flags_level(SERVICE_OF_READER, service_reader_flags(&reader)),
 		                            service_delivery_level(&reader.delivery));
 		if (needed > level)
 			return "a reader has a newer setting, which this client would lose: upgrade it";
+		if (level < SERVICE_AGENDA_LEVEL && reader.put_off > 0)
+			return "jobs were put off, and this client's backup would run them early: upgrade it";
 		if (!with_pauses && needed > SERVICE_QUEUE_LEVEL)
 			return "a reader has retry=, delay= or paused, which this client would lose: upgrade it";
 	}
 	return NULL;
 }
 
-void list_warn_of_configs(struct call *call, uint32_t id, unsigned level)
+/* What the client's backup lacks without being refused, or NULL. */
+static const char *backup_advice(struct service *service, const struct service_log *log, unsigned level)
+{
+	for (struct service_reader reader = {0};
+	     level < SERVICE_AGENDA_LEVEL && service_reader_next(service, log->id, reader.name, &reader);)
+		if (reader.has_agenda && reader.failing > 0)
+			return "this client does not back up the attempts and pauses of failed jobs: upgrade it";
+	if (level < SERVICE_CONFIGS_LEVEL && log->configs != NULL)
+		return "this client does not back up topics' Kafka settings: upgrade it";
+	return NULL;
+}
+
+void list_warn_of_backup(struct call *call, uint32_t id, unsigned level)
 {
 	struct rpc *const rpc = call->rpc;
 	struct service_log log;
-	if (level >= SERVICE_CONFIGS_LEVEL || rpc_now(rpc) < rpc->backup_quiet_until_ms ||
-	    service_log(rpc->service, id, &log) != 0 || log.configs == NULL)
+	if (rpc_now(rpc) < rpc->backup_quiet_until_ms || service_log(rpc->service, id, &log) != 0)
+		return;
+	const char *const advice = backup_advice(rpc->service, &log, level);
+	if (advice == NULL)
 		return;
 	rpc->backup_quiet_until_ms = rpc_now(rpc) + RPC_BACKUP_WARNING_MS;
 	observe_event(OBSERVE_WARNING, "backup_incomplete", OBSERVE_TEXT("log", log.name),
-	              OBSERVE_TEXT("address", call->caller.address),
-	              OBSERVE_TEXT("advice", "this client does not back up topics' Kafka settings: upgrade it"));
+	              OBSERVE_TEXT("address", call->caller.address), OBSERVE_TEXT("advice", advice));
 }
 
 int list_rows(const struct service_command *command, Clog__V1__CommandResponse *response)
