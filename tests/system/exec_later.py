@@ -195,6 +195,7 @@ class Later(LaterTest):
     def test_it_ends_when_a_job_that_has_failed_is_put_off(self):
         self.queue(b"[ $CLOG_ATTEMPT = 2 ] && echo release 1h >&0")
         self.assertEqual(self.work(COMMAND, "--jobs=1"), b"0.1\n0.2\n")
+        self.assertEqual(self.work(COMMAND), b"")
 
     def test_it_counts_more_jobs_for_later_than_one_listing_has(self):
         self.queue()

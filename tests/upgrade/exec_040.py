@@ -3,7 +3,6 @@
     exec_040.py build/cmd/clogd
 """
 
-import json
 import subprocess
 
 import versions  # before the next one: it puts tests/system on the path
@@ -37,8 +36,7 @@ class Release(MemberTest):
         self.member.hand_over()
         for log, worker in workers.items():
             self.assertEqual((worker.wait(), worker.stdout.read()), (0, b"job\n"))
-            listed = self.run_program([program(NEW), "--server", SERVER, "--log", log, "reader", "waiting", "r", "--json"])
-            self.assertEqual([json.loads(listed)[key] for key in ("offset", "attempts", "reason")], [0, 0, "not yet"])
+            self.assertRegex(read(self.member.path(log, "readers/r/waiting")), rb'^offset=0 attempts=0 .*"not yet"\n$')
 
 
 if __name__ == "__main__":
