@@ -224,6 +224,7 @@ bool check_readers_shown(const struct node *node)
 		     shown.of_group != reader->of_group || shown.paused != (reader->paused_us != 0) ||
 		     !check_same_delivery(&shown.delivery, &reader->delivery) ||
 		     shown.failing != check_waiting(node->sim, reader, false) ||
+		     shown.put_off != agenda_put_off(node->sim, reader) ||
 		     shown.waiting != check_waiting(node->sim, reader, true)))
 			return false;
 	}

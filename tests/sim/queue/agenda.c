@@ -78,7 +78,8 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 	const struct agenda_slip *last = &job->slip;
 	const bool releases = slip->cause == SERVICE_CAUSE_RELEASE && job->released;
 	const bool woken = job->wakes.until_us != 0 || (reader->wakes.until_us != 0 && agenda_is_failure(last->cause));
-	if (strcmp(slip->reason, last->reason) != 0 && !releases && (slip->reason[0] != '\0' || agenda_is_readable(sim)))
+	if (strcmp(slip->reason, last->reason) != 0 && !releases &&
+	    (slip->reason[0] != '\0' || agenda_is_readable(sim)))
 		return "changes its reason";
 	if (sim->counts.faults[FAULT_CLOCK] > 0)
 		return NULL;
@@ -99,9 +100,9 @@ static void take_slip(struct sim *sim, uint32_t id, uint64_t offset, const struc
 	struct check_job *job = check_job(reader, offset);
 	const bool succeeds = job->slip.entry != 0 && slip->failures == job->slip.failures;
 	world_trace(&sim->world,
-	            "  slip %" PRIu64 " for record %" PRIu64 " of reader %u: %u failures, cause %d, in %" PRId64
-	            " ms",
-	            slip->at, offset, id, slip->failures, (int)slip->cause, (int64_t)(slip->time_ns - now_ns) / 1000000);
+	            "  slip %" PRIu64 " for record %" PRIu64 " of reader %u: %u failures, cause %d, in %" PRId64 " ms",
+	            slip->at, offset, id, slip->failures, (int)slip->cause,
+	            (int64_t)(slip->time_ns - now_ns) / 1000000);
 	if (job->acknowledged || offset < check_first_open(sim, reader))
 		return;
 	const char *why = why_groundless(job, &sim->check.logs[reader->log].records[offset], slip);
@@ -210,7 +211,8 @@ static void take_slipped(struct sim *sim, struct marks_change change)
 {
 	struct check_job *job = check_job(&sim->check.readers[change.reader % CHECK_READERS_MAX], change.offset);
 	if (job->slip.failures < job->marked && !job->acknowledged)
-		world_break(&sim->world, "record %" PRIu64 " of reader %u loses its failed mark, and has no slip for it",
+		world_break(&sim->world,
+		            "record %" PRIu64 " of reader %u loses its failed mark, and has no slip for it",
 		            change.offset, change.reader);
 	sim->counts.events[SIM_SLIPPED] += job->marked != 0;
 	job->marked = 0;
@@ -229,6 +231,16 @@ bool agenda_take_control(struct sim *sim, const struct control *control)
 }
 
 /* ---- In the end ---- */
+
+uint32_t agenda_put_off(const struct sim *sim, const struct check_reader *reader)
+{
+	uint32_t count = 0;
+	for (uint64_t offset = check_first_open(sim, reader); offset < reader->job_count; offset++) {
+		const struct agenda_slip *slip = agenda_slip(&reader->jobs[offset]);
+		count += slip != NULL && !reader->jobs[offset].acknowledged && !agenda_is_failure(slip->cause);
+	}
+	return count;
+}
 
 bool agenda_settled(const struct sim *sim, const char **why)
 {

@@ -20,8 +20,8 @@ struct sim;
 
 /* A job's last committed slip. */
 struct agenda_slip {
-	uint64_t entry; /* 0: the job has none */
-	uint64_t at;    /* its offset in the agenda */
+	uint64_t entry;   /* 0: the job has none */
+	uint64_t at;      /* its offset in the agenda */
 	uint64_t time_ns; /* when it is due, not counting a pause that the reader's delivery decides */
 	uint32_t failures;
 	enum service_cause cause;
@@ -44,6 +44,8 @@ bool agenda_is_near(uint64_t a_ns, uint64_t b_ns);
 bool agenda_is_readable(const struct sim *sim);
 /* Whether a wake of all jobs has ended the slip's wait. */
 bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip *slip);
+/* Counts a reader's open jobs whose slip has a release or a due time. */
+uint32_t agenda_put_off(const struct sim *sim, const struct check_reader *reader);
 /* Whether all agendas are as small as they must become; else *why says what is wrong. */
 bool agenda_settled(const struct sim *sim, const char **why);
 

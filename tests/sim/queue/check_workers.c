@@ -8,8 +8,8 @@
 #include <sys/param.h>
 
 #include "cluster/machine/control.h"
-#include "tests/sim/queue/jobs.h"
 #include "tests/sim/look.h"
+#include "tests/sim/queue/jobs.h"
 #include "tests/sim/sim.h"
 
 /* For so long after a move, records may still be given out by the place before it. */

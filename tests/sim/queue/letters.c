@@ -12,7 +12,7 @@
 #include "service/readers/letters.h"
 #include "tests/sim/sim.h"
 
-#define TRACKERS_MAX 6u /* in a life: they take readers' ids */
+#define TRACKERS_MAX 6u                         /* in a life: they take readers' ids */
 #define SPARED_US (50 * (uint64_t)WORLD_SECOND) /* for at least so long retention waits for a dead letter */
 
 /* An operator's redrive, which stays at one member. */
@@ -97,7 +97,8 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	const struct check_job *job = &reader->jobs[aside->offset];
 	if (agenda_slip(job) != NULL && agenda_is_readable(sim) &&
 	    memmem(bytes, size, job->slip.reason, strlen(job->slip.reason)) == NULL)
-		world_break(&sim->world, "the dead letter of record %" PRIu64 " of reader %u lacks the reason in its slip",
+		world_break(&sim->world,
+		            "the dead letter of record %" PRIu64 " of reader %u lacks the reason in its slip",
 		            aside->offset, aside->reader);
 	copy->letter = (struct check_letter){aside->reader, job->failures, aside->offset};
 	return reader->delivery.dead_letter;
@@ -111,7 +112,8 @@ static void check_rescued(struct sim *sim, uint32_t id, uint64_t offset)
 		const struct check_job *job = &reader->jobs[at];
 		if (!job->acknowledged && (job->failures > 0 || job->slip.entry != 0) &&
 		    sim->world.now_us < records[at].seen_us + SPARED_US)
-			world_break(&sim->world, "retention drops record %" PRIu64 " of reader %u, which waits", at, id);
+			world_break(&sim->world, "retention drops record %" PRIu64 " of reader %u, which waits", at,
+			            id);
 	}
 }
 
@@ -169,7 +171,8 @@ static void add_header(struct service_attributes *attributes, const char *name, 
 }
 
 /* A due time is a record's only header. Its copies lose it. */
-static struct service_bytes without_due_time(struct service_bytes encoded, unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX])
+static struct service_bytes without_due_time(struct service_bytes encoded,
+                                             unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX])
 {
 	struct service_attributes attributes;
 	service_attributes_decode(&attributes, encoded);

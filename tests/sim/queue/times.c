@@ -115,7 +115,8 @@ static bool still_waits(const struct worker *worker, const struct check_reader *
 	const struct times_wait *wait = &job->wait;
 	uint64_t low_ns, high_ns;
 	/* A release leaves the attempt as it is, so the record may also be from before it. */
-	if (worker->take.attempt != wait->attempt || (!wait->after_failure && !check_is_fresh(worker, wait->known_us)) ||
+	if (worker->take.attempt != wait->attempt ||
+	    (!wait->after_failure && !check_is_fresh(worker, wait->known_us)) ||
 	    was_set_since(worker->sim, wait->since.us) || may_be_woken(&job->wakes, wait->since.us) ||
 	    (wait->after_failure && may_be_woken(&reader->wakes, wait->since.us)))
 		return false;

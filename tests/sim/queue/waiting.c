@@ -67,15 +67,17 @@ static bool may_be_done(const struct sim *sim, const struct check_reader *reader
 /* ---- Listings ---- */
 
 /* A leader lists what it has proposed, too. */
-static const char *why_wrong_row(const struct call *call, struct check_reader *reader, const struct service_failing *row)
+static const char *why_wrong_row(const struct call *call, struct check_reader *reader,
+                                 const struct service_failing *row)
 {
 	struct sim *sim = call->node->sim;
 	const struct check_job *job = check_job(reader, row->offset);
 	const struct agenda_slip *slip = agenda_slip(job);
 	if (row->attempts > job->failed)
 		return "with an attempt in which no worker has failed";
-	if (row->attempts == 0 && (call->command.kind == SERVICE_FIND_FAILING ||
-	                           !(job->released || times_may_be_due(&sim->check.logs[reader->log].records[row->offset]))))
+	if (row->attempts == 0 &&
+	    (call->command.kind == SERVICE_FIND_FAILING ||
+	     !(job->released || times_may_be_due(&sim->check.logs[reader->log].records[row->offset]))))
 		return "although it has no cause to wait";
 	if (job->acknowledged && job->changed <= call->since && reader->moves_asked == 0)
 		return "although it is done";
@@ -141,7 +143,8 @@ static void fire_listing(void *arg, uint64_t token)
 	struct node *node = sim_any_up(sim);
 	const uint32_t id = holder_any_reader(sim);
 	const struct check_reader *reader = &sim->check.readers[id];
-	if (node != NULL && !node_asleep(node) && holder_knows(node, id) && (sim->schedule.calm || !sim->schedule.hushed))
+	if (node != NULL && !node_asleep(node) && holder_knows(node, id) &&
+	    (sim->schedule.calm || !sim->schedule.hushed))
 		ask(node,
 		    (struct service_command){
 			    .kind = world_chance(world, 700) ? SERVICE_FIND_WAITING : SERVICE_FIND_FAILING,
@@ -181,7 +184,8 @@ static void check_wake(const struct call *call)
 	const bool all = command->offset == SERVICE_WAKE_ALL;
 	for (uint64_t at = all ? 0 : command->offset; at < (all ? reader->job_count : command->offset + 1); at++)
 		if (sleeps_on(call, reader, at))
-			world_break(&sim->world, "%s confirms a wake of record %" PRIu64 " of reader %u, which still waits",
+			world_break(&sim->world,
+			            "%s confirms a wake of record %" PRIu64 " of reader %u, which still waits",
 			            call->node->name, at, command->reader);
 	sim->counts.events[all ? SIM_WOKEN_ALL : SIM_WOKEN] += command->woken_count > 0;
 	pairs_use(sim, reader->log, FEATURE_WAKE);
@@ -208,7 +212,8 @@ static void wake(struct sim *sim, uint32_t id, uint64_t offset)
 	struct times_wakes *wakes = wakes_of(&sim->check.readers[id], offset);
 	wakes->open++;
 	wakes->until_us = MAX(wakes->until_us, sim->world.now_us);
-	world_trace(&sim->world, "%s is asked to wake record %" PRId64 " of reader %u", node->name, (int64_t)offset, id);
+	world_trace(&sim->world, "%s is asked to wake record %" PRId64 " of reader %u", node->name, (int64_t)offset,
+	            id);
 	ask(node, (struct service_command){.kind = SERVICE_WAKE, .reader = id, .offset = offset}, on_wake);
 }
 
