@@ -9,7 +9,8 @@ RETENTION = {"age": {"seconds": AGE_S}, "bytes": {"bytes": BYTES_SIZE}, "cap": {
 DELIVERY = {"in_flight": {"in_flight": 4}, "timeout": {"timeout_ms": 1500}, "delay": {"delay_ms": 200},
             "retry": {"retry_ms": 50, "retry_most_ms": 200}, "dead_letter": {"attempts": 2}}
 SETTINGS = (*FLAGS, *RETENTION, *DELIVERY, "keep", "idle_reader")  # mixed_user.py
-ROLES = ("pause", "redrive", "passes", "shipper", "group", "backup", "log_backup", "long_lines")  # mixed_client.py
+ROLES = ("pause", "redrive", "passes", "shipper", "group", "backup", "log_backup", "long_lines", "due", "release",
+         "wake")  # mixed_client.py
 ENDINGS = ("partitions", "compact_off", "recreate")  # mixed_ending.py
 OF_CLUSTER = ("compression", "top_level")  # all logs of a run have them, or none
 ALL = (*SETTINGS, *ROLES, *ENDINGS, *OF_CLUSTER)

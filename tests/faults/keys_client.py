@@ -96,6 +96,7 @@ class Http:
     def __init__(self, place, tls, log):
         self.connection = http.client.HTTPSConnection(place, timeout=CALL_S, context=tls_context(tls))
         self.log, self.close = log, self.connection.close
+        self.put_headers = {"Content-Type": "application/octet-stream"}
 
     def request(self, method, path, body, headers):
         """Gives the answer and its body. The path lies below the log's, unless it begins with a slash."""
@@ -114,7 +115,7 @@ class Http:
     def call(self, method, path, condition=ANY, body=None):
         headers = {"Accept": "application/octet-stream"}
         if body:
-            headers["Content-Type"] = "application/octet-stream"
+            headers |= self.put_headers
         if condition != ANY:
             headers["If-None-Match" if condition == NONE else "If-Match"] = self.tags.get(condition, "*")
         answer, body = self.request(method, path, body, headers)

@@ -16,7 +16,7 @@ mixed_run = ['-B', files('mixed.py'), meson.project_build_root()]
 test('faults_mixed', python, args: [mixed_run, '--faults', 'kill_leader',
     '--only', 'compact,dead_letter,redrive,passes,log_backup,recreate',
     '--only', 'compact,age,whole_parts,keep,passes,shipper,partitions,compact_off',
-    '--only', 'bytes,in_flight,retry,pause,group,backup,long_lines'],
+    '--only', 'bytes,in_flight,retry,pause,group,backup,long_lines,due,release,wake'],
   suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
 test('faults_pairs', python, args: [mixed_run, '--pairs', '--shrink'], suite: ['faults', 'slow'], priority: 2,
   timeout: 1800, depends: [clogd, clog])

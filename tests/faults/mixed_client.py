@@ -30,6 +30,7 @@ TURNS, REST_S = 2, 0.5
 KEYS, LAG_MAX = 5, 12  # writers wait for the workers, so that a slow machine builds no backlog
 FILL_COUNT = 8  # values that fill a cap
 PART_COUNT = 17  # values of the largest size that fill a part
+LATER_MS = 400  # of a due time, and of `release TIME`
 CONSUMERS = ("http_worker", "mount_worker", "shipper", "group")
 
 
@@ -37,12 +38,18 @@ class Role(User):
     """The method play_NAME is one turn of a role. It gives whether the role has done its work."""
 
     origins = {}  # value -> the offset at which a worker has first got it
+    unreleased = set()  # values that a worker shall put off
 
     def __init__(self, name, *arguments):
-        super().__init__(*arguments)
         self.name, self.turns, self.bulk_count = name, 0, 0
+        super().__init__(*arguments)
         self.positions = {}  # part -> how much of it is shipped
         self.consumer = self.mounted = None
+
+    def move(self, place):
+        super().move(place)
+        if self.name == "due":
+            self.way.put_headers["Clog-Headers"] = f"clog.due={LATER_MS}ms"
 
     def play(self):
         while True:
@@ -102,10 +109,36 @@ class Role(User):
         rests = self.dice.random() < 0.95 if self.in_trouble() else self.turns
         return rests or self.insist(attempt, "the log accepts a long line")
 
+    def play_due(self):
+        """Its jobs have due times, and later ones overtake them."""
+        self.await_room()
+        return [self.surely("put", "later", place) for place in (0, POISON)]
+
+    def play_release(self):
+        """A worker puts its job off once, unless a limit has dropped that before."""
+        self.await_room()
+        self.unreleased.add(value := name_of(data := self.value()))
+        if (one := self.do("put", "later", ANY, data)).outcome != "ok":
+            return self.make_room()
+        self.await_workers(one.version + 1)
+        return value not in self.unreleased
+
+    def play_wake(self):
+        """Its job waits, unless the workers are quicker."""
+        self.await_room()
+        offset = self.surely("put", "woken", POISON).version
+        self.ask("GET", f"{WORK}/waiting")
+        self.ask("POST", f"{WORK}/wake", self.dice.choice((offset, "all")))
+        return True
+
     def handle(self, offset, attempt, data, asked, say):
         """A poison job fails until it is a dead letter, or else once. After a redrive it succeeds."""
         value = name_of(data)
         self.event("taken", offset, value, asked)
+        if value in self.unreleased:
+            self.unreleased.discard(value)
+            say("release", LATER_MS)
+            return False
         poison = is_poison(value or "") and self.origins.setdefault(value, offset) == offset
         if not poison or attempt > 1 and not self.has("dead_letter"):
             self.event("handled", offset)
@@ -118,24 +151,29 @@ class Role(User):
         return False
 
     def play_http_worker(self):
+        def say(word, pause_ms=0):
+            self.once("POST", f"{WORK}/{word}?receipt={receipt}", {"pause_ms": pause_ms} if pause_ms else None)
+
         asked = time.monotonic_ns()
         try:
             answer, data = self.way.request("POST", f"{WORK}/take?wait=1&lease=5", None, {})
             receipt, offset, attempt = (answer.getheader(f"Clog-{name}") for name in ("Receipt", "Offset", "Attempt"))
-            return receipt and self.handle(int(offset), int(attempt), data, asked,
-                                           lambda word: self.once("POST", f"{WORK}/{word}?receipt={receipt}"))
+            return receipt and self.handle(int(offset), int(attempt), data, asked, say)
         except OSError:
             self.leave()
             return self.pause()
 
     def play_mount_worker(self):
+        def say(word, pause_ms=0):
+            os.write(file.fileno(), (f"{word} {pause_ms}ms" if pause_ms else word).encode())
+
         asked, path = time.monotonic_ns(), f"{self.dice.choice(self.where('mount'))}/{self.log}/{WORK}/take"
         with contextlib.suppress(OSError), open(os.open(path, os.O_RDWR | os.O_NONBLOCK), "r+b", buffering=0) as file:
             while (data := file.read()) is None:
                 select.select([file], [], [], REST_S)
                 self.pause(0)
             offset, attempt = (int(os.getxattr(file.fileno(), f"user.clog.{name}")) for name in ("offset", "attempt"))
-            return self.handle(offset, attempt, data, asked, lambda word: os.write(file.fileno(), word.encode()))
+            return self.handle(offset, attempt, data, asked, say)
         return self.pause()
 
     def play_shipper(self):
