@@ -76,8 +76,8 @@ void ranges_drop_below(struct ranges *ranges, uint64_t offset);
 
 /* Writes the size in 4 bytes; unless that is 0, the first offset in 8 bytes and the runs. Returns the end. */
 unsigned char *ranges_encode(const struct ranges *ranges, unsigned char *at);
-/* Decodes into an empty list, which the caller finishes even after an error: -ENOMEM, or -EBADMSG, which includes a size
- * above `room`. */
+/* Decodes into an empty list, which the caller finishes even after an error: -ENOMEM, or -EBADMSG, which includes a
+ * size above `room`. */
 int ranges_decode(struct ranges *ranges, struct input *input, size_t room);
 
 /* These leave the list or the pool empty. */

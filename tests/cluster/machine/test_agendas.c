@@ -31,7 +31,7 @@ static int set_up(void **state)
 	assert_int_equal(CHANGE(1, FIRST), 0);
 	assert_int_equal(CHANGE(2, SECOND), 0);
 	assert_int_equal(tables_append(FIRST, 10, (struct marks_change){0}), 0);
-	assert_int_equal(CHANGE(1, FIRST, .waiting = 7, .failing = 4, .woken = 6), 0);
+	assert_int_equal(CHANGE(1, FIRST, .waiting = 7, .failing = 4, .woken = 6, .put_off = 3), 0);
 	return 0;
 }
 
@@ -113,7 +113,7 @@ static void a_decoded_reader_has_its_agenda_and_its_figures(void **state)
 	tables_reload();
 	const struct readers_row *row = readers_row(&tables[1].readers, 1);
 	assert_true(row->agenda == FIRST && row->reader.waiting == 7 && row->reader.failing == 4);
-	assert_int_equal(agendas_find(&tables[1], row)->agenda.woken, 6);
+	assert_true(agendas_find(&tables[1], row)->agenda.woken == 6 && row->reader.put_off == 3);
 	assert_null(agendas_find(&tables[1], readers_row(&tables[1].readers, 3)));
 	tables_damage();
 }

@@ -250,7 +250,7 @@ static void commands_about_waiting_jobs_have_their_sizes(void **state)
 	                              {CONTROL_WAKE, .log = 1, .reader = 2, .offset = UINT64_MAX},
 	                              {CONTROL_AGENDAS, .value = rows, .value_size = sizeof rows},
 	                              {CONTROL_SLIPPED, .value = rows, .value_size = 5 * CONTROL_MARK_SIZE}};
-	const size_t row_sizes[] = {0, 0, 40, 16};
+	const size_t row_sizes[] = {0, 0, 48, 16};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		unsigned char data[CONTROL_SIZE + sizeof rows] = {0};
 		struct control decoded;
