@@ -184,8 +184,11 @@ static const char *why_early(const struct worker *worker, struct check_reader *r
 	const uint64_t now_us = sim->world.now_us;
 	if (reader->paused_us != 0 && !reader->resume_asked && worker->asked_us > reader->paused_us + STALE_US)
 		return "while the reader is paused";
-	if (reader->delayed_us != 0 && worker->asked_us > reader->delayed_us + STALE_US && take->attempt == 1 &&
-	    !schedule_happens(sim, FAULT_CLOCK) && now_us < sent_us + least_delay_us(sim, reader->delivery.delay_ns))
+	/* A wake also ends the delay of a job that has a due time. */
+	const bool woken = job->wakes.until_us != 0 && times_may_be_due(record);
+	if (!woken && reader->delayed_us != 0 && worker->asked_us > reader->delayed_us + STALE_US &&
+	    take->attempt == 1 && !schedule_happens(sim, FAULT_CLOCK) &&
+	    now_us < sent_us + least_delay_us(sim, reader->delivery.delay_ns))
 		return "before its delay is over";
 	return times_why_early(worker, reader, job);
 }
