@@ -144,6 +144,18 @@ static bool may_stay_at_cap(const struct service_log *log)
 	       (log->cap <= log->retain_bytes || log->cap - log->retain_bytes < SERVICE_RECORD_SIZE_MAX);
 }
 
+/* Whether a command lets retention drop jobs that wait now. */
+static bool exposes_jobs(struct service *service, const struct service_command *command)
+{
+	struct service_reader reader = {0};
+	if (command->kind != SERVICE_RETAIN || (command->retain.bytes == 0 && command->retain.time_ns == 0))
+		return false;
+	while (service_reader_next(service, command->log, reader.name, &reader))
+		if (reader.waiting > 0 && !reader.keep)
+			return true;
+	return false;
+}
+
 const char *service_change_warning(struct service *service, const struct service_command *command)
 {
 	const char *const warning = warning_of_keys(service, command);
@@ -153,6 +165,8 @@ const char *service_change_warning(struct service *service, const struct service
 		return "the retention may keep the log at its cap, and appends then fail until you trim it. Set the "
 		       "cap "
 		       "at least 1 MiB above bytes=";
+	if (warning == NULL && exposes_jobs(service, command))
+		return "a reader has waiting jobs and no keep, so retention may turn them into dead letters or drop them";
 	return warning;
 }
 

@@ -283,6 +283,8 @@ static int change(const struct target *target, struct service_command command, b
 		status = check_trim(&remote, command.offset, before.first_offset, err);
 	else if (command.kind == SERVICE_RETAIN)
 		warn_of_lifting(&before, &command);
+	if (rc == 0 && command.kind == SERVICE_RETAIN && before.next_offset > 0) /* a warning may concern them */
+		remote_command(&remote, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = remote.log});
 	const char *const warning = rc == 0 ? service_change_warning(remote.service, &command) : NULL;
 	if (warning != NULL)
 		fprintf(stderr, "clog: %s\n", warning);
