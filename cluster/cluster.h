@@ -158,7 +158,8 @@ static inline bool cluster_is_companion(const char *name)
 {
 	return strchr(name, '/') != NULL;
 }
-/* Whether such a log is instead a reader's agenda, whose records are slips (machine/agendas.h). Only members have these. */
+/* Whether such a log is instead a reader's agenda, whose records are slips (machine/agendas.h). Only members have
+ * these. */
 static inline bool cluster_is_agenda(const char *name)
 {
 	return strstr(name, "/agenda.") != NULL;
@@ -281,18 +282,19 @@ struct cluster_restore_options {
  * Takes its lock. -ENOTEMPTY, -EBUSY, -EINVAL for a name, or the disk's error; each with a sentence. Blocks. */
 int cluster_restore_open(struct cluster_restore **restore, const struct cluster_restore_options *options,
                          struct clog_error *err);
-/* Takes a state that cluster_saved_encode has made, in place of any earlier one. many: the state's logs exist, and their records
- * are in the archive. Otherwise there is only the default log, whose records the caller appends after cluster_restore_begin.
- * level: what many's records and settings need. -EBADMSG for a corrupt state, -ENOMEM; with a sentence. */
+/* Takes a state that cluster_saved_encode has made, in place of any earlier one. many: the state's logs exist, and
+ * their records are in the archive. Otherwise there is only the default log, whose records the caller appends after
+ * cluster_restore_begin. level: what many's records and settings need. -EBADMSG for a corrupt state, -ENOMEM; with a
+ * sentence. */
 int cluster_restore_load(struct cluster_restore *restore, const void *state, size_t size, bool many, unsigned level,
                          struct clog_error *err);
-/* After that, with many: adds a slip to its reader's agenda, which raises the level. Each job may have one. Sets where the caller
- * must put the encoded slip into the archive. -ENOENT: the slip is not needed, because the state lacks its job, or has it as
- * done, or has a later failure of it. -ENOSPC: there is no room for it or for an agenda. -ENOMEM. */
+/* After that, with many: adds a slip to its reader's agenda, which raises the level. Each job may have one. Sets where
+ * the caller must put the encoded slip into the archive. -ENOENT: the slip is not needed, because the state lacks its
+ * job, or has it as done, or has a later failure of it. -ENOSPC: there is no room for it or for an agenda. -ENOMEM. */
 int cluster_restore_add_slip(struct cluster_restore *restore, uint32_t reader, const struct service_slip *slip,
                              struct log_span *place);
-/* Lets the log begin at a base with that state, once for each. The base need not count the slips. No job may be out. The disk's
- * error, with a sentence. Blocks. */
+/* Lets the log begin at a base with that state, once for each. The base need not count the slips. No job may be out.
+ * The disk's error, with a sentence. Blocks. */
 int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail *base, struct clog_error *err);
 /* The log, to which the caller adds frames or packs; valid until cluster_restore_close. */
 struct log *cluster_restore_log(struct cluster_restore *restore);

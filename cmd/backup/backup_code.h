@@ -29,7 +29,7 @@ struct backup_chunk {
 	bool attributes; /* one of its records has attributes; of a state: one of the backup's */
 	bool compressed; /* records or slips that are written: backup_chunk_compress has made the data */
 	uint64_t reader;     /* of slips: its id */
-	uint64_t slip_count; /* of a state: how many slips the backup has. Unless it is 0, it is stored behind the data */
+	uint64_t slip_count; /* of a state: how many the backup has; stored behind the data, unless it is 0 */
 };
 
 uint32_t backup_checksum(const void *data, size_t size);

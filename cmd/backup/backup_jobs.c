@@ -1,5 +1,5 @@
-/* What workers have done to a log's jobs: first its readers' marks, then their slips. Both come in pages, each as of its
- * own moment, while the workers go on.
+/* What workers have done to a log's jobs: first its readers' marks, then their slips. Both come in pages, each as of
+ * its own moment, while the workers go on.
  *
  * No job is lost by that. The backup calls a job done only if some page did, by a mark or by the reader's place. A job
  * that is finished behind the paging comes again. A move back during the backup is not in it: the place stays the

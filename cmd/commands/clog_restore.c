@@ -117,7 +117,8 @@ static int fill_agendas(struct restoring *to, struct clog_error *err)
 	if (to->lost_slips > 0)
 		(void)fprintf(stderr,
 		              "clog: %" PRIu64 " waiting jobs lose their times and attempts, and may come early: the "
-		              "backup has more logs or waiting jobs than a cluster has room for. --log restores one log\n",
+		              "backup has more logs or waiting jobs than a cluster has room for. "
+		              "--log restores one log\n",
 		              to->lost_slips);
 	return fill_finish(&to->fill, err);
 }

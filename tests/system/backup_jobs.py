@@ -230,7 +230,8 @@ class Waiting(JobsBackupTest):
         pack, = (path for path in glob.glob(data + "/log/*.pack") if b"the mail server" in read(path))
         os.rename(pack, self.folder + "/aside")
         self.assertIn(b"records 0 to 3 about the waiting jobs of jobs are damaged", self.clog("verify", data, status=1))
-        self.assertIn(b"warning: times and attempts of waiting jobs are missing for 1 readers", self.clog("recover", data))
+        self.assertIn(b"warning: times and attempts of waiting jobs are missing for 1 readers",
+                      self.clog("recover", data))
         os.rename(self.folder + "/aside", pack)
         said = self.clog("recover", data, "--yes", "--force")
         self.assertIn(b"logs          2, with 5 records\n", said)

@@ -54,7 +54,7 @@ class Backups(from_040.From040):
         for words in "verify old", "restore old other", "verify - < stream", "restore - other < stream":
             self.assertIn(b"written by a newer version", self.script(OLD, f"! {program(OLD)} {words} 2>&1"))
 
-        self.script(NEW, "clog --log jobs reader skip crew 2; clog --log jobs reader skip crew 0; echo last > mnt/jobs/lines")
+        self.script(NEW, "for job in 0 2; do clog --log jobs reader skip crew $job; done; echo last > mnt/jobs/lines")
         until(lambda: b"records copied" in self.script(OLD, "clog backup again || :"), what="nothing waits any more")
         self.back_up(NEW, "old")
         self.restore(OLD, "old")
