@@ -78,7 +78,11 @@ static const struct lookup_kept *ask(struct cluster *cluster, const struct looku
 	lookups->asked = *question;
 	lookups->outdated = false;
 	const int rc = log_read_begin(cluster->log, read);
-	lookups->out = rc == 0 && !reads_run(cluster, read, read_done);
+	const bool yields = rc == 0 && question->kind == LOG_READ_RANGE && lookups->groups++ == LOOKUP_GROUPS_IN_A_ROW;
+	if (yields)
+		reads_send(cluster, read, read_done);
+	lookups->out = yields || (rc == 0 && !reads_run(cluster, read, read_done));
+	lookups->groups = lookups->out ? 0 : lookups->groups;
 	return lookups->out ? NULL : keep(cluster, read, question, rc == 0 ? log_read_end(cluster->log, read) : rc);
 }
 

@@ -16,6 +16,7 @@ struct machine;
 #define LOOKUP_ERROR_MS 1000u   /* and an error */
 #define LOOKUP_GROUP 64U              /* records that lookup_small reads together, */
 #define LOOKUP_GROUP_SIZE (20U << 10) /* as far as they fit into these bytes */
+#define LOOKUP_GROUPS_IN_A_ROW 16U    /* that the loop reads itself; the next one goes to another thread */
 
 struct lookup_question {
 	enum log_read_kind kind; /* STAT, RECORD, RANGE (of a group), LOCATE, FRAMES (for one frame) or STATE */
@@ -42,6 +43,7 @@ struct lookups {
 		uint64_t until_ms; /* 0: the place is free */
 	} kept[LOOKUP_ANSWERS_MAX];
 	unsigned turn;
+	unsigned groups; /* that the loop has read since a read last went to another thread */
 	uint64_t expire_ms; /* of the last answer with bytes that was kept; 0: they are all freed */
 };
 
@@ -51,7 +53,8 @@ int lookup(struct cluster *cluster, struct lookup_question question, struct look
 int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
                   struct lookup_answer *answer);
 /* As lookup_record with RECORD, for small records of which the caller will want many. It reads their neighbours, too,
- * since each read checks a whole block. The log begins at `first`. The answer has no position. */
+ * since each read checks a whole block. Now and then it waits although the page cache has them, so that scattered
+ * records do not hold up the loop. The log begins at `first`. The answer has no position. */
 int lookup_small(struct cluster *cluster, uint32_t log, uint64_t first, uint64_t offset, struct lookup_answer *answer);
 /* The machine at the log's base, or at the end of a sealed segment. The caller finishes it, also after an error. */
 int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *machine);
