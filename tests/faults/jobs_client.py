@@ -26,7 +26,7 @@ WORKERS = 32  # at a mount
 BATCH_MAX = 500
 PAUSE_S = 0.1  # between batches, and after an error
 RELEASE_SHARE = 0.05  # of all deliveries
-PAUSES_MS = 1000, 3000  # of `retry TIME` and `release TIME`
+PAUSES_MS = 500, 1500  # of `retry TIME` and `release TIME`
 
 
 def pause():
