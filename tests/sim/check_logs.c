@@ -326,7 +326,8 @@ bool check_unreadable(struct node *node, struct service_read *found)
 		read.log = id;
 		read.offset = shown.first_offset;
 		/* No user can read an agenda, so this stands in for a scrub that would take a day to come. */
-		const bool tells = check->logs[id].agenda_of != 0 && node->sim->schedule.calm && node->door.scrub_ms == 0;
+		const bool tells = check->logs[id].agenda_of != 0 && node->sim->schedule.calm &&
+		                   node->door.scrub_ms == 0;
 		while (good && read.offset < shown.next_offset)
 			good = read_on(look_log(node->cluster), &read, tells);
 	}

@@ -1,8 +1,8 @@
 /* agenda: the readers' agendas by the checker's own account, from the committed entries.
  *
- * A slip has a cause in what users did, and counts no attempt backwards. It stays until its job is done or its successor
- * is committed. Only a wake shortens a wait, and only a new failure or `release TIME` lengthens one. A move back drops
- * the agenda. In the end no agenda has many dead slips. */
+ * A slip has a cause in what users did, and counts no attempt backwards. It stays until its job is done or its
+ * successor is committed. Only a wake shortens a wait, and only a new failure or `release TIME` lengthens one. A move
+ * back drops the agenda. In the end no agenda has many dead slips. */
 #ifndef CLOG_TESTS_SIM_QUEUE_AGENDA_H
 #define CLOG_TESTS_SIM_QUEUE_AGENDA_H
 
