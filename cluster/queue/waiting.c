@@ -8,7 +8,6 @@
 
 #define LISTINGS_MAX 256U  /* under way; the senders of further ones ask again */
 #define SEARCH_TIMEOUTS 4U /* for which a listing waits for due times that are not found yet */
-#define TURN_REASONS 128U  /* that a listing reads in one turn of the loop */
 #define WAKE_ENTRIES 8U    /* enough for the slips of all failed marks */
 
 /* An answer that is being gathered. */
@@ -72,17 +71,11 @@ static int gather(struct cluster *cluster, struct listing *listing)
 	int rc = row != NULL
 	                 ? find_jobs(cluster, row, cluster_now(cluster) < listing->until_ms ? listing->end : 0, &queue)
 	                 : 0;
-	for (unsigned reasons = 0; rc == 0 && queue != NULL && listing->result.value < SERVICE_FAILING_MAX;) {
+	while (rc == 0 && queue != NULL && listing->result.value < SERVICE_FAILING_MAX) {
 		const struct job *job = timetable_next(&queue->agenda.jobs, listing->all ? JOBS(LISTED) : JOBS(FAILED),
 		                                       listing->from, 0);
 		if (job == NULL)
 			break;
-		reasons += job->has_reason;
-		if (reasons > TURN_REASONS) {
-			cluster->queues.dispatch.awaits_intake = true;
-			cluster->host->wake_soon(cluster->host);
-			return VERDICT_WAIT;
-		}
 		rc = agenda_reason(queue, job, reason);
 		if (rc == 0)
 			add_row(listing, queue, job, reason);
