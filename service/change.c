@@ -166,7 +166,7 @@ const char *service_change_warning(struct service *service, const struct service
 		       "cap "
 		       "at least 1 MiB above bytes=";
 	if (warning == NULL && exposes_jobs(service, command))
-		return "a reader has waiting jobs and no keep, so retention may turn them into dead letters or drop them";
+		return "a reader has waiting jobs and no keep, so retention may make them dead letters or drop them";
 	return warning;
 }
 
