@@ -1,7 +1,7 @@
 """Jobs with random due times, a third of which fail twice, through faults. None may be lost, early, later than the
 faults explain, or counted wrong.
 
-    jobs.py BUILD [--jobs N] [--seconds N] [--seed S] [--faults KIND,...] [--keep FOLDER]
+    jobs.py BUILD [--jobs N] [--spread SECONDS] [--seconds N] [--seed S] [--faults KIND,...] [--keep FOLDER]
 
 The members and the faults are those of run.py. Workers use every member's mount, and a `clog mount`. jobs_check.py
 judges what they got.
@@ -24,7 +24,7 @@ from wait import stretched
 HERE = os.path.dirname(os.path.abspath(__file__))
 STUCK_S = 120
 CALM_S = 4  # after each fault, besides the pause before the next one: longer than a lease, so that a late job shows
-FAULT_S = 9  # about what a fault takes with both; the due times are spread over that time for each
+FAULT_S = 12  # about what a fault takes with both; the due times are spread over that time for each
 DELIVERY = f"in_flight=256 retry={jobs_check.RETRY_NS}ns..{jobs_check.RETRY_MOST_NS}ns"
 # Two need the clients of run.py. A clock that leaps makes jobs early and late by its hours, as the manual says.
 FAULTS = {kind: fault for kind, fault in nemesis.FAULTS.items() if kind not in ("backlog", "rot", "leap_clock")}
@@ -40,7 +40,7 @@ class Harness(harness.Harness):
         super().__init__(options)
         self.home, self.results = f"{self.folder}/jobs", ["jobs"]
         self.producer = self.fault_ns = None
-        self.spread_s = options.seconds or FAULT_S * max(1, len(options.faults))
+        self.spread_s = options.spread or options.seconds or FAULT_S * max(1, len(options.faults))
         os.mkdir(self.home)
         with open(f"{self.home}/count", "w", encoding="ascii") as file:
             print(options.jobs, file=file)
@@ -118,6 +118,7 @@ class Harness(harness.Harness):
 def main():
     parser = harness.parser(__doc__, FAULTS)
     parser.add_argument("--jobs", type=int, default=100_000)
+    parser.add_argument("--spread", type=int, help="seconds in which the jobs fall due; by default those of the faults")
     options = parser.parse_args()
     options.kafka = False
     if not options.inside:

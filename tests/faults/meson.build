@@ -29,6 +29,6 @@ test('faults_counter_all', python, args: [counter_run, '--elsewhere'], suite: ['
   timeout: 1200, depends: [clogd, clog])
 test('jobs_check', python, args: ['-B', files('test_jobs_check.py')], suite: 'faults')
 jobs_run = ['-B', files('jobs.py'), meson.project_build_root()]
-test('faults_jobs', python, args: [jobs_run, '--jobs', '3000', '--faults', 'kill_leader,cut_all_power'],
+test('faults_jobs', python, args: [jobs_run, '--jobs', '3000', '--spread', '18', '--faults', 'kill_leader,cut_all_power'],
   suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
 test('faults_jobs_all', python, args: jobs_run, suite: ['faults', 'slow'], priority: 2, timeout: 1800, depends: [clogd, clog])
