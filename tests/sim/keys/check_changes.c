@@ -193,8 +193,8 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 		return space_may_refuse(node->sim, log) &&
 		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
 		        keys_was_off(log, call->since));
-	case -ERANGE: /* a rename appends the value again with its due time, which an age would overtake */
-		return call->change.action == SERVICE_KEY_RENAME && features_on(node->sim, FEATURE_DUE) &&
+	case -ERANGE: /* the new record has kept the old one's due time, which an age would overtake */
+		return call->change.action != SERVICE_KEY_REMOVE && features_on(node->sim, FEATURE_DUE) &&
 		       log->least_kept == 0;
 	case -ENOLCK:
 		return call->change.lock != 0 &&
