@@ -302,6 +302,8 @@ static void read_done(struct service_read *done, void *arg)
 	const bool leads = cluster->failure == 0 && queue_leads(cluster);
 	struct queue *queue = leads ? queue_find(cluster, dispatch->aside_reader, NULL) : NULL;
 	const struct readers_row *row = queue != NULL ? queue_refresh(queue) : NULL;
+	if (row != NULL)
+		retry_follow(queue, row); /* the reader may have lost its dead-letter log meanwhile */
 	const struct job *job = row != NULL && queue->grant != 0 ? next_to_go(queue, row, read->offset) : NULL;
 	if (job != NULL && job->offset == read->offset && !cluster->stopping &&
 	    conclude(queue, row, job, read->status)) {
