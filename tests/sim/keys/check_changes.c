@@ -194,8 +194,8 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
 		        keys_was_off(log, call->since));
 	case -ERANGE: /* the new record has kept the old one's due time, which an age would overtake */
-		return call->change.action != SERVICE_KEY_REMOVE && features_on(node->sim, FEATURE_DUE) &&
-		       log->least_kept == 0;
+		return (call->change.action == SERVICE_KEY_APPEND || call->change.action == SERVICE_KEY_RENAME) &&
+		       features_on(node->sim, FEATURE_DUE) && log->least_kept == 0;
 	case -ENOLCK:
 		return call->change.lock != 0 &&
 		       (!node->sim->schedule.mild || !lockers_are_sure(node->sim, call->change.lock));
