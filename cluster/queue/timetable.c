@@ -94,6 +94,7 @@ void timetable_clear(struct timetable *table)
 		destroy(table->root);
 	table->root = NULL;
 	table->count = 0;
+	table->end = 0;
 }
 
 /* ---- Changes ---- */
@@ -145,6 +146,7 @@ int timetable_put(struct timetable *table, const struct job *job)
 	node->jobs[i] = copy;
 	node->summed = false;
 	table->count += adds;
+	table->end = MAX(table->end, copy.offset + 1);
 	return 0;
 }
 
@@ -213,7 +215,7 @@ void timetable_revise(struct timetable *table, void (*change)(struct job *job, v
 const struct job *timetable_find(const struct timetable *table, uint64_t offset)
 {
 	const struct timetable_node *node = table->root;
-	if (node == NULL)
+	if (node == NULL || offset >= table->end)
 		return NULL;
 	while (!node->leaf)
 		node = node->links[search(node, offset)].node;

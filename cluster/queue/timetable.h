@@ -49,6 +49,7 @@ struct timetable {
 	const void *arg;
 	struct timetable_node *root;
 	uint32_t count;
+	uint64_t end; /* all jobs lie below it, so a new record needs no search */
 };
 
 /* Removes all jobs. */
