@@ -397,6 +397,24 @@ static void on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later(void **st
 	assert_string_equal(rows[0].reason, "full");
 }
 
+static void a_job_stays_if_its_dead_letter_log_goes_while_it_is_read(void **state)
+{
+	found(1, 1);
+	JOBS_DELIVER(.attempts = 1, .dead_letter = jobs_failed);
+	struct service_take *take = jobs_take(0, 0, 1);
+	struct member *member = several_member(&several, 0);
+	const struct dispatch *dispatch = &member->cluster->queues.dispatch;
+	memory_disk_set_resident(member->memory, 0, 0);
+	assert_int_equal(service_take_say(many_service(0), take, &(struct service_word){SERVICE_WORD_RETRY}), 0);
+	while (dispatch->aside_reader == 0)
+		assert_true(several_step(&several));
+	const struct control lift = {.type = CONTROL_DELIVERY, .log = jobs_log, .reader = jobs_reader};
+	assert_int_equal(command_propose(member->cluster, &lift), 0);
+	assert_true(host_run_read(&member->host, 0) && host_end_read(&member->host, 0));
+	jobs_take(0, 0, 2);
+	assert_int_equal(many_log(0, SERVICE_DEFAULT_LOG).next_offset + many_log(0, jobs_failed).next_offset, 0);
+}
+
 static void retention_makes_waiting_jobs_dead_letters_first(void **state)
 {
 	static const char reason[] = "retention removed the job while it waited: away";
@@ -458,6 +476,7 @@ int main(void)
 		several_test(reads_that_fail_for_a_while_cost_no_slip_and_no_due_time),
 		several_test(a_failed_mark_with_more_attempts_counts_instead_of_the_slip),
 		several_test(on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later),
+		several_test(a_job_stays_if_its_dead_letter_log_goes_while_it_is_read),
 		several_test(retention_makes_waiting_jobs_dead_letters_first),
 		several_test(retention_counts_the_jobs_that_it_cannot_save),
 	};
