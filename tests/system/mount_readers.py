@@ -304,6 +304,7 @@ class Continuing(ReaderTest):
     @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_a_crash_just_before_or_after_an_answer_neither_skips_nor_repeats_a_byte(self):
         self.append(b"123\n", *[b"x"] * 122)
+        trace = os.path.join(self.member.folder, "trace")
         with open(self.member.path("log/follow"), "rb", buffering=0) as plain, ThreadPoolExecutor() as pool:
             append = self.enterContext(open(self.member.path("log/append"), "r+b", buffering=0))
             append.write(b"123\n")  # which is also its offset
@@ -311,11 +312,13 @@ class Continuing(ReaderTest):
                 self.assertEqual(file.read(1), b"1")
                 for fault, byte in (("error=EIO:signal=KILL", b"2"), ("signal=STOP", b"3")):
                     os.statvfs(self.member.mount)  # no answer to an earlier request is left to set the fault off
-                    tracer = self.spawn(["strace", "-p", str(self.member.process.pid), "-o", "/dev/null",
+                    tracer = self.spawn(["strace", "-p", str(self.member.process.pid), "-o", trace,
                                          "-e", f"inject=writev:{fault}"], stderr=subprocess.PIPE)
                     tracer.stderr.readline()
                     answer = pool.submit(file.read, 1)
-                    until(lambda: answer.done() or tracer.poll() is not None, what="clogd comes to the answer")
+                    # After its start clogd looks up names in its own mount, and such an answer may stop it first.
+                    until(lambda: answer.done() or tracer.poll() is not None or b"stopped by SIGSTOP" in read(trace),
+                          what="clogd comes to the answer")
                     self.member.kill()
                     self.member.start()
                     self.assertEqual(answer.result(30), byte)
