@@ -12,7 +12,7 @@ static const struct service_level levels[] = {
 	[3] = {"0.3.0", "work queues, keys, Kafka's producers and groups", "no work queues, keys or long names"},
 	[4] = {"0.4.0", "retries, delays and pauses of work queues, compaction, compression, caps",
                "no retries, delays, pauses, compaction, compression or caps"},
-	[5] = {"0.5.0", "due times of jobs, the read-only right", "no due times or read-only right", "locks across machines"},
+	[5] = {"0.5.0", "due times, the read-only right", "no read-only right", "locks across machines"},
 };
 static_assert(sizeof levels / sizeof levels[0] == SERVICE_LEVEL_MAX + 1, "each level has a row");
 static_assert(sizeof CLOG_VERSION <= SERVICE_VERSION_SIZE, "other members show all of the version");
@@ -78,7 +78,7 @@ const char *service_level_outlook(struct service *service, char text[SERVICE_LEV
 	bool known = count > 0;
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		if (members[i].state == SERVICE_UNREACHABLE || is_too_old(&members[i], SERVICE_LEVEL_MAX)) {
-			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u for %.180s%s%.40s: %s",
+			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u for %.190s%s%.40s: %s",
 			         SERVICE_LEVEL_MAX, gains, more ? ", " : "", extras,
 			         blame(&members[i], SERVICE_LEVEL_MAX, cause));
 			return text;

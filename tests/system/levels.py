@@ -15,7 +15,7 @@ from stubs import clog_pb2
 from wait import until
 
 RAISED = b"level 5: members need clog 0.5.0 or later, so there is no way back to 0.4.0\n"
-JOBS = "retries, delays and pauses of work queues, compaction, compression, caps, the read-only right"
+JOBS = "retries, delays and pauses of work queues, compaction, compression, caps, due times, the read-only right"
 GAINS = "more logs, readers, work queues, keys, Kafka's producers and groups, " + JOBS
 LOCKS = "locks across machines"
 

@@ -37,7 +37,7 @@ static void every_error_has_a_code_and_a_sentence(void **state)
 		assert_int_not_equal(status_of(-error), STATUS_OK);
 		assert_true(strlen(status_sentence(-error)) > 0);
 	}
-	assert_int_equal(status_of(-EDOM), STATUS_INTERNAL);
+	assert_int_equal(status_of(-ENOTTY), STATUS_INTERNAL);
 	assert_int_equal(status_of(-ENOENT), STATUS_OUT_OF_RANGE);
 	assert_int_equal(status_of(-ESTALE), STATUS_NOT_FOUND);
 	assert_int_equal(status_of(-EIO), STATUS_DATA_LOSS);
