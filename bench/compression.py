@@ -134,7 +134,7 @@ def packs(table: Any, gigabytes: float) -> None:
     """A member's own memory with so much in its log, and with ten times that."""
     table.title("memory with compression", "records, GB", "disk, GB", "memory, MB", "after a restart")
     with contextlib.ExitStack() as stack:
-        site, found = Site(os.environ["CLOGD"], 0.5, stack), []
+        site, found = Site(os.environ["CLOGD"], 0.5, 1, stack), []
         compressing(1, site)
         member = site.members[0]
         for wanted in gigabytes, 10 * gigabytes:

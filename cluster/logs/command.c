@@ -276,8 +276,8 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	return command_propose(cluster, control);
 }
 
-/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks and slips
- * above it in every version. Workers also keep their grant, and so the later records that they have in hand. */
+/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks and
+ * slips above it in every version. Workers also keep their grant, and so the later records that they have in hand. */
 static int move_reader(struct cluster *cluster, const struct control *control, const struct readers_row *row)
 {
 	const bool forward = control->offset > row->reader.offset, works = row->holder == READERS_WORKERS;

@@ -1,8 +1,8 @@
 /* A reader's *crew* is those who work on it, which only the leader's memory knows. CONTROL_CREWS asks for the crews of
  * a log's readers. The answer's data has a row for each reader whose crew is not all zeros.
  *
- * The same goes for the age of a reader with scheduled jobs, which needs the timetable. If it is known, the reader has a
- * row and a second one with the age. That never happens below SERVICE_AGENDA_LEVEL. */
+ * The same goes for the age of a reader with scheduled jobs, which needs the timetable. If it is known, the reader has
+ * a row and a second one with the age. That never happens below SERVICE_AGENDA_LEVEL. */
 #ifndef CLOG_CLUSTER_QUEUE_CREWS_H
 #define CLOG_CLUSTER_QUEUE_CREWS_H
 

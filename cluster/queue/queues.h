@@ -165,7 +165,8 @@ uint64_t aside_spares(struct cluster *cluster, const struct service_log *log, ui
 /* As leader: answers a CONTROL_WAITING or a CONTROL_FAILING, now or later; origin 0 is this member. */
 void waiting_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control);
 /* As leader: takes a CONTROL_WAKE. 0, a refusal, a verdict, or an error of proposing. */
-int waiting_wake(struct cluster *cluster, const struct control *control, const struct readers_row *row, uint64_t *value);
+int waiting_wake(struct cluster *cluster, const struct control *control, const struct readers_row *row,
+                 uint64_t *value);
 
 /* ---- holders.c ---- */
 

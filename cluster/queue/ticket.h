@@ -11,8 +11,8 @@
  * A leader that *adopts* what an earlier one gave out skips ahead from NEW: to OUT, or to PROPOSED if the record is
  * handled. A record that waits is a job in the timetable (agenda.h). Its ticket rests only for what the job lacks: the
  * token for a late `ok`, which brings a FAILED or RESTING one back to OUT, or a reason that no slip has. The take of a
- * FAILED one gets its answer from a new PROPOSED one. Any ticket ends with its term or its reader, and one in the window
- * also when a move, a trim, a skip or a hold overtakes it. */
+ * FAILED one gets its answer from a new PROPOSED one. Any ticket ends with its term or its reader, and one in the
+ * window also when a move, a trim, a skip or a hold overtakes it. */
 #ifndef CLOG_CLUSTER_QUEUE_TICKET_H
 #define CLOG_CLUSTER_QUEUE_TICKET_H
 

@@ -36,8 +36,8 @@ enum update_kind {
 	UPDATE_OVER, /* ends every take. -EALREADY: the record is acknowledged, perhaps by another worker */
 	/* In the answer to CONTROL_HOLDERS. token is the member's id, and attempt 0 stands for the whole reader. */
 	UPDATE_HOLDER,
-	/* In the answer to CONTROL_FAILING or CONTROL_WAITING. since_ns is when the record may come again. id, token and
-	 * grant are the cause, since_ns and pause_ns of its slip. */
+	/* In the answer to CONTROL_FAILING or CONTROL_WAITING. since_ns is when the record may come again. id, token
+	 * and grant are the cause, since_ns and pause_ns of its slip. */
 	UPDATE_FAILING,
 };
 _Static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new ones at the end");

@@ -55,7 +55,8 @@ static int read_pause(struct text time, uint64_t *pause_ns, struct clog_error *e
 static int read_release(struct text time, uint64_t *pause_ns, struct clog_error *err)
 {
 	struct clog_error cause = {0};
-	if (size_of(time) == 0 || equals(time, "0") || service_parse_time(time.at, size_of(time), pause_ns, &cause) == 0)
+	if (size_of(time) == 0 || equals(time, "0") ||
+	    service_parse_time(time.at, size_of(time), pause_ns, &cause) == 0)
 		return 0;
 	return clog_error_set(err, -EINVAL, "release takes a time such as 10m, or nothing: %s", cause.text);
 }
