@@ -151,7 +151,10 @@ class Kills(Closes):
         child = self.spawn([shell, "-c", script.replace("limit", "sh limit")], stderr=subprocess.DEVNULL)
         self.await_render()
         meanwhile()
-        os.kill(int(read(self.folder + "/pid")), signal.SIGALRM)
+        pid = int(read(self.folder + "/pid"))
+        # Until its fork(2) has returned, timeout(1) would exit without killing the script.
+        until(lambda: b"State:\tS" in read(f"/proc/{pid}/status"), what="timeout waits for its command")
+        os.kill(pid, signal.SIGALRM)
         return child.wait(stretched(30))
 
     def assert_dropped(self, count):
