@@ -62,7 +62,8 @@ uint32_t check_waiting(const struct sim *sim, const struct check_reader *reader,
 void check_moved(struct sim *sim, struct check_reader *reader)
 {
 	reader->moved_us = sim->world.now_us;
-	for (struct check_job *job = reader->jobs; job < reader->jobs + reader->job_count; job++) {
+	for (uint64_t offset = 0; offset < reader->job_count; offset++) {
+		struct check_job *job = &reader->jobs[offset];
 		job->acknowledged = job->confirmed = false;
 		job->failures = job->marked = 0;
 		job->slip = (struct agenda_slip){0};
