@@ -173,9 +173,9 @@ class Kills(Closes):
                 with self.subTest(shell=shell, use=use):
                     self.assertEqual(self.interrupt(use + "; exit $?", shell), 137 if "KILL" in use else 124)
                     self.assert_dropped(count := count + 1)
-            self.interrupt(uses[-1], shell)  # cat may have written nothing yet
+        for shell in "bash", "dash":  # cat may have written nothing yet, or end late: its event cannot be counted
+            self.interrupt(uses[-1], shell)
             self.assertEqual(self.keys.news(), [])
-            count = self.member.told().count(KILLED)
 
     def test_whatever_the_killed_shell_is(self):
         for count, command in enumerate(self.each_shell(), 1):
