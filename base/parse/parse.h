@@ -1,4 +1,4 @@
-/* parse: the small pieces of text that many modules read: numbers, %XX escapes, UTF-8 and names.
+/* parse: the small pieces of text that many modules read: numbers, yes or no, %XX escapes, UTF-8 and names.
  *
  * A text is `size` bytes and needs no NUL. Nothing here depends on the locale. */
 #ifndef CLOG_BASE_PARSE_PARSE_H
@@ -30,6 +30,26 @@ static inline bool parse_decimal(const char *text, size_t size, uint64_t max, ui
 static inline bool parse_canonical_decimal(const char *text, size_t size, uint64_t max, uint64_t *number)
 {
 	return (size < 2 || text[0] != '0') && parse_decimal(text, size, max, number);
+}
+
+/* What a message says when parse_switch fails. */
+#define PARSE_SWITCH_EXPECTED "expected yes or no (or true/false, on/off, 1/0)"
+
+/* Reads yes, true, on or 1, and no, false, off or 0, in any letter case. For any other text it returns false and leaves
+ * *on unchanged. Every on/off setting that a person types is read by this function. */
+static inline bool parse_switch(const char *text, size_t size, bool *on)
+{
+	static const char words[][6] = {"no", "yes", "false", "true", "off", "on", "0", "1"};
+	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+		bool same = size == strlen(words[i]);
+		for (size_t at = 0; same && at < size; at++)
+			same = (text[at] >= 'A' && text[at] <= 'Z' ? text[at] | 0x20 : text[at]) == words[i][at];
+		if (same) {
+			*on = i % 2 == 1;
+			return true;
+		}
+	}
+	return false;
 }
 
 /* The value of a hexadecimal digit in either case, or -1. */

@@ -68,11 +68,27 @@ static void a_name_is_a_portable_file_name_that_is_not_hidden(void **state)
 	assert_false(parse_is_name(TEXT("abc"), 3));
 }
 
+static void a_switch_has_four_spellings_in_any_letter_case(void **state)
+{
+	static const char *const yes[] = {"yes", "Yes", "TRUE", "on", "1"};
+	static const char *const no[] = {"no", "NO", "false", "Off", "0"};
+	static const char *const wrong[] = {"", "y", "ye", "yess", " yes", "2", "01", "\x11", "none"};
+	bool on = false;
+	for (size_t i = 0; i < sizeof yes / sizeof yes[0]; i++) {
+		assert_true(parse_switch(yes[i], strlen(yes[i]), &on) && on);
+		assert_true(parse_switch(no[i], strlen(no[i]), &on) && !on);
+	}
+	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+		assert_false(parse_switch(wrong[i], strlen(wrong[i]), &on) || on);
+	assert_true(parse_switch("only", 2, &on) && on);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_number_is_only_digits_up_to_its_maximum),
 		cmocka_unit_test(a_canonical_number_has_no_leading_zero),
+		cmocka_unit_test(a_switch_has_four_spellings_in_any_letter_case),
 		cmocka_unit_test(an_escape_has_two_hexadecimal_digits),
 		cmocka_unit_test(utf8_is_the_shortest_form_of_a_scalar_value),
 		cmocka_unit_test(a_name_is_a_portable_file_name_that_is_not_hidden),
