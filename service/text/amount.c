@@ -5,6 +5,8 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -162,4 +164,31 @@ int service_parse_bytes(const char *text, size_t size, uint64_t *bytes, struct c
 int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct clog_error *err)
 {
 	return parse(&times, text, size, time_ns, err);
+}
+
+const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE])
+{
+	static const char *const units[] = {"ns", "us", "ms", "s", "m", "h", "d"};
+	static const unsigned steps[] = {1000, 1000, 1000, 60, 60, 24};
+	size_t unit = 0;
+	while (unit < sizeof steps / sizeof steps[0] && time_ns % steps[unit] == 0)
+		time_ns /= steps[unit++];
+	snprintf(text, SERVICE_DURATION_TEXT_SIZE, "%" PRIu64 "%s", time_ns, units[unit]);
+	return text;
+}
+
+const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE])
+{
+	static const char *const names[] = {"kB", "KiB", "MB", "MiB", "GB", "GiB", "TB", "TiB", "PB", "PiB"};
+	uint64_t units[2] = {1, 1}, count = bytes;
+	const char *name = "";
+	for (size_t i = 0; bytes > 0 && i < sizeof names / sizeof names[0]; i++) {
+		units[i % 2] *= i % 2 == 0 ? 1000 : 1024;
+		if (bytes % units[i % 2] == 0) {
+			count = bytes / units[i % 2];
+			name = names[i];
+		}
+	}
+	snprintf(text, SERVICE_SIZE_TEXT_SIZE, "%" PRIu64 "%s", count, name);
+	return text;
 }

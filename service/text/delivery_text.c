@@ -175,17 +175,6 @@ int service_delivery_parse(struct service_delivery *delivery, char dead_letter[S
 
 /* ---- Printing. The names of logs need no escaping. ---- */
 
-const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE])
-{
-	static const char *const units[] = {"ns", "us", "ms", "s", "m", "h", "d"};
-	static const unsigned steps[] = {1000, 1000, 1000, 60, 60, 24};
-	size_t unit = 0;
-	while (unit < sizeof steps / sizeof steps[0] && time_ns % steps[unit] == 0)
-		time_ns /= steps[unit++];
-	snprintf(text, SERVICE_DURATION_TEXT_SIZE, "%" PRIu64 "%s", time_ns, units[unit]);
-	return text;
-}
-
 size_t service_delivery_print_some(const struct service_delivery *delivery, const char *dead_letter, unsigned settings,
                                    char text[SERVICE_READER_TEXT_SIZE])
 {

@@ -17,10 +17,6 @@
 int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_LOG_NAME_SIZE], unsigned *kept,
                            const char *text, struct clog_error *err);
 
-#define SERVICE_DURATION_TEXT_SIZE 24u /* bytes of the longest one below, its NUL included */
-/* Writes a time above 0 in the largest unit that is exact, such as "90s". Returns text. */
-const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE]);
-
 /* A holder's member, worker and time as words that need no quoting, in text or in JSON. */
 struct service_holder_words {
 	char member[SERVICE_NAME_SIZE], worker[SERVICE_NAME_SIZE], since[CLOCK_TEXT_SIZE];

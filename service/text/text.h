@@ -20,6 +20,15 @@ struct clog_error;
 int service_parse_bytes(const char *text, size_t size, uint64_t *bytes, struct clog_error *err);
 int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct clog_error *err);
 
+#define SERVICE_DURATION_TEXT_SIZE 24u /* bytes of the longest one below, its NUL included */
+/* Writes a time above 0 in the largest unit that is exact, such as "90s". Returns text. */
+const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE]);
+
+#define SERVICE_SIZE_TEXT_SIZE 24u /* likewise */
+/* Writes a size exactly, in the decimal or binary unit that gives the smallest whole number: "10GB", "50MiB", or "1001"
+ * without a unit. So a person sees a setting as they typed it. Returns text. */
+const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]);
+
 /* ---- Times ---- */
 
 #define SERVICE_WHEN_SIZE_MAX 64u /* bytes */

@@ -166,6 +166,19 @@ static void only_the_given_bytes_are_read(void **state)
 	assert_int_equal(service_parse_bytes("1\0GB", 4, &amount, NULL), -EINVAL);
 }
 
+static void a_size_is_shown_as_it_was_typed(void **state)
+{
+	(void)state;
+	static const char *const typed[] = {"0",     "1001", "1kB",   "1KiB",   "50MiB",
+	                                    "500MB", "10GB", "10GiB", "1500MB", "2TB"};
+	for (size_t i = 0; i < COUNT(typed); i++) {
+		uint64_t bytes;
+		assert_int_equal(service_parse_bytes(typed[i], strlen(typed[i]), &bytes, NULL), 0);
+		assert_string_equal(service_size_print(bytes, (char[SERVICE_SIZE_TEXT_SIZE]){0}), typed[i]);
+	}
+	assert_string_equal(service_size_print(UINT64_MAX, (char[SERVICE_SIZE_TEXT_SIZE]){0}), "18446744073709551615");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -173,6 +186,7 @@ int main(void)
 		cmocka_unit_test(times_are_read_as_people_type_them),
 		cmocka_unit_test(a_size_with_two_meanings_or_none_is_refused),
 		cmocka_unit_test(a_time_with_two_meanings_or_none_is_refused),
+		cmocka_unit_test(a_size_is_shown_as_it_was_typed),
 		cmocka_unit_test(only_the_given_bytes_are_read),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
