@@ -7,7 +7,7 @@ import unittest
 from machine import ROOT, Container, Emulated, set_apart
 from pages import text
 
-CLUSTER, WORKERS = "docs/operate/cluster.md", "docs/guide/workers.md"
+CLUSTER, WORKERS = "docs/operate/cluster.md", "docs/reference/workers.md"
 
 
 def fenced(page, language, word):

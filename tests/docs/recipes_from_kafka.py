@@ -1,4 +1,4 @@
-"""The program of docs/guide/from-kafka.md moves a topic and its groups. A second clogd plays Kafka, with a topic whose
+"""The program of docs/operate/from-kafka.md moves a topic and its groups. A second clogd plays Kafka, with a topic whose
 offsets have gaps and do not begin at 0."""
 
 import re
@@ -12,7 +12,7 @@ from kafka_groups import Group  # of tests/system, which machines puts on the pa
 from kafka_raw import Raw, batch, record
 from wait import until
 
-PAGE = "docs/guide/from-kafka.md"
+PAGE = "docs/operate/from-kafka.md"
 OLD, NEW = "127.0.0.2", "127.0.0.1"
 SHOW = "for p in 0 1 2; do kcat -q -b {}:9092 -C -t orders -p $p -e -f '%p %k %S %s %h %T\\n'; done"
 

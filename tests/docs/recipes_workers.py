@@ -14,7 +14,7 @@ import machines
 import pages
 from machines import member, until
 
-QUEUES, WORKERS = "docs/guide/work-queues.md", "docs/guide/workers.md"
+QUEUES, WORKERS = "docs/guide/work-queues.md", "docs/reference/workers.md"
 ADDRESS = "127.0.0.1:8400"
 # The job `slow` says that it has begun, and goes on once the file `gate` exists. A signal makes it fail.
 RESIZE = """#!/bin/bash

@@ -49,7 +49,7 @@ class Member(member.MemberTest):
                                     f"{put} > /dev/null; cat {key}"), b"theirs\n")
 
     def test_a_fencing_token_is_the_version_of_the_holders_own_write(self):
-        script, = [script for script, _ in at_a_member("docs/guide/values.md") if "token=" in script]
+        script, = [script for script, _ in at_a_member("docs/guide/keys.md") if "token=" in script]
         self.member = self.new_member("myhost", "--grpc", "127.0.0.1:8400")
         self.member.start()
         self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; clog cluster raise")
