@@ -40,7 +40,7 @@ _clog_words() {
     cluster/*) words='--cluster --portable --kafka --no-dashboard' ;;
     cert/) words='init member client renew install' ;;
     cert/*) words='--cluster --days --host --out --new-key' ;;
-    restore/*) words='--log --name --cluster' ;;
+    restore/*) words='--log --name --cluster --level' ;;
     verify/*) words='--any-cluster --json --digest' ;;
     recover/*) words='--json --yes --force' ;;
     help/*) words='' ;;
@@ -105,7 +105,8 @@ _clog() {
       --attempts | --dead-letter | --records | --from | --if-version | --owner | --mode | --guard | \
       --fsname | --wait | --append-timeout | --long-lines | --inotify | --seconds | --size | --outstanding \
       | --connections | --rate | --bytes | --age | --cap | --whole-parts | --compact | --expire-keys | \
-      --append-time | --partitions | --grant | --ttl | --out | --cluster | --host | --days | --name) ((i++)) ;;
+      --append-time | --partitions | --grant | --ttl | --out | --cluster | --host | --days | --name | \
+      --level) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;
