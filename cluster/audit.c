@@ -38,7 +38,7 @@ static int check_machine(struct log *log, const char *data, struct clog_error *e
 	machine_init(&machine);
 	int rc = origin_machine(log, &machine, &damaged, err);
 	if (rc == 0 && machine.entry > 0 && machine.members.count == 0)
-		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: it has no configuration", data);
+		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: the list of cluster members is missing", data);
 	const bool known = rc == 0;
 	if (known)
 		rc = log_check_end(log, err);
@@ -84,7 +84,7 @@ int cluster_audit(struct log *log, struct log_disk *disk, const char *data, stru
 		struct log_job *job;
 		int rc = log_scrub_begin(log, &scrub, &job);
 		if (rc != 0 || job == NULL)
-			return clog_error_set(err, rc != 0 ? rc : -EBUSY, "the log cannot be checked: %s",
+			return clog_error_set(err, rc != 0 ? rc : -EBUSY, "cannot check the log: %s",
 			                      strerror(rc != 0 ? -rc : EBUSY));
 		log_job_run(job);
 		rc = log_job_end(log, job, err);

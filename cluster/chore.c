@@ -98,7 +98,7 @@ static void replay(struct cluster *cluster)
 	cluster_check(cluster, entries_replay(cluster, &err), err.text);
 	if (cluster->failure == 0)
 		cluster_check(cluster, core_learn_members(cluster->core, &machine->members, &machine->before),
-		              "there is no memory for its configuration");
+		              "out of memory while loading the list of cluster members");
 }
 
 void chore_done(struct cluster *cluster, struct log_job *job)
@@ -123,7 +123,7 @@ void chore_done(struct cluster *cluster, struct log_job *job)
 		const struct log_term *terms;
 		size_t count = log_terms(cluster->log, &terms);
 		cluster_check(cluster, core_learn(cluster->core, terms, count),
-		              "there is no memory for the terms of its entries");
+		              "out of memory while reloading the repaired log");
 		groups_rosters_mended(cluster);
 	}
 	const struct log_damage *damage;

@@ -170,7 +170,7 @@ static void propose_barrier(struct cluster *cluster)
 		int rc = entries_propose(cluster, LOG_BARRIER, NULL, 0);
 		/* Without room for a barrier there is none for anything else. */
 		if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-			cluster_check(cluster, rc, "a barrier could not be proposed");
+			cluster_check(cluster, rc, "cannot add an empty entry to the Raft log");
 		log_tail(cluster->log, &tail);
 	}
 	bool last = tail.term == cluster->term || cluster_alone(cluster);
@@ -375,7 +375,7 @@ void cluster_timeout(struct cluster *cluster)
 		             (progress_defers_election(cluster) && !MUTANT(ELECTION_HURRIED));
 		if (waits && !cluster_leads(cluster))
 			core_defer(cluster->core, now_ms);
-		else if (cluster_check(cluster, core_timeout(cluster->core, now_ms), "Raft cannot go on") != 0)
+		else if (cluster_check(cluster, core_timeout(cluster->core, now_ms), "fatal Raft error") != 0)
 			return;
 	}
 	if (cluster->due.idle_at != 0 && now_ms >= cluster->due.idle_at) {
@@ -415,7 +415,7 @@ static int load_base(struct cluster *cluster, struct machine *machine, struct co
 		return 0;
 	int rc = entries_machine_at(cluster, base.entry, machine);
 	if (rc != 0 && rc != -ENOENT)
-		return clog_error_set(err, rc, "%s/log: the state at entry %llu, where it begins, cannot be read",
+		return clog_error_set(err, rc, "%s/log: cannot read the snapshot at the start of the log (entry %llu)",
 		                      cluster->data, (unsigned long long)base.entry);
 	state->base_entry = base.entry;
 	state->base_term = base.term;
@@ -451,7 +451,7 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 		if (rc == 0)
 			rc = core_start(cluster->core, cluster_now(cluster), &state);
 		if (rc != 0)
-			clog_error_set(err, rc, "%s: Raft could not start from what is there", cluster->data);
+			clog_error_set(err, rc, "%s: cannot start Raft from this data folder", cluster->data);
 	}
 	if (idle != NULL && idle != cluster->core) {
 		core_destroy(rc == 0 ? idle : cluster->core);

@@ -147,7 +147,7 @@ int entries_load_steps(struct cluster *cluster, struct clog_error *err)
 	for (uint64_t entry = commit + 1; rc == 0 && entry <= tail.entry; entry++) {
 		rc = reserve_step(cluster);
 		if (rc != 0)
-			return clog_error_set(err, rc, "no memory");
+			return clog_error_set(err, rc, "out of memory");
 		rc = load_step(cluster, entry, &at, err);
 	}
 	if (rc == 0 && cluster->steps.end > cluster->steps.first)
@@ -189,7 +189,8 @@ static int cut(struct cluster *cluster, uint64_t first)
 	assert(!cluster_log_busy(cluster));
 	/* Only where a majority has forgotten what it had could another leader have other entries: nothing is given up here. */
 	if (first <= cluster->applied.entry) {
-		cluster_fail(cluster, -EBADMSG, "the leader's log contradicts entries that are committed here");
+		cluster_fail(cluster, -EBADMSG,
+		             "the leader's log conflicts with entries that this member has already committed");
 		return -EBADMSG;
 	}
 	int rc = log_truncate_begin(cluster->log, first, &job, &err);
@@ -390,7 +391,8 @@ void entries_apply(struct cluster *cluster)
 		force_apply(cluster, step);
 		if (step->trim)
 			entries_trim(cluster, step->offset);
-		if (cluster_check(cluster, served_apply(cluster, step), "there is no memory for a log") != 0)
+		if (cluster_check(cluster, served_apply(cluster, step),
+		                  "out of memory while updating the list of logs") != 0)
 			return;
 	}
 	force_look(cluster);

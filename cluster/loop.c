@@ -319,9 +319,9 @@ int loop_check_certificates(const struct identity *own, const struct cluster_net
 		return 0;
 	return clog_error_set(
 		err, -EACCES,
-		"%s: the certificate is for %s %s of the cluster %s, and this is the member %s of %s"
-		": to keep its records, make the certificates with --cluster %s; else move its data aside",
-		network->tls_folder, identity->kind == TLS_MEMBER ? "the member" : "the client", identity->name,
+		"%s: the certificate is for %s '%s' of cluster '%s', but this is member '%s' of cluster '%s'; to keep "
+	        "its records, create the certificates with --cluster %s, or else move the data folder aside",
+		network->tls_folder, identity->kind == TLS_MEMBER ? "member" : "client", identity->name,
 		identity->cluster, own->name, own->cluster, own->cluster);
 }
 
@@ -340,7 +340,7 @@ int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network
 	const struct heard_options heard = {
 		.disk = loop->host.disk, .data = loop->host.cluster->data, .hears = hears_leader, .arg = loop};
 	rc = heard_create(&loop->heard, loop->loop, &heard);
-	return rc == 0 ? transport_start(loop->transport, err) : clog_error_set(err, rc, "no memory");
+	return rc == 0 ? transport_start(loop->transport, err) : clog_error_set(err, rc, "out of memory");
 }
 
 static void load_times(void *arg, const void *data, size_t size)
@@ -424,7 +424,7 @@ int cluster_loop_create(struct cluster_loop **host, struct uv_loop_s *uv_loop,
 {
 	struct cluster_loop *loop = calloc(1, sizeof *loop);
 	if (loop == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	loop->host = (struct cluster_host){.disk = log_disk_posix(),
 	                                   .now_ms = loop_now_ms,
 	                                   .time_ns = loop_time_ns,
@@ -447,7 +447,7 @@ int cluster_loop_create(struct cluster_loop **host, struct uv_loop_s *uv_loop,
 	if (rc != 0) {
 		if (loop->open_handles == 0)
 			free(loop);
-		return clog_error_set(err, rc, "the writer thread cannot be started: %s", uv_strerror(rc));
+		return clog_error_set(err, rc, "cannot start the disk writer thread: %s", uv_strerror(rc));
 	}
 	uv_timer_init(uv_loop, &loop->timer);
 	uv_check_init(uv_loop, &loop->check);

@@ -168,7 +168,7 @@ static void conclude(struct cluster *cluster, const struct request *promised, in
 	if (rc == VERDICT_NOT_LEADER || rc == VERDICT_IGNORE || rc == VERDICT_ANSWERED)
 		return;
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "an entry could not be proposed");
+		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
 	else if (rc != 0)
 		request_answer(cluster, promised->origin,
 		               &(struct message_result){.number = promised->number, .status = rc});

@@ -64,8 +64,9 @@ static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_e
 	if (rc == -ENOENT && take_checkpoint(cluster, entry))
 		return 0;
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s/log: the state at entry %llu cannot be read", cluster->data,
-		                      (unsigned long long)entry);
+		return clog_error_set(err, rc,
+		                      "%s/log: cannot read the snapshot of the cluster's metadata at entry %llu",
+		                      cluster->data, (unsigned long long)entry);
 	rc = machine_decode(&cluster->machine, data, size);
 	free(data);
 	if (rc == 0 && cluster->machine.entry != *state_entry)
@@ -73,8 +74,9 @@ static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_e
 	if (rc == 0)
 		force_note(cluster);
 	return rc == 0 ? 0
-	               : clog_error_set(err, rc, "%s/log: the state at entry %llu is not one", cluster->data,
-	                                (unsigned long long)*state_entry);
+	               : clog_error_set(err, rc,
+	                                "%s/log: cannot decode the snapshot of the cluster's metadata at entry %llu",
+	                                cluster->data, (unsigned long long)*state_entry);
 }
 
 /* Keeps an entry's change in its step, if it has one; NULL: the entry is lost. -ENOMEM. */
@@ -176,8 +178,9 @@ static int extend(struct cluster *cluster, uint64_t entry, struct clog_error *er
 		rc = rc == 0 ? entries_take(cluster, frame) : pass_over_damaged(cluster, at, entry);
 		log_frame_unref(frame);
 		if (rc != 0)
-			return clog_error_set(err, rc, "%s/log: entry %llu %s", cluster->data, (unsigned long long)at,
-			                      rc == -EBADMSG ? "is none that can be" : "finds no memory");
+			return clog_error_set(err, rc, "%s/log: cannot load entry %llu: %s", cluster->data,
+			                      (unsigned long long)at,
+			                      rc == -EBADMSG ? "its contents are invalid" : "out of memory");
 	}
 	return 0;
 }
@@ -216,8 +219,9 @@ static int fill_states(struct cluster *cluster, struct clog_error *err)
 		entry = log_stateless(cluster->log);
 	}
 	return rc == 0 ? 0
-	               : clog_error_set(err, rc, "%s/log: the state at entry %llu cannot be kept", cluster->data,
-	                                (unsigned long long)entry);
+	               : clog_error_set(err, rc,
+	                                "%s/log: cannot save a snapshot of the cluster's metadata at entry %llu",
+	                                cluster->data, (unsigned long long)entry);
 }
 
 int entries_replay(struct cluster *cluster, struct clog_error *err)
@@ -235,5 +239,6 @@ int entries_replay(struct cluster *cluster, struct clog_error *err)
 	/* A replay that could not read some entries may know less than the table that is served. */
 	if (!cluster->machine.logs.lost || !catalog_active(&cluster->logs.served))
 		rc = served_load(cluster);
-	return rc == 0 ? extend(cluster, tail.entry, err) : clog_error_set(err, rc, "no memory for the table of logs");
+	return rc == 0 ? extend(cluster, tail.entry, err)
+	               : clog_error_set(err, rc, "out of memory while loading the list of logs");
 }

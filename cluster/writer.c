@@ -40,7 +40,7 @@ static bool save_vote(struct cluster *cluster)
 	if (writer_vote_saved(cluster) && writer->saved.probation == cluster->vote.probation && !writer->vote_damaged)
 		return false;
 	if (vote_save_begin(&cluster->vote, cluster->host->disk, cluster->data, &job) != 0) {
-		cluster_fail(cluster, -ENOMEM, "there is no memory to save the vote");
+		cluster_fail(cluster, -ENOMEM, "out of memory while saving the Raft vote");
 		return true;
 	}
 	writer->saving = cluster->vote;
@@ -61,7 +61,7 @@ void writer_start(struct cluster *cluster, bool idle)
 	if (rc == -ENOMEM)
 		cluster->host->wake_soon(cluster->host);
 	else if (rc != 0)
-		cluster_fail(cluster, rc, "the log cannot be written");
+		cluster_fail(cluster, rc, "cannot write to the log");
 	if (rc != 0 || job == NULL)
 		return;
 	give(cluster, job);
@@ -131,7 +131,7 @@ static void log_done(struct cluster *cluster, struct log_job *job)
 	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms)
 	                                    : core_persisted(cluster->core, now_ms, log_durable(cluster->log));
 	/* A round that made nothing durable was the mark's own. */
-	if (cluster_check(cluster, rc, "Raft cannot go on") == 0 && log_durable(cluster->log) > durable)
+	if (cluster_check(cluster, rc, "fatal Raft error") == 0 && log_durable(cluster->log) > durable)
 		cluster->due.idle_at = now_ms + CLUSTER_IDLE_MS;
 }
 

@@ -101,7 +101,7 @@ static int load(struct log_disk *disk, const char *path, bool durably, struct lo
 		rc = settle(cell, disk, handle, value, size);
 	disk->close(disk, handle);
 	if (corrupt)
-		return clog_error_set(err, -EBADMSG, "%s: corrupt: neither of its two slots is valid", path);
+		return clog_error_set(err, -EBADMSG, "%s: corrupt: both copies of its contents are invalid", path);
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", path, strerror(rc == LOG_CELL_UNREADABLE ? EIO : -rc));
 	return 0;
@@ -111,7 +111,7 @@ int log_disk_path(char *path, const char *folder, const char *name, struct clog_
 {
 	if (snprintf(path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX)
 		return 0;
-	return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", folder);
+	return clog_error_set(err, -ENAMETOOLONG, "%s: path too long", folder);
 }
 
 int log_disk_lock(struct log_disk *disk, const char *folder, const char *name, const char *busy, int *handle,
@@ -127,7 +127,7 @@ int log_disk_lock(struct log_disk *disk, const char *folder, const char *name, c
 	rc = disk->lock(disk, *handle);
 	if (rc == -EBUSY)
 		return clog_error_set(err, rc, "%s: %s", folder, busy);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be locked: %s", path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot lock the file: %s", path, strerror(-rc));
 }
 
 int log_cell_load(struct log_disk *disk, const char *path, struct log_cell *cell, void *value, size_t size,
@@ -182,7 +182,7 @@ int log_cell_save(struct log_disk *disk, const char *folder, const char *path, s
                   size_t size, struct clog_error *err)
 {
 	int rc = save(disk, folder, path, cell, value, size);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be written: %s", path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: write failed: %s", path, strerror(-rc));
 }
 
 /* Gives the other slot the value of a valid one, under the generation before. */

@@ -69,8 +69,9 @@ static int list_name(const char *name, void *arg)
 			return -ENOMEM;
 		listing->packs[listing->pack_count++] = first_entry;
 	} else if (ends_with(name, LOG_SUFFIX_STORE) || ends_with(name, LOG_SUFFIX_INDEX)) {
-		return clog_error_set(listing->err, -EINVAL, "%s/%s: not the name of a segment's file", listing->path,
-		                      name);
+		return clog_error_set(listing->err, -EINVAL,
+		                      "%s/%s: invalid name for a segment file; move the file out of the data folder",
+		                      listing->path, name);
 	}
 	return 0;
 }

@@ -330,8 +330,10 @@ int log_append(struct log *log, struct log_frame *frame, struct clog_error *err)
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", log->path, strerror(-rc));
 	if (!frame_follows(header, &log->tail))
-		return clog_error_set(err, -EINVAL, "a frame does not follow the log's last entry, %llu",
-		                      (unsigned long long)log->tail.entry);
+		return clog_error_set(
+			err, -EINVAL,
+			"internal error: cannot append an entry that does not follow the log's last entry (%llu)",
+			(unsigned long long)log->tail.entry);
 	struct log_segment *segment;
 	rc = pending_reserve(log);
 	if (rc == 0)
@@ -341,7 +343,7 @@ int log_append(struct log *log, struct log_frame *frame, struct clog_error *err)
 	if (rc == 0)
 		rc = index_add(segment->index, header, frame_bytes(frame));
 	if (rc != 0)
-		return clog_error_set(err, rc, "no memory for an entry of the log");
+		return clog_error_set(err, rc, "out of memory while appending to the log");
 	log_note_entry(log, header->shown.entry, header->shown.term, header->shown.type);
 	frame_advance(header, &log->tail);
 	log->pending[log->pending_end++] = (struct pending){

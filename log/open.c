@@ -23,7 +23,7 @@ static int corrupt(struct clog_error *err, const char *path, const char *what)
 static int failed(struct clog_error *err, const char *path, int rc)
 {
 	if (rc == -EPROTONOSUPPORT)
-		return clog_error_set(err, rc, "%s: written in a newer format than this version knows", path);
+		return clog_error_set(err, rc, "%s: written by a newer version of clog; upgrade to read it", path);
 	return clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
 }
 
@@ -84,11 +84,11 @@ static int add_store(struct log *log, const struct log_tail *begin, uint64_t fir
 	if (rc == -EBADMSG && recover_head(log, begin, first_entry, &base))
 		rc = 0;
 	if (rc == -EBADMSG)
-		corrupt(err, path, "its head is not valid");
+		corrupt(err, path, "the segment's header is invalid");
 	else if (rc != 0)
 		failed(err, path, rc);
 	else if (base.entry + 1 != first_entry)
-		rc = corrupt(err, path, "its head names another first entry than its name");
+		rc = corrupt(err, path, "the first entry in the segment's header does not match the file name");
 	struct log_segment *segment = rc == 0 ? segment_create(&base) : NULL;
 	if (rc == 0)
 		rc = segment == NULL ? -ENOMEM : log_add_segment(log, segment);
@@ -131,8 +131,9 @@ static int read_store(struct log *log, struct log_segment *segment, struct recov
 	int rc = recover(recovery);
 	if (rc == -EBADMSG)
 		return clog_error_set(
-			err, rc, "%s: corrupt at byte %llu: entry %llu is damaged, and %llu ought to follow", path,
-			(unsigned long long)recovery->position, (unsigned long long)recovery->tail.entry + 1,
+			err, rc,
+			"%s: corrupt at byte %llu: entry %llu is damaged, but the file should continue to entry %llu",
+			path, (unsigned long long)recovery->position, (unsigned long long)recovery->tail.entry + 1,
 			(unsigned long long)recovery->goal.entry);
 	if (rc != 0)
 		return failed(err, path, rc);
@@ -197,7 +198,7 @@ static int open_full(struct log *log, struct log_segment *segment, const struct 
 	/* An index is never older than its store: what ends before the next store begins has lost the one between. */
 	bool gap = rc == 0 && tail_same(&footer.base, &segment->base) && footer.end.entry < end->entry;
 	if (gap)
-		rc = clog_error_set(err, -EBADMSG, "%s: corrupt: the store after entry %llu is missing", path,
+		rc = clog_error_set(err, -EBADMSG, "%s: corrupt: the segment file after entry %llu is missing", path,
 		                    (unsigned long long)footer.end.entry);
 	else if (fits)
 		rc = take_footer(log, segment, &footer);
@@ -262,7 +263,7 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 		return rc;
 	rc = settled == 0 ? end_judge(log, segment, mark, lost) : settled;
 	if (rc == -EBADMSG)
-		return corrupt(err, path, "its first page cannot be read, and frames after it are damaged too");
+		return corrupt(err, path, "its first page is unreadable, and later entries are damaged too");
 	if (rc == 0 && !log->read_only)
 		rc = settle_end(log, segment, mark, lost);
 	return rc == 0 ? 0 : failed(err, path, rc);
@@ -278,14 +279,14 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 	uint64_t size;
 	int rc = log->disk->size(log->disk, segment->handle, &size);
 	if (rc == 0 && size < STORE_FRAMES)
-		return corrupt(err, path, "shorter than its first page");
+		return corrupt(err, path, "the file is shorter than its header");
 	if (rc == 0)
 		rc = store_read_mark(log->disk, segment->handle, &segment->mark, &mark);
 	const bool lost = rc == LOG_CELL_UNREADABLE;
 	if (lost)
 		mark = (struct store_mark){.tail = segment->base, .position = STORE_FRAMES, .end = STORE_UNREADABLE};
 	else if (rc == -EBADMSG)
-		return corrupt(err, path, "its durable mark is not valid");
+		return corrupt(err, path, "the header that records how much of the file was synced is invalid");
 	else if (rc != 0)
 		return failed(err, path, rc);
 	rc = read_last(log, segment, &mark, lost, path, err);
@@ -302,15 +303,15 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 static int open_segments(struct log *log, const struct log_tail *base, bool installing, struct clog_error *err)
 {
 	if (log->segment_count > 0 && !tail_same(&log->segments[0]->base, base))
-		return clog_error_set(
-			err, -EBADMSG,
-			"%s: corrupt: a store is missing: the first one begins at entry %llu, the log at %llu",
-			log->path, (unsigned long long)log->segments[0]->base.entry + 1,
-			(unsigned long long)base->entry + 1);
+		return clog_error_set(err, -EBADMSG,
+		                      "%s: corrupt: a segment file is missing: the oldest one starts at entry %llu, "
+		                      "but the log starts at entry %llu",
+		                      log->path, (unsigned long long)log->segments[0]->base.entry + 1,
+		                      (unsigned long long)base->entry + 1);
 	if (log->segment_count == 0 && base->entry > 0 && !installing)
 		return clog_error_set(err, -EBADMSG,
-		                      "%s: corrupt: all stores are missing, the log begins at entry %llu", log->path,
-		                      (unsigned long long)base->entry + 1);
+		                      "%s: corrupt: all segment files are missing; the log should start at entry %llu",
+		                      log->path, (unsigned long long)base->entry + 1);
 	if (log->segment_count == 0)
 		log->tail = log->durable = *base;
 	for (size_t i = 0; i < log->segment_count; i++) {
@@ -437,7 +438,7 @@ static int check_largest(struct log *log, struct clog_error *err)
 	if (largest >= wanted)
 		return 0;
 	return clog_error_set(err, -EFBIG,
-	                      "%s: this process may write files of %llu bytes (ulimit -f), the log needs %llu", log->path,
+	                      "%s: the file size limit (ulimit -f) is %llu bytes; raise it to at least %llu", log->path,
 	                      (unsigned long long)largest, (unsigned long long)wanted);
 }
 
@@ -445,7 +446,7 @@ int log_open(struct log **log, const struct log_options *options, struct clog_er
 {
 	uint32_t segment_size = options->segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : options->segment_size;
 	if (segment_size < LOG_SEGMENT_SIZE_MIN || segment_size > LOG_SEGMENT_SIZE_MAX)
-		return clog_error_set(err, -EINVAL, "segment size %u: it must be from %u to %u bytes", segment_size,
+		return clog_error_set(err, -EINVAL, "invalid segment size %u: expected %u to %u bytes", segment_size,
 		                      LOG_SEGMENT_SIZE_MIN, LOG_SEGMENT_SIZE_MAX);
 	if (strlen(options->path) + LOG_NAME_MAX >= PATH_MAX)
 		return failed(err, options->path, -ENAMETOOLONG);

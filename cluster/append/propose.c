@@ -382,7 +382,7 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 		}
 		if (rc != 0) {
 			if (log_failure(cluster->log, err) == 0)
-				clog_error_set(err, rc, "an entry could not be proposed");
+				clog_error_set(err, rc, "cannot add an entry to the Raft log");
 			return rc;
 		}
 		groups_renew(cluster);

@@ -262,7 +262,7 @@ static int propose(struct cluster *cluster, const struct control *control)
 	if (rc == 0)
 		rc = command_propose(cluster, control);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "a trim could not be proposed");
+		cluster_check(cluster, rc, "cannot add a trim to the Raft log");
 	if (rc == 0)
 		cluster->host->wake_soon(cluster->host);
 	return rc;

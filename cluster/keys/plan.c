@@ -333,7 +333,7 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 	if (rc == 0)
 		rc = fit_to_parts(cluster, row);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "a reader could not be proposed");
+		cluster_check(cluster, rc, "cannot add a new reader to the Raft log");
 	else if (rc < 0)
 		plan_conclude(cluster, row->log.id, rc, 0);
 	if (rc != 0)

@@ -129,7 +129,7 @@ static bool propose(struct cluster *cluster, uint64_t entry)
 	if (rc == 0)
 		rc = command_propose(cluster, &(struct control){.type = CONTROL_LOCK_FLOOR, .offset = entry});
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "an entry could not be proposed");
+		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
 	return rc == 0;
 }
 

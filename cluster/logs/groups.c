@@ -64,7 +64,7 @@ static int propose(struct cluster *cluster, struct draft *draft)
 static bool is_fatal(struct cluster *cluster, int status)
 {
 	return (status == -ENOMEM || status == -ENOTRECOVERABLE) &&
-	       cluster_check(cluster, status, "an entry could not be proposed") != 0;
+	       cluster_check(cluster, status, "cannot add an entry to the Raft log") != 0;
 }
 
 /* ---- Commits ---- */

@@ -185,8 +185,10 @@ static void warn_of_times(struct cluster *cluster, const struct hold_claim *clai
 	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
 	              OBSERVE_NUMBER("pid", claim->hold->worker.pid),
 	              OBSERVE_TEXT("advice", row->reader.delivery.delay_ns != 0
-	                                             ? "delay= holds records back only from take: use that"
-	                                             : "due times hold records back only from take: use that"));
+	                                             ? "this consumer gets records early, because delay= applies only "
+	                                               "to workers; read from the 'take' file instead"
+	                                             : "this consumer gets records early, because due times apply only "
+	                                               "to workers; read from the 'take' file instead"));
 }
 
 static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim *claim)

@@ -32,7 +32,7 @@ static bool is_complete(const struct cluster *cluster)
 static void give(struct cluster *cluster, const struct message *vote)
 {
 	int rc = core_receive(cluster->core, cluster_now(cluster), vote, NULL, 0, NULL);
-	cluster_check(cluster, rc, "a vote could not be taken");
+	cluster_check(cluster, rc, "cannot process a vote from another member");
 }
 
 void ballot_take(struct cluster *cluster, const struct message *vote)

@@ -14,17 +14,18 @@ int join_init(struct cluster *cluster, const struct cluster_options *options, st
 {
 	const char *address = options->address == NULL ? "" : options->address;
 	if (strlen(address) >= SERVICE_ADDRESS_SIZE)
-		return clog_error_set(err, -EINVAL, "the address is longer than %d bytes", SERVICE_ADDRESS_SIZE - 1);
+		return clog_error_set(err, -EINVAL, "this member's address is too long (at most %d bytes)",
+		                      SERVICE_ADDRESS_SIZE - 1);
 	if (options->seed_count > CLUSTER_SEEDS_MAX)
-		return clog_error_set(err, -EINVAL, "%zu addresses to join at are more than %u", options->seed_count,
-		                      CLUSTER_SEEDS_MAX);
+		return clog_error_set(err, -EINVAL, "too many addresses in --join: %zu (at most %u)",
+		                      options->seed_count, CLUSTER_SEEDS_MAX);
 	cluster->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
 	cluster->members.bootstrap = options->bootstrap;
 	memcpy(cluster->members.address, address, strlen(address) + 1);
 	for (size_t i = 0; i < options->seed_count; i++) {
 		cluster->members.seeds[i] = strdup(options->seeds[i]);
 		if (cluster->members.seeds[i] == NULL)
-			return clog_error_set(err, -ENOMEM, "no memory");
+			return clog_error_set(err, -ENOMEM, "out of memory");
 		cluster->members.seed_count++;
 	}
 	return 0;
@@ -181,9 +182,9 @@ static bool is_told(struct cluster *cluster, int status)
 int join_refuse(struct cluster *cluster)
 {
 	if (!is_told(cluster, -ESHUTDOWN))
-		observe_event(
-			OBSERVE_WARNING, "member_removed", OBSERVE_NUMBER("member", cluster->identity.id),
-			OBSERVE_TEXT("reason", "appends are refused here: this member was removed from the cluster"));
+		observe_event(OBSERVE_WARNING, "member_removed", OBSERVE_NUMBER("member", cluster->identity.id),
+		              OBSERVE_TEXT("reason",
+		                           "this member was removed from the cluster and no longer accepts appends"));
 	return -ESHUTDOWN;
 }
 
@@ -203,9 +204,11 @@ bool join_result(struct cluster *cluster, const struct message_result *result)
 	if (result->status == -ENOENT)
 		leave(cluster);
 	else if (result->status == -EEXIST)
-		tell_refusal(cluster, result->status, "a member of that name is in the cluster and can be reached");
+		tell_refusal(cluster, result->status,
+		             "a running member of the cluster already has this name; choose another --name");
 	else if (result->status == -ENOSPC)
-		tell_refusal(cluster, result->status, "the cluster has as many members as it can have");
+		tell_refusal(cluster, result->status,
+		             "the cluster already has the maximum number of members; remove one first");
 	return true;
 }
 

@@ -57,11 +57,12 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 		return clog_error_set(err, lost.code, "%s", lost.text);
 	if (MUTANT(PROBATION_FORGOTTEN))
 		cluster_set_probation(cluster, false, 0);
-	const char *reason = copied   ? "the data folder is a copy, and may be an old one"
-	                     : !whole ? "the end of its log is missing"
-	                     : !sure  ? "the end of its log cannot be read, and may have had more records"
-	                     : cluster->vote.rebuilt ? "its term and vote cannot be read"
-	                                             : NULL;
+	const char *reason = copied   ? "the data folder is a copy and may be out of date"
+	                     : !whole ? "the end of this member's log is missing"
+	                     : !sure  ? "the end of this member's log is unreadable, so records may be missing"
+	                     : cluster->vote.rebuilt
+	                             ? "the file 'vote' with this member's Raft term and vote is unreadable"
+	                             : NULL;
 	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
 	/* If that fails, the next start comes here again. */
 	if (rc == 0 && (!sure || mixed))
@@ -77,7 +78,7 @@ static void begin(struct cluster *cluster, uint64_t start)
 	/* The generation that the writer is about to save. */
 	cluster_set_start(cluster, cluster->vote.cell.generation + LOG_CELL_SAVE_GENERATIONS);
 	const int rc = core_raise(cluster->core, cluster_now(cluster), core_term(cluster->core) + 2);
-	cluster_check(cluster, rc, "Raft cannot go on");
+	cluster_check(cluster, rc, "fatal Raft error");
 }
 
 void probation_told(struct cluster *cluster, const struct message *alive)
@@ -92,8 +93,9 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 		return;
 	if (!probation_on(cluster))
 		tell(cluster,
-		     later ? "another member knows of a later start of this one: its data folder is an old copy"
-		           : "the leader knows of entries that this member had: its data folder is an old copy");
+		     later ? "the data folder is an old copy: another member has seen a more recent run of this member"
+		           : "the data folder is an old copy: it lacks entries that this member had confirmed to the "
+		             "leader");
 	begin(cluster, later ? told->your_start : cluster->start);
 }
 
@@ -182,7 +184,7 @@ bool probation_result(struct cluster *cluster, const struct message_result *resu
 		term = core_term(cluster->core);
 	probation->after = term;
 	int rc = core_raise(cluster->core, cluster_now(cluster), term);
-	cluster_check(cluster, rc, "Raft cannot go on");
+	cluster_check(cluster, rc, "fatal Raft error");
 	return true;
 }
 
@@ -203,7 +205,7 @@ void probation_look(struct cluster *cluster)
 	 * took. */
 	if (after != 0 && core_term(cluster->core) == after &&
 	    log_term(cluster->log, log_durable(cluster->log)) == after)
-		cluster_check(cluster, core_raise(cluster->core, cluster_now(cluster), after + 1), "Raft cannot go on");
+		cluster_check(cluster, core_raise(cluster->core, cluster_now(cluster), after + 1), "fatal Raft error");
 	if (votes_alone(cluster) ? !cluster_leads(cluster)
 	                         : after == 0 || log_term(cluster->log, log_durable(cluster->log)) <= after)
 		return;

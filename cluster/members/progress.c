@@ -294,7 +294,7 @@ void progress_look(struct cluster *cluster, bool all)
 	    !MUTANT(NO_RESIGN)) {
 		observe_event(OBSERVE_WARNING, "leader_resigns", OBSERVE_NUMBER("term", cluster->term),
 		              OBSERVE_NUMBER("waited_ms", waited_ms));
-		cluster_check(cluster, core_resign(cluster->core, cluster_now(cluster)), "Raft cannot go on");
+		cluster_check(cluster, core_resign(cluster->core, cluster_now(cluster)), "fatal Raft error");
 	}
 	if (cluster->failure == 0 && !cluster_drains(cluster))
 		tell_alive(cluster, all);

@@ -26,14 +26,15 @@ static const char *limit_of(const struct catalog *table, const struct readers_ro
 		return NULL;
 	if (table->level < SERVICE_AGENDA_LEVEL)
 		return lacks_marks(table, row)
-		               ? "the cluster's level has no room for more, and clog cluster raise would help"
+		               ? "the cluster's level allows no more waiting jobs; run 'clog cluster raise'"
 		               : NULL;
 	if (row->reader.waiting > 0 && row->reader.waiting + all_waiting >= SERVICE_WAITING_MAX)
-		return "it has used up its share of the cluster's room for waiting jobs";
+		return "it has reached its limit of waiting jobs";
 	if (!marks_admit(table, row, (struct marks_need){.slips = true}))
-		return "it has used up its share of the cluster's room for acknowledged ranges";
+		return "it has reached its limit of jobs that were acknowledged out of order";
 	if (row->agenda == 0 && lacks_marks(table, row))
-		return "more need an agenda, and the cluster has too many logs or too little disk space for one";
+		return "storing more waiting jobs needs an internal log, but the cluster has too many logs or too "
+		       "little disk space";
 	return NULL;
 }
 
@@ -57,6 +58,6 @@ void stoppage_describe(const struct catalog *table, char text[SERVICE_HEALTH_SIZ
 	text[0] = '\0';
 	if (worst != NULL)
 		snprintf(text, SERVICE_HEALTH_SIZE,
-		         "the reader %.128s of the log %.128s holds new jobs back until open ones are done: %s",
+		         "reader '%.128s' of log '%.128s' hands out no new jobs until earlier ones are done: %s",
 		         worst->name, catalog_known(table, worst->log)->log.name, cause);
 }

@@ -91,7 +91,7 @@ static void abandon(struct cluster *cluster, uint64_t entry)
 	}
 	reclaim_soon(cluster, 0);
 	if (log_roll(cluster->log, entry) && entries_propose(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
-		cluster_check(cluster, -ENOTRECOVERABLE, "a barrier could not be proposed");
+		cluster_check(cluster, -ENOTRECOVERABLE, "cannot add an empty entry to the Raft log");
 }
 
 static void forget(struct mend *mend)
@@ -185,7 +185,7 @@ void mend_look(struct cluster *cluster, uint64_t now_ms)
 		ask(cluster, now_ms);
 	else if (cluster_leads(cluster))
 		cluster_check(cluster, core_raise(cluster->core, now_ms, core_term(cluster->core) + 1),
-		              "Raft cannot go on");
+		              "fatal Raft error");
 }
 
 /* ---- The one that is asked ---- */
@@ -309,7 +309,8 @@ static void take(struct cluster *cluster, const struct message *message)
 	int rc = keep(mend, message);
 	if (rc != 0) {
 		observe_event(OBSERVE_WARNING, "mend_refused",
-		              OBSERVE_TEXT("error", rc == -ENOMEM ? "no memory" : "too much is damaged at once"));
+		              OBSERVE_TEXT("error", rc == -ENOMEM ? "out of memory"
+		                                                  : "the damaged range is too large to repair"));
 		forget(mend);
 		mend->asked_ms = cluster_now(cluster);
 		return;

@@ -86,7 +86,7 @@ static void complain(struct cluster *cluster, const struct message *message, con
 static void complain_of_data(struct cluster *cluster, const struct message *message, int rc)
 {
 	if (rc != -ENOMEM)
-		complain(cluster, message, "its data cannot be read");
+		complain(cluster, message, "the message's payload cannot be decoded");
 }
 
 static int give(struct cluster *cluster, const struct message *message, struct log_frame *const *frames, size_t count)
@@ -153,10 +153,10 @@ static void receive_append(struct cluster *cluster, const struct message *messag
 			append.append.commit = append.append.entry + count;
 		rc = give_frames(cluster, &append, &frames, count);
 		if (rc == VERDICT_IMPOSSIBLE) {
-			complain(cluster, message, "no leader makes such an entry");
+			complain(cluster, message, "the message contains an invalid log entry");
 			rc = 0;
 		}
-		cluster_check(cluster, rc, "an entry of the leader could not be taken");
+		cluster_check(cluster, rc, "cannot append an entry received from the leader");
 		rc = 0;
 	}
 	if (rc != 0)
@@ -172,7 +172,7 @@ static void receive_install(struct cluster *cluster, const struct message *messa
 	if (rc == 0 && machine.entry == message->install.base.entry && message->install.base.entry > 0) {
 		if (refill_admits(cluster, message, &machine))
 			rc = core_receive(cluster->core, cluster_now(cluster), message, NULL, 0, &machine.members);
-		cluster_check(cluster, rc, "the leader's base could not be taken");
+		cluster_check(cluster, rc, "cannot install the leader's snapshot");
 	} else {
 		complain_of_data(cluster, message, rc);
 	}
@@ -228,7 +228,7 @@ static void receive_raft(struct cluster *cluster, const struct message *message,
 	} else if (message->type == MESSAGE_VOTE_RESULT) {
 		ballot_take(cluster, message);
 	} else if (message->type != MESSAGE_APPEND) {
-		cluster_check(cluster, give(cluster, message, NULL, 0), "a message could not be taken");
+		cluster_check(cluster, give(cluster, message, NULL, 0), "cannot process a message from another member");
 		if (message->type == MESSAGE_APPEND_RESULT && cluster->failure == 0)
 			flow_pump(cluster, peer);
 	}
@@ -404,7 +404,7 @@ void cluster_arriving(struct cluster *cluster, const struct message *message)
 	           message->term == core_term(cluster->core)) {
 		empty.type = MESSAGE_APPEND_RESULT;
 		empty.append_result = (struct message_append_result){.last_entry = core_match(cluster->core, peer->id)};
-		cluster_check(cluster, give(cluster, &empty, NULL, 0), "a message could not be taken");
+		cluster_check(cluster, give(cluster, &empty, NULL, 0), "cannot process a message from another member");
 	}
 	cluster_advance(cluster);
 }

@@ -35,12 +35,12 @@ static const char *check_leader(const struct cluster *cluster, const struct mess
                                 uint64_t entry_term)
 {
 	if (!is_place(entry, entry_term, message->term))
-		return "no entry has that number and term";
+		return "the message has an invalid entry number or Raft term";
 	if (message->term < core_term(cluster->core))
 		return NULL;
 	if (message->term == core_term(cluster->core) && core_role(cluster->core) == CORE_LEADER)
-		return "this member leads that term";
-	return contradicts(cluster, entry, entry_term) ? "it contradicts a committed entry" : NULL;
+		return "the sender claims to lead a Raft term in which this member is the leader";
+	return contradicts(cluster, entry, entry_term) ? "the message conflicts with a committed entry" : NULL;
 }
 
 static const char *check_append_result(const struct cluster *cluster, const struct message *message)
@@ -51,9 +51,10 @@ static const char *check_append_result(const struct cluster *cluster, const stru
 	if (result->stale || message->term != core_term(cluster->core) || core_role(cluster->core) != CORE_LEADER)
 		return NULL;
 	if (result->rejected > tail.entry || result->last_entry > tail.entry)
-		return "it answers for entries that were never sent";
-	return result->rejected > 0 && result->last_entry >= result->rejected ? "it has the entry that it rejects"
-	                                                                      : NULL;
+		return "the reply refers to entries that were never sent";
+	return result->rejected > 0 && result->last_entry >= result->rejected
+	               ? "the reply both confirms and rejects the same entry"
+	               : NULL;
 }
 
 static const char *check_install(const struct cluster *cluster, const struct message *message)
@@ -61,19 +62,19 @@ static const char *check_install(const struct cluster *cluster, const struct mes
 	const struct log_tail *base = &message->install.base;
 	const char *flaw = check_leader(cluster, message, base->entry, base->term);
 	if (flaw != NULL || base->entry == 0)
-		return flaw != NULL ? flaw : "a log cannot begin after entry 0";
+		return flaw != NULL ? flaw : "the snapshot has the invalid entry number 0";
 	if (base->entry > cluster->applied.entry &&
 	    (base->next_offset < cluster->applied.next_offset || base->stream_size < cluster->applied.stream_size))
-		return "its base has fewer records than are committed";
+		return "the snapshot has fewer records than this member has committed";
 	uint64_t first_offset, stream_begin;
 	log_begin(cluster->log, &first_offset, &stream_begin);
 	if (base->entry > core_base(cluster->core) && core_term_of(cluster->core, base->entry) != base->term &&
 	    base->next_offset < first_offset)
-		return "its base has fewer records than are trimmed here";
+		return "the snapshot ends before the oldest record that this member keeps";
 	bool past = message->install.first_offset > base->next_offset;
 	if (past ? message->install.first_stream < base->stream_size
 	         : message->install.first_stream > base->stream_size)
-		return "its first record and its base do not fit";
+		return "the snapshot's first offset is inconsistent with its size";
 	return NULL;
 }
 
@@ -82,16 +83,16 @@ const char *validate_message(const struct cluster *cluster, const struct message
 	uint64_t term = core_term(cluster->core);
 	if (message->term == 0 || message->term > NUMBER_MAX ||
 	    (message->term > term && message->term - term > TERM_LEAP_MAX))
-		return "no member has come to that term";
+		return "the message's Raft term is zero or implausibly high";
 	switch (message->type) {
 	case MESSAGE_VOTE:
 		return is_place(message->vote.last_entry, message->vote.last_term, message->term)
 		               ? NULL
-		               : "no log ends with that entry and term";
+		               : "the sender reports an invalid number or Raft term for its last entry";
 	case MESSAGE_VOTE_RESULT:
 		/* A vote is for the term that this member has, and one before the vote for the next. */
 		return message->vote_result.granted && message->term > term + message->vote_result.pre
-		               ? "this member has not stood for election in that term"
+		               ? "the message is a vote for a Raft term in which this member was not a candidate"
 		               : NULL;
 	case MESSAGE_APPEND:
 		return check_leader(cluster, message, message->append.entry, message->append.entry_term);
@@ -102,7 +103,7 @@ const char *validate_message(const struct cluster *cluster, const struct message
 	case MESSAGE_TIMEOUT_NOW:
 		return is_place(message->timeout_now.last_entry, message->timeout_now.last_term, message->term)
 		               ? NULL
-		               : "no log ends with that entry and term";
+		               : "the sender reports an invalid number or Raft term for its last entry";
 	default:
 		return NULL;
 	}
@@ -134,11 +135,11 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 	for (size_t i = 0; i < count; i++) {
 		const struct log_header *header = log_frame_header(frames[i]);
 		if (header->term < term)
-			return "terms of its entries go back";
+			return "the Raft terms of the message's entries are out of order";
 		if (append->term >= core_term(cluster->core) && contradicts(cluster, header->entry, header->term))
-			return "it contradicts a committed entry";
+			return "the message conflicts with a committed entry";
 		if (header->type == LOG_CONFIGURATION && machine_members_decode(&members, frames[i]) != 0)
-			return "no members can be like that";
+			return "the message contains an invalid list of members";
 		term = header->term;
 		if (first == count && header->entry > core_base(cluster->core) &&
 		    (header->entry > tail.entry || core_term_of(cluster->core, header->entry) != header->term))
@@ -155,10 +156,10 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 	uint64_t first_offset, stream_begin;
 	log_begin(cluster->log, &first_offset, &stream_begin);
 	if (before < end && tail.next_offset < first_offset)
-		return "it cuts off what is trimmed here";
+		return "the message would overwrite entries that were already committed and trimmed";
 	for (size_t i = first; i < count; i++) {
 		if (!log_frame_follows(frames[i], &tail))
-			return "its entries do not follow the log's";
+			return "the message's entries do not continue this member's log";
 		entries_tail_after(frames[i], &tail);
 	}
 	return NULL;

@@ -44,7 +44,7 @@ void agenda_put(struct queue *queue, const struct job *job)
 	const int rc = timetable_put(jobs, job);
 	queue->cluster->queues.dispatch.jobs += jobs->count - before;
 	slips_revise(queue);
-	cluster_check(queue->cluster, rc, "there is no memory for a waiting job");
+	cluster_check(queue->cluster, rc, "out of memory while scheduling a job");
 }
 
 void agenda_remove(struct queue *queue, uint64_t offset)

@@ -69,7 +69,7 @@ int aside_submit(struct cluster *cluster, struct log_frame *frame)
 	log_frame_close(frame, &tail, &header);
 	const int rc = core_submit(cluster->core, cluster_now(cluster), frame);
 	if (rc != VERDICT_NOT_LEADER)
-		cluster_check(cluster, rc, "an entry could not be proposed");
+		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
 	cluster->host->wake_soon(cluster->host);
 	return rc;
 }

@@ -26,9 +26,10 @@ static void report_full(struct queue *queue, uint64_t now_ms)
 {
 	const struct cluster *cluster = queue->cluster;
 	const struct readers_row *row = complains(queue, now_ms);
-	const char *advice = slips_are_possible(queue) ? "wake or skip jobs that wait" : "free space on the disks";
+	const char *advice = slips_are_possible(queue) ? "wake or skip some of the waiting jobs"
+	                                               : "free up disk space on the members";
 	if (cluster->machine.logs.level < SERVICE_AGENDA_LEVEL)
-		advice = "run clog cluster raise, which makes room for a million";
+		advice = "run 'clog cluster raise' to allow up to a million waiting jobs";
 	if (row != NULL)
 		observe_event(OBSERVE_WARNING, "queue_full", OBSERVE_TEXT("log", queue_log_name(cluster, queue->log)),
 		              OBSERVE_TEXT("reader", row->reader.name),

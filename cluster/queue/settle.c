@@ -23,7 +23,7 @@ bool settle_control(struct cluster *cluster, const struct control *control)
 		return false;
 	const int rc = command_propose(cluster, control);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "an entry could not be proposed");
+		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
 	if (rc == 0)
 		cluster->host->wake_soon(cluster->host);
 	return rc == 0;
@@ -79,7 +79,7 @@ static bool stores_pauses(struct cluster *cluster, bool puts_off)
 		return false;
 	const int rc = command_prepare(cluster, puts_off ? SERVICE_AGENDA_LEVEL : SERVICE_JOBS_LEVEL, &old_member);
 	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "an entry could not be proposed");
+		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
 	if (rc == -EPROTONOSUPPORT && cluster_now(cluster) >= dispatch->complain_ms) {
 		dispatch->complain_ms = cluster_now(cluster) + COMPLAIN_MS;
 		observe_event(OBSERVE_WARNING, "pause_not_stored", OBSERVE_NUMBER("member", old_member));

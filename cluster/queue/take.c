@@ -49,7 +49,7 @@ static const enum update_kind kinds[TAKE_STATES] = {
 	[TAKE_UNSEEN] = UPDATE_UNSEEN, [TAKE_STAYING] = UPDATE_STAYS, [TAKE_VANISHED] = UPDATE_STAYS};
 
 /* The reason for a failure of which the worker has said nothing. */
-static const char *const reasons[TAKE_STATES] = {[TAKE_FAILED] = "the handler ended without ok",
+static const char *const reasons[TAKE_STATES] = {[TAKE_FAILED] = "the handler ended without acknowledging the job",
                                                  [TAKE_EXPIRED] = "the handler timed out",
                                                  [TAKE_VANISHED] = "the worker closed its connection"};
 

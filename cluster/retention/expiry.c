@@ -29,9 +29,8 @@ static bool trusts_clock(struct cluster *cluster)
 		return !cluster->clock.far && cluster->clock.time_ns >= CLOCK_SET_NS;
 	if (expiry->told_steady_ms != cluster->clock.steady_ms)
 		observe_event(OBSERVE_INFO, "retention_waits",
-		              OBSERVE_TEXT("reason",
-		                           "what was there before the start, or before the clock leapt, is trimmed by "
-		                           "age once the clock has been steady for an hour"));
+		              OBSERVE_TEXT("reason", "records from before the last start or clock jump are not trimmed "
+		                                     "by age until the clock has been steady for an hour"));
 	expiry->told_steady_ms = cluster->clock.steady_ms;
 	return false;
 }
@@ -127,7 +126,7 @@ static bool may_trim(const struct cluster *cluster)
 static void check_proposed(struct cluster *cluster, int status)
 {
 	if (status == -ENOMEM || status == -ENOTRECOVERABLE)
-		cluster_check(cluster, status, "a trim could not be proposed");
+		cluster_check(cluster, status, "cannot add a trim to the Raft log");
 }
 
 static void trim_only(struct cluster *cluster, uint64_t offset)

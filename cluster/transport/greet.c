@@ -51,20 +51,21 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 	const struct origin_side other = {hello->cluster, is_member(transport, hello->member)};
 	if (hello->cluster != 0 && self->cluster != 0 && !origin_agrees(own, other))
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "%s and %s were founded apart, or separated by clog recover: their logs belong to two "
-		         "clusters, and cannot become one; the one that is to join the other needs an empty data "
-		         "folder, and --join. Keep its old folder",
+		         "'%s' and '%s' belong to different clusters (created separately, or split by 'clog recover'), "
+		         "which cannot be merged; to move a member over, set its data folder aside, keep it, and start "
+		         "with an empty one and --join",
 		         hello->name, self->name);
 	else if (origin_is_recovered(self->cluster) && hello->level == 0)
-		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "%s runs a version of clogd that cannot read the log of a cluster that was recovered: it "
-		         "must be upgraded first",
-		         hello->name);
+		snprintf(
+			sentence, WIRE_REFUSAL_SIZE,
+			"member '%s' runs a version of clogd that is too old for a recovered cluster; upgrade it first",
+			hello->name);
 	else if (hello->level < self->needed_level)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "%s runs a version of clogd that has %s, and this cluster is at level %u: it must be "
-		         "upgraded to the version that %s runs, " CLOG_VERSION,
-		         hello->name, service_level(hello->level < CATALOG_LEVEL ? CATALOG_LEVEL : hello->level + 1)->lack,
+		         "member '%s' runs an older clogd that has %s, but this cluster is at level %u; upgrade it to "
+		         "the version that '%s' runs, " CLOG_VERSION,
+		         hello->name,
+		         service_level(hello->level < CATALOG_LEVEL ? CATALOG_LEVEL : hello->level + 1)->lack,
 		         self->needed_level, self->name);
 	else
 		return false;
@@ -79,14 +80,16 @@ static bool is_refused(struct guest *guest, const struct wire_hello *hello, cons
 	if (!transport_trusts(transport, guest->channel, hello->name, sentence))
 		return true;
 	if (strcmp(hello->cluster_name, self->cluster_name) != 0) {
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "%s is of the cluster %s, and %s of %s", hello->name,
+		snprintf(sentence, WIRE_REFUSAL_SIZE,
+		         "member '%s' belongs to cluster '%s', but '%s' belongs to cluster '%s'", hello->name,
 		         hello->cluster_name, self->name, self->cluster_name);
 		return true;
 	}
 	if (is_apart(transport, hello, self, sentence))
 		return true;
 	if (hello->wanted != 0 && hello->wanted != self->member) {
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "this is %s, and not the member that is wanted", self->name);
+		snprintf(sentence, WIRE_REFUSAL_SIZE,
+		         "this address belongs to member '%s', but the caller expected a different member", self->name);
 		return true;
 	}
 	return transport_knows_other(transport, hello->member, hello->name, sentence);
@@ -133,7 +136,8 @@ static bool is_twin(struct guest *guest, const struct wire_hello *hello, struct 
 		note_twin(transport, hello->member, hello->address);
 		snprintf(welcome->twin, sizeof welcome->twin, "%s", other->address);
 		snprintf(welcome->refused, sizeof welcome->refused,
-		         "%.63s is connected already, from %.200s: two clogd run on copies of one data folder",
+		         "'%.63s' is already connected from %.200s: two clogd processes are running on copies of one "
+		         "data folder",
 		         hello->name, other->address);
 		return true;
 	}
@@ -158,8 +162,8 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 	int rc = data_size > 0 ? -EBADMSG : wire_decode_hello(header, header_size, &hello);
 	if (rc == -EPROTONOSUPPORT) {
 		snprintf(welcome.refused, sizeof welcome.refused,
-		         "it speaks version %u of the protocol, and %s speaks %u", hello.version, welcome.name,
-		         WIRE_VERSION);
+		         "the connecting member uses protocol version %u, but '%s' uses version %u", hello.version,
+		         welcome.name, WIRE_VERSION);
 	} else if (rc != 0) {
 		return rc;
 	} else {
@@ -169,7 +173,10 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 		memcpy(guest->kafka_address, hello.kafka_address, sizeof guest->kafka_address);
 		memcpy(guest->release, hello.release, sizeof guest->release);
 		if (hello.member == welcome.member)
-			snprintf(welcome.refused, sizeof welcome.refused, "it is %s itself", welcome.name);
+			snprintf(welcome.refused, sizeof welcome.refused,
+			         "the connecting member has the same id as '%s': it connected to itself, or runs on a "
+			         "copy of its data folder",
+			         welcome.name);
 		else if (!is_refused(guest, &hello, &welcome, welcome.refused))
 			is_twin(guest, &hello, &welcome);
 	}
@@ -252,10 +259,10 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	if (rc == 0 || rc == WIRE_CLOSING)
 		return;
 	complain(guest, rc == WIRE_IMPOSTOR ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED,
-	         rc == -ENOMEM         ? "there is no memory for what it says"
-	         : rc == -EMSGSIZE     ? "a message is larger than any may be"
-	         : rc == WIRE_IMPOSTOR ? "it asks to join as another than it is"
-	                               : "it does not keep to the protocol");
+	         rc == -ENOMEM         ? "out of memory while receiving a message"
+	         : rc == -EMSGSIZE     ? "the peer sent a message that is too large"
+	         : rc == WIRE_IMPOSTOR ? "the peer asked to join under another member's identity"
+	                               : "the peer sent data that is not valid in the protocol between members");
 	destroy(guest);
 }
 
@@ -295,11 +302,13 @@ static bool make_room(struct guest *fresh)
 		strangers += same_host(guest->from, fresh->from);
 	}
 	if (strangers >= TRANSPORT_STRANGERS_MAX) {
-		complain(fresh, OBSERVE_CROWDED, "too many connections from there have not said who they are");
+		complain(fresh, OBSERVE_CROWDED,
+		         "too many connections from this host have not completed the handshake");
 		return false;
 	}
 	if (transport->guest_count > TRANSPORT_GUESTS_MAX && oldest != NULL) {
-		complain(oldest, OBSERVE_CROWDED, "it has not said who it is, and others are waiting");
+		complain(oldest, OBSERVE_CROWDED,
+		         "too many connections; closed the oldest one that had not completed the handshake");
 		destroy(oldest);
 	}
 	return transport->guest_count <= TRANSPORT_GUESTS_MAX;
@@ -363,7 +372,7 @@ void guests_tick(struct transport *transport, uint64_t now_ms)
 		if (guest->member != 0 || now_ms < guest->since_ms + TRANSPORT_GREET_MS)
 			continue;
 		if (!guest->leaving)
-			complain(guest, OBSERVE_LATE, "it has not said who it is in time");
+			complain(guest, OBSERVE_LATE, "timed out waiting for the peer's handshake");
 		destroy(guest);
 	}
 }

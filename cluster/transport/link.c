@@ -100,16 +100,18 @@ static int take_welcome(void *arg, const void *header, size_t header_size, const
 	if (welcome.twin[0] != '\0')
 		link->transport->ops->twin(link->transport->arg, welcome.twin);
 	if (welcome.refused[0] != '\0')
-		snprintf(sentence, sizeof sentence, "refused there: %s", welcome.refused);
+		snprintf(sentence, sizeof sentence, "refused by the other member: %s", welcome.refused);
 	else if (rc == -EPROTONOSUPPORT)
-		snprintf(sentence, sizeof sentence, "it speaks version %u of the protocol, this member speaks %u",
-		         welcome.version, WIRE_VERSION);
+		snprintf(sentence, sizeof sentence,
+		         "the other member uses protocol version %u, but this one uses version %u", welcome.version,
+		         WIRE_VERSION);
 	else if (rc != 0)
-		snprintf(sentence, sizeof sentence, "its welcome cannot be read");
+		snprintf(sentence, sizeof sentence, "the other member sent an invalid handshake");
 	else if (welcome.member == self.member)
-		snprintf(sentence, sizeof sentence, "this member itself is there");
+		snprintf(sentence, sizeof sentence, "the address leads back to this member");
 	else if (link->member != 0 && welcome.member != link->member)
-		snprintf(sentence, sizeof sentence, "another member is there: %s", welcome.name);
+		snprintf(sentence, sizeof sentence, "the address now belongs to a different member, '%s'",
+		         welcome.name);
 	else if (!transport_trusts(link->transport, link->channel, welcome.name, sentence) ||
 	         transport_knows_other(link->transport, welcome.member, welcome.name, sentence))
 		assert(sentence[0] != '\0');
@@ -139,7 +141,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	struct link *link = arg;
 	int rc = wire_reader_take(&link->reader, data, size, take_welcome, link);
 	if (rc != 0 && rc != WIRE_CLOSING)
-		fail(link, "it does not keep to the protocol");
+		fail(link, "the peer sent data that is not valid in the protocol between members");
 }
 
 static void on_drained(void *arg)
@@ -167,7 +169,7 @@ static void dial_next(struct link *link)
 	link->state = LINK_CONNECTING;
 	link->at_ms = transport_now(transport) + TRANSPORT_CONNECT_MS;
 	if (transport->tls == NULL && !channel_is_loopback(address)) {
-		fail(link, "it is on another machine, and there are no certificates here (--tls)");
+		fail(link, "connecting to another machine requires certificates; pass --tls DIR");
 		return;
 	}
 	int rc = channel_connect(&link->channel, transport->channels, address, transport->tls, &channel_ops, link);
@@ -314,11 +316,11 @@ static void tick(struct link *link, uint64_t now_ms)
 		break;
 	case LINK_CONNECTING:
 		if (now_ms >= link->at_ms)
-			fail(link, "it does not answer");
+			fail(link, "timed out while connecting");
 		break;
 	case LINK_GREETING:
 		if (now_ms >= link->at_ms)
-			fail(link, "it does not greet");
+			fail(link, "connected, but timed out waiting for the handshake");
 		break;
 	case LINK_RESOLVING: /* the resolver has a time-out of its own */
 	case LINK_OPEN:

@@ -40,11 +40,10 @@ static int admit(const char *listen, bool advertised, bool tls, struct sockaddr_
 {
 	const int widened = channel_admit("the protocol between members", listen, tls, address, err);
 	if (widened == 0 && !advertised && is_any((const struct sockaddr *)address))
-		return clog_error_set(
-			err, -EINVAL,
-			"%s is every address that this machine has: by which of them, or by which name, the "
-			"others reach it, is to be said (--advertise HOST:PORT)",
-			listen);
+		return clog_error_set(err, -EINVAL,
+		                      "%s is a wildcard address, which other members cannot connect to; pass "
+		                      "--advertise HOST:PORT to tell them where to connect",
+		                      listen);
 	return widened;
 }
 
@@ -61,8 +60,7 @@ static int bind_at(struct transport *transport, struct sockaddr_storage address,
 	if (rc == 0)
 		rc = uv_tcp_getsockname(&transport->listener, (struct sockaddr *)&address, &size);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: it is not possible to listen there: %s", transport->listen,
-		                      uv_strerror(rc));
+		return clog_error_set(err, rc, "cannot listen on %s: %s", transport->listen, uv_strerror(rc));
 	return take_address(transport, &address, widened, err);
 }
 
@@ -102,7 +100,7 @@ int listen_bind(struct transport *transport, const struct transport_options *opt
 	if (channel_look_up(options->listen, &address, err) == 0)
 		return bind_at(transport, address, err);
 	transport->nameless = true;
-	complain(transport, err != NULL ? err->text : "there is no such name");
+	complain(transport, err != NULL ? err->text : "cannot resolve the host name");
 	return 0;
 }
 
@@ -111,9 +109,7 @@ int listen_start(struct transport *transport, struct clog_error *err)
 	const int rc = transport->nameless
 	                       ? 0
 	                       : uv_listen((uv_stream_t *)&transport->listener, LISTEN_BACKLOG, guests_accept);
-	return rc == 0 ? 0
-	               : clog_error_set(err, rc, "%s: it is not possible to listen there: %s", transport->address,
-	                                uv_strerror(rc));
+	return rc == 0 ? 0 : clog_error_set(err, rc, "cannot listen on %s: %s", transport->address, uv_strerror(rc));
 }
 
 static void on_resolved(void *arg, int status, const struct resolved *resolved, const char *sentence)

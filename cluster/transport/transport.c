@@ -30,14 +30,14 @@ bool transport_trusts(const struct transport *transport, const struct channel *c
 	assert(identity != NULL);
 	const char *own = tls_context_identity(transport->tls)->cluster;
 	if (identity->kind != TLS_MEMBER)
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "the certificate is the client %s's, and no member's",
-		         identity->name);
+		snprintf(sentence, WIRE_REFUSAL_SIZE,
+		         "expected a member's certificate, but got that of the client '%s'", identity->name);
 	else if (strcmp(identity->cluster, own) != 0)
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "the certificate is for the cluster %s, and not for %s",
+		snprintf(sentence, WIRE_REFUSAL_SIZE, "the certificate is for cluster '%s', not for '%s'",
 		         identity->cluster, own);
 	else if (strcmp(identity->name, name) != 0)
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "it says that it is %s, and its certificate is %s's", name,
-		         identity->name);
+		snprintf(sentence, WIRE_REFUSAL_SIZE, "the peer claims to be '%s', but its certificate is for '%s'",
+		         name, identity->name);
 	else
 		return true;
 	return false;
@@ -51,7 +51,8 @@ bool transport_knows_other(const struct transport *transport, uint64_t member, c
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		if (members[i].id != member || strcmp(members[i].name, name) == 0)
 			continue;
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "%s has the id of %s", name, members[i].name);
+		snprintf(sentence, WIRE_REFUSAL_SIZE, "'%s' uses the member id that belongs to '%s'", name,
+		         members[i].name);
 		return true;
 	}
 	return false;
@@ -167,7 +168,7 @@ int transport_create(struct transport **made, struct uv_loop_s *loop, const stru
 {
 	struct transport *transport = calloc(1, sizeof *transport);
 	if (transport == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	transport->ops = ops;
 	transport->arg = arg;
 	uv_random(NULL, NULL, &transport->run, sizeof transport->run, 0, NULL);

@@ -46,7 +46,7 @@ int archive_open(struct log *log, struct listing *listing, struct clog_error *er
 		if (rc != 0)
 			return clog_error_set(err, rc, "%s: %s", path,
 			                      rc == -EPROTONOSUPPORT
-			                              ? "written in a newer format than this version knows"
+			                              ? "written by a newer version of clog; upgrade to read it"
 			                              : strerror(-rc));
 	}
 	/* A segment that was trimmed because its records were archived may now be their only copy. */
@@ -83,7 +83,7 @@ int job_run_archive(struct log_job *job)
 	segment_path(path, job->folder, job->pack, LOG_SUFFIX_PACK);
 	int rc = pack_parse(&job->directory, job->data, job->data_size);
 	if (rc != 0)
-		return job_fail(job, path, "checking the records", rc);
+		return job_fail(job, path, "checking the records to archive", rc);
 	job->directory.base = job->base.entry;
 	pack_set_base(job->data, job->data_size, job->base.entry);
 	rc = log_file_save(job->disk, job->folder, path, job->data, job->data_size);
@@ -103,7 +103,7 @@ void job_end_archive(struct log *log, struct log_job *job)
 	const bool provisional = job->base.entry > base.entry;
 	log->chore = NULL;
 	if (job->error.code == 0 && archive_add(&log->archive, job->pack, &job->directory, provisional) != 0)
-		clog_error_set(&job->error, -ENOMEM, "%s: no memory for the directory of a pack", log->path);
+		clog_error_set(&job->error, -ENOMEM, "%s: out of memory while loading an archive file", log->path);
 }
 
 /* ---- Deleting ---- */

@@ -423,7 +423,7 @@ static int read_frame(struct log *log, uint64_t entry, bool whole, struct log_fr
 	}
 	struct log_segment *segment = log_segment_of(log, entry);
 	if (segment == NULL)
-		return clog_error_set(err, -ENOENT, "%s: there is no entry %llu", log->path, (unsigned long long)entry);
+		return clog_error_set(err, -ENOENT, "%s: entry %llu not found", log->path, (unsigned long long)entry);
 	struct stored stored = {0};
 	int rc = read_stored(log, segment, entry, &stored);
 	whole = whole || stored.header.shown.type != LOG_RECORDS;
@@ -433,7 +433,7 @@ static int read_frame(struct log *log, uint64_t entry, bool whole, struct log_fr
 		rc = frame_copy(frame, stored.bytes, &stored.header);
 	free(stored.buffer);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: entry %llu: %s", log->path, (unsigned long long)entry,
+		return clog_error_set(err, rc, "%s: cannot read entry %llu: %s", log->path, (unsigned long long)entry,
 		                      rc == -EBADMSG ? "corrupt" : strerror(-rc));
 	return 0;
 }

@@ -201,21 +201,22 @@ int log_mend_front_begin(struct log *log, const struct log_damage *damage, uint6
 	if (rc != 0)
 		return rc;
 	if (log->read_only)
-		return clog_error_set(err, -EROFS, "%s: opened read-only", log->path);
+		return clog_error_set(err, -EROFS, "%s: cannot change the log: it is open read-only", log->path);
 	struct log_segment *segment = find_damaged(log, damage);
 	if (segment == NULL)
-		return clog_error_set(err, -EINVAL, "%s: entries %llu to %llu are not known to be damaged", log->path,
-		                      (unsigned long long)damage->first_entry, (unsigned long long)damage->last_entry);
+		return clog_error_set(
+			err, -EINVAL, "%s: cannot repair entries %llu to %llu: they are not marked as damaged",
+			log->path, (unsigned long long)damage->first_entry, (unsigned long long)damage->last_entry);
 	if (log->mend != NULL || is_being_sealed(log, segment))
-		return clog_error_set(err, -EBUSY, "%s: a job is out", log->path);
+		return clog_error_set(err, -EBUSY, "%s: the log is busy with another disk operation", log->path);
 	struct log_job *made = job_create(log, JOB_MEND);
 	rc = made == NULL ? -ENOMEM : plan_mend(log, segment, damage, last_entry, data, size, made);
 	if (rc != 0) {
 		if (made != NULL)
 			job_destroy(made);
-		return clog_error_set(err, rc, "%s: entries %llu to %llu cannot be mended: %s", log->path,
+		return clog_error_set(err, rc, "%s: cannot repair entries %llu to %llu: %s", log->path,
 		                      (unsigned long long)damage->first_entry, (unsigned long long)damage->last_entry,
-		                      rc == -EBADMSG ? "these are not their frames" : strerror(-rc));
+		                      rc == -EBADMSG ? "the replacement data does not match them" : strerror(-rc));
 	}
 	segment->pins++;
 	*job = log->mend = made;
@@ -309,7 +310,7 @@ void job_end_mend(struct log *log, struct log_job *job)
 		return;
 	}
 	if (job->error.code == 0 && mend_take(log, job) != 0)
-		clog_error_set(&job->error, -ENOMEM, "no memory for what was mended");
+		clog_error_set(&job->error, -ENOMEM, "out of memory while repairing the log");
 }
 
 bool log_roll(struct log *log, uint64_t entry)

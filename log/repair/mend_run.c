@@ -69,9 +69,10 @@ static int read_mended(struct log_job *job, const char *path)
 	job->index = recovery.index;
 	job->unreadable = recovery.unreadable;
 	if (rc == -EBADMSG)
-		return clog_error_set(&job->error, rc, "%s: entries %llu to %llu: these are not their frames", path,
-		                      (unsigned long long)job->mended.first_entry,
-		                      (unsigned long long)job->mended.last_entry);
+		return clog_error_set(
+			&job->error, rc,
+			"%s: cannot repair entries %llu to %llu: the replacement data does not match them", path,
+			(unsigned long long)job->mended.first_entry, (unsigned long long)job->mended.last_entry);
 	return rc == 0 ? 0 : job_fail(job, path, "reading", rc);
 }
 
@@ -94,7 +95,8 @@ static int check_link(struct log_job *job, const char *path)
 	bool same = count == sizeof bytes && memcmp(bytes, job->data, sizeof bytes) == 0;
 	if (same && job->mended.first_entry == job->mended.last_entry)
 		return 0;
-	return clog_error_set(&job->error, -EBADMSG, "%s: entry %llu does not follow what is to be mended", path,
+	return clog_error_set(&job->error, -EBADMSG,
+	                      "%s: cannot repair the log: entry %llu does not follow the replacement data", path,
 	                      (unsigned long long)job->after.entry + 1);
 }
 
@@ -136,7 +138,7 @@ static int write_frames(struct log_job *job, const char *path)
 		rc = pages_write(disk, job->handle, job->data, job->data_size, job->mended.position);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
-	return rc == 0 ? 0 : job_fail(job, path, "mending", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "repairing the file", rc);
 }
 
 /* A sealed store that somebody has deleted is made again. */

@@ -80,7 +80,7 @@ static int run_cell(struct scrub_job *step)
 	log_file_path(path, step->base_cell ? step->job.folder : scrub->folder, cell->name);
 	const int valid = cell_scrub(step->reader, step->repairs && !cell->busy ? step->job.disk : NULL, path);
 	if (valid < 0)
-		return valid == -ENOENT ? 0 : job_fail(&step->job, path, "scrubbing", valid);
+		return valid == -ENOENT ? 0 : job_fail(&step->job, path, "verifying the checksums", valid);
 	/* The log knows its base, and saves it again. */
 	const bool known = valid > 0 || step->base_cell || cell->value != NULL;
 	if (valid < 2)
@@ -162,7 +162,7 @@ static int run_segment(struct scrub_job *step)
 		scrub_found(step, LOG_SCRUB_FLAWED, index);
 	if (job->damage_count > 0)
 		scrub_found(step, LOG_SCRUB_DAMAGED, path);
-	return rc == 0 ? 0 : job_fail(job, path, "scrubbing", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "verifying the checksums", rc);
 }
 
 static void end_segment(struct log *log, struct scrub_job *step)

@@ -111,7 +111,7 @@ int scrub_pack_run(struct scrub_job *step)
 	unsigned char *bytes = calloc(step->pack->directory.size, 1);
 	const int rc = bytes == NULL ? -ENOMEM : check(step, path, bytes);
 	free(bytes);
-	return rc == 0 ? 0 : job_fail(&step->job, path, "scrubbing", rc);
+	return rc == 0 ? 0 : job_fail(&step->job, path, "verifying the checksums", rc);
 }
 
 /* Marks the pieces of a block. */

@@ -113,7 +113,7 @@ int verify_frames(struct log_job *job, struct log_disk *reader, int handle, cons
 		job->index_flawed = rc == -EBADMSG && !job->unreadable;
 		rc = rc == -EBADMSG ? 0 : rc;
 	}
-	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "verifying the checksums", rc);
 }
 
 int job_run_verify(struct log_job *job)
@@ -130,7 +130,7 @@ int job_run_verify(struct log_job *job)
 	job->disk->close(job->disk, handle);
 	if (rc == 0 || rc == -EBADMSG)
 		rc = verify_note_whole(job);
-	return rc == 0 ? 0 : job_fail(job, path, "verifying", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "verifying the checksums", rc);
 }
 
 /* Has the index in memory sealed in the place of the one on the disk, with the state that this one had. */
@@ -197,7 +197,7 @@ bool verify_end(struct log *log, struct log_job *job)
 	const bool counts = !segment->gone && segment->mends == job->mends && job->error.code == 0;
 	const bool recovered = counts && has_recovered(log, job);
 	if (counts && take_result(log, job, recovered) != 0)
-		clog_error_set(&job->error, -ENOMEM, "no memory to note damage");
+		clog_error_set(&job->error, -ENOMEM, "out of memory while recording which entries are damaged");
 	log->verify = NULL;
 	segment->pins--;
 	if (segment->gone) {

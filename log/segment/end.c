@@ -205,9 +205,10 @@ static int fail_last(const struct log *log, const char *what, struct clog_error 
 {
 	char path[PATH_MAX];
 	segment_path(path, log->path, log_last_segment(log)->base.entry + 1, LOG_SUFFIX_STORE);
-	return clog_error_set(err, -EBADMSG,
-	                      "%s: %s: put its last store back, or run clog recover to go on without those records",
-	                      path, what);
+	return clog_error_set(
+		err, -EBADMSG,
+		"%s: %s; restore the last segment file, or run 'clog recover' to continue without its records", path,
+		what);
 }
 
 int log_check_end(struct log *log, struct clog_error *err)
@@ -215,17 +216,16 @@ int log_check_end(struct log *log, struct clog_error *err)
 	char path[PATH_MAX];
 	const uint64_t entry = states_checkpoint(log, path);
 	if (log->end == STORE_CONTINUED && !has_later_store(log))
-		return fail_last(log, "the log went on in a later store, which is missing", err);
+		return fail_last(log, "the segment file after this one is missing", err);
 	/* A member writes its checkpoint when it stops. */
 	if (log->end == STORE_SHORTENED && entry < log->tail.entry)
-		return fail_last(log, "the file was cut short, and the log may have lost its last records", err);
+		return fail_last(log, "the file is truncated, so the newest records may be lost", err);
 	if (entry <= log->tail.entry || goes_on(log))
 		return 0;
-	return clog_error_set(
-		err, -EBADMSG,
-		"%s: the log ends at entry %llu, but had entry %llu: put its last store back, or delete this "
-		"file to go on without those records",
-		path, (unsigned long long)log->tail.entry, (unsigned long long)entry);
+	return clog_error_set(err, -EBADMSG,
+	                      "%s: the log ends at entry %llu, but once reached entry %llu; restore the last segment "
+	                      "file, or delete this file to continue without those records",
+	                      path, (unsigned long long)log->tail.entry, (unsigned long long)entry);
 }
 
 bool log_end_unsure(const struct log *log)
@@ -239,10 +239,11 @@ int log_check_mixed(const struct log *log, struct clog_error *err)
 	if (log->stale_store == 0)
 		return 0;
 	segment_path(path, log->path, log->stale_store, LOG_SUFFIX_STORE);
-	return clog_error_set(err, -EBADMSG,
-	                      "%s: an old copy among newer stores, which may hold records that were never committed: "
-	                      "move the data folder aside, and start with an empty one or with the copy alone",
-	                      path);
+	return clog_error_set(
+		err, -EBADMSG,
+		"%s: this segment file is from an older copy of the data folder and may hold uncommitted records; move "
+	        "the data folder aside, then start with an empty one or with the complete copy",
+		path);
 }
 
 static int clear_note(struct log *log)

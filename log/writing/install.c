@@ -30,7 +30,7 @@ static int place_fail(const struct place *place, const char *what, int rc)
 static int sync_names(const struct place *place)
 {
 	int rc = place->disk->sync_folder(place->disk, place->folder);
-	return rc == 0 ? 0 : place_fail(place, "fsync of the folder", rc);
+	return rc == 0 ? 0 : place_fail(place, "syncing the folder", rc);
 }
 
 static int delete_file(const struct place *place, uint64_t first_entry, const char *suffix)
@@ -48,7 +48,7 @@ static int give_name(const struct place *place, const char *name, uint64_t first
 	log_file_path(from, place->folder, name);
 	segment_path(to, place->folder, first_entry, suffix);
 	int rc = place->disk->rename(place->disk, from, to);
-	return rc == 0 ? sync_names(place) : place_fail(place, "naming a file of the new log", rc);
+	return rc == 0 ? sync_names(place) : place_fail(place, "renaming a file of the new snapshot", rc);
 }
 
 static int delete_files(const struct place *place, const uint64_t *first_entries, size_t count, const char *suffix)
@@ -149,17 +149,18 @@ static int check_install(const struct log *log, const struct log_install *instal
 	log_base(log, &before);
 	log_stat(log, &stat);
 	if (install->state_size > LOG_STATE_SIZE_MAX)
-		return clog_error_set(err, -EINVAL, "a state of %zu bytes: it may have %u", install->state_size,
-		                      LOG_STATE_SIZE_MAX);
+		return clog_error_set(err, -EINVAL, "cannot install a snapshot of %zu bytes: too large (at most %u)",
+		                      install->state_size, LOG_STATE_SIZE_MAX);
 	if (base->entry <= before.entry || base->next_offset < stat.first_offset)
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: cannot begin after entry %llu: what it has begins after entry %llu, offset %llu",
-			log->path, (unsigned long long)base->entry, (unsigned long long)before.entry,
-			(unsigned long long)stat.first_offset);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: cannot install a snapshot at entry %llu: the log already starts after entry "
+		                      "%llu, at offset %llu",
+		                      log->path, (unsigned long long)base->entry, (unsigned long long)before.entry,
+		                      (unsigned long long)stat.first_offset);
 	if (base->entry <= log->tail.entry && log_term(log, base->entry) == base->term)
-		return clog_error_set(err, -EINVAL, "%s: cannot begin after entry %llu: it has that entry", log->path,
-		                      (unsigned long long)base->entry);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: cannot install a snapshot at entry %llu: the log already has that entry",
+		                      log->path, (unsigned long long)base->entry);
 	return 0;
 }
 
@@ -225,9 +226,9 @@ int log_install_begin(struct log *log, const struct log_install *install, struct
 	if (rc != 0)
 		return rc;
 	if (log->write != NULL || log->chore != NULL || log->verify != NULL || log->mend != NULL)
-		return clog_error_set(err, -EBUSY, "%s: a job is out", log->path);
+		return clog_error_set(err, -EBUSY, "%s: the log is busy with another disk operation", log->path);
 	if (log->read_only)
-		return clog_error_set(err, -EROFS, "%s: opened read-only", log->path);
+		return clog_error_set(err, -EROFS, "%s: cannot change the log: it is open read-only", log->path);
 	rc = check_install(log, install, err);
 	if (rc != 0)
 		return rc;
@@ -241,7 +242,7 @@ int log_install_begin(struct log *log, const struct log_install *install, struct
 		segment_destroy(segment, log->disk);
 		if (made != NULL)
 			job_destroy(made);
-		return clog_error_set(err, rc, "%s: no memory to begin anew", log->path);
+		return clog_error_set(err, rc, "%s: out of memory while installing a snapshot", log->path);
 	}
 	begin_anew(log, install, segment);
 	segment->pins++;
@@ -268,7 +269,7 @@ static int make_store(struct log_job *job)
 		rc = disk->size(disk, job->handle, &job->store_size);
 	if (rc == 0 && job->takes_prepared)
 		rc = disk->rename(disk, prepared, path);
-	return rc == 0 ? 0 : job_fail(job, path, "making the new log's first store", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "creating the first segment after a snapshot", rc);
 }
 
 /* Makes its name and the store's durable. */
@@ -278,7 +279,7 @@ static int make_index(struct log_job *job)
 	char path[PATH_MAX];
 	log_file_path(path, job->folder, LOG_INSTALL_INDEX);
 	int rc = index_save(&none, &job->footer, job->disk, job->folder, path);
-	return rc == 0 ? 0 : job_fail(job, path, "writing the state", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "writing the snapshot", rc);
 }
 
 int job_run_install(struct log_job *job)

@@ -410,7 +410,7 @@ int log_job_end(struct log *log, struct log_job *job, struct clog_error *err)
 
 void log_job_cancel(struct log *log, struct log_job *job)
 {
-	clog_error_set(&job->error, -ECANCELED, "%s: a change was given up", log->path);
+	clog_error_set(&job->error, -ECANCELED, "%s: a disk operation on the log was cancelled", log->path);
 	log_job_end(log, job, NULL);
 }
 
@@ -419,13 +419,13 @@ int log_sync(struct log *log, struct clog_error *err)
 	if (log->failure.code != 0)
 		return log_failure(log, err);
 	if (log->write != NULL)
-		return clog_error_set(err, -EBUSY, "%s: a job is writing", log->path);
+		return clog_error_set(err, -EBUSY, "%s: cannot sync the log: another write is in progress", log->path);
 	log->write_again = true;
 	for (;;) {
 		struct log_job *job;
 		int rc = log_write_begin(log, false, &job);
 		if (rc != 0)
-			return clog_error_set(err, rc, "%s: cannot be written: %s", log->path, strerror(-rc));
+			return clog_error_set(err, rc, "%s: write failed: %s", log->path, strerror(-rc));
 		if (job == NULL)
 			return log_waits(log, err);
 		log_job_run(job);

@@ -95,7 +95,7 @@ static int make_room(struct log_job *job, struct job_step *step, uint64_t end, c
 	int rc = end <= step->there || job->bulk ? 0 : allocate(job, step, end);
 	if (rc == 0)
 		rc = zero_ahead(job, step, end);
-	return rc == 0 ? 0 : job_fail(job, path, "making room", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "allocating disk space", rc);
 }
 
 /* Opens the file that a new store is made from: the prepared one, or an empty one, under a name that is not yet the
@@ -167,7 +167,7 @@ static int note_store(struct log_job *job, struct job_step *step, const char *pa
 		rc = disk->sync(disk, handle);
 	if (handle >= 0)
 		disk->close(disk, handle);
-	return rc == 0 ? 0 : job_fail(job, before, "noting the next store", rc);
+	return rc == 0 ? 0 : job_fail(job, before, "linking this segment to the next one", rc);
 }
 
 /* Only now, when it holds what it must, does the store get its name. */
@@ -180,7 +180,7 @@ static int name_store(struct log_job *job, struct job_step *step, const char *pa
 		return job_fail(job, path, "rename", rc);
 	rc = disk->sync_folder(disk, job->folder);
 	if (rc != 0)
-		return job_fail(job, job->folder, "fsync of the folder", rc);
+		return job_fail(job, job->folder, "syncing the folder", rc);
 	return step->segment->follows ? note_store(job, step, path, source) : 0;
 }
 
@@ -250,7 +250,7 @@ int job_run_prepare(struct log_job *job)
 	log_file_path(fresh, job->folder, LOG_PREPARED LOG_SUFFIX_NEW);
 	int rc = reserve_allows_segment(&job->reserve);
 	if (rc != 0)
-		return job_fail(job, path, "preparing", rc);
+		return job_fail(job, path, "preparing the next segment", rc);
 	rc = make_base(job);
 	if (rc != 0)
 		return rc;
@@ -268,7 +268,7 @@ int job_run_prepare(struct log_job *job)
 	if (rc != 0)
 		return job_fail(job, path, "rename", rc);
 	rc = disk->sync_folder(disk, job->folder);
-	return rc == 0 ? 0 : job_fail(job, job->folder, "fsync of the folder", rc);
+	return rc == 0 ? 0 : job_fail(job, job->folder, "syncing the folder", rc);
 }
 
 int job_run_seal(struct log_job *job)

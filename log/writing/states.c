@@ -271,7 +271,9 @@ int states_run(struct scrub_job *step)
 	const int checkpoint = job->footer.state_size == 0 ? 0 : save(job, path, &job->footer);
 	rc = rc != 0 ? rc : head != 0 ? head : checkpoint;
 	/* A full disk does without them. */
-	return rc == 0 || log_lacks(rc) ? 0 : job_fail(job, job->folder, "copying the state", rc);
+	return rc == 0 || log_lacks(rc)
+	               ? 0
+	               : job_fail(job, job->folder, "saving a spare copy of the cluster's metadata", rc);
 }
 
 void states_end(struct log *log, struct scrub_job *step)

@@ -47,15 +47,16 @@ int log_trim_at(struct log *log, uint64_t offset, uint64_t stream, struct clog_e
 	struct log_stat stat;
 	log_stat(log, &stat);
 	if (log->read_only)
-		return clog_error_set(err, -EROFS, "%s: opened read-only", log->path);
+		return clog_error_set(err, -EROFS, "%s: cannot change the log: it is open read-only", log->path);
 	if (offset > log->durable.next_offset)
-		return clog_error_set(err, -EINVAL, "%s: cannot be trimmed to %llu: the next offset is %llu", log->path,
+		return clog_error_set(err, -EINVAL,
+		                      "%s: cannot trim to offset %llu: the log's next offset is only %llu", log->path,
 		                      (unsigned long long)offset, (unsigned long long)log->durable.next_offset);
 	if (offset <= stat.first_offset)
 		return 0;
 	int rc = stream == STREAM_UNKNOWN ? stream_of_offset(log, offset, &stream) : 0;
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: cannot be trimmed to %llu: %s", log->path,
+		return clog_error_set(err, rc, "%s: cannot trim to offset %llu: %s", log->path,
 		                      (unsigned long long)offset, strerror(-rc));
 	log->first_offset = offset;
 	log->first_stream = stream;
@@ -169,7 +170,7 @@ int job_run_trim(struct log_job *job)
 	if (remove_store(job) != 0 || remove_stale_index(job) != 0)
 		return job->error.code;
 	rc = job->disk->sync_folder(job->disk, job->folder);
-	return rc == 0 ? 0 : job_fail(job, job->folder, "fsync of the folder", rc);
+	return rc == 0 ? 0 : job_fail(job, job->folder, "syncing the folder", rc);
 }
 
 void log_forget_damage(struct log *log, const struct log_segment *segment)

@@ -149,17 +149,19 @@ int log_truncate_begin(struct log *log, uint64_t entry, struct log_job **job, st
 	if (rc != 0 || entry > log->tail.entry)
 		return rc;
 	if (log->write != NULL || log->chore != NULL || log->verify != NULL || log->mend != NULL)
-		return clog_error_set(err, -EBUSY, "%s: a job is out", log->path);
+		return clog_error_set(err, -EBUSY, "%s: the log is busy with another disk operation", log->path);
 	if (log->read_only)
-		return clog_error_set(err, -EROFS, "%s: opened read-only", log->path);
+		return clog_error_set(err, -EROFS, "%s: cannot change the log: it is open read-only", log->path);
 	if (entry == 0 || entry <= log->segments[0]->base.entry)
-		return clog_error_set(err, -EINVAL, "%s: entry %llu was trimmed", log->path, (unsigned long long)entry);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: cannot truncate the log at entry %llu: that entry was already trimmed",
+		                      log->path, (unsigned long long)entry);
 	struct log_job *made = job_create(log, JOB_TRUNCATE);
 	rc = made == NULL ? -ENOMEM : truncate_log(log, entry, made);
 	if (rc != 0) {
 		if (made != NULL)
 			job_destroy(made);
-		return clog_error_set(err, rc, "%s: cannot be truncated at entry %llu: %s", log->path,
+		return clog_error_set(err, rc, "%s: cannot truncate the log at entry %llu: %s", log->path,
 		                      (unsigned long long)entry, strerror(-rc));
 	}
 	log->chore_failed = false;
@@ -193,7 +195,7 @@ static int forget_next(struct log_job *job, const struct log_segment *segment)
 	if (rc >= 0)
 		rc = disk->sync(disk, handle);
 	disk->close(disk, handle);
-	return rc == 0 ? 0 : job_fail(job, path, "lowering the durable mark", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "truncating the segment", rc);
 }
 
 static int delete_segments(struct log_job *job)
@@ -208,7 +210,7 @@ static int delete_segments(struct log_job *job)
 			return job->error.code;
 		int rc = job->disk->sync_folder(job->disk, job->folder);
 		if (rc != 0)
-			return job_fail(job, job->folder, "fsync of the folder", rc);
+			return job_fail(job, job->folder, "syncing the folder", rc);
 	}
 	return 0;
 }
@@ -228,7 +230,7 @@ static int lower_mark(struct log_job *job, const char *path)
 		rc = pages_write(disk, job->handle, zeros, sizeof zeros, job->mark.position);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
-	return rc == 0 ? 0 : job_fail(job, path, "lowering the durable mark", rc);
+	return rc == 0 ? 0 : job_fail(job, path, "truncating the segment", rc);
 }
 
 int job_run_truncate(struct log_job *job)
@@ -240,7 +242,7 @@ int job_run_truncate(struct log_job *job)
 		return job->error.code;
 	int rc = job->disk->sync_folder(job->disk, job->folder);
 	if (rc != 0)
-		return job_fail(job, job->folder, "fsync of the folder", rc);
+		return job_fail(job, job->folder, "syncing the folder", rc);
 	segment_path(path, job->folder, first_entry, LOG_SUFFIX_STORE);
 	job->handle = job->disk->open(job->disk, path, O_RDWR);
 	if (job->handle < 0)
