@@ -67,22 +67,27 @@ def table(head: str, lines: list[list[str]]) -> list[str]:
             *(f"| {' | '.join(line)} |".replace("|  |", "| |") for line in lines)]
 
 
-def event_table(watched: bool) -> list[str]:
-    lines = []
-    alike = itertools.groupby((event for event in events() if event.watched == watched), lambda event: event[2:])
-    for (levels, fields, meaning), group in alike:
-        lines.append([code([event.name for event in group]), ", ".join(levels), code(fields), meaning])
-    return table("event | level | fields | meaning", lines)
+def event_table(watched: bool, level: str) -> list[str]:
+    """The events whose usual level begins with this letter."""
+    chosen = (event for event in events() if event.watched == watched and event.levels[0] == level)
+    alike = itertools.groupby(chosen, lambda event: event[3:])
+    return table("event | fields | meaning",
+                 [[code([event.name for event in group]), code(fields), meaning] for (fields, meaning), group in alike])
 
 
-def metric_table() -> list[str]:
-    return table("metric | type | labels | meaning",
-                 [[f"`{metric.name}`", metric.kind, code(metric.labels), metric.meaning] for metric in metrics()])
+def metric_table(kind: str) -> list[str]:
+    return table("metric | meaning",
+                 [[code([metric.name + ("{%s}" % ",".join(metric.labels) if metric.labels else "")]), metric.meaning]
+                  for metric in metrics() if metric.kind == kind])
 
 
 def page(text: str) -> str:
     """The page with the first table under each of these headings made anew."""
-    tables = {"## Watch these": event_table(True), "## All others": event_table(False), "## Metrics": metric_table()}
+    tables = {"### Errors": event_table(True, "e"), "### Warnings": event_table(True, "w"),
+              "## Other errors": event_table(False, "e"), "## Other warnings": event_table(False, "w"),
+              "## Information": event_table(False, "i"), "### Gauges": metric_table("gauge"),
+              "### Counters": metric_table("counter"), "### Histograms": metric_table("histogram")}
+    assert all(event.levels[0] != "i" for event in events() if event.watched), "no table has such an event"
     lines: list[str] = []
     fresh: list[str] = []
     for line in text.splitlines():
