@@ -180,9 +180,7 @@ static void add_known(struct figures *figures, const char *name, double value, c
 static void add_activity(struct figures *figures, struct service *service, const struct service_reader *reader,
                          const char *text)
 {
-	const struct service_activity activity = service->ops->activity == NULL
-	                                                 ? SERVICE_NO_ACTIVITY
-	                                                 : service->ops->activity(service, reader, false);
+	const struct service_activity activity = service_activity_now(service, reader);
 	add_known(figures, "reader_offset", (double)reader->offset, text);
 	add_known(figures, "reader_paused", reader->paused, text);
 	add_known(figures, "reader_workers", (double)activity.workers, text);

@@ -7,6 +7,11 @@ struct service_activity service_activity(struct service *service, const struct s
 	return service->ops->activity == NULL ? SERVICE_NO_ACTIVITY : service->ops->activity(service, reader, true);
 }
 
+struct service_activity service_activity_now(struct service *service, const struct service_reader *reader)
+{
+	return service->ops->activity == NULL ? SERVICE_NO_ACTIVITY : service->ops->activity(service, reader, false);
+}
+
 int64_t service_dead_letters(struct service *service, const struct service_reader *reader)
 {
 	struct service_reader redrive;

@@ -29,6 +29,8 @@ struct service_activity {
 
 /* A reader's activity as of the last survey of its log. An interface uses gate_activity, which also checks rights. */
 struct service_activity service_activity(struct service *service, const struct service_reader *reader);
+/* The same without a survey, as far as it is known now. Only the leader knows the workers. */
+struct service_activity service_activity_now(struct service *service, const struct service_reader *reader);
 /* The figure `dead`, at a member: the lag of SERVICE_REDRIVE_READER in the dead-letter log, or else all its records. */
 int64_t service_dead_letters(struct service *service, const struct service_reader *reader);
 

@@ -90,7 +90,22 @@ static int add_row(struct listing *listing, const char *name, struct listed_grou
 	                                                             : -EMSGSIZE;
 }
 
-static int add_readers(struct listing *listing, size_t index, const char *name)
+static int add_reader(struct listing *listing, size_t topic, const struct service_log *log,
+                      const struct service_reader *reader, bool members)
+{
+	const int64_t workers = members ? service_activity_now(listing->caller->service, reader).workers
+	                                : SERVICE_NOT_KNOWN;
+	return add_row(listing, reader->name,
+	               (struct listed_group){.topic = topic,
+	                                     .partitions = 1,
+	                                     .paused = reader->paused,
+	                                     .lag = service_reader_lag(log, reader),
+	                                     .failing = reader->failing,
+	                                     .workers = workers,
+	                                     .kafka = reader->of_group});
+}
+
+static int add_readers(struct listing *listing, size_t index, const char *name, bool members)
 {
 	const struct listed_topic *topic = listing_topic(listing, index);
 	struct service *service = listing->caller->service;
@@ -100,13 +115,7 @@ static int add_readers(struct listing *listing, size_t index, const char *name)
 		for (struct service_reader reader = {0};
 		     rc == 0 && service_reader_next(service, log.id, reader.name, &reader);)
 			if (name == NULL || strcmp(name, reader.name) == 0)
-				rc = add_row(listing, reader.name,
-				             (struct listed_group){.topic = index,
-				                                   .partitions = 1,
-				                                   .paused = reader.paused,
-				                                   .lag = service_reader_lag(&log, &reader),
-				                                   .failing = reader.failing,
-				                                   .kafka = reader.of_group});
+				rc = add_reader(listing, index, &log, &reader, members);
 	return rc;
 }
 
@@ -201,6 +210,9 @@ static void merge_groups(struct listing *listing)
 		last->paused += row.paused;
 		last->lag += row.lag;
 		last->failing += row.failing;
+		last->workers = last->workers == SERVICE_NOT_KNOWN || row.workers == SERVICE_NOT_KNOWN
+		                        ? SERVICE_NOT_KNOWN
+		                        : last->workers + row.workers;
 		last->kafka = last->kafka || row.kafka;
 		last->rebalancing = last->rebalancing || row.rebalancing;
 	}
@@ -212,7 +224,7 @@ int listing_add_groups(struct listing *listing, const char *name, bool members)
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < listing_topic_count(listing); i++)
 		if (listing_topic(listing, i)->shows_readers)
-			rc = add_readers(listing, i, name);
+			rc = add_readers(listing, i, name, members);
 	if (rc == 0 && members)
 		rc = add_rosters(listing, name);
 	if (rc == 0)

@@ -3,6 +3,7 @@
 #define CLOG_SERVICE_TOPIC_ADMIN_PRIVATE_H
 
 #include "base/buffer/buffer.h"
+#include "service/readers/activity.h"
 #include "service/readers/rosters.h"
 #include "service/topic_admin/topic_admin.h"
 
@@ -34,6 +35,7 @@ struct listed_group {
 	uint32_t members;    /* that read this topic */
 	uint32_t paused;     /* readers */
 	uint64_t lag, failing;
+	int64_t workers;  /* of all its readers (activity.h), or SERVICE_NOT_KNOWN */
 	bool kafka;       /* a Kafka group has created a reader, or has members */
 	bool rebalancing; /* its members wait for their assignments */
 };
@@ -69,7 +71,7 @@ static inline struct listed_group *listing_group(const struct listing *listing, 
 int listing_add_all(struct listing *listing, const char *prefix);
 int listing_add_one(struct listing *listing, const char *name);
 /* Then lists the groups of the topics that have shows_readers, or only those with the name unless that is NULL. With
- * `members` it reads the rosters. -ENOMEM, -EMSGSIZE. */
+ * `members` it reads the rosters and counts the workers. -ENOMEM, -EMSGSIZE. */
 int listing_add_groups(struct listing *listing, const char *name, bool members);
 /* Gives a listed topic's partition. */
 bool listing_log(const struct listing *listing, const struct listed_topic *topic, uint32_t partition,

@@ -144,6 +144,9 @@ static void print_group(FILE *file, const struct listing *listing, const struct 
 	        listing_topic(listing, group->topic)->name, group->name, group->lag, group->partitions, group->failing,
 	        group->paused, group->kafka ? "true" : "false", state_of(listing->caller->service, group),
 	        group->members);
+	/* The state and the members are about Kafka's consumers. Any other reader has workers instead. */
+	if (!group->kafka && group->workers != SERVICE_NOT_KNOWN)
+		fprintf(file, ",\"workers\":%" PRId64, group->workers);
 }
 
 static void print_groups(FILE *file, const struct listing *listing, struct page page)
@@ -315,7 +318,7 @@ static int print(FILE *file, struct listing *listing, const struct service_topic
 	if (rc == -ENOENT)
 		return check_no_group(request, err);
 	if (rc == -EMSGSIZE)
-		return clog_error_set(err, rc, "there are too many groups to list at once: name a topic");
+		return clog_error_set(err, rc, "too many groups to list at once; specify a topic");
 	return rc;
 }
 
