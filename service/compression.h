@@ -4,6 +4,8 @@
 #ifndef CLOG_SERVICE_COMPRESSION_H
 #define CLOG_SERVICE_COMPRESSION_H
 
+#include "base/parse/parse.h"
+
 #include <stdbool.h>
 #include <strings.h>
 
@@ -16,11 +18,11 @@ static inline const char *service_compression_name(bool on)
 	return on ? "zstd" : "none";
 }
 
-/* Reads such a word, in any letter case. False if it is neither. */
+/* Reads such a word, or yes or no as parse_switch does, in any letter case. False for any other text. */
 static inline bool service_compression_parse(const char *word, bool *on)
 {
 	*on = strcasecmp(word, service_compression_name(true)) == 0;
-	return *on || strcasecmp(word, service_compression_name(false)) == 0;
+	return *on || strcasecmp(word, service_compression_name(false)) == 0 || parse_switch(word, strlen(word), on);
 }
 
 #endif
