@@ -344,10 +344,10 @@ static const struct task_kind *kind_of(const struct batch *batch)
 {
 	static const struct task_kind kinds[] = {KIND("Produce", NULL),
 	                                         KIND("ProduceTo", CLIENT_ONE_LOG),
-	                                         KIND("ProduceAttributed", "has no keys and headers"),
+	                                         KIND("ProduceAttributed", "keys and headers"),
 	                                         KIND("ProduceByKey", CLIENT_NO_COMPACTION),
 	                                         KIND("ProduceFenced", CLIENT_NO_LOCKS),
-	                                         KIND("ProduceFenced", "has no due times")};
+	                                         KIND("ProduceFenced", "due times")};
 	if (is_fenced(batch->locks) || batch->content == CONTENT_DUE)
 		return &kinds[is_fenced(batch->locks) ? 4 : 5];
 	return &kinds[batch->by_key ? 3 : batch->content != CONTENT_PLAIN ? 2 : batch->log != SERVICE_DEFAULT_LOG];

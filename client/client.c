@@ -265,7 +265,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 {
 	struct client *client = calloc(1, sizeof *client);
 	if (client == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	client->service.ops = &service_ops;
 	client->loop = loop;
 	client->deadline_ms = options->deadline_ms != 0 ? options->deadline_ms : CLIENT_DEADLINE_MS;
@@ -275,7 +275,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 		trace_print(&caller, client->traceparent);
 	client->ripe_last = &client->ripe;
 	client->tasks_last = &client->tasks;
-	client_say(client, NULL, "no server has answered yet");
+	client_say(client, NULL, "no server has responded yet");
 	batches_init(client);
 	if (getrandom(&client->dice, sizeof client->dice, 0) != sizeof client->dice || client->dice == 0)
 		client->dice = uv_hrtime() | 1;
@@ -288,7 +288,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 		snprintf(client->roster.cluster, sizeof client->roster.cluster, "%s",
 		         tls_context_identity(client->credentials.tls)->cluster);
 	if (frames_init(client) != 0) {
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 		goto fail_frames;
 	}
 	rc = resolver_create(&client->resolver, loop, NULL, err);

@@ -33,7 +33,7 @@ struct uv_loop_s;
 
 /* What -EREMCHG means. */
 #define CLIENT_REPLACED_SENTENCE                                                                                       \
-	"the cluster was replaced, as by a restore or a recovery, and its offsets may now name other records"
+	"the cluster was replaced by a restore or recovery, so its offsets may now refer to different records"
 
 /* How soon the client learns of others' appends; as WatchRequest.Pace. */
 enum client_pace {

@@ -37,13 +37,13 @@ static int take_token(struct credentials *credentials, char *text, size_t read_s
 	while (size > 0 && (text[size - 1] == ' ' || text[size - 1] == '\t'))
 		size--;
 	if (size > CLIENT_TOKEN_SIZE_MAX)
-		return clog_error_set(err, -EINVAL, "%s: its first line has more than %u bytes", path,
+		return clog_error_set(err, -EINVAL, "%s: the token is too long (at most %u bytes)", path,
 		                      CLIENT_TOKEN_SIZE_MAX);
 	if (size == 0)
-		return clog_error_set(err, -EINVAL, "%s: there is no token in its first line", path);
+		return clog_error_set(err, -EINVAL, "%s: no token on the first line", path);
 	for (size_t i = 0; i < size; i++)
 		if (text[i] <= ' ' || text[i] > '~')
-			return clog_error_set(err, -EINVAL, "%s: byte %zu is none that a token may have", path, i);
+			return clog_error_set(err, -EINVAL, "%s: invalid character in the token at byte %zu", path, i);
 	memcpy(credentials->token, BEARER, sizeof BEARER - 1);
 	memcpy(credentials->token + sizeof BEARER - 1, text, size);
 	credentials->token[sizeof BEARER - 1 + size] = '\0';
@@ -60,7 +60,7 @@ static void load_token(void *arg, const struct fileset *files)
 	const int rc = fileset_find(files, "", &file);
 	err->code = 0;
 	if (rc != 0) {
-		clog_error_set(err, rc, "%s: %s", path, rc == -EINVAL ? "is no file" : fileset_reason(rc));
+		clog_error_set(err, rc, "%s: %s", path, rc == -EINVAL ? "not a regular file" : fileset_reason(rc));
 	} else if (check_file(file, path, err) == 0) {
 		const size_t size = file->size < sizeof text ? file->size : sizeof text;
 		take_token(credentials, memcpy(text, file->text, size), size, err);
@@ -96,7 +96,7 @@ int credentials_load(struct credentials *credentials, const char *tls_folder, co
 {
 	if ((tls_folder != NULL && (credentials->tls_folder = strdup(tls_folder)) == NULL) ||
 	    (token_file != NULL && (credentials->token_file = strdup(token_file)) == NULL))
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	credentials->tls_watch = (struct fileset_watch){credentials->tls_folder, TLS_FILES, load_tls, credentials};
 	credentials->token_watch = (struct fileset_watch){credentials->token_file, "", load_token, credentials};
 	fileset_load(&credentials->tls_watch);

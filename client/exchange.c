@@ -159,7 +159,7 @@ void exchange_send(struct exchange *exchange, const void *data, size_t size)
 	/* Resuming fails harmlessly until nghttp2 has first asked for bytes. */
 	if (framing_add(&exchange->output, data, size) != 0 ||
 	    (waited && nghttp2_session_resume_data(server->session, exchange->stream) == NGHTTP2_ERR_NOMEM))
-		refuse(exchange, -ENOMEM, "no memory");
+		refuse(exchange, -ENOMEM, "out of memory");
 	server_soon(server);
 }
 
@@ -170,14 +170,14 @@ void exchange_data(struct exchange *exchange, const void *data, size_t size)
 	if (size == 0)
 		return;
 	if (framing_add(input, data, size) != 0)
-		refuse(exchange, -ENOMEM, "no memory");
+		refuse(exchange, -ENOMEM, "out of memory");
 	else if (input->data[input->begin] != 0)
-		refuse(exchange, -EPROTO, "it sends what is no message of gRPC, or a compressed one");
+		refuse(exchange, -EPROTO, "the server sent a malformed or compressed gRPC message");
 	else if (framing_next(input, &first) < 0 || first.size > exchange->kind->answer_size_max)
-		refuse(exchange, -EPROTO, "it sends a message that is larger than any may be");
+		refuse(exchange, -EPROTO, "the server sent a message that is too large");
 	else if (input->end - input->begin >
 	         2 * (FRAMING_HEAD_SIZE + exchange->kind->answer_size_max) + CHANNEL_INPUT_SIZE)
-		refuse(exchange, -EPROTO, "it sends more than it was asked for");
+		refuse(exchange, -EPROTO, "the server sent more data than was requested");
 	else if (exchange->kind->message != NULL)
 		ripen(exchange);
 }
@@ -189,7 +189,7 @@ void exchange_closed(struct exchange *exchange, uint32_t error)
 		outcome->broken = true;
 		outcome->untouched = error == NGHTTP2_REFUSED_STREAM;
 		outcome->error = outcome->untouched ? -EHOSTUNREACH : -ECONNRESET;
-		snprintf(outcome->message, sizeof outcome->message, "it ended the call: %s",
+		snprintf(outcome->message, sizeof outcome->message, "the server aborted the call: %s",
 		         nghttp2_http2_strerror(error));
 	}
 	leave(exchange);

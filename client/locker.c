@@ -223,7 +223,7 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 	if (response != NULL && (response->event != EVENT(HELD) || response->grant != 0)) {
 		hear(locker, response);
 	} else {
-		client_say(exchange->client, exchange->server, "it sends what is no LockResponse");
+		client_say(exchange->client, exchange->server, "the server sent a malformed LockResponse");
 		abandon(locker);
 		finish_all(locker, -EPROTO);
 	}
@@ -244,7 +244,8 @@ static void ended(struct exchange *exchange)
 	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + SETTLED_MS;
 	if (error != 0)
 		client_say(client, roster_find(client, locker->asked),
-		           too_old ? "it runs a version of clog that " CLIENT_NO_LOCKS ": upgrade it"
+		           too_old ? "the server runs an old version of clog that does not support " CLIENT_NO_LOCKS
+		                     "; upgrade it"
 		           : outcome->message[0] != '\0' ? outcome->message
 		                                         : strerror(-error));
 	abandon(locker);

@@ -50,7 +50,7 @@ void numbers_open(struct client *client)
 	if (numbers->opening || numbers->session != 0)
 		return;
 	if (getrandom(&numbers->key, sizeof numbers->key, 0) != sizeof numbers->key || numbers->key == 0) {
-		client_say(client, NULL, "the kernel gives no random bits");
+		client_say(client, NULL, "cannot get random bytes from the kernel");
 		batches_refuse(client, -EAGAIN);
 		return;
 	}

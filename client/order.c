@@ -59,8 +59,8 @@ static void begin(struct order *order, struct client *client, size_t size, const
 /* ---- Commands ---- */
 
 #define COMMAND_PATH "/clog.v1.Clog/Command"
-#define NO_JOBS "cannot pause readers, or list and skip failing records"
-#define NO_AGENDA "cannot list or wake waiting jobs"
+#define NO_JOBS "pausing readers, or listing and skipping failing records"
+#define NO_AGENDA "listing or waking waiting jobs"
 
 /* Takes in what an answer says of a log. Gives the command's status. */
 static int take_log(const struct order *order, const Clog__V1__CommandResponse *response)
@@ -142,7 +142,7 @@ static void on_command(struct task *task, int status)
 	if (order->row->bit > 0 && status == -EINVAL) { /* SetFlag: the server does not know the flag's name */
 		status = -EPROTONOSUPPORT;
 		client_say(task->exchange.client, roster_find(task->exchange.client, task->asked),
-		           "it runs a version of clog that lacks this setting: upgrade it");
+		           "the server runs an old version of clog that does not support this setting; upgrade it");
 	}
 	if (command->kind == SERVICE_FIND_LOG && status == -EPROTONOSUPPORT)
 		status = strcmp(command->name, SERVICE_DEFAULT_LOG_NAME) == 0 ? 0 : -ENOENT;
@@ -172,9 +172,9 @@ static struct task_kind kind_of(const struct order *order)
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
 	const bool lists = row->read_only && (service_command_has_readers(row) || kind == SERVICE_FIND_LOCKS);
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
-	                          : kind == SERVICE_RAISE      ? "has no command to raise the level"
-	                          : kind == SERVICE_COMPRESS   ? "has no compression"
-	                          : kind == SERVICE_REDRIVE    ? "cannot redrive dead letters"
+	                          : kind == SERVICE_RAISE      ? "raising the level"
+	                          : kind == SERVICE_COMPRESS   ? "compression"
+	                          : kind == SERVICE_REDRIVE    ? "redriving dead letters"
 	                          : kind == SERVICE_FIND_LOCKS ? CLIENT_NO_LOCKS
 	                          : kind == SERVICE_FIND_WAITING || kind == SERVICE_WAKE ? NO_AGENDA
 	                          : row->level < SERVICE_JOBS_LEVEL                      ? CLIENT_ONE_LOG

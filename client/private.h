@@ -57,10 +57,10 @@
 #define CLIENT_ROSTER_MAX (CLIENT_SERVERS_MAX + SERVICE_MEMBERS_MAX)
 #define CLIENT_LOG_SIZE (SERVICE_LOG_NAME_SIZE + 16u) /* bytes of a log's name and id in a request, with their tags */
 
-#define CLIENT_ONE_LOG "has only one log" /* values of exchange_kind's `older` */
-#define CLIENT_NO_QUEUES "has no work queues"
-#define CLIENT_NO_COMPACTION "has no compaction, and cannot find keys"
-#define CLIENT_NO_LOCKS "has no locks"
+#define CLIENT_ONE_LOG "multiple logs or named readers" /* values of exchange_kind's `older` */
+#define CLIENT_NO_QUEUES "work queues"
+#define CLIENT_NO_COMPACTION "compaction or key lookups"
+#define CLIENT_NO_LOCKS "locks"
 
 struct task;
 struct batch;

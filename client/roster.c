@@ -34,9 +34,9 @@ static int add_seed(struct client *client, const char *text, size_t size, struct
 	char address[SERVICE_ADDRESS_SIZE], host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
 	struct server *server;
 	if (client->roster.count == CLIENT_SERVERS_MAX)
-		return clog_error_set(err, -EINVAL, "more than %u servers are named", CLIENT_SERVERS_MAX);
+		return clog_error_set(err, -EINVAL, "too many servers (at most %u)", CLIENT_SERVERS_MAX);
 	if (size >= sizeof address)
-		return clog_error_set(err, -EINVAL, "an address of a server is longer than %u bytes",
+		return clog_error_set(err, -EINVAL, "server address too long (at most %u bytes)",
 		                      SERVICE_ADDRESS_SIZE - 1);
 	memcpy(address, text, size);
 	address[size] = '\0';
@@ -46,9 +46,9 @@ static int add_seed(struct client *client, const char *text, size_t size, struct
 		return is_local;
 	int rc = is_local ? 0 : channel_split(address, host, port, err);
 	if (rc == 0 && !is_local && strtoul(port, NULL, 10) == 0)
-		rc = clog_error_set(err, -EINVAL, "%s: nobody is reached at port 0", address);
+		rc = clog_error_set(err, -EINVAL, "%s: cannot connect to port 0", address);
 	if (rc == 0 && add(client, address, &server) != 0)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	if (rc != 0)
 		return rc;
 	server->seed = true;
@@ -64,12 +64,13 @@ int roster_init(struct client *client, const struct client_options *options, str
 	int rc;
 	client->roster.plaintext = strncmp(options->servers, CLIENT_PLAINTEXT, prefix) == 0;
 	if (client->roster.plaintext && options->tls_folder != NULL)
-		return clog_error_set(err, -EINVAL, CLIENT_PLAINTEXT " excludes TLS, but %s is given as its folder",
+		return clog_error_set(err, -EINVAL,
+		                      CLIENT_PLAINTEXT " cannot be used together with TLS (the TLS folder is %s)",
 		                      options->tls_folder);
 	if (!client->roster.plaintext && strstr(options->servers, "://") != NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "%.200s: servers are HOST:PORT[,...], with nothing or " CLIENT_PLAINTEXT
-		                      " before the first",
+		                      "invalid server list '%.200s': expected HOST:PORT[,...], optionally preceded "
+		                      "by " CLIENT_PLAINTEXT,
 		                      options->servers);
 	client->roster.local = true;
 	client->roster.impatient = options->impatient;

@@ -46,7 +46,7 @@ void server_destroy(struct server *server)
 	if (server == NULL)
 		return;
 	resolve_cancel(server->client->resolver, server);
-	drop(server, -ECONNRESET, "the server is in the cluster no more");
+	drop(server, -ECONNRESET, "the server is no longer a member of the cluster");
 	free(server);
 }
 
@@ -61,7 +61,8 @@ static void dial(struct server *server)
 	if (tls == NULL && client->credentials.token[0] != '\0' && !client->roster.plaintext &&
 	    !channel_is_loopback(address)) {
 		fail(server, -EACCES,
-		     "a token goes to another machine only under TLS, or if you write " CLIENT_PLAINTEXT "HOST:PORT");
+		     "refusing to send a token to another machine without TLS; use TLS, or write " CLIENT_PLAINTEXT
+		     "HOST:PORT to allow it");
 		return;
 	}
 	server->state = SERVER_CONNECTING;
@@ -96,8 +97,8 @@ static void dial_locally(struct server *server)
 	server->channel = NULL;
 	server->absent = rc == -ECONNREFUSED;
 	fail(server, rc == -ENOTUNIQ ? -EACCES : -EHOSTUNREACH,
-	     rc == -ENOTUNIQ  ? "several members run on this machine: choose one by local/NAME or local/PID"
-	     : server->absent ? "no such member runs on this machine"
+	     rc == -ENOTUNIQ  ? "several members are running on this machine; choose one with local/NAME or local/PID"
+	     : server->absent ? "no matching clogd is running on this machine"
 	                      : strerror(-rc));
 }
 
@@ -137,10 +138,11 @@ static const char *check_identity(struct server *server)
 	if (identity == NULL)
 		return NULL;
 	if (identity->kind != TLS_MEMBER)
-		return "its certificate is not a member's";
+		return "the server's certificate is not a member certificate";
 	if (roster->cluster[0] == '\0')
 		snprintf(roster->cluster, sizeof roster->cluster, "%s", identity->cluster);
-	return strcmp(roster->cluster, identity->cluster) == 0 ? NULL : "its certificate is for another cluster";
+	return strcmp(roster->cluster, identity->cluster) == 0 ? NULL
+	                                                       : "the server's certificate is for a different cluster";
 }
 
 static void on_opened(void *arg)
@@ -153,7 +155,7 @@ static void on_opened(void *arg)
 		return;
 	}
 	if (frames_start(server) != 0) {
-		fail(server, -ENOMEM, "no memory");
+		fail(server, -ENOMEM, "out of memory");
 		return;
 	}
 	server->state = SERVER_OPEN;
@@ -174,7 +176,7 @@ static void on_soon(void *arg)
 	if (rc != 0)
 		fail(server, -EPROTO, nghttp2_strerror(rc));
 	else if (!nghttp2_session_want_read(server->session) && !nghttp2_session_want_write(server->session))
-		fail(server, -ECONNRESET, "the server has ended the connection");
+		fail(server, -ECONNRESET, "the server closed the connection");
 }
 
 static void on_bytes(void *arg, const void *data, size_t size)
@@ -184,7 +186,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	if (!server->heard && client->credentials.tls == NULL && size >= strlen(CHANNEL_REFUSED) &&
 	    memcmp(data, CHANNEL_REFUSED, strlen(CHANNEL_REFUSED)) == 0) {
 		fail(server, -EACCES,
-		     "it refuses this address without TLS: clogd's --plaintext-from does not include it");
+		     "the server requires TLS, because its --plaintext-from does not include this client's address");
 		return;
 	}
 	server->heard_ms = client_now(client);
@@ -209,7 +211,7 @@ static void on_over(void *arg, int status, const char *sentence)
 		server->refuses = true;
 	else if (server->state == SERVER_OPEN && !server->heard && !server->is_local &&
 	         server->client->credentials.tls == NULL)
-		sentence = "it closed the connection at once: it may want TLS (--tls)";
+		sentence = "the server closed the connection immediately; it may require TLS (--tls)";
 	server->absent = status == -ECONNREFUSED && server->turn == server->resolved.count;
 	fail_address(server, tls ? status : -EHOSTUNREACH, sentence);
 }
@@ -277,9 +279,9 @@ static void look(struct server *server, uint64_t now_ms)
 	if (server->pinged && channel_delivery(server->channel) == CHANNEL_SLOW) /* the ping is still on its way */
 		server->pinged_ms = now_ms;
 	if (server->going && server->exchanges == NULL) {
-		fail(server, -ECONNRESET, "the server has ended the connection");
+		fail(server, -ECONNRESET, "the server closed the connection");
 	} else if (server->pinged && now_ms >= server->pinged_ms + CLIENT_PONG_MS) {
-		fail(server, -EHOSTUNREACH, "the server says nothing");
+		fail(server, -EHOSTUNREACH, "the server stopped responding");
 	} else if (!server->pinged &&
 	           now_ms >= server->heard_ms + (owes(server) ? CLIENT_PING_MS : CLIENT_IDLE_PING_MS)) {
 		server->pinged = nghttp2_submit_ping(server->session, NGHTTP2_FLAG_NONE, NULL) == 0;
@@ -291,7 +293,7 @@ static void look(struct server *server, uint64_t now_ms)
 void server_tick(struct server *server, uint64_t now_ms)
 {
 	if (server->state == SERVER_CONNECTING && now_ms > server->since_ms + CLIENT_CONNECT_MS)
-		fail_address(server, -EHOSTUNREACH, "the server does not answer");
+		fail_address(server, -EHOSTUNREACH, "timed out connecting to the server");
 	else if (server->state == SERVER_OPEN)
 		look(server, now_ms);
 }

@@ -40,7 +40,7 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 	takes->arrival = response;
 	takes->arrival_log = queue->log.id;
 	if (response == NULL || response->receipt == NULL) {
-		client_say(exchange->client, exchange->server, "it sends what is no WorkResponse");
+		client_say(exchange->client, exchange->server, "the server sent a malformed WorkResponse");
 		abandon(queue);
 		fail(queue, -EPROTO, true);
 	} else {
@@ -63,10 +63,11 @@ static void ended(struct exchange *exchange)
 	const int error = too_old ? -EPROTONOSUPPORT : outcome_error(outcome);
 	const bool settled = client_now(client) >= exchange->begun_ms + SETTLED_MS;
 	if (error != 0)
-		client_say(client, roster_find(client, queue->asked),
-		           too_old ? "it runs a version of clog that has no work queues: upgrade it"
-		           : outcome->message[0] != '\0' ? outcome->message
-		                                         : strerror(-error));
+		client_say(
+			client, roster_find(client, queue->asked),
+			too_old ? "the server runs an old version of clog that does not support work queues; upgrade it"
+			: outcome->message[0] != '\0' ? outcome->message
+						      : strerror(-error));
 	abandon(queue);
 	if (settled)
 		queue->wait_ms = 0;

@@ -95,7 +95,7 @@ static void say(struct task *task, int error)
 	if (outcome->message[0] != '\0')
 		snprintf(sentence, sizeof sentence, "%s", outcome->message);
 	else if (outcome->http != 0 && outcome->http != 200)
-		snprintf(sentence, sizeof sentence, "it does not answer by gRPC (HTTP's status is %d)", outcome->http);
+		snprintf(sentence, sizeof sentence, "not a gRPC response (HTTP status %d)", outcome->http);
 	else
 		snprintf(sentence, sizeof sentence, "%s", strerror(-error));
 	client_say(client, server, sentence);
@@ -135,7 +135,8 @@ void task_ended(struct exchange *exchange)
 	const bool too_old = exchange->kind->older != NULL && outcome->status == OUTCOME_UNIMPLEMENTED;
 	if (too_old) {
 		outcome->error = -EPROTONOSUPPORT;
-		snprintf(outcome->message, sizeof outcome->message, "it runs a version of clog that %s: upgrade it",
+		snprintf(outcome->message, sizeof outcome->message,
+		         "the server runs an old version of clog that does not support %s; upgrade it",
 		         exchange->kind->older);
 	}
 	int error = outcome_error(outcome);

@@ -71,7 +71,7 @@ int client_topics(struct client *client, const struct service_topic_request *req
 	/* A change that takes long must not be begun at a second server, too. */
 	question->kind = (struct task_kind){
 		.exchange = {.path = "/clog.v1.Clog/Topics",
-	                     .older = counts ? NULL : "has no commands for topics and groups",
+	                     .older = counts ? NULL : "the topic and group commands",
 	                     .answer_size_max = FRAMING_SIZE_MAX,
 	                     .ended = task_ended},
 		.leader = !counts,

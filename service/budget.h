@@ -37,7 +37,7 @@
 #define SERVICE_PAUSE_MS 300000u      /* likewise */
 
 /* Why an evicted connection is closed. */
-#define SERVICE_EVICTED "it has stalled, and other clients need the memory that it holds"
+#define SERVICE_EVICTED "the client has stalled, and other clients need the memory it was using"
 
 /* The budgets of a service. */
 enum service_budget_kind { SERVICE_ANSWERS, SERVICE_REQUESTS, SERVICE_COPIES, SERVICE_BUDGETS };

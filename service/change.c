@@ -124,17 +124,19 @@ static const char *warning_of_keys(struct service *service, const struct service
 	const bool limits = command->kind == SERVICE_RETAIN || (command->kind == SERVICE_EXPIRE_KEYS && command->on);
 	struct service_log log;
 	if (switches && command->lifted != 0)
-		return "the retention is lifted, because without compact it would drop the current values of keys. "
-		       "Set it again if they may go";
+		return "the retention was removed, because without 'compact' it would delete the current values of "
+		       "keys; set it again if you want that";
 	if (!(switches || limits) || command->kept == SERVICE_RETAIN_ALL ||
 	    service_log(service, command->log, &log) != 0 || service_log_spares_keys(&log) ||
 	    (log.retain_bytes == 0 && log.retain_ns == 0))
 		return NULL;
 	if (log.compact)
-		return log.next_offset > 0 ? "under expire_keys the retention drops the current values of keys, too"
-		                           : NULL;
-	return switches || log.kept_count > 0 ? "without compact the retention drops the current values of keys, too"
-	                                      : NULL;
+		return log.next_offset > 0
+		               ? "with 'expire_keys' on, the retention also deletes the current values of keys"
+		               : NULL;
+	return switches || log.kept_count > 0
+	               ? "with 'compact' off, the retention also deletes the current values of keys"
+	               : NULL;
 }
 
 /* A retention keeps whole records, and at least its bytes. */
@@ -162,11 +164,11 @@ const char *service_change_warning(struct service *service, const struct service
 	struct service_log log;
 	if (warning == NULL && command->kind == SERVICE_RETAIN && service_log(service, command->log, &log) == 0 &&
 	    may_stay_at_cap(&log))
-		return "the retention may keep the log at its cap, and appends then fail until you trim it. Set the "
-		       "cap "
-		       "at least 1 MiB above bytes=";
+		return "the cap is too close to the retention size, so appends may fail until you trim the log; set "
+		       "the cap at least 1 MiB above bytes=";
 	if (warning == NULL && exposes_jobs(service, command))
-		return "a reader has waiting jobs and no keep, so retention may make them dead letters or drop them";
+		return "a reader has waiting jobs but 'keep' is off, so the retention may delete them or turn them "
+		       "into dead letters";
 	return warning;
 }
 
@@ -183,8 +185,8 @@ static const char *check_delay(const struct service_reader *reader, uint64_t ret
 	if (!service_delay_is_overtaken(reader->delivery.delay_ns, reader->keep, retain_ns))
 		return NULL;
 	snprintf(text, SERVICE_REASON_SIZE,
-	         "a retention of age=%.24s would drop records before the delay=%.24s of reader %.64s is over: "
-	         "the age must be longer than the delay, or the reader needs keep",
+	         "the retention (age=%.24s) would delete records before the delay (%.24s) of reader '%.64s' ends; use "
+	         "a longer age, or turn on 'keep' for the reader",
 	         service_duration_print(retain_ns, age), service_duration_print(reader->delivery.delay_ns, delay),
 	         reader->name);
 	return text;
@@ -218,7 +220,7 @@ const char *service_change_flaw(struct service *service, const struct service_co
 	const struct service_delivery old = reader.delivery;
 	reader.delivery = command->delivery;
 	if (service_delivery_merge(&reader.delivery, command->kept, &old) < 0)
-		return "the reader has no dead-letter log yet, so attempts= and dead_letter= must be set together";
+		return "the reader has no dead-letter log yet, so you must set both attempts= and dead_letter=";
 	const char *const flaw = service_delivery_flaw(&reader.delivery, log.id);
 	return flaw != NULL ? flaw : check_delay(&reader, log.retain_ns, text);
 }

@@ -17,33 +17,39 @@ static const struct {
 } conditions[SERVICE_CONDITIONS] = {
 	[SERVICE_WELL] = {"ok", true, "ok", ""},
 	[SERVICE_CATCHING_UP] = {"catching_up", false,
-                                 "this member is copying entries from the leader: appends here wait", "is catching up"},
-	[SERVICE_JOINING] = {"catching_up", true, "this member does not vote yet", "has joined, and does not vote yet"},
+                                 "this member is catching up with the leader; appends through it will wait",
+                                 "is catching up"},
+	[SERVICE_JOINING] = {"catching_up", true, "this member has joined, but is not a voter yet",
+                             "has joined, but is not a voter yet"},
 	[SERVICE_STALLED] = {"stalled", false,
-                             "this member has entries to apply, and makes no progress: appends here wait",
-                             "makes no progress"},
-	[SERVICE_DISK_HUNG] = {"stalled", false, "a write to this member's disk does not return: appends here wait",
-                               "has a disk that hangs"},
-	[SERVICE_CUT_OFF] = {"stalled", false, "the leader does not hear this member: appends here wait",
-                             "does not hear this member or the leader, or the leader does not hear it"},
+                             "this member is stuck applying replicated entries; appends through it will wait",
+                             "is not making progress"},
+	[SERVICE_DISK_HUNG] = {"stalled", false,
+                               "a write to this member's disk is hanging; appends through it will wait",
+                               "has a hanging disk"},
+	[SERVICE_CUT_OFF] = {"stalled", false,
+                             "this member's messages are not reaching the leader; appends through it will wait",
+                             "is losing messages from this member, or to or from the leader"},
 	[SERVICE_DISK_FULL] = {"full", true,
-                               "a disk is full, here or at a majority: appends may be refused until there is room",
+                               "the disk is full on this member or on a majority of voters; appends may fail until you "
+                               "free some space",
                                "has a full disk"},
-	[SERVICE_ON_PROBATION] =
-		{"probation", true,
-                 "the data folder is a copy, and may be an old one, or a part of it is lost: this member does "
-                 "not count towards a majority until a leader has brought it up to date",
-                 "is on probation"},
-	[SERVICE_DAMAGED] = {"damaged", true, "this member has damage on its disk that is not repaired yet",
-                             "has damage that is not repaired yet"},
-	[SERVICE_DISABLED] = {"damaged", false,
-                              "damage on this member's disk hides where the logs end: appends are refused",
-                              "has damage that is not repaired yet"},
-	[SERVICE_SILENT] = {"stalled", false, "this member does not say how it is", "has not said how it is yet"},
+	[SERVICE_ON_PROBATION] = {"probation", true,
+                                  "the data folder is a copy that may be outdated, or part of it is missing; this "
+                                  "member does not count towards a majority until a leader has brought it up to date",
+                                  "is on probation (its data may be outdated)"},
+	[SERVICE_DAMAGED] = {"damaged", true, "this member has damaged data on its disk that has not been repaired yet",
+                             "has damaged data that has not been repaired yet"},
+	[SERVICE_DISABLED] =
+		{"damaged", false,
+                 "this member refuses appends: data on its disk is corrupt, so it cannot tell where the logs end",
+                 "has damaged data that has not been repaired yet"},
+	[SERVICE_SILENT] = {"stalled", false, "this member has not reported its health",
+                            "has not reported its health yet"},
 	[SERVICE_READ_HUNG] = {"stalled", true,
-                               "a read or a background job on this member's disk does not return: trimmed records may "
-                               "keep their space, and damage is not repaired",
-                               "has a disk that hangs"},
+                               "a read or background job is hanging on this member's disk; repairs are stalled, and "
+                               "trims may not free space",
+                               "has a hanging disk"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
@@ -63,7 +69,8 @@ static void say_condition(struct service_health *health, enum service_condition 
 
 static void say_clock(struct service_health *health, int64_t ahead_s)
 {
-	say(health, "clock_far", "this member's clock is %" PRIu64 " s %s the others': it does not lead",
+	say(health, "clock_far",
+	    "this member's clock is %" PRIu64 " seconds %s the other members' clocks, so it will not act as leader",
 	    ahead_s > 0 ? (uint64_t)ahead_s : -(uint64_t)ahead_s, ahead_s > 0 ? "ahead of" : "behind");
 }
 
@@ -75,7 +82,7 @@ static const char *certificate_owner(const struct service_state *state)
 static void say_refusal(struct service_health *health, const struct service_state *state)
 {
 	say(health, "certificate_refused",
-	    "this %s keeps its old credentials, and will not start again until you correct the new ones: %s",
+	    "this %s rejected its new TLS files and still uses the old ones; fix them, or it will fail to restart: %s",
 	    certificate_owner(state), state->certificate_refusal);
 }
 
@@ -86,7 +93,7 @@ static void say_certificate(struct service_health *health, const struct service_
 	char text[32] = "";
 	gmtime_r(&until, &utc);
 	strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &utc);
-	say(health, "certificate", "a certificate of this %s %s on %s: renew it with clog cert renew",
+	say(health, "certificate", "a certificate of this %s %s on %s; renew it with 'clog cert renew'",
 	    certificate_owner(state), time(NULL) < until ? "expires" : "expired", text);
 }
 
@@ -98,8 +105,8 @@ static void say_away(struct service_health *health, const struct service_state *
 	if (there < majority)
 		say(health, "voter_unreachable", "%s %s cannot be reached from this member", which, state->away);
 	else
-		say(health, "voter_unreachable", "%s %s cannot be reached: appends go on until %u more %s lost", which,
-		    state->away, there - majority + 1, there == majority ? "is" : "are");
+		say(health, "voter_unreachable", "%s %s cannot be reached; appends will stop if %u more %s", which,
+		    state->away, there - majority + 1, there == majority ? "voter fails" : "voters fail");
 }
 
 /* A standby matters only while the voters are too few without it. */
@@ -149,38 +156,38 @@ void service_health(const struct service_state *state, struct service_health *he
 	health->ready = state->failure == 0 && !state->removed && state->leader != 0 &&
 	                conditions[state->condition].ready;
 	if (state->failure != 0)
-		say(health, "failed", "appends are refused here since a failure: %s", strerror(-state->failure));
+		say(health, "failed", "this member refuses appends after a fatal error: %s", strerror(-state->failure));
 	else if (state->no_server != NULL)
-		say(health, "no_server", "no server can be reached: %s", state->no_server);
+		say(health, "no_server", "cannot reach any server: %s", state->no_server);
 	else if (state->removed)
-		say(health, "removed", "this member was removed from the cluster: nothing can be appended here");
+		say(health, "removed", "this member was removed from the cluster and no longer accepts appends");
 	else if (state->duplicate != NULL && state->duplicate[0] != '\0')
 		say(health, "duplicate",
-		    "another clogd runs as this member, at %s, on a copy of its data folder: stop one of them",
+		    "another clogd at %s is running as this member, on a copy of its data folder; stop one of the two",
 		    state->duplicate);
 	else if (state->condition == SERVICE_DISK_HUNG || state->condition == SERVICE_DISABLED)
 		say_condition(health, state->condition);
 	else if (state->probation)
 		say_condition(health, SERVICE_ON_PROBATION);
 	else if (state->leader == 0)
-		say(health, "no_leader", "there is no leader: appends wait for one");
+		say(health, "no_leader", "the cluster has no leader; appends will wait until one is elected");
 	else if (state->full)
 		say_condition(health, SERVICE_DISK_FULL);
 	else if (state->condition != SERVICE_WELL)
 		say_condition(health, state->condition);
 	else if (state->behind)
-		say(health, "behind", "the leader has not confirmed in time where the logs end");
+		say(health, "behind", "timed out asking the leader for the latest offsets");
 	else if (state->voters_away > 0)
 		say_away(health, state);
 	else if (state->weak_condition != SERVICE_WELL)
-		say(health, "voter_behind", "the member %s %s: do not stop another one", state->weak,
+		say(health, "voter_behind", "member '%s' %s; do not stop any other member", state->weak,
 		    conditions[state->weak_condition].other);
 	else if (state->certificate_refusal != NULL && state->certificate_refusal[0] != '\0')
 		say_refusal(health, state);
 	else if (state->clock_ahead_s != 0)
 		say_clock(health, state->clock_ahead_s);
 	else if (state->uncompacted != NULL)
-		say(health, "compaction", "the log %s cannot be compacted: %s", state->uncompacted,
+		say(health, "compaction", "cannot compact the log '%s': %s", state->uncompacted,
 		    state->compaction_status == -EIO ? "one of its records is damaged"
 		                                     : strerror(-state->compaction_status));
 	else if (state->kafka_fault != NULL)
@@ -193,6 +200,6 @@ void service_health(const struct service_state *state, struct service_health *he
 		say(health, "ok", "ok");
 	if (state->failure == 0 && !state->removed && (state->leader == 0 || state->behind)) {
 		const size_t size = strlen(health->text);
-		snprintf(health->text + size, sizeof health->text - size, "; reads here may be behind");
+		snprintf(health->text + size, sizeof health->text - size, "; reads may be stale");
 	}
 }

@@ -249,8 +249,8 @@ int service_key_change(struct service *service, struct service_key_change *chang
 const char *service_key_reason(int status)
 {
 	if (status == -ENOENT)
-		return "there is no such key";
+		return "no such key";
 	if (status == -ENOLCK)
-		return "the lock on the key is lost";
+		return "the lock on the key was lost";
 	return status == -EEXIST ? "the key does not have the expected version" : NULL;
 }

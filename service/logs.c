@@ -66,23 +66,23 @@ const char *service_log_name_flaw(const char *name, size_t size)
 	const char *const at = memchr(name, '@', size);
 	const size_t stem = at != NULL ? (size_t)(at - name) : size;
 	if (size >= SERVICE_LOG_NAME_SIZE || !is_word(name, stem, false))
-		return "a log's name has 1 to 255 of A-Z a-z 0-9 . _ - and does not begin with a dot";
+		return "a log name must be 1 to 255 characters from A-Z a-z 0-9 . _ - and must not start with a dot";
 	if (at != NULL && !is_partition(at + 1, size - stem - 1))
-		return "an @ in a log's name is followed by a partition's number, from 1 to 99999, and nothing else";
+		return "'@' in a log name must be followed only by a partition number from 1 to 99999";
 	if (at != NULL && stem == strlen(SERVICE_DEFAULT_LOG_NAME) && memcmp(name, SERVICE_DEFAULT_LOG_NAME, stem) == 0)
 		return NULL;
 	for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
 		if (strlen(taken[i]) == stem && strncasecmp(taken[i], name, stem) == 0)
-			return "the names acl, append, cluster, leader, log, records, self and status are taken, in "
-			       "any letter case";
+			return "the names acl, append, cluster, leader, log, records, self and status are reserved (in "
+			       "any letter case)";
 	return NULL;
 }
 
 const char *service_reader_name_flaw(const char *name, size_t size)
 {
 	if (size >= SERVICE_LOG_NAME_SIZE || !is_word(name, size, true))
-		return "a reader's name has 1 to 255 of A-Z a-z 0-9 . _ - and does not begin with a dot; a % is "
-		       "followed by two of 0-9 A-F";
+		return "a reader name must be 1 to 255 characters from A-Z a-z 0-9 . _ - or escapes such as %2F, and "
+		       "must not start with a dot";
 	return NULL;
 }
 
@@ -102,35 +102,35 @@ static struct novelty novelty_of(const struct service_command *command)
 {
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
 	if (creates && service_name_level(command->name, strlen(command->name)) == SERVICE_NAME_LEVEL)
-		return (struct novelty){"name with an @, a % or over 63 bytes",
-		                        "no names with an @, a % or over 63 bytes"};
+		return (struct novelty){"name with '@', '%' or more than 63 bytes",
+		                        "names with '@', '%' or more than 63 bytes"};
 	if (service_command_row(command->kind)->subject == SERVICE_OF_LOG &&
 	    service_command_row(command->kind)->level == SERVICE_KEYS_LEVEL)
-		return (struct novelty){"compacted log", "no compaction"};
+		return (struct novelty){"compacted log", "compaction"};
 	if (command->kind == SERVICE_COMPRESS)
-		return (struct novelty){"use of compression", "no compression"};
+		return (struct novelty){"use of compression", "compression"};
 	if (command->kind == SERVICE_SET)
-		return (struct novelty){"grant of the right read", "no read-only right"};
+		return (struct novelty){"grant of the right 'read'", "the right 'read'"};
 	if (command->kind == SERVICE_CONFIGURE)
-		return (struct novelty){"stored setting of a topic", "no stored settings of topics"};
+		return (struct novelty){"stored topic setting", "stored topic settings"};
 	if (command->kind == SERVICE_RETAIN)
-		return (struct novelty){"cap", "no caps"};
+		return (struct novelty){"size cap", "size caps"};
 	if (command->kind == SERVICE_REDRIVE)
-		return (struct novelty){"redrive", "no redrive"};
+		return (struct novelty){"redrive", "redriving dead letters"};
 	if (command->kind == SERVICE_FIND_FAILING && command->failing_from != 0)
-		return (struct novelty){"page of failing records", "no pages of failing records"};
+		return (struct novelty){"paged listing of failing records", "paged listings of failing records"};
 	if (command->kind == SERVICE_WAKE || command->kind == SERVICE_FIND_WAITING)
-		return (struct novelty){"wake", "no `wake` or `waiting`"};
+		return (struct novelty){"use of 'wake' or 'waiting'", "'wake' or 'waiting'"};
 	if (service_command_level(command) > SERVICE_JOBS_LEVEL)
-		return (struct novelty){"use of this setting", "no such setting"};
+		return (struct novelty){"use of this setting", "this setting"};
 	if (service_command_row(command->kind)->level == SERVICE_JOBS_LEVEL ||
 	    service_command_level(command) == SERVICE_JOBS_LEVEL)
-		return (struct novelty){"retry=, delay=, pause or skip", "no retries, delays, pauses and skips"};
+		return (struct novelty){"use of retry=, delay=, pause or skip", "retry=, delay=, pause or skip"};
 	if (command->kind == SERVICE_DELIVERY)
-		return (struct novelty){"work queue", "no work queues"};
+		return (struct novelty){"work queue", "work queues"};
 	if (service_command_row(command->kind)->level > 2)
-		return (struct novelty){"Kafka producer or group", "no Kafka producers and groups"};
-	return (struct novelty){"new log or reader", "only one log"};
+		return (struct novelty){"Kafka producer or group", "Kafka producers and groups"};
+	return (struct novelty){"new log or reader", "multiple logs or named readers"};
 }
 
 static const char *name_old_member(struct service *service, const struct service_command *command,
@@ -144,16 +144,17 @@ static const char *name_old_member(struct service *service, const struct service
 			continue;
 		if (members[i].state == SERVICE_UNREACHABLE)
 			snprintf(text, SERVICE_REASON_SIZE,
-			         "member %.63s cannot be reached, and the first %s needs every member: start or "
-			         "remove it",
+			         "member '%.63s' is unreachable, but all members must be online for the cluster's "
+			         "first %s; start or remove that member",
 			         members[i].name, novelty.first);
 		else
 			snprintf(text, SERVICE_REASON_SIZE,
-			         "member %.63s runs a version of clog that has %s: upgrade it", members[i].name,
-			         novelty.lack);
+			         "member '%.63s' runs an old version of clog that does not support %s; upgrade it",
+			         members[i].name, novelty.lack);
 		return text;
 	}
-	snprintf(text, SERVICE_REASON_SIZE, "a member runs a version of clog that has %s: upgrade it", novelty.lack);
+	snprintf(text, SERVICE_REASON_SIZE, "a member runs an old version of clog that does not support %s; upgrade it",
+	         novelty.lack);
 	return text;
 }
 
@@ -163,27 +164,28 @@ static const char *reader_reason(const struct service_command *command, int stat
 	const bool creates = command->kind == SERVICE_CREATE_READER;
 	const char *flaw = creates ? service_reader_name_flaw(command->name, strlen(command->name)) : NULL;
 	if (command->kind == SERVICE_DELIVERY || command->kind == SERVICE_KEEP_READER)
-		flaw = "another change came between, and the settings do not go together: look at them, and ask again";
+		flaw = "the new settings conflict with a concurrent change; check the reader's settings and try again";
 	switch (status) {
 	case -ENOENT:
-		return command->kind == SERVICE_DELIVERY ? "the dead-letter log does not exist: create it first" : NULL;
+		return command->kind == SERVICE_DELIVERY ? "the dead-letter log does not exist; create it first" : NULL;
 	case -EIDRM:
 		return service_command_row(command->kind)->subject == SERVICE_OF_READER ? "the reader was removed"
 		                                                                        : NULL;
 	case -EINVAL:
 		if (command->kind == SERVICE_SKIP || command->kind == SERVICE_WAKE)
 			return "the log has no record at that offset yet";
-		return flaw != NULL ? flaw : "the offset lies past the end of the log";
+		return flaw != NULL ? flaw : "the offset is past the end of the log";
 	case -EBUSY:
 		return command->kind == SERVICE_SKIP || command->kind == SERVICE_PAUSE_READER
-		               ? "a Kafka group holds the reader: stop its consumers first"
+		               ? "the reader is in use by a Kafka consumer group; stop its consumers first"
 		               : NULL;
 	case -EOVERFLOW:
-		return "the reader remembers too many single records: handle or skip earlier ones first";
+		return "too many records were acknowledged or skipped out of order; acknowledge or skip the earlier "
+		       "ones first";
 	case -EEXIST:
-		return "the log has a reader of that name already";
+		return "a reader with that name already exists";
 	case -EMLINK:
-		return "a cluster has at most 10,000 readers: remove one first";
+		return "too many readers (at most 10,000 per cluster); remove one first";
 	default:
 		return NULL;
 	}
@@ -207,38 +209,39 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EIDRM:
 		return "the log was removed";
 	case -EUCLEAN:
-		return "damage on the member's disk hides where the logs end";
+		return "cannot tell where the logs end, because data on the member's disk is corrupt";
 	case -ENOENT:
-		return command->kind == SERVICE_FIND_LOG ? "there is no such log" : NULL;
+		return command->kind == SERVICE_FIND_LOG ? "no such log" : NULL;
 	case -EINVAL:
 		return creates ? service_log_name_flaw(command->name, strlen(command->name)) : NULL;
 	case -EEXIST:
-		return creates ? "there is a log of that name already" : NULL;
+		return creates ? "a log with that name already exists" : NULL;
 	case -EMLINK:
-		return "a cluster has at most 10,000 logs besides \"log\", and a compacted one counts twice: "
-		       "remove one first";
+		return "too many logs (at most 10,000 besides 'log', and a compacted log counts twice); remove one "
+		       "first";
 	case -EPROTONOSUPPORT:
 		return row->level > 1 || service_command_level(command) > 1 ? name_old_member(service, command, text)
 		                                                            : NULL;
 	case -EBUSY:
-		return command->kind == SERVICE_REMOVE_LOG
-		               ? "the log is a reader's dead-letter log: change that reader's delivery first"
-		               : NULL;
+		return command->kind == SERVICE_REMOVE_LOG ? "a reader sends its dead letters to this log; change that "
+		                                             "reader's delivery settings first"
+		                                           : NULL;
 	case -EOVERFLOW:
-		return command->kind == SERVICE_CONFIGURE ? "the room for topics' settings is used up: delete some"
+		return command->kind == SERVICE_CONFIGURE ? "out of space for topic settings; delete some first"
 		                                          : NULL;
 	case -ENOTEMPTY:
-		return "the log still has records: trim it to its end first";
+		return "the log is not empty; trim all its records first";
 	case -EMEDIUMTYPE:
-		return "the log is not compacted: turn compact on first";
+		return "the log is not compacted; turn on 'compact' first";
 	case -EIO:
-		return command->kind == SERVICE_COMPACT_NOW ? "a damaged record stops compaction until it is repaired"
-		                                            : NULL;
+		return command->kind == SERVICE_COMPACT_NOW
+		               ? "cannot compact the log until a damaged record in it is repaired"
+		               : NULL;
 	case -EPERM:
 		if (command->kind == SERVICE_TRIM)
-			return "the log is compacted, and a trim would drop current values: compact it instead, or "
-			       "turn expire_keys on or compact off first";
-		return command->kind == SERVICE_REMOVE_LOG ? "the log \"log\" cannot be removed" : NULL;
+			return "trimming a compacted log would delete current values; compact it instead, or first "
+			       "turn 'expire_keys' on or 'compact' off";
+		return command->kind == SERVICE_REMOVE_LOG ? "the default log 'log' cannot be removed" : NULL;
 	default:
 		return NULL;
 	}

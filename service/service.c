@@ -34,7 +34,7 @@ const char *service_full_sentence(struct service *service, const struct service_
 {
 	struct service_setting all[SERVICE_SETTINGS_MAX];
 	if (command->kind != SERVICE_SET)
-		return "the disks of a majority are full";
+		return "the cluster is out of disk space";
 	const size_t found = service_settings(service, all, SERVICE_SETTINGS_MAX);
 	size_t count = 1, sum = strlen(command->set.key) + command->set.size + SERVICE_SETTING_OVERHEAD;
 	for (size_t i = 0; i < found && i < SERVICE_SETTINGS_MAX; i++) {
@@ -44,7 +44,7 @@ const char *service_full_sentence(struct service *service, const struct service_
 		sum += strlen(all[i].key) + all[i].size + SERVICE_SETTING_OVERHEAD;
 	}
 	return count > SERVICE_SETTINGS_MAX || sum > SERVICE_SETTINGS_SIZE_MAX ? SERVICE_SETTINGS_FULL
-	                                                                       : "the disks of a majority are full";
+	                                                                       : "the cluster is out of disk space";
 }
 
 const char *service_member_reason(enum service_command_kind kind, int status)
@@ -53,19 +53,21 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 		return NULL;
 	switch (status) {
 	case -ENOENT:
-		return "there is no such member";
+		return "no such member";
 	case -EINVAL:
-		return kind == SERVICE_TRANSFER ? "only a voter can lead, and it is a standby or a spare" : NULL;
+		return kind == SERVICE_TRANSFER
+		               ? "only a voter can become the leader, and that member is a standby or a spare"
+		               : NULL;
 	case -EBUSY:
-		return "another change of the members is under way, or the cluster cannot be without this one";
+		return "another membership change is in progress, or the cluster cannot work without that member";
 	case -EHOSTUNREACH:
-		return "no leader, or not the member, could be reached: nothing was changed";
+		return "cannot reach the leader or that member; nothing was changed";
 	case -EAGAIN:
-		return "the member has not caught up with the log yet, or too much is under way: nothing was changed";
+		return "that member has not caught up yet, or too many requests are in progress; nothing was changed";
 	case -ENOSPC:
-		return "there are as many voters as there can be";
+		return "the cluster already has the maximum number of voters";
 	case -ETIMEDOUT:
-		return "there was no answer in time: it may yet come about";
+		return "timed out, and the outcome is unknown: the change may still take effect";
 	default:
 		return NULL;
 	}

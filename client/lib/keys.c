@@ -34,7 +34,7 @@ int clog_key_get(struct clog_log *log, struct clog_bytes key, unsigned flags, st
 	struct signals signals;
 	lib_enter(log, &signals);
 	if (flags > CLOG_STALE)
-		return leave(log, &signals, -EINVAL, "there is no such flag");
+		return leave(log, &signals, -EINVAL, "invalid flags: expected 0 or CLOG_STALE");
 	const int status = lib_read(log, &read);
 	if (status == 0)
 		lib_give(log, &log->read.record, log->read.data, record);
@@ -63,7 +63,7 @@ int clog_key_list(struct clog_log *log, struct clog_bytes prefix, unsigned flags
 	                            .size = PAGE_SIZE,
 	                            .fresh = (flags & CLOG_STALE) == 0};
 	struct service_read next = page;
-	snprintf(log->sentence, sizeof log->sentence, "there is no such flag");
+	snprintf(log->sentence, sizeof log->sentence, "invalid flags: expected 0 or CLOG_STALE");
 	int status = flags > CLOG_STALE ? -EINVAL : fetch_page(log, &page);
 	for (bool more = status == 0; more;) {
 		struct service_key key;
@@ -102,7 +102,7 @@ static int change_key(struct clog_log *log, struct service_key_change *change, u
 	lib_enter(log, &signals);
 	int status = service_key_change(log->service, change, take_change, log);
 	if (status == -EINVAL)
-		return leave(log, &signals, status, "the key and the new key are the same");
+		return leave(log, &signals, status, "the old and the new key are the same");
 	if (status == SERVICE_PENDING)
 		lib_wait(log);
 	if (status >= 0)
@@ -125,7 +125,8 @@ int clog_key_put(struct clog_log *log, struct clog_bytes key, struct clog_bytes 
 	if (status == 0 && attributes != NULL && taken.null)
 		status = -EINVAL;
 	snprintf(log->sentence, sizeof log->sentence, "%s",
-	         status == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE : "a value takes no flag but CLOG_NEWLINE");
+	         status == -E2BIG ? SERVICE_ATTRIBUTES_TOO_LARGE
+	                          : "invalid flags: only CLOG_NEWLINE is allowed for a key's value");
 	return status != 0 ? status : change_key(log, &change, version);
 }
 

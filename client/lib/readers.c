@@ -47,7 +47,7 @@ int lib_find_reader(struct clog_log *log, const char *name, struct service_reade
 	const int status = refresh(log);
 	if (status != 0 || service_reader_find(log->service, log->id, name, reader) == 0)
 		return status;
-	snprintf(log->sentence, sizeof log->sentence, "the log has no such reader");
+	snprintf(log->sentence, sizeof log->sentence, "no such reader");
 	return -ENOENT;
 }
 

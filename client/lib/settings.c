@@ -45,8 +45,8 @@ static int find_flag(struct clog_log *log, const char *reader, const char *flag,
 	if (service_flag_find(reader != NULL ? SERVICE_OF_READER : SERVICE_OF_LOG, flag, kind))
 		return 0;
 	return refuse(log, -EINVAL,
-	              reader != NULL ? "there is no such flag; a reader has:" SERVICE_READER_FLAGS(FLAG_NAME)
-	                             : "there is no such flag; a log has:" SERVICE_LOG_FLAGS(FLAG_NAME));
+	              reader != NULL ? "unknown flag; the flags of a reader are:" SERVICE_READER_FLAGS(FLAG_NAME)
+	                             : "unknown flag; the flags of a log are:" SERVICE_LOG_FLAGS(FLAG_NAME));
 }
 
 int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *on)
@@ -84,7 +84,7 @@ static int deliver(struct clog_log *log, const struct service_reader *reader, st
 	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = dead_letter};
 	const int status = dead_letter != NULL ? lib_command(log, &find) : 0;
 	if (status == -ENOENT)
-		return refuse(log, status, "the dead-letter log does not exist: create it first");
+		return refuse(log, status, "the dead-letter log does not exist; create it first");
 	command->kind = SERVICE_DELIVERY;
 	command->log = log->id;
 	command->reader = reader->id;

@@ -49,15 +49,15 @@ static const char *sentence_of(const struct clog_worker *worker, int status)
 	case 0:
 		return "";
 	case -EAGAIN:
-		return "no record has come in time";
+		return "timed out waiting for a record";
 	case -EBUSY:
-		return "the last record was neither acknowledged nor handed back";
+		return "the previous record has not been acknowledged or released yet";
 	case -EINVAL:
-		return "the worker has no record in hand";
+		return "the worker does not hold a record";
 	case -ECANCELED:
-		return "the record was taken from this worker";
+		return "this worker no longer holds the record; it may have been given to another worker";
 	case -ETIMEDOUT:
-		return "the worker's answer was not committed in time; it may yet be";
+		return "timed out committing the worker's reply; it may still take effect";
 	case -EIDRM:
 		return "the reader was removed";
 	default:

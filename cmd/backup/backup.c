@@ -43,13 +43,14 @@ static int take_folder(struct backup *backup, struct clog_error *err)
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", backup->path, strerror(-rc));
 	if (contents.member)
-		return clog_error_set(err, -ENOTEMPTY, "%s is a member's data folder, and no place for a backup",
+		return clog_error_set(err, -ENOTEMPTY, "%s: cannot write a backup into a member's data folder",
 		                      backup->path);
 	if (!contents.ours && contents.other[0] != '\0')
-		return clog_error_set(err, -ENOTEMPTY, "%s is no backup, and not empty: it holds \"%s\"", backup->path,
-		                      contents.other);
-	return log_disk_lock(disk, backup->path, BACKUP_LOCK, "another clog backup is writing there", &backup->lock,
-	                     err);
+		return clog_error_set(err, -ENOTEMPTY,
+		                      "%s: the folder is not a backup and is not empty (it contains '%s')",
+		                      backup->path, contents.other);
+	return log_disk_lock(disk, backup->path, BACKUP_LOCK, "another 'clog backup' is writing to this folder",
+	                     &backup->lock, err);
 }
 
 /* A folder that has lost a pack must not be reported as up to date. */
@@ -61,9 +62,11 @@ static int check_complete(const struct backup *backup, struct clog_error *err)
 		                        .offset = log->first_offset,
 		                        .next_offset = log->next_offset};
 		if (log_archive_lacks(backup->fill.log, &span))
-			return clog_error_set(err, -EBADMSG,
-			                      "%s has lost record %" PRIu64 " of %s: begin in an empty folder",
-			                      backup->path, span.offset, log->name);
+			return clog_error_set(
+				err, -EBADMSG,
+				"%s: record %" PRIu64
+				" of the log '%s' is missing from the backup; start a new backup in an empty folder",
+				backup->path, span.offset, log->name);
 	}
 	return 0;
 }
@@ -136,7 +139,7 @@ static int write_state(const struct backup *backup, const struct backup_chunk *f
 		rc = disk->rename(disk, fresh, path);
 	if (rc == 0)
 		rc = disk->sync_folder(disk, backup->path);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot be written: %s", path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_set(err, rc, "cannot write %s: %s", path, strerror(-rc));
 }
 
 /* To a stream. */
@@ -154,7 +157,8 @@ static int encode_state(struct backup_state *state, const struct cluster_saved *
 	*chunk = (struct backup_chunk){chunk->kind, state->term,   state->data,
 	                               state->size, state->level, state->attributes};
 	backup_chunk_count_slips(chunk, state->slips.count);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "the logs and settings cannot be kept: %s", strerror(-rc));
+	return rc == 0 ? 0
+	               : clog_error_set(err, rc, "cannot save the list of logs and the settings: %s", strerror(-rc));
 }
 
 int backup_begin(struct backup *backup, const struct cluster_saved *saved, struct clog_error *err)
@@ -283,11 +287,13 @@ int backup_add(struct backup *backup, uint32_t id, const struct service_record *
 		.attributes = {record->attributes.data, record->attributes.size},
 		.is_copy = record->attributes.size > 0 && cluster_is_companion(log->name)};
 	if (record->offset != log->next_offset)
-		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s came instead of %" PRIu64,
+		return clog_error_set(err, -EBADMSG,
+		                      "received record %" PRIu64 " of the log '%s', but expected record %" PRIu64,
 		                      record->offset, log->name, log->next_offset);
 	if (record->size > LOG_RECORD_SIZE_MAX || backup_checksum(data, record->size) != record->crc32c)
-		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " of %s fails its checksum", record->offset,
-		                      log->name);
+		return clog_error_set(err, -EBADMSG,
+		                      "record %" PRIu64 " of the log '%s' is corrupt (checksum mismatch)",
+		                      record->offset, log->name);
 	backup_extend(backup, &item);
 	progress_add(1, record->size);
 	if (!backup->streams) {

@@ -30,8 +30,8 @@ uint32_t backup_checksum(const void *data, size_t size)
 int backup_fail(const char *path, int rc, struct clog_error *err)
 {
 	return clog_error_set(err, rc, "%s: %s", path,
-	                      rc == -EBADMSG           ? "it is damaged, was cut, or is not a backup"
-	                      : rc == -EOVERFLOW       ? "it has more waiting jobs than a backup can hold"
+	                      rc == -EBADMSG           ? "corrupt, truncated, or not a backup"
+	                      : rc == -EOVERFLOW       ? "too many waiting jobs for one backup"
 	                      : rc == -EPROTONOSUPPORT ? "written by a newer version of clog"
 	                                               : strerror(-rc));
 }

@@ -29,9 +29,9 @@ void backup_gap_report(struct copy *copy, const char *format, ...)
 
 void backup_gap_report_trim(struct copy *copy, const struct service_log *kept, uint64_t offset)
 {
-	backup_gap_report(copy,
-	                  "the cluster has trimmed records %" PRIu64 " to %" PRIu64 " of %s, which the backup lacks",
-	                  kept->next_offset, offset - 1, kept->name);
+	backup_gap_report(
+		copy, "records %" PRIu64 " to %" PRIu64 " of the log '%s' were trimmed before they could be backed up",
+		kept->next_offset, offset - 1, kept->name);
 }
 
 /* ---- Fragments ---- */
@@ -101,8 +101,8 @@ struct service_log *backup_gap_add(struct copy *copy, const struct service_log *
 	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
 		backup_gap_report(copy,
-		                  "%s was not copied past a gap: with its history the backup has no room for more "
-		                  "logs. Begin in an empty folder, or use --trim",
+		                  "the log '%s' was not copied past a gap: the backup holds too many logs, counting "
+		                  "old ones; use --trim, or start in an empty folder",
 		                  like->name);
 	return made;
 }
@@ -123,8 +123,8 @@ static int repeat(struct copy *copy, struct service_log *fragment)
 	fetch->count = count;
 	if (rc >= 0)
 		return rc;
-	backup_gap_report(copy, "records %" PRIu64 " to %" PRIu64 " of %s cannot be read: %s", fragment->next_offset,
-	                  end - 1, fragment->name, remote_meaning(rc));
+	backup_gap_report(copy, "cannot read records %" PRIu64 " to %" PRIu64 " of the log '%s': %s",
+	                  fragment->next_offset, end - 1, fragment->name, remote_meaning(rc));
 	if (fragment->first_offset == fragment->next_offset)
 		backup_gap_drop(copy, fragment);
 	return CLOG_OK;
@@ -195,10 +195,11 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 			continue;
 		}
 		if (rc != 0)
-			snprintf(more, sizeof more, ", and the log's backup ends there");
+			snprintf(more, sizeof more, ", so its backup ends there");
 		else if (lost.next_offset > lost.offset + 1)
-			snprintf(more, sizeof more, ", nor those up to %" PRIu64, lost.next_offset - 1);
-		backup_gap_report(copy, "record %" PRIu64 " of %s cannot be read%s: no member has an undamaged copy",
+			snprintf(more, sizeof more, ", or the records up to %" PRIu64, lost.next_offset - 1);
+		backup_gap_report(copy,
+		                  "cannot read record %" PRIu64 " of the log '%s'%s: no member has an intact copy",
 		                  lost.offset, source->log.name, more);
 		rc = rc != 0 ? -EIO : skip(copy, source, kept, lost.next_offset, lost.next_position);
 		if (rc != CLOG_OK)
@@ -252,7 +253,8 @@ static int retry(struct copy *copy, struct source *source, struct service_log *k
 		begin_at(&start, above->next_offset, above->stream_end);
 	}
 	if (rc < 0 && rc != -EIO && rc != -EMLINK)
-		backup_gap_report(copy, "a gap in %s stays: %s", kept->name, remote_meaning(rc));
+		backup_gap_report(copy, "cannot fill a gap in the backup of the log '%s': %s", kept->name,
+		                  remote_meaning(rc));
 	return rc == CLOG_FAILED ? rc : CLOG_OK;
 }
 
@@ -283,13 +285,13 @@ static int conclude(struct copy *copy, struct source *source, struct service_log
 		backup_gap_drop(copy, kept);
 	if (rc == -EIDRM || rc == -EIO || rc == -EMLINK)
 		return CLOG_OK;
-	snprintf(what, sizeof what, "record %" PRIu64 " of %s cannot be read", kept->next_offset, kept->name);
+	snprintf(what, sizeof what, "cannot read record %" PRIu64 " of the log '%s'", kept->next_offset, kept->name);
 	if (rc != -ESTALE && rc != -EUCLEAN && rc != -ENODATA)
 		return remote_fail(copy->fetch.remote, rc, what, copy->fetch.err);
-	backup_gap_report(copy, "%s, and the log's backup ends there: %s", what,
-	                  rc == -ESTALE    ? "it was trimmed"
-	                  : rc == -EUCLEAN ? "damage hides the log"
-	                                   : "it is compacted or damaged");
+	backup_gap_report(copy, "%s, so its backup ends there: %s", what,
+	                  rc == -ESTALE    ? "the record was trimmed"
+	                  : rc == -EUCLEAN ? "the log is unreadable because of disk corruption"
+	                                   : "the record was compacted away or is damaged");
 	return CLOG_OK;
 }
 

@@ -71,7 +71,9 @@ static int list_slips(struct copy *copy, const struct service_reader *reader)
 	} while (rc == 0 && service_next_page(&command));
 	if (rc != -EIO && rc != -EUCLEAN)
 		return rc == -EIDRM || rc == -ENOENT ? 0 : rc; /* it was removed */
-	backup_gap_report(copy, "damage hides the waiting jobs of reader %s of %s: after a restore they may come early",
+	backup_gap_report(copy,
+	                  "the waiting jobs of the reader '%s' of the log '%s' are unreadable because of disk "
+	                  "corruption; they may run early after a restore",
 	                  reader->name, copy->sources[reader->log % SERVICE_LOG_SLOTS].log.name);
 	return 0;
 }

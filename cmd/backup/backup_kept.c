@@ -157,19 +157,17 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 	if (source->continues && damaged < source->following.log.next_offset) {
 		backup_gap_report(
 			copy,
-			"a record of %s cannot be read: no member has an undamaged copy. The backup keeps the "
-			"earlier run's records of that log; a backup into an empty folder skips the damage",
+			"no member has an intact copy of a record of the log '%s', so the backup keeps the previous "
+		        "run's copy of that log; back up into an empty folder to skip the damaged record",
 			source->log.name);
 		return -ECANCELED;
 	}
 	const int rc = backup_fetch_kept_damage(&copy->fetch, source->log.id, offset, end);
 	if (rc == 0)
-		backup_gap_report(
-			copy,
-			"a record of %s at the offsets %" PRIu64 " to %" PRIu64
-			" cannot be read: no member has an undamaged copy. In the backup its key has an older "
-			"value, or none",
-			source->log.name, damaged, *offset - 1);
+		backup_gap_report(copy,
+		                  "no member has an intact copy of a record of the log '%s' between offsets %" PRIu64
+		                  " and %" PRIu64 "; in the backup, its key has an older value or none",
+		                  source->log.name, damaged, *offset - 1);
 	return rc;
 }
 
@@ -213,10 +211,9 @@ int backup_kept_follow(struct copy *copy, struct source *source, struct service_
 	kept->compacted = offset - MIN(offset, service_log_start(&source->log));
 	if (time(NULL) - following->since_s < (time_t)READING_HOURS_MAX * 3600)
 		return CLOG_OK;
-	clog_error_set(
-		copy->fetch.err, -ETIMEDOUT,
-		"the kept records of %s took over %d hours to copy, so removed keys might come back: this backup "
-		"was not finished",
-		kept->name, READING_HOURS_MAX);
+	clog_error_set(copy->fetch.err, -ETIMEDOUT,
+	               "backup aborted: copying the compacted log '%s' took over %d hours, so deleted keys could "
+	               "reappear after a restore",
+	               kept->name, READING_HOURS_MAX);
 	return CLOG_FAILED;
 }

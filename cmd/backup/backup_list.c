@@ -40,10 +40,10 @@ static int check_rights(struct copy *copy)
 	if (rc == 0 || rc == -ENOENT || rc == -EUCLEAN)
 		return CLOG_OK;
 	if (rc != -EACCES)
-		return remote_fail(copy->fetch.remote, rc, "the logs cannot be listed", copy->fetch.err);
+		return remote_fail(copy->fetch.remote, rc, "cannot list the logs", copy->fetch.err);
 	clog_error_set(copy->fetch.err, rc,
-	               "logs may be hidden from this client, and nothing was copied: let it read all logs (*) in "
-	               "the access list, or use --permitted-only");
+	               "nothing was copied, because this client may not see every log; grant it 'read' on all logs (*) "
+	               "in the access list, or use --permitted-only");
 	return CLOG_FAILED;
 }
 
@@ -56,7 +56,7 @@ static int list_default(struct copy *copy, struct service_log *log)
 		return service_log(fetch->remote->service, SERVICE_DEFAULT_LOG, log);
 	const int rc = backup_wants(copy, SERVICE_DEFAULT_LOG_NAME) ? remote_command(fetch->remote, &command) : 0;
 	if (rc != 0)
-		return remote_fail(fetch->remote, rc, "the log's end is not known", fetch->err);
+		return remote_fail(fetch->remote, rc, "cannot find the end of the log", fetch->err);
 	const int status = remote_list(fetch->remote, fetch->err);
 	*log = fetch->remote->listed;
 	return status;
@@ -163,7 +163,7 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 		rc = backup_jobs_list(copy, &command, first);
 	if (rc == 0 || rc == -EIDRM || rc == -EUCLEAN)
 		return CLOG_OK;
-	snprintf(what, sizeof what, "the readers of %s cannot be listed", source->log.name);
+	snprintf(what, sizeof what, "cannot list the readers of the log '%s'", source->log.name);
 	return remote_fail(remote, rc, what, copy->fetch.err);
 }
 
@@ -203,8 +203,8 @@ int backup_list(struct copy *copy)
 		return CLOG_FAILED;
 	const int rc = state->size > 0 ? cluster_saved_decode(state->data, state->size, keep_readers, copy) : 0;
 	if (rc != 0) {
-		clog_error_set(copy->fetch.err, rc, "the readers that only %s has cannot be kept: %s",
-		               copy->fetch.backup.path, rc == -EOVERFLOW ? "too many jobs wait" : strerror(-rc));
+		clog_error_set(copy->fetch.err, rc, "cannot keep the readers that exist only in the backup %s: %s",
+		               copy->fetch.backup.path, rc == -EOVERFLOW ? "too many waiting jobs" : strerror(-rc));
 		return CLOG_FAILED;
 	}
 	state->marks = copy->marks.data;

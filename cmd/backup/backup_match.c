@@ -27,11 +27,11 @@ static struct source *source_of(struct copy *copy, const struct service_log *kep
 
 static int refuse_record(const struct copy *copy, const struct service_log *kept)
 {
-	clog_error_set(
-		copy->fetch.err, -EINVAL,
-		"%s is the backup of another cluster, or a restore or recovery has lost records that it has: this "
-		"cluster does not have record %" PRIu64 " of %s. Nothing was changed; take another folder",
-		copy->fetch.backup.path, kept->next_offset - 1, kept->name);
+	clog_error_set(copy->fetch.err, -EINVAL,
+	               "%s: the backup has record %" PRIu64
+	               " of the log '%s', but this cluster does not (it is a different cluster, or lost records in a "
+	               "restore or recovery); nothing was changed; use another folder",
+	               copy->fetch.backup.path, kept->next_offset - 1, kept->name);
 	return CLOG_FAILED;
 }
 
@@ -65,7 +65,7 @@ static int check_log(struct copy *copy, struct source *source, struct service_lo
 		return CLOG_OK;
 	if (rc == -EEXIST)
 		return refuse_record(copy, kept);
-	return remote_fail(fetch->remote, rc, "the last record of the backup cannot be compared", fetch->err);
+	return remote_fail(fetch->remote, rc, "cannot compare the backup's last record with the cluster's", fetch->err);
 }
 
 /* That nothing contradicts the folder is not enough: a cluster that has trimmed its logs contradicts nothing. */
@@ -91,11 +91,10 @@ static int check_cluster(struct copy *copy)
 	memcpy(state->ids, ids, sizeof ids);
 	if (same)
 		return CLOG_OK;
-	clog_error_set(
-		copy->fetch.err, -EINVAL,
-		"%s looks like the backup of another cluster: it has no member and no record in common with this "
-		"one. Nothing was changed; take another folder, or use --same-cluster if you are sure",
-		copy->fetch.backup.path);
+	clog_error_set(copy->fetch.err, -EINVAL,
+	               "%s: this looks like a backup of a different cluster (no members or records in common); nothing "
+	               "was changed; use another folder, or pass --same-cluster if you are sure",
+	               copy->fetch.backup.path);
 	return CLOG_FAILED;
 }
 
@@ -153,8 +152,8 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 static void leave_out(struct copy *copy, struct source *source)
 {
 	backup_gap_report(copy,
-	                  "%s was not copied: with its history the backup has no room for more logs. Begin in an "
-	                  "empty folder, or use --trim",
+	                  "the log '%s' was not copied: the backup holds too many logs, counting old ones; use --trim, "
+	                  "or start in an empty folder",
 	                  source->log.name);
 	source->log.name[0] = '\0';
 }
@@ -177,7 +176,8 @@ static int make_way(struct copy *copy, struct source *source, struct service_log
 	const struct service_log *const moved = backup_gap_move(copy, kept, renames);
 	if (moved != NULL && renames)
 		backup_gap_report(
-			copy, "%s was removed, and a new log has taken its place; the backup keeps the old one as %s",
+			copy,
+			"the log '%s' was removed and replaced by a new log; the backup keeps the old one as '%s'",
 			was.name, moved->name);
 	if (moved == NULL && source->log.name[0] != '\0')
 		leave_out(copy, source);
@@ -265,8 +265,9 @@ static void add_dead_letters(struct copy *copy)
 		const struct service_log *const log = backup_log(state, reader->log);
 		if (log->id == reader->log && !add_dead_letter(copy, &reader->delivery))
 			fprintf(stderr,
-			        "clog: reader %s of %s is saved without attempts and dead_letter: the backup lacks its "
-			        "dead-letter log. Back up all logs, with the right to read them\n",
+			        "clog: the reader '%s' of the log '%s' is saved without attempts= and dead_letter=, "
+			        "because its dead-letter log is not in the backup; back up all logs to keep these "
+			        "settings\n",
 			        reader->name, log->name);
 	}
 }
@@ -277,9 +278,8 @@ int backup_match(struct copy *copy)
 	if (backup_each(copy, check_log) != CLOG_OK || check_cluster(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	if (copy->unclean)
-		backup_gap_report(copy,
-		                  "damage on the only member's disk hides where its logs end: the backup may lack "
-		                  "records, logs and readers");
+		backup_gap_report(copy, "the backup may be missing records, logs and readers, because data on the only "
+		                        "member's disk is corrupt");
 	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
 		if (backup_each(copy, steps[i]) != CLOG_OK)
 			return CLOG_FAILED;

@@ -64,9 +64,10 @@ static int end_stream(struct backup_reader *reader, const struct backup_chunk *c
 		if (log->first_offset < log->next_offset &&
 		    (seen->span.log != log->id || seen->span.offset != log->first_offset ||
 		     seen->span.next_offset != log->next_offset || seen->copies != cluster_is_companion(log->name)))
-			return clog_error_set(err, -EBADMSG, "stdin: records of %s are missing", log->name);
+			return clog_error_set(err, -EBADMSG, "stdin: records of the log '%s' are missing", log->name);
 	}
-	return getchar() == EOF ? 0 : clog_error_set(err, -EBADMSG, "stdin: more follows the end of the backup");
+	return getchar() == EOF ? 0
+	                        : clog_error_set(err, -EBADMSG, "stdin: unexpected data after the end of the backup");
 }
 
 static int run_stream(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err)
@@ -103,7 +104,8 @@ static int open_folder(struct backup_reader *reader, struct log_disk *disk, stru
 	if (rc == -ENOENT)
 		return clog_error_set(
 			err, rc,
-			"%s is not a backup, or its first run has not finished: it has no file \"" BACKUP_STATE "\"",
+			"%s: not a backup, or the first backup into it did not finish (the file '" BACKUP_STATE
+			"' is missing)",
 			reader->path);
 	snprintf(path, sizeof path, "%s/" BACKUP_LOG, reader->path);
 	const struct log_options options = {.disk = disk, .path = path, .read_only = true};
@@ -127,8 +129,9 @@ int backup_walk(const struct backup_reader *reader, const struct log_span *span,
 			rc = log_read_end(reader->log, &read);
 		}
 		if (rc != 0)
-			rc = clog_error_set(err, rc == -ENOENT ? -EBADMSG : rc, "%s: record %" PRIu64 " of %s: %s",
-			                    reader->path, read.offset, backup_log(&reader->state, id)->name,
+			rc = clog_error_set(err, rc == -ENOENT ? -EBADMSG : rc,
+			                    "%s: cannot read record %" PRIu64 " of the log '%s': %s", reader->path,
+			                    read.offset, backup_log(&reader->state, id)->name,
 			                    rc == -ENOENT    ? "it is missing"
 			                    : rc == -EBADMSG ? "it is damaged"
 			                                     : strerror(-rc));

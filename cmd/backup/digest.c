@@ -72,7 +72,7 @@ static void tell_file(void *arg, const char *path, bool repairable)
 	const struct digest *digest = arg;
 	progress_erase();
 	(void)fprintf(digest->report, "%s is damaged%s\n", path,
-	              repairable ? "; a member's scrub repairs that without loss" : "");
+	              repairable ? "; clogd's background check (scrub) will repair it without data loss" : "");
 }
 
 static void tell_refusal(void *arg, const char *sentence)
@@ -228,8 +228,8 @@ static int take_logs(void *arg, const struct cluster_saved *saved)
 
 static int unreadable(const char *source, int status, struct clog_error *err)
 {
-	return clog_error_set(err, status, "%s cannot be read: %s", source,
-	                      status == -EUCLEAN ? "damage hides which logs it has" : strerror(-status));
+	return clog_error_set(err, status, "cannot read %s: %s", source,
+	                      status == -EUCLEAN ? "its list of logs is corrupt" : strerror(-status));
 }
 
 static ssize_t read_and_count(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait)
@@ -298,7 +298,7 @@ static int open_folder(struct digest *digest, const char *source, struct clog_er
 	if (snprintf(path, sizeof path, "%s/log", source) >= (int)sizeof path)
 		return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", source);
 	if (stat(path, &log_) < 0)
-		return clog_error_set(err, -errno, "%s is no member's data folder: %s", source, strerror(errno));
+		return clog_error_set(err, -errno, "%s: not a member's data folder: %s", source, strerror(errno));
 	const bool backup = backup_reader_finds(source);
 	progress_begin("checking files", 0);
 	int status = backup ? open_backup(digest, source, err) : open_member(digest, path, err);

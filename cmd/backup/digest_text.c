@@ -113,16 +113,16 @@ static int read_text(struct digest *digest, FILE *file, const char *source, stru
 	uint64_t logs = 0;
 	size_t count = 0;
 	if (!read_head(file, digest, &logs))
-		return clog_error_set(err, -EBADMSG, "%s is neither a data folder nor a digest", source);
+		return clog_error_set(err, -EBADMSG, "%s: not a data folder or a digest file", source);
 	int rc = read_ranges(file, digest->logs, &count);
 	while (rc == 0 && digest->count <= logs) {
 		struct digest_log *const log = &digest->logs[digest->count++];
 		rc = read_log_head(file, log) ? read_ranges(file, log, &count) : -EBADMSG;
 	}
 	if (rc == -ENOMEM)
-		return clog_error_set(err, rc, "%s: it has more ranges than there is room for", source);
+		return clog_error_set(err, rc, "%s: the digest is too large to load", source);
 	if (rc != 0 || getc(file) != EOF)
-		return clog_error_set(err, -EBADMSG, "%s: the digest is cut, or invalid after range %zu", source,
+		return clog_error_set(err, -EBADMSG, "%s: the digest is truncated or corrupt after range %zu", source,
 		                      count);
 	return 0;
 }

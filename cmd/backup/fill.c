@@ -29,7 +29,7 @@ static int await(struct fill *fill, struct fill_work *work, struct clog_error *e
 static int start(struct fill *fill, struct fill_work *work, int rc, struct clog_error *err)
 {
 	if (rc != 0)
-		return clog_error_set(err, rc, "the log cannot be written: %s", strerror(-rc));
+		return clog_error_set(err, rc, "cannot write the log: %s", strerror(-rc));
 	if (work->job == NULL || pthread_create(&work->thread, NULL, run, work->job) == 0)
 		return 0;
 	/* Without a thread it takes longer. */
@@ -83,18 +83,18 @@ static int next_frame(struct fill *fill, const struct log_record *record, struct
 		return rc;
 	log_tail(fill->log, &tail);
 	if (record->entry <= tail.entry || record->term < tail.term || record->offset != tail.next_offset)
-		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " does not follow the one before it",
+		return clog_error_set(err, -EBADMSG, "record %" PRIu64 " is out of sequence",
 		                      record->offset);
 	fill->header = (struct log_header){.type = record->entry == tail.entry + 1 ? LOG_RECORDS : LOG_BARRIER,
 	                                   .entry = tail.entry + 1,
 	                                   .term = record->term,
 	                                   .time_ns = record->time_ns};
-	return log_frame_create(&fill->frame) == 0 ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+	return log_frame_create(&fill->frame) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
 static int not_kept(const struct fill_record *item, int rc, struct clog_error *err)
 {
-	return clog_error_set(err, rc, "record %" PRIu64 " cannot be kept: %s", item->record.offset, strerror(-rc));
+	return clog_error_set(err, rc, "cannot store record %" PRIu64 ": %s", item->record.offset, strerror(-rc));
 }
 
 int fill_append(struct fill *fill, const struct fill_record *item, struct clog_error *err)
@@ -119,7 +119,7 @@ static int end_pack(struct fill *fill, struct clog_error *err)
 		return 0;
 	void *const data = malloc(size);
 	if (data == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	log_pack_encode(fill->pack, data);
 	log_pack_destroy(fill->pack);
 	fill->pack = NULL;

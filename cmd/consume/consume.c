@@ -87,7 +87,7 @@ static int print_all(struct jobs_source *source)
 static int explain(const struct jobs_source *source, int error)
 {
 	if (error != -EIDRM)
-		return remote_fail(source->remote, error, "the reader's next record cannot be read", source->err);
+		return remote_fail(source->remote, error, "cannot read the reader's next record", source->err);
 	clog_error_set(source->err, error, "the reader or its log was removed");
 	return CLOG_FAILED;
 }
@@ -97,7 +97,7 @@ static int hold(struct jobs_source *source)
 	struct remote *remote = source->remote;
 	int rc = client_consumer_open(&source->consumer, &remote->loop, remote->service, &source->reader, source->end);
 	if (rc != 0)
-		return remote_fail(remote, rc, "the reader cannot be held", source->err);
+		return remote_fail(remote, rc, "cannot acquire the reader", source->err);
 	const int status = source->options->command != NULL ? jobs_run(source) : print_all(source);
 	rc = client_consumer_commit(source->consumer, CLIENT_DEADLINE_MS);
 	client_consumer_close(source->consumer);
@@ -108,8 +108,9 @@ static int hold(struct jobs_source *source)
 	if ((source->error != 0 && !goes_on) || rc == -EIDRM)
 		return explain(source, rc == -EIDRM ? rc : source->error);
 	struct clog_error notice = {0};
-	clog_error_set(goes_on ? &notice : source->err, rc, "the last records may come again: %s",
-	               rc == -ECANCELED ? "the reader was moved or taken over" : remote_meaning(rc));
+	clog_error_set(goes_on ? &notice : source->err, rc, "the last records may be delivered again: %s",
+	               rc == -ECANCELED ? "the reader was moved, or another consumer took it over"
+	                                : remote_meaning(rc));
 	if (goes_on)
 		clog_say(&notice);
 	return goes_on ? CLOG_OK : CLOG_FAILED;
@@ -131,16 +132,16 @@ static int take(struct jobs_source *source)
 	if (jobs > in_flight)
 		fprintf(stderr,
 		        "clog: --jobs %" PRIu64 " exceeds the reader's in_flight=%" PRIu32
-		        ", so some jobs will be idle; clog reader delivery raises it\n",
+		        ", so fewer jobs will run at once; raise it with 'clog reader delivery'\n",
 		        jobs, in_flight);
 	const int status = jobs_run(source);
 	if (status != CLOG_OK || source->error == 0)
 		return status;
 	if (!may_hold_instead(source))
 		return explain(source, source->error);
-	fprintf(stderr, "clog: this process %s, as the cluster cannot: %s\n",
-	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "times the pause of `release`"
-	                                                         : "counts the attempts",
+	fprintf(stderr, "clog: this process will %s itself, because the cluster cannot: %s\n",
+	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "time the delay of 'release'"
+	                                                         : "count the attempts",
 	        client_sentence(source->remote->clients[0]));
 	source->lacks_takes = true;
 	return CLOG_OK;
@@ -158,7 +159,7 @@ static bool needs_takes(const struct jobs_source *source)
 static int hold_or_take(struct jobs_source *source)
 {
 	if (source->options->command == NULL && source->reader.delivery.delay_ns != 0)
-		fprintf(stderr, "clog: warning: without --exec the reader's delay does not apply\n");
+		fprintf(stderr, "clog: warning: the reader's delay is ignored without --exec\n");
 	for (bool takes = needs_takes(source);; takes = !takes) {
 		source->error = 0;
 		const int status = takes ? take(source) : hold(source);
@@ -180,7 +181,8 @@ static int consume(struct jobs_source *source)
 	source->log = remote_log(source->remote);
 	source->end = options->follow ? UINT64_MAX : source->log.next_offset;
 	if (status == CLOG_OK && source->reader.paused)
-		fprintf(stderr, "clog: the reader %s is paused; clog reader resume lets it go on\n", options->reader);
+		fprintf(stderr, "clog: the reader '%s' is paused; resume it with 'clog reader resume'\n",
+		        options->reader);
 	catch_signals();
 	if (status == CLOG_OK && source->reader.offset < source->end)
 		status = hold_or_take(source);
@@ -192,7 +194,7 @@ static int consume_with_handlers(struct jobs_source *source)
 {
 	const int rc = handlers_open(source->handlers, source->options->command, (size_t)source->options->jobs);
 	if (rc != 0) {
-		clog_error_set(source->err, rc, "the command cannot be run: %s", strerror(-rc));
+		clog_error_set(source->err, rc, "cannot run the command: %s", strerror(-rc));
 		return CLOG_FAILED;
 	}
 	const int status = consume(source);

@@ -20,13 +20,13 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 		return status;
 	/* No log reaches that offset: the append only tries the right. */
 	if (remote.log == source->reader.log)
-		status = clog_refuse(source->err, "--dead-letter names the log that is being read");
+		status = clog_refuse(source->err, "--dead-letter cannot be the log that is being read");
 	else if (remote_append(&remote, INT64_MAX, (struct service_bytes){0}, NULL, &offset) == -EACCES)
-		status = remote_fail(&remote, -EACCES, "the dead-letter log cannot be used", source->err);
+		status = remote_fail(&remote, -EACCES, "cannot use the dead-letter log", source->err);
 	else if (remote_log(&remote).compact)
 		fprintf(stderr,
-		        "clog: warning: the log %s is compacted, so a dead letter replaces the value of its key there. "
-		        "Use an ordinary log, or dead_letter in the reader's delivery\n",
+		        "clog: warning: the log '%s' is compacted, so each dead letter replaces earlier ones with the "
+		        "same key; use an ordinary log, or set dead_letter= with 'clog reader delivery'\n",
 		        source->dead_letter.log);
 	remote_close(&remote);
 	return status;
@@ -54,8 +54,8 @@ static int delegate(struct jobs *jobs, uint32_t log)
 	rc = set_delivery(jobs, delivery);
 	if (rc == 0)
 		fprintf(stderr,
-		        "clog: the disks are full: until clog ends, the reader has attempts=%" PRIu32
-		        " dead_letter=%s\n",
+		        "clog: the disks are full, so the cluster must write the dead letters: setting "
+		        "attempts=%" PRIu32 " dead_letter=%s on the reader until clog exits\n",
 		        delivery.attempts, jobs->source->dead_letter.log);
 	return rc;
 }
@@ -70,7 +70,8 @@ void dead_letter_finish(struct jobs *jobs)
 		rc = set_delivery(jobs, delivery);
 	}
 	if (rc != 0 && rc != -ENOENT)
-		fprintf(stderr, "clog: the reader may keep its attempts and dead_letter: %s\n", remote_meaning(rc));
+		fprintf(stderr, "clog: cannot remove the reader's temporary attempts= and dead_letter= settings: %s\n",
+		        remote_meaning(rc));
 }
 
 /* Headers would raise a cluster to the level of takes, which a process that holds the reader must not do. */
@@ -100,10 +101,13 @@ static int append(struct job *job, struct remote *remote, uint64_t attempts, boo
 	                             &attributes, &offset);
 	*delegated = rc == -ENOSPC && source->consumer == NULL && delegate(job->jobs, remote->log) == 0;
 	if (rc == 0)
-		fprintf(stderr, "clog: record %" PRIu64 " was moved aside to the log %s, at offset %" PRIu64 "\n",
+		fprintf(stderr,
+		        "clog: record %" PRIu64 " was moved to the dead-letter log '%s', at offset %" PRIu64 "\n",
 		        read->record.offset, source->dead_letter.log, offset);
 	else if (!*delegated)
-		return remote_fail(remote, rc, "the record cannot be moved aside, and stays unhandled", source->err);
+		return remote_fail(remote, rc,
+		                   "cannot move the record to the dead-letter log, so it stays unacknowledged",
+		                   source->err);
 	return CLOG_OK;
 }
 
@@ -129,7 +133,7 @@ static int append_beside_takes(struct job *job, uint64_t attempts, bool *delegat
 	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = source->dead_letter.log};
 	const int rc = remote_command(remote, &find);
 	if (rc != 0)
-		return remote_fail(remote, rc, "the dead-letter log cannot be found, and the record stays unhandled",
+		return remote_fail(remote, rc, "cannot find the dead-letter log, so the record stays unacknowledged",
 		                   source->err);
 	remote->log = (uint32_t)find.id;
 	const int status = append(job, remote, attempts, delegated);

@@ -40,7 +40,7 @@ static void take_line(struct handler_words *words, const char *line, size_t size
 	words->decided = name_size(line, size, &kind) > 0 && kind != SERVICE_WORD_OK && kind != SERVICE_WORD_WORKING;
 	words->stray |= !words->decided;
 	words->word = (struct service_word){.kind = SERVICE_WORD_RETRY};
-	snprintf(sentence, sizeof sentence, "invalid word: %s", err.text);
+	snprintf(sentence, sizeof sentence, "invalid reply: %s", err.text);
 	service_failure_copy(words->word.reason, sentence, strlen(sentence));
 }
 

@@ -20,7 +20,7 @@ int jobs_next_held(struct jobs_source *source, int timeout_ms, struct service_re
 	const int rc = client_consumer_next(source->consumer, timeout_ms, &read->record, &read->data);
 	read->data_size = read->record.size;
 	if (rc == -ESTALE)
-		fprintf(stderr, "clog: the records before %" PRIu64 " were trimmed before they were read\n",
+		fprintf(stderr, "clog: the records before offset %" PRIu64 " were trimmed before they could be read\n",
 		        read->record.offset);
 	else if (rc != -EAGAIN && rc != -ENOENT)
 		source->error = rc;
@@ -61,7 +61,8 @@ static bool fetch(struct job *job)
 	const bool acknowledged = source->answer.word.kind == SERVICE_WORD_OK;
 	if (same && acknowledged)
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " comes again: the reader was moved, or lost as by its timeout\n",
+		        "clog: record %" PRIu64 " is being delivered again: the reader was moved, or this process lost "
+		                                "it (for example after a timeout)\n",
 		        read.record.offset);
 	job->attempt = same && !acknowledged ? source->answer.attempt : 1;
 	job->read = read;

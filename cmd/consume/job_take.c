@@ -59,7 +59,7 @@ static void pause_job(struct job *job, int error)
 	end_take(job);
 	job->again_ms = jobs_now_ms() + (damaged ? DAMAGE_PAUSE_MS : JOBS_LOOK_MS);
 	if (damaged)
-		fprintf(stderr, "clog: a record cannot be read, and will come again: %s\n", remote_meaning(error));
+		fprintf(stderr, "clog: cannot read a record, will try again: %s\n", remote_meaning(error));
 	else if (error != 0)
 		source->error = error;
 }
@@ -77,18 +77,22 @@ static void report(const struct job *job)
 {
 	const struct service_take *take = &job->taking.take;
 	if (has_lost_time(job))
-		fprintf(stderr, "clog: record %" PRIu64 " may come early: the time of `release` is not stored, as %s\n",
+		fprintf(stderr,
+		        "clog: record %" PRIu64
+		        " may be redelivered early: cannot store the time given to 'release', because %s\n",
 		        take->offset,
-		        take->status == -ENOSPC ? "there is no room for it" : "a member's version of clog is too old");
+		        take->status == -ENOSPC ? "the cluster is out of space"
+		                                : "a member runs an old version of clog");
 	else if (take->status == -EPROTONOSUPPORT)
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " comes again after the usual pause: the server's version of clog "
-		        "has no `retry TIME` and `fail`\n",
+		        "clog: record %" PRIu64 " will be retried after the usual pause: the server is too old to "
+		                                "support 'retry TIME' and 'fail'\n",
 		        take->offset);
 	else if (take->status != 0)
-		fprintf(stderr, "clog: record %" PRIu64 " may come again: %s\n", take->offset,
-		        take->status == -ECANCELED ? "it was taken away, as by the reader's timeout"
-		                                   : remote_meaning(take->status));
+		fprintf(stderr, "clog: record %" PRIu64 " may be delivered again: %s\n", take->offset,
+		        take->status == -ECANCELED
+		                ? "this worker no longer holds it (for example because the reader's timeout expired)"
+		                : remote_meaning(take->status));
 }
 
 /* Ends a take that is over. */

@@ -62,8 +62,8 @@ static void listen_to(struct job *job, bool ended)
 	if (!job->open)
 		return;
 	if (words.stray && !jobs->warned)
-		fprintf(stderr, "clog: the command has written text that is no word, which is ignored; the words "
-		                "are " SERVICE_WORDS_SYNTAX "\n");
+		fprintf(stderr,
+		        "clog: ignoring an unknown reply from the command; expected " SERVICE_WORDS_SYNTAX "\n");
 	jobs->warned |= words.stray;
 	if (words.working || words.decided)
 		job->heard_ms = jobs_now_ms();
@@ -93,7 +93,7 @@ static void check_for_hang(struct job *job)
 		job->due_ms = MIN(job->due_ms, limit_ms);
 		return;
 	}
-	fprintf(stderr, "clog: record %" PRIu64 ": the command has outlasted the reader's timeout, and is killed\n",
+	fprintf(stderr, "clog: record %" PRIu64 ": killing the command, because it exceeded the reader's timeout\n",
 	        job->read.record.offset);
 	handler_kill(&job->handler);
 }

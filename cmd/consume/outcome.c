@@ -54,10 +54,12 @@ static void count_failure(struct job *job, const struct service_word *word)
 		return;
 	}
 	if (!moves && is_last_attempt(job) && !jobs_are_ending(jobs)) {
-		clog_error_set(jobs->source->err, -ECANCELED,
-		               "record %" PRIu64 " has failed all attempts, and stays %s; --dead-letter or clog reader "
-		               "skip gets past it",
-		               job->failed, jobs->count == 1 ? "the reader's next" : "unhandled");
+		clog_error_set(
+			jobs->source->err, -ECANCELED,
+			"record %" PRIu64
+			" failed on every attempt and %s; use --dead-letter or 'clog reader skip' to get past it",
+			job->failed,
+			jobs->count == 1 ? "is still the reader's next record" : "is still unacknowledged");
 		jobs->status = CLOG_FAILED;
 	}
 	answer(job, word);
@@ -94,15 +96,16 @@ void outcome_of_garbled(struct job *job)
 	const uint64_t offset = job->read.record.offset;
 	if (input_fs_insist(&jobs->source->handlers->inputs.fs)) {
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " runs again, with a stdin that hides words: the command wrote one "
-		        "before it had read the record\n",
+		        "clog: record %" PRIu64 ": running the command again with separate input and replies, because "
+		                                "it wrote a reply to stdin before reading the record\n",
 		        offset);
 	} else {
-		clog_error_set(jobs->source->err, -ENOTSUP,
-		               "record %" PRIu64
-		               " stays unhandled: the command wrote a word to its stdin before it had read all, which "
-		               "spoils the input without FUSE; use echo working > \"$CLOG_WORDS\"",
-		               offset);
+		clog_error_set(
+			jobs->source->err, -ENOTSUP,
+			"record %" PRIu64
+			" stays unacknowledged: the command wrote a reply to stdin before reading all of it, which "
+		        "corrupts the input when FUSE is unavailable; write replies to \"$CLOG_WORDS\" instead",
+			offset);
 		jobs->status = CLOG_FAILED;
 	}
 	answer(job, &release);
@@ -151,8 +154,8 @@ static bool is_general(struct job *job, int result)
 	}
 	if (result > 0 && blames_record(job))
 		return false;
-	clog_error_set(err, -ENOEXEC, "the command cannot be run: %s",
-	               result == -EPIPE ? "the process exec-stderr, which copies its stderr, has ended"
+	clog_error_set(err, -ENOEXEC, "cannot run the command: %s",
+	               result == -EPIPE ? "the helper process 'exec-stderr', which forwards its stderr, has exited"
 	                                : strerror(result < 0                    ? -result
 	                                           : result == HANDLER_NOT_FOUND ? ENOENT
 	                                                                         : EACCES));
@@ -167,7 +170,7 @@ static void fail_with_result(struct job *job, int result)
 	if (result < 0)
 		snprintf(text, sizeof text, "%s",
 		         result == -EBADMSG ? "the record's key and headers are damaged"
-		                            : "the record's key does not fit into the command's environment");
+		                            : "the record's key cannot be passed in an environment variable");
 	else
 		snprintf(text, sizeof text, "status %d%s%s", result, line[0] != '\0' ? ": " : "", line);
 	service_failure_copy(word.reason, text, strlen(text));

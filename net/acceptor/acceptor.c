@@ -14,7 +14,7 @@
 #include <uv.h>
 
 #define EVENTS_PER_S 10u
-#define UNLISTED "clogd's --plaintext-from does not include the client's address, so it may not connect without TLS"
+#define UNLISTED "TLS is required, because clogd's --plaintext-from does not include the client's address"
 
 /* ---- Refusing ---- */
 
@@ -54,8 +54,8 @@ static const char *identify(struct acceptor_client *client, const struct channel
 	struct auth_principal user = {.kind = AUTH_USER, .uid = (uid_t)-1, .gid = (gid_t)-1}; /* TCP reveals no group */
 	switch (client->transport) {
 	case ACCEPTOR_UNLISTED:
-		client->outsider = "a token is needed: with --plaintext-from, clogd identifies local users only at its "
-				   "local socket and its mount";
+		client->outsider = "a token is required: with --plaintext-from, clogd recognizes local users only on "
+		                   "its local socket and its mount";
 		break;
 	case ACCEPTOR_LISTED:
 	case ACCEPTOR_TLS:
@@ -65,14 +65,16 @@ static const char *identify(struct acceptor_client *client, const struct channel
 		if (identity == NULL)
 			break;
 		if (strcmp(identity->cluster, tls_context_identity(acceptor->options.tls)->cluster) != 0)
-			return "its certificate is for another cluster";
+			return "the client's certificate is for a different cluster";
 		client->principal = (struct auth_principal){.kind = AUTH_CERTIFICATE, .name = identity->name};
 		break;
 	case ACCEPTOR_LOOPBACK: {
 		const int rc = channel_peer_uid(channel_socket(channel), &user.uid);
 		if (rc != 0)
-			return rc == -ENOENT ? "it has already closed its connection, or is not on this machine"
-			                     : "the kernel does not tell whose process it is";
+			return rc == -ENOENT ? "cannot identify the local user: the client has disconnected, or is not "
+			                       "on this machine"
+			                     : "cannot identify the local user: the kernel did not report who owns the "
+			                       "connection";
 		client->principal = user;
 		break;
 	}
@@ -152,12 +154,12 @@ static void admit(struct acceptor *acceptor, struct acceptor_client *client, str
 	vetting_start(client, channel);
 	protocol->accepted(acceptor->owner, client, channel);
 	if (acceptor->connection_count > protocol->connections_max) {
-		refuse(client, OBSERVE_CROWDED, "there are too many connections");
+		refuse(client, OBSERVE_CROWDED, "too many connections");
 	} else if (acceptor->stranger_count > protocol->strangers_max) {
 		struct acceptor_client *oldest = acceptor->strangers;
 		while (oldest->next != NULL)
 			oldest = oldest->next;
-		refuse(oldest, OBSERVE_CROWDED, "too many newer connections have not logged in either");
+		refuse(oldest, OBSERVE_CROWDED, "too many connections are waiting to log in, and this was the oldest");
 	}
 }
 
@@ -236,7 +238,7 @@ void acceptor_tick(struct acceptor *acceptor)
 	for (struct acceptor_client *client = acceptor->strangers, *next; client != NULL; client = next) {
 		next = client->next;
 		if (uv_now(acceptor->loop) >= client->since_ms + acceptor->protocol->stranger_ms)
-			refuse(client, OBSERVE_LATE, "it has not completed its handshake or login in time");
+			refuse(client, OBSERVE_LATE, "timed out waiting for the client's handshake or login");
 	}
 	accept_waiting(acceptor);
 }
@@ -255,7 +257,7 @@ static int listen_at(struct acceptor *acceptor, const struct acceptor_options *o
 	char bound[CHANNEL_ADDRESS_SIZE];
 	uv_tcp_t *tcp = malloc(sizeof *tcp);
 	if (tcp == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	uv_tcp_init(acceptor->loop, tcp);
 	tcp->data = acceptor;
 	acceptor->tcp = (uv_stream_t *)tcp;

@@ -73,7 +73,7 @@ static bool is_too_wide(const struct acceptor_network *network)
 /* Returns what is wrong with the form of ADDRESS[/BITS], or NULL. */
 static const char *read_network(struct acceptor_network *network, const char *text, size_t size)
 {
-	static const char expected[] = "is not an address or a network, such as 10.88.0.5, 10.88.0.0/16 or fd00::/64";
+	static const char expected[] = "is not an IP address or network (such as 10.88.0.5, 10.88.0.0/16 or fd00::/64)";
 	char copy[TEXT_SIZE], *bits = copy;
 	if (size >= sizeof copy)
 		return expected;
@@ -87,8 +87,8 @@ static const char *read_network(struct acceptor_network *network, const char *te
 		return NULL;
 	uint64_t length;
 	if (!parse_decimal(bits, strlen(bits), network->bits, &length))
-		return six ? "needs a prefix length of at most 128 after the slash"
-		           : "needs a prefix length of at most 32 after the slash";
+		return six ? "needs a prefix length from 0 to 128 after the slash"
+		           : "needs a prefix length from 0 to 32 after the slash";
 	network->bits = (unsigned)length;
 	return NULL;
 }
@@ -104,18 +104,17 @@ static int parse_network(struct acceptor_network *network, const char *text, siz
 		return clog_error_set(err, -EINVAL, "%s: '%.*s' %s", label, shown, text, flaw);
 	*network = unmap(*network);
 	if (is_too_wide(network) || memcmp(network->bytes, zeros, sizeof zeros) == 0)
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: '%.*s' is too wide: name the clients' own network, at most a /%u of IPv4 or a "
-			"/%u of public IPv6",
-			label, shown, text, IPV4_PREFIX_MIN, IPV6_PREFIX_MIN);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: '%.*s' is too broad; specify the clients' own network, no larger than /%u "
+		                      "for IPv4 or /%u for public IPv6",
+		                      label, shown, text, IPV4_PREFIX_MIN, IPV6_PREFIX_MIN);
 	const struct acceptor_network whole = widen(*network, network->bits);
 	if (memcmp(whole.bytes, network->bytes, sizeof whole.bytes) == 0)
 		return 0;
 	return clog_error_set(
 		err, -EINVAL,
-		"%s: '%.*s' is ambiguous: write %s/%u for the network, or no prefix length for one address", label,
-		shown, text, inet_ntop(whole.family, whole.bytes, meant, sizeof meant), whole.bits);
+		"%s: '%.*s' is ambiguous; write %s/%u for the network, or omit the prefix length for a single address",
+		label, shown, text, inet_ntop(whole.family, whole.bytes, meant, sizeof meant), whole.bits);
 }
 
 int acceptor_networks_parse(struct acceptor_networks *networks, const char *text, const char *label,
@@ -126,14 +125,15 @@ int acceptor_networks_parse(struct acceptor_networks *networks, const char *text
 	for (const char *at = text + strspn(text, "," BLANKS); *at != '\0'; at += strspn(at, "," BLANKS)) {
 		const size_t size = strcspn(at, "," BLANKS);
 		if (parsed.count == ACCEPTOR_NETWORKS_MAX)
-			return clog_error_set(err, -EINVAL, "%s: more than %u networks", label, ACCEPTOR_NETWORKS_MAX);
+			return clog_error_set(err, -EINVAL, "%s: too many networks (at most %u)", label,
+			                      ACCEPTOR_NETWORKS_MAX);
 		const int rc = parse_network(&parsed.all[parsed.count++], at, size, label, err);
 		if (rc != 0)
 			return rc;
 		at += size;
 	}
 	if (parsed.count == 0)
-		return clog_error_set(err, -EINVAL, "%s names no network", label);
+		return clog_error_set(err, -EINVAL, "%s: expected at least one network", label);
 	*networks = parsed;
 	return 0;
 }

@@ -243,7 +243,7 @@ static unsigned char *extend(struct call *call, size_t size)
 unsigned char *call_reply_begin(struct call *call, size_t size)
 {
 	if (!call->done && !service_share_fits(&call->connection->share, size))
-		call_refuse(call, -EAGAIN, "too many bytes of answers wait here");
+		call_refuse(call, -EAGAIN, "too much response data is waiting to be sent; try again");
 	unsigned char *head = call->done ? NULL : extend(call, FRAMING_HEAD_SIZE + size);
 	if (head == NULL)
 		call_fail(call, -ENOMEM);
@@ -312,7 +312,7 @@ static bool is_ours(struct call *call)
 	if (call->request.cluster != 0)
 		service_state(call->rpc->service, &state);
 	if (call->request.bad_cluster)
-		call_refuse(call, -EINVAL, "clog-cluster must be a cluster's id, in decimal");
+		call_refuse(call, -EINVAL, "invalid clog-cluster header: expected a cluster id in decimal");
 	else if (state.cluster != call->request.cluster && state.cluster == 0)
 		call_refuse(call, -EHOSTUNREACH, "this member has not joined a cluster yet");
 	else if (state.cluster != call->request.cluster)
@@ -326,20 +326,20 @@ void call_begin(struct call *call)
 	const struct method *method = method_find(request->path);
 	char message[RPC_MESSAGE_SIZE];
 	if (request->size > REQUEST_HEADERS_SIZE_MAX) {
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "the headers are larger than 16384 bytes");
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "request headers too large (at most 16384 bytes)");
 	} else if (!request->post) {
 		refuse_http(call, "405");
 	} else if (!request->grpc) {
 		refuse_http(call, "415");
 	} else if (method == NULL) {
-		snprintf(message, sizeof message, "there is no method %.100s", request->path);
+		snprintf(message, sizeof message, "unknown method '%.100s'", request->path);
 		call_finish(call, STATUS_UNIMPLEMENTED, message);
 	} else if (request->mistimed) {
-		call_refuse(call, -EINVAL, "the grpc-timeout is malformed");
+		call_refuse(call, -EINVAL, "malformed grpc-timeout header");
 	} else if (rpc_stopping(call->rpc)) {
 		call_fail(call, -ESHUTDOWN);
 	} else if (call->rpc->call_count > RPC_CALLS_MAX && call->connection->call_count > RPC_CALLS_SURE) {
-		call_refuse(call, -EAGAIN, "too many calls are under way here");
+		call_refuse(call, -EAGAIN, "too many calls in progress; try again");
 	} else if (is_ours(call)) {
 		call->method = method;
 		if (!allow_call(call))
@@ -356,20 +356,20 @@ void call_begin(struct call *call)
 static void refuse_framing(struct call *call, int error, size_t size)
 {
 	char message[RPC_MESSAGE_SIZE];
-	snprintf(message, sizeof message, "a message has %zu bytes; %u are the most", size, FRAMING_SIZE_MAX);
+	snprintf(message, sizeof message, "message too large (%zu bytes, at most %u)", size, FRAMING_SIZE_MAX);
 	if (error == -EMSGSIZE)
 		call_finish(call, STATUS_RESOURCE_EXHAUSTED, message);
 	else
-		call_finish(call, STATUS_INTERNAL, "a message's first byte is neither 0 nor 1");
+		call_finish(call, STATUS_INTERNAL, "malformed gRPC message: the compressed flag must be 0 or 1");
 }
 
 static void refuse_compression(struct call *call)
 {
 	call->accept_encoding = "identity";
 	if (call->request.encoded)
-		call_finish(call, STATUS_UNIMPLEMENTED, "compressed messages are not understood here");
+		call_finish(call, STATUS_UNIMPLEMENTED, "compressed messages are not supported");
 	else
-		call_finish(call, STATUS_INTERNAL, "a message is compressed, and grpc-encoding does not say how");
+		call_finish(call, STATUS_INTERNAL, "the message is compressed, but grpc-encoding names no compression");
 }
 
 /* The first message, when it is there and may be taken: 1. */
@@ -390,12 +390,13 @@ static void take_messages(struct call *call)
 	const struct method *method = call->method;
 	if (!method->client_streams && !call->taken) {
 		if (next(call, &message) == 1 && framing_exceeds(&call->input))
-			call_finish(call, STATUS_INTERNAL, "the client sent more than one message");
+			call_finish(call, STATUS_INTERNAL,
+			            "this method takes one request message, but the client sent more");
 		if (call->done || !call->ended)
 			return;
 		if (next(call, &message) != 1) {
 			if (!call->done)
-				call_finish(call, STATUS_INTERNAL, "the client sent no whole message");
+				call_finish(call, STATUS_INTERNAL, "the request message is missing or truncated");
 			return;
 		}
 	}
@@ -414,7 +415,7 @@ static void take_messages(struct call *call)
 	if (!call->done && call->ended && !call->paused && !call->told_ended) {
 		call->told_ended = true;
 		if (!framing_empty(&call->input))
-			call_finish(call, STATUS_INTERNAL, "the client's last message is cut off");
+			call_finish(call, STATUS_INTERNAL, "the last request message is truncated");
 		else if (method->ended != NULL)
 			method->ended(call);
 	}
@@ -442,7 +443,8 @@ void call_data(struct call *call, const void *data, size_t size)
 		count_input(call);
 	if (rpc->input_size + rpc->call_count * RPC_CALL_SIZE > RPC_INPUT_SIZE_MAX ||
 	    call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX)
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "too many bytes of messages wait here");
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED,
+		            "too much request data is waiting to be processed; try again");
 	if (!call->done && !call->paused)
 		take_messages(call);
 	if (call->done || !call->paused)
@@ -476,6 +478,6 @@ void calls_tick(struct rpc *rpc, uint64_t now_ms)
 	for (struct call *call = rpc->timed, *after; call != NULL; call = after) {
 		after = call->timed_next;
 		if (now_ms >= call->deadline_ms)
-			call_refuse(call, -ETIMEDOUT, "the time that the client gave is over");
+			call_refuse(call, -ETIMEDOUT, "deadline exceeded");
 	}
 }

@@ -136,13 +136,14 @@ void connection_chatter(struct connection *connection, bool ping)
 	/* gRPC's clients know the reason by that name, and ping less often then (A8). */
 	if (!spend(&connection->chatter, rpc_now(connection->rpc), RPC_CHATTER_MAX, RPC_CHATTER_PER_S))
 		connection_refuse(connection, NGHTTP2_ENHANCE_YOUR_CALM,
-		                  ping ? "too_many_pings" : "it sends frames that ask for nothing");
+		                  ping ? "too_many_pings"
+		                       : "the client sent too many HTTP/2 frames that carry no request");
 }
 
 void connection_reset(struct connection *connection)
 {
 	if (!spend(&connection->resets, rpc_now(connection->rpc), RPC_RESETS_MAX, RPC_RESETS_PER_S))
-		connection_refuse(connection, NGHTTP2_ENHANCE_YOUR_CALM, "it resets too many calls");
+		connection_refuse(connection, NGHTTP2_ENHANCE_YOUR_CALM, "the client reset too many streams");
 }
 
 bool connection_slow(struct connection *connection, uint64_t now_ms)

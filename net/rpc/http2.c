@@ -43,7 +43,7 @@ static int on_begin_frame(nghttp2_session *session, const nghttp2_frame_hd *head
 		return 0;
 	const uint32_t error = find_error(connection, head->stream_id);
 	if (error != NGHTTP2_NO_ERROR)
-		connection_refuse(connection, error, "it uses the number of a stream again");
+		connection_refuse(connection, error, "the client reused an HTTP/2 stream id");
 	return 0;
 }
 

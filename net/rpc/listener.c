@@ -116,13 +116,13 @@ int rpc_start(struct rpc **made, uv_loop_t *loop, const struct rpc_options *opti
 {
 	struct rpc *rpc = calloc(1, sizeof *rpc);
 	if (rpc == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	rpc->loop = loop;
 	rpc->service = options->service;
 	rpc->auth = options->acceptor.auth;
 	if (http2_init(rpc) != 0 || arena_init(&rpc->arena) != 0) {
 		on_finished(rpc);
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	uv_timer_init(loop, &rpc->timer);
 	rpc->timer.data = rpc;

@@ -158,7 +158,7 @@ bool lookup_reader(struct call *call, const char *name, uint32_t id, struct serv
 	if (rc == 0 && reader->log == call->log.id)
 		return true;
 	if (lookup_synced(call)) {
-		snprintf(message, sizeof message, "the log %s has no reader %.255s", call->log.name, name);
+		snprintf(message, sizeof message, "the log '%s' has no reader '%.255s'", call->log.name, name);
 		call_refuse(call, -EIDRM, id != 0 ? "the reader was removed" : message);
 	}
 	return false;
@@ -172,7 +172,7 @@ bool lookup_log(struct call *call, const char *name, uint32_t id)
 	if (call->log.waits) {
 		call_pause(call);
 	} else if (lookup_name(call, name) && lookup_current(call, call->log.name)) {
-		snprintf(message, sizeof message, id != 0 ? "the log %s was removed" : "there is no log %s",
+		snprintf(message, sizeof message, id != 0 ? "the log '%s' was removed" : "the log '%s' does not exist",
 		         call->log.name);
 		call_refuse(call, -EIDRM, message);
 	}

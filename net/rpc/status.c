@@ -10,7 +10,7 @@ enum status status_of(int error)
 
 const char *status_sentence(int error)
 {
-	return service_error(error)->grpc != 0 ? service_error(error)->message : "the service failed";
+	return service_error(error)->grpc != 0 ? service_error(error)->message : "internal server error";
 }
 
 size_t status_encode(const char *message, char *text, size_t capacity)

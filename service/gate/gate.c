@@ -34,12 +34,12 @@ static int take_bearer(struct gate_caller *caller, const char *text, size_t size
 {
 	struct clog_error err = {0};
 	if (caller->policy->access == NULL)
-		return refuse(caller, -EKEYREJECTED, "this member knows of no tokens");
+		return refuse(caller, -EKEYREJECTED, "this member does not accept tokens");
 	if (size > AUTH_BEARER_SIZE_MAX)
-		return refuse(caller, -EKEYREJECTED, "the token is larger than any may be");
+		return refuse(caller, -EKEYREJECTED, "the token is too long");
 	const int rc = auth_access_bearer(caller->policy->access, text, size, caller->name, &caller->principal, &err);
 	if (rc == -EAGAIN)
-		return refuse(caller, rc, "this member does not know the tokens yet");
+		return refuse(caller, rc, "this member has not loaded the cluster's tokens yet; try again");
 	return rc == 0 ? 0 : refuse(caller, -EKEYREJECTED, err.text);
 }
 
@@ -49,10 +49,10 @@ static int take_token(struct gate_caller *caller, const char *text, size_t size)
 	size_t skip = sizeof scheme - 1;
 	caller->token_flaw = "invalid_request";
 	if (caller->has_token || text == NULL)
-		return refuse(caller, -EKEYREJECTED, "there is more than one authorization header");
+		return refuse(caller, -EKEYREJECTED, "more than one Authorization header");
 	caller->token_flaw = NULL;
 	if (size < skip || strncasecmp(text, scheme, skip) != 0)
-		return refuse(caller, -EKEYREJECTED, "the authorization header has no bearer token");
+		return refuse(caller, -EKEYREJECTED, "invalid Authorization header: expected 'Bearer TOKEN'");
 	caller->token_flaw = "invalid_token";
 	while (skip < size && text[skip] == ' ')
 		skip++;
@@ -130,11 +130,12 @@ int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 	if (caller->token_status != 0)
 		return rc;
 	if (rc == -EAGAIN)
-		return refuse(caller, rc, "this member does not know yet who may do what");
+		return refuse(caller, rc, "this member has not loaded the access list yet; try again");
 	if (principal->kind == AUTH_NOBODY)
-		return refuse(caller, -EKEYREJECTED, "a certificate or a token is needed");
+		return refuse(caller, -EKEYREJECTED,
+		              "authentication required: present a token or a client certificate");
 	if (is_over(principal))
-		return refuse(caller, -EKEYREJECTED, "the token's time is over");
+		return refuse(caller, -EKEYREJECTED, "the token has expired");
 	auth_refusal_on(caller->policy, principal, name, log, caller->refusal);
 	return -EACCES;
 }
@@ -172,15 +173,15 @@ static int find_dead_letter(struct gate_caller *caller, unsigned action, const c
 	const char *flaw = strcmp(name, SERVICE_DEFAULT_LOG_NAME) == 0 ? NULL
 	                                                               : service_log_name_flaw(name, strlen(name));
 	if (flaw != NULL) {
-		snprintf(sentence, sizeof sentence, "the name of the dead-letter log is invalid: %s", flaw);
+		snprintf(sentence, sizeof sentence, "invalid dead-letter log: %s", flaw);
 		return refuse(caller, -EINVAL, sentence);
 	}
 	const int rc = gate_check(caller, action, name);
 	if (rc != 0)
-		return explain(caller, rc, "the dead-letter log is forbidden");
+		return explain(caller, rc, "cannot use the dead-letter log");
 	if (service_log_find(caller->service, name, &log) != 0) {
-		snprintf(sentence, sizeof sentence, "the dead-letter log %.255s does not exist%s", name,
-		         action == AUTH_PRODUCE ? ": create it first" : "");
+		snprintf(sentence, sizeof sentence, "the dead-letter log '%.255s' does not exist%s", name,
+		         action == AUTH_PRODUCE ? "; create it first" : "");
 		return refuse(caller, -ENOENT, sentence);
 	}
 	*id = log.id;
@@ -225,7 +226,7 @@ static int judge_dead_letter(struct gate_caller *caller, unsigned action, const 
 	if (delivery->attempts == 0)
 		return 0;
 	if (gate_dead_letter_name(caller, delivery, name)[0] == '\0')
-		return refuse(caller, -ENOENT, "the dead-letter log does not exist, or you have no right on it");
+		return refuse(caller, -ENOENT, "the dead-letter log does not exist, or you have no access to it");
 	return find_dead_letter(caller, action, name, &id);
 }
 
@@ -274,7 +275,9 @@ int gate_take(struct gate_caller *caller, const char *log)
 	const int rc = gate_check(caller, AUTH_CONSUME, log);
 	if (rc != 0 || service_take_right(caller->service) != SERVICE_RIGHT_ADMIN)
 		return rc;
-	return explain(caller, gate_check(caller, AUTH_ADMIN, log), "a cluster's first work queue raises its format");
+	return explain(caller, gate_check(caller, AUTH_ADMIN, log),
+	               "only an administrator can start the first work queue, because that upgrades the cluster's data "
+	               "format");
 }
 
 void gate_commit(struct gate_caller *caller, struct service_command *command)
@@ -309,7 +312,7 @@ int gate_judge(struct gate_caller *caller, struct service_command *command)
 	if (command->kind == SERVICE_SET)
 		key = command->set.key;
 	if (right == SERVICE_RIGHT_NOBODY)
-		return refuse(caller, -EINVAL, "there is no such command");
+		return refuse(caller, -EINVAL, "unknown command");
 	if (service_command_has_log(row) && service_log(caller->service, command->log, &log) != 0)
 		return refuse(caller, -EIDRM, "the log was removed");
 	if (row->subject == SERVICE_OF_READER && service_reader(caller->service, command->reader, &reader) == 0)

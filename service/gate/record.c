@@ -69,7 +69,8 @@ static void warn_of_partition(const struct gate_caller *caller, const struct gat
 	if (service_is_partition(caller->service, caller->log, topic))
 		observe_event(OBSERVE_WARNING, "partition_changed", OBSERVE_TEXT("file", file->path),
 		              OBSERVE_TEXT("log", caller->log), OBSERVE_TEXT("topic", topic),
-		              OBSERVE_TEXT("advice", "this covers only one partition: clog topic changes all of them"));
+		              OBSERVE_TEXT("advice",
+		                           "this changes only one partition; use 'clog topic' to change all of them"));
 }
 
 void gate_record(const struct gate_caller *caller, const struct service_command *command, int status,

@@ -80,13 +80,14 @@ const char *service_delivery_flaw(const struct service_delivery *delivery, uint3
 {
 	static_assert(SERVICE_IN_FLIGHT_MAX == 1024, "a sentence names it");
 	if (delivery->in_flight > SERVICE_IN_FLIGHT_MAX)
-		return "in_flight is at most 1024";
+		return "in_flight must be at most 1024";
 	if (delivery->attempts != 0 && delivery->dead_letter == log)
-		return "the dead-letter log must be another log than the reader's own";
+		return "the dead-letter log cannot be the reader's own log";
 	if (delivery->retry_most_ns < delivery->retry_ns || (delivery->retry_ns == 0 && delivery->retry_most_ns != 0))
-		return "retry is FIRST..MOST, with FIRST above 0 and MOST no shorter";
+		return "invalid retry range: the first pause must be above 0 and no longer than the maximum, as in "
+		       "10s..10m";
 	if (is_out_of_range(delivery->retry_ns) || is_out_of_range(delivery->retry_most_ns) ||
 	    is_out_of_range(delivery->delay_ns))
-		return "retry and delay take times from 1ms to 10y";
+		return "retry and delay must be between 1ms and 10y";
 	return NULL;
 }

@@ -37,11 +37,11 @@ struct service_delivery {
 
 /* The keys in text and in JSON, for error messages. A test compares them with the table. */
 #define SERVICE_DELIVERY_SYNTAX                                                                                        \
-	"in_flight=N, timeout=TIME, retry=FIRST..MOST, delay=TIME, and attempts=N with dead_letter=LOG, on one line; " \
-	"or default"
+	"in_flight=N, timeout=TIME, retry=FIRST..MOST, delay=TIME, and attempts=N with dead_letter=LOG, all on one "   \
+	"line; or 'default'"
 #define SERVICE_DELIVERY_JSON_KEYS                                                                                     \
-	"in_flight, timeout_ms, retry_ms, retry_most_ms (with retry_ms), delay_ms and attempts, which take numbers, "  \
-	"and dead_letter, which takes a log's name"
+	"in_flight, timeout_ms, retry_ms, retry_most_ms (needs retry_ms), delay_ms and attempts (all numbers), and "   \
+	"dead_letter (a log name)"
 
 /* How a field is written. */
 enum service_form {

@@ -19,14 +19,16 @@
 #define DIGITS "0123456789"
 #define DATE_DIGITS 8U     /* as in 20261218 */
 #define SECONDS_DIGITS 10U /* of any time since 2001 */
-#define FORMS "a due time is a duration such as 10m, or a time such as 2026-12-18T09:00Z, 09:00 or tomorrow"
+#define FORMS "expected a duration such as 10m, or a time such as 2026-12-18T09:00Z, 09:00 or tomorrow"
 
 typedef int (*parse_when_cb)(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 
 static int parse_duration(struct service_due *due, const char *text, struct clog_error *err)
 {
 	const int rc = service_parse_time(text, strlen(text), &due->ns, err);
-	return rc == 0 && due->ns > DURATION_MAX_NS ? clog_error_set(err, -EINVAL, "a duration is at most 100y") : rc;
+	return rc == 0 && due->ns > DURATION_MAX_NS
+	               ? clog_error_set(err, -EINVAL, "the duration is too long (at most 100y)")
+	               : rc;
 }
 
 static bool is_age(const char *text)
@@ -72,7 +74,7 @@ static int parse(struct service_due *due, const char *text, size_t size, uint64_
 	if (copy[0] == '+' || strncasecmp(copy, "in ", strlen("in ")) == 0)
 		return parse_duration(due, copy + (copy[0] == '+' ? 1 : strlen("in ")), err);
 	if (is_number && digits < SECONDS_DIGITS && (digits != DATE_DIGITS || digits != size))
-		return clog_error_set(err, -EINVAL, "a duration needs a unit, as in 30s or 10m");
+		return clog_error_set(err, -EINVAL, "the duration needs a unit, as in 30s or 10m");
 	/* After a date, a time of day or a number there is no unit. */
 	if (digits > 0 && !is_number && !is_age(copy) && strchr("-:", copy[digits]) == NULL &&
 	    (digits != DATE_DIGITS || toupper((unsigned char)copy[digits]) != 'T'))

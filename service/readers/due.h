@@ -12,10 +12,10 @@ struct service_batch;
 #define SERVICE_DUE_SIZE 64U          /* bytes of its value, with a NUL */
 /* Why an append was refused with -EDOM, and with -ERANGE. */
 #define SERVICE_DUE_MALFORMED                                                                                          \
-	"the header clog.due needs a duration with a unit, such as 10m, or a time, such as 2026-12-18T09:00Z"
+	"invalid header 'clog.due': expected a duration such as 10m, or a time such as 2026-12-18T09:00Z"
 #define SERVICE_DUE_OVERTAKEN                                                                                          \
-	"the log's retention by age would drop the record before it is due: the log needs a longer age, or readers "   \
-	"that all have keep"
+	"the log's retention would delete the record before it is due; use a longer age, or turn on 'keep' for all "   \
+	"its readers"
 
 struct service_due {
 	bool absolute; /* ns is a time since 1970; otherwise a duration from the append */

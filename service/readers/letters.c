@@ -126,16 +126,16 @@ const char *service_redrive_reason(struct service *service, const struct service
 	switch (status) {
 	case -ENOENT:
 		return service_redrive_source(service, command, &log) == -ENOENT
-		               ? "the reader's delivery has no dead_letter: name the log that has its dead letters"
-		               : "the dead-letter log does not exist, or you have no right on it";
+		               ? "the reader has no dead_letter setting; specify the log that holds its dead letters"
+		               : "the dead-letter log does not exist, or you have no access to it";
 	case -EINVAL:
-		return "the dead-letter log must be another than the reader's own log";
+		return "the dead-letter log cannot be the reader's own log";
 	case -EBUSY:
-		return "a consumer is using the dead-letter log's reader " SERVICE_REDRIVE_READER ": stop it first";
+		return "a consumer is using the reader '" SERVICE_REDRIVE_READER
+		       "' of the dead-letter log; stop it first";
 	case -EOVERFLOW:
-		return "too many records that wait in the dead-letter log lie between letters that were sent: redrive "
-		       "the "
-		       "earlier ones, or discard them by moving its reader " SERVICE_REDRIVE_READER ", and ask again";
+		return "too many dead letters were redriven out of order; redrive the earlier ones, or discard them by "
+		       "moving the dead-letter log's reader '" SERVICE_REDRIVE_READER "', then try again";
 	default:
 		return NULL;
 	}

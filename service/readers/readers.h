@@ -1,8 +1,8 @@
 /* service/readers/ has what consumers use: readers and holds (here), work queues (queue.h) with their settings
  * (delivery.h), answers (words.h) and dead letters (letters.h), groups' members (rosters.h), and figures (activity.h).
  *
- * May use: text/amount.c and text/printable.c, to read a worker's answer; text/when.c, text/reader_text.h and
- * text/delivery_text.c, for due times.
+ * May use: text/amount.c and text/printable.c, to read a worker's answer; text/when.c and text/reader_text.h,
+ * for due times.
  *
  * Readers that remember their place: the second part of the interface, after service.h.
  *

@@ -46,7 +46,7 @@ static int read_pause(struct text time, uint64_t *pause_ns, struct clog_error *e
 	if (size_of(time) == 0 || equals(time, "later"))
 		return 0;
 	if (!equals(time, "0") && service_parse_time(time.at, size_of(time), pause_ns, &cause) != 0)
-		return clog_error_set(err, -EINVAL, "retry takes a time such as 30s, or the word later: %s",
+		return clog_error_set(err, -EINVAL, "'retry' needs a duration such as 30s, or 'later': %s",
 		                      cause.text);
 	*pause_ns += *pause_ns == 0;
 	return 0;
@@ -58,7 +58,7 @@ static int read_release(struct text time, uint64_t *pause_ns, struct clog_error 
 	if (size_of(time) == 0 || equals(time, "0") ||
 	    service_parse_time(time.at, size_of(time), pause_ns, &cause) == 0)
 		return 0;
-	return clog_error_set(err, -EINVAL, "release takes a time such as 10m, or nothing: %s", cause.text);
+	return clog_error_set(err, -EINVAL, "'release' takes an optional duration such as 10m: %s", cause.text);
 }
 
 const char *const service_word_names[] = {[SERVICE_WORD_OK] = "ok",
@@ -76,10 +76,10 @@ int service_word_parse(struct service_word *word, const char *text, size_t size,
 	while (word->kind < SERVICE_WORD_FAIL && !equals(name, names[word->kind]))
 		word->kind++;
 	if (!equals(name, names[word->kind]))
-		return clog_error_set(err, -EINVAL, "a worker writes " SERVICE_WORDS_SYNTAX);
+		return clog_error_set(err, -EINVAL, "unknown reply from the worker: expected " SERVICE_WORDS_SYNTAX);
 	const bool has_reason = word->kind != SERVICE_WORD_OK && word->kind != SERVICE_WORD_WORKING;
 	if (!has_reason && size_of(take_word(&rest)) != 0)
-		return clog_error_set(err, -EINVAL, "nothing may follow the word %s", names[word->kind]);
+		return clog_error_set(err, -EINVAL, "unexpected text after '%s'", names[word->kind]);
 	int rc = 0;
 	if (word->kind == SERVICE_WORD_RETRY)
 		rc = read_pause(take_word(&rest), &word->pause_ns, err);

@@ -82,13 +82,14 @@ static int read_bytes(struct record_json_reader *reader, const struct fields *fi
 	const json_t *const base64 = fields->of[base64_field], *const text = fields->of[text_field];
 	*bytes = (struct service_bytes){0};
 	if (base64 != NULL && text != NULL && reader->mode == RECORD_JSON_STRICT)
-		return clog_error_set(err, -EINVAL, "it has both %s and %s", names[base64_field], names[text_field]);
+		return clog_error_set(err, -EINVAL, "'%s' and '%s' cannot be used together", names[base64_field],
+		                      names[text_field]);
 	if (base64 != NULL && !json_is_null(base64) && !decode(reader, base64, bytes))
-		return clog_error_set(err, -EINVAL, "its %s is not in base64", names[base64_field]);
+		return clog_error_set(err, -EINVAL, "'%s' is not valid base64", names[base64_field]);
 	if (base64 != NULL || text == NULL)
 		return 0;
 	*bytes = (struct service_bytes){json_string_value(text), (uint32_t)json_string_length(text)};
-	return json_is_string(text) ? 0 : clog_error_set(err, -EINVAL, "its %s is not a string", names[text_field]);
+	return json_is_string(text) ? 0 : clog_error_set(err, -EINVAL, "'%s' must be a string", names[text_field]);
 }
 
 /* ---- Attributes ---- */
@@ -98,10 +99,10 @@ static int read_header(struct record_json_reader *reader, json_t *json, struct s
 {
 	const struct fields fields = find_fields(json, HEADER_FIELDS);
 	if (fields.unknown != NULL && reader->mode == RECORD_JSON_STRICT)
-		return clog_error_set(err, -EINVAL, "it has a field besides name and value");
+		return clog_error_set(err, -EINVAL, "unknown field: expected only 'name' and 'value'");
 	const int rc = read_bytes(reader, &fields, NAME_BASE64, NAME, &header->name, err);
 	if (rc == 0 && header->name.data == NULL)
-		return clog_error_set(err, -EINVAL, "it is not an object with a \"name\" and a \"value\"");
+		return clog_error_set(err, -EINVAL, "expected an object with 'name' and 'value'");
 	return rc != 0 ? rc : read_bytes(reader, &fields, VALUE, TEXT, &header->value, err);
 }
 
@@ -110,7 +111,7 @@ static int read_headers(struct record_json_reader *reader, const json_t *list, s
 {
 	if (list != NULL && !json_is_null(list) && !json_is_array(list))
 		return clog_error_set(err, -EINVAL,
-		                      "its headers are not a list of objects with a \"name\" and a \"value\"");
+		                      "'headers' must be an array of objects with 'name' and 'value'");
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		struct service_header header = {0};
 		struct clog_error cause;
@@ -138,12 +139,12 @@ static int read_time(const struct record_json_reader *reader, const json_t *json
 		text = number;
 	}
 	if (text == NULL)
-		return clog_error_set(err, -EINVAL, "its producer_time is neither a string nor a whole number");
+		return clog_error_set(err, -EINVAL, "'producer_time' must be a string or an integer");
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	if (service_parse_when(text, size, now_ns, time_ns, &cause) != 0)
-		return clog_error_set(err, -EINVAL, "its producer_time: %s", cause.text);
+		return clog_error_set(err, -EINVAL, "invalid 'producer_time': %s", cause.text);
 	if (strict && *time_ns == 0)
-		return clog_error_set(err, -EINVAL, "its producer_time must be later than the start of 1970");
+		return clog_error_set(err, -EINVAL, "'producer_time' must be after 1970-01-01T00:00Z");
 	return 0;
 }
 
@@ -153,7 +154,8 @@ static int read_attributes(struct record_json_reader *reader, const struct field
 	const json_t *const newline = fields->of[NEWLINE];
 	attributes->newline = json_is_true(newline);
 	if (newline != NULL && (!json_is_boolean(newline) || (attributes->null && attributes->newline)))
-		return clog_error_set(err, -EINVAL, "its newline must be true or false, and false for a null value");
+		return clog_error_set(err, -EINVAL,
+		                      "'newline' must be true or false, and cannot be true if the value is null");
 	int rc = read_bytes(reader, fields, KEY, KEY_TEXT, &attributes->key, err);
 	if (rc == 0)
 		rc = read_headers(reader, fields->of[HEADERS], attributes, err);
@@ -242,9 +244,9 @@ static void warn(const struct fields *fields, struct service_bytes value, const 
 	                         : may_be_plain(fields->of[KEY], attributes->key) ? KEY
 	                                                                          : FIELDS;
 	if (dropped != NULL)
-		clog_error_set(err, 0, "its field \"%.64s\" is dropped", dropped);
+		clog_error_set(err, 0, "ignoring the field '%.64s'", dropped);
 	else if (plain != FIELDS)
-		clog_error_set(err, 0, "its %s \"%.32s\" looks like plain text, but is decoded from base64",
+		clog_error_set(err, 0, "the %s '%.32s' looks like plain text, but was decoded as base64",
 		               names[plain], json_string_value(fields->of[plain]));
 }
 
@@ -257,10 +259,10 @@ static int read_value(struct record_json_reader *reader, const struct fields *fi
 	const json_t *const base64 = fields->of[VALUE];
 	const bool as_text = base64 == NULL && json_is_string(fields->of[TEXT]) && json_is_integer(fields->of[OFFSET]);
 	if (!as_text && !json_is_string(base64) && (own || !json_is_null(base64)))
-		return clog_error_set(err, -EINVAL, "it has no \"value\" in base64");
+		return clog_error_set(err, -EINVAL, "missing field 'value' (a base64 string)");
 	const int rc = read_bytes(reader, fields, VALUE, TEXT, value, err);
 	if (rc == 0 && own && is_word(json_string_value(base64), *value))
-		return clog_error_set(err, -EINVAL, "its value \"%s\" looks like a word, not like base64",
+		return clog_error_set(err, -EINVAL, "the value '%s' looks like plain text, but must be base64",
 		                      json_string_value(base64));
 	return rc;
 }
@@ -270,9 +272,10 @@ static int add(struct service_builder *batch, struct service_bytes value, const 
 {
 	const int rc = service_builder_add(batch, value.data, value.size, attributes);
 	if (rc == -EMSGSIZE)
-		return clog_error_set(err, rc, "it is larger than %u bytes, or the batch is full",
+		return clog_error_set(err, rc, "record too large (at most %u bytes), or the batch is full",
 		                      SERVICE_RECORD_SIZE_MAX);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s", rc == -ENOMEM ? "no memory" : service_error(rc)->message);
+	return rc == 0 ? 0
+	               : clog_error_set(err, rc, "%s", rc == -ENOMEM ? "out of memory" : service_error(rc)->message);
 }
 
 int record_json_read(struct record_json_reader *reader, json_t *json, struct service_builder *batch,
@@ -286,12 +289,12 @@ int record_json_read(struct record_json_reader *reader, json_t *json, struct ser
 	struct service_bytes value = {0};
 	if (strict && fields.unknown != NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "the fields of a record are value, key, headers, producer_time and newline");
+		                      "unknown field: expected value, key, headers, producer_time or newline");
 	if (strict && fields.of[OFFSET] != NULL && !has_offset)
-		return clog_error_set(err, -EINVAL, "its offset is not a whole number");
+		return clog_error_set(err, -EINVAL, "'offset' must be an integer");
 	if (strict && fields.of[TIME] != NULL && !is_printed(&fields))
 		return clog_error_set(err, -EINVAL,
-		                      "its time would be dropped: a record's own time is called producer_time");
+		                      "'time' is set by the server; use 'producer_time' for your own timestamp");
 	reader->size = 0;
 	int rc = read_value(reader, &fields, own, &value, err);
 	if (rc != 0)
@@ -305,7 +308,10 @@ int record_json_read(struct record_json_reader *reader, json_t *json, struct ser
 		return rc != 0 ? rc : add(batch, value, &attributes, err);
 	/* Version 0.2.0 accepted such a line, whose other fields have a form of the user's own. */
 	rc = add(batch, value, NULL, err);
-	return rc != 0 ? rc : clog_error_set(err, 0, "only its \"value\" is appended, decoded from base64");
+	return rc != 0 ? rc
+	               : clog_error_set(err, 0,
+	                                "only the field 'value' was appended (decoded as base64); the other fields "
+	                                "were ignored");
 }
 
 int record_json_reader_init(struct record_json_reader *reader, enum record_json_mode mode, size_t size,
@@ -313,10 +319,10 @@ int record_json_reader_init(struct record_json_reader *reader, enum record_json_
 {
 	*reader = (struct record_json_reader){.mode = mode};
 	if (size > RECORD_JSON_SIZE_MAX)
-		return clog_error_set(err, -EMSGSIZE, "the JSON has more than %u bytes", RECORD_JSON_SIZE_MAX);
+		return clog_error_set(err, -EMSGSIZE, "the JSON is too large (at most %u bytes)", RECORD_JSON_SIZE_MAX);
 	reader->capacity = size / 4 * 3 + 3;
 	reader->decoded = malloc(reader->capacity);
-	return reader->decoded != NULL ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+	return reader->decoded != NULL ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
 void record_json_reader_finish(struct record_json_reader *reader)
@@ -337,9 +343,9 @@ int record_json_read_line(enum record_json_mode mode, const char *line, size_t s
 	if (json != NULL)
 		rc = record_json_read(&reader, json, batch, err);
 	else if (json_error_code(&wrong) == json_error_out_of_memory)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	else
-		rc = clog_error_set(err, -EINVAL, "it is no JSON: %s", wrong.text);
+		rc = clog_error_set(err, -EINVAL, "invalid JSON: %s", wrong.text);
 	json_decref(json);
 	record_json_reader_finish(&reader);
 	return rc;

@@ -96,20 +96,21 @@ static uint64_t read_unit(struct rest *rest, const struct kind *kind, struct clo
 		rest->at++;
 	const int size = rest->at - name > 32 ? 32 : (int)(rest->at - name);
 	if (size == 0)
-		clog_error_set(err, -EINVAL, "a unit is missing: %s", kind->usual);
+		clog_error_set(err, -EINVAL, "missing unit: expected one of %s", kind->usual);
 	else if (name[0] == ',' || name[0] == '.' || name[0] == '\'')
 		clog_error_set(err, -EINVAL,
-		               "'%c' in a number is ambiguous: write 1.5 for a fraction, and 1500 ungrouped",
+		               "'%c' in a number is ambiguous; write fractions as 1.5 and thousands as 1500",
 		               name[0]);
 	else if (kind->bytes && size > 1 && isupper((unsigned char)name[0]) && name[size - 1] == 'b')
-		clog_error_set(err, -EINVAL, "'%.*s' may mean bits: write %.*sB", size, name, size - 1, name);
+		clog_error_set(err, -EINVAL, "'%.*s' could mean bits; write '%.*sB' for bytes", size, name, size - 1,
+		               name);
 	else if (!kind->bytes && size == 1 && name[0] == 'M')
-		clog_error_set(err, -EINVAL, "'M' may mean minutes or months: write m or d");
+		clog_error_set(err, -EINVAL, "'M' could mean minutes or months; use 'm' for minutes or 'd' for days");
 	else {
 		for (const struct unit *unit = kind->units; unit->name != NULL; unit++)
 			if (strlen(unit->name) == (size_t)size && strncasecmp(unit->name, name, (size_t)size) == 0)
 				return unit->size;
-		clog_error_set(err, -EINVAL, "'%.*s' is not a unit: use %s", size, name, kind->usual);
+		clog_error_set(err, -EINVAL, "unknown unit '%.*s': expected one of %s", size, name, kind->usual);
 	}
 	return 0;
 }
@@ -137,7 +138,7 @@ static int parse(const struct kind *kind, const char *text, size_t size, uint64_
 	skip_blanks(&rest);
 	do {
 		if (!has_digit(&rest))
-			return clog_error_set(err, -EINVAL, "an amount is a number and a unit, such as %s",
+			return clog_error_set(err, -EINVAL, "expected a number with a unit, such as %s",
 			                      kind->bytes ? "10GB" : "7d");
 		const struct number number = read_number(&rest);
 		skip_blanks(&rest);
@@ -147,9 +148,9 @@ static int parse(const struct kind *kind, const char *text, size_t size, uint64_
 		if (unit == 0)
 			return -EINVAL;
 		if (unit >= last)
-			return clog_error_set(err, -EINVAL, "units go from the largest to the smallest, each once");
+			return clog_error_set(err, -EINVAL, "units must go from largest to smallest, without repeats");
 		if (!add(amount, &number, unit))
-			return clog_error_set(err, -EINVAL, "it is too large");
+			return clog_error_set(err, -EINVAL, "the value is too large");
 		last = unit;
 		skip_blanks(&rest);
 	} while (rest.at < rest.end);

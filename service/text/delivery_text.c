@@ -67,8 +67,8 @@ static int read_count(const struct service_delivery_field *field, struct span va
 	for (size_t i = 0; digits && i < value.size && number <= most; i++)
 		number = 10 * number + (uint64_t)(value.at[i] - '0');
 	if (!digits || number == 0 || number > most)
-		return clog_error_set(err, -EINVAL, "%s= takes a number from 1 to %" PRIu32 "%s", field->key, most,
-		                      is_width ? "" : ", or none");
+		return clog_error_set(err, -EINVAL, "invalid value for '%s': expected a number from 1 to %" PRIu32 "%s",
+		                      field->key, most, is_width ? "" : ", or 'none'");
 	service_delivery_set(delivery, field, number);
 	return 0;
 }
@@ -81,9 +81,9 @@ static int read_time(const struct service_delivery_field *field, struct span val
 	if (is_word(value, "none") || is_word(value, "0"))
 		return 0;
 	if (service_parse_time(value.at, value.size, &time_ns, &reason) != 0)
-		return clog_error_set(err, -EINVAL, "%s=: %s", field->key, reason.text);
+		return clog_error_set(err, -EINVAL, "invalid value for '%s': %s", field->key, reason.text);
 	if (time_ns != 0 && time_ns < SERVICE_DELIVERY_TIME_MIN_NS)
-		return clog_error_set(err, -EINVAL, "%s= is below 1ms", field->key);
+		return clog_error_set(err, -EINVAL, "%s must be at least 1ms", field->key);
 	service_delivery_set(delivery, field, time_ns);
 	return 0;
 }
@@ -107,7 +107,7 @@ static int read_name(const struct service_delivery_field *field, struct span val
 	const char *const flaw = service_log_name_flaw(value.at, value.size);
 	snprintf(name, SERVICE_LOG_NAME_SIZE, "%.*s", (int)value.size, value.at);
 	if (flaw != NULL && strcmp(name, SERVICE_DEFAULT_LOG_NAME) != 0)
-		return clog_error_set(err, -EINVAL, "%s=: %s", field->key, flaw);
+		return clog_error_set(err, -EINVAL, "invalid value for '%s': %s", field->key, flaw);
 	return 0;
 }
 
@@ -121,9 +121,9 @@ static int read_setting(const char **text, struct service_delivery *delivery, ch
 		field++;
 	*text += key.size + strspn(*text + key.size, BLANKS);
 	if (field == FIELDS_END || *(*text)++ != '=')
-		return clog_error_set(err, -EINVAL, "no setting begins at '%.32s'", key.at);
+		return clog_error_set(err, -EINVAL, "unknown setting or missing '=' at '%.32s'", key.at);
 	if ((*kept & field->mask) == 0)
-		return clog_error_set(err, -EINVAL, "%s= is there twice", field->key);
+		return clog_error_set(err, -EINVAL, "%s= is given twice", field->key);
 	*kept &= ~field->mask;
 	const struct span value = take_value(text);
 	if (field->form == SERVICE_FORM_LOG)
@@ -151,7 +151,7 @@ static int read_settings(struct service_delivery *delivery, char dead_letter[SER
 	} while (*text != '\0');
 	const bool no_attempts = (absent & SERVICE_DELIVERY_ATTEMPTS) == 0 && delivery->attempts == 0;
 	if ((kept == NULL || no_attempts) && (delivery->attempts != 0) != (dead_letter[0] != '\0'))
-		return clog_error_set(err, -EINVAL, "attempts= and dead_letter= go together");
+		return clog_error_set(err, -EINVAL, "attempts= and dead_letter= must be set together");
 	/* The dead-letter log has no id yet, so any other log's will do. */
 	const char *const flaw = service_delivery_flaw(delivery, delivery->dead_letter + 1);
 	if (flaw != NULL)
@@ -166,7 +166,7 @@ int service_delivery_parse(struct service_delivery *delivery, char dead_letter[S
 {
 	char *const clean = strdup(text);
 	if (clean == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	service_typed_clean(clean);
 	const int rc = read_settings(delivery, dead_letter, kept, clean, err);
 	free(clean);

@@ -33,9 +33,8 @@ static const struct unit time_units[] = {{"d", UINT64_C(86400000000000)},
                                          {"ns", 1},
                                          {NULL, 0}};
 
-const char retention_allowed[] =
-	"bytes=N, such as bytes=10GB, and age=N, such as age=7d, one or both, or with none for N; or all; "
-	"cap=N may be added";
+const char retention_allowed[] = "bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), or "
+                                 "'all'; optionally with cap=SIZE";
 
 static const char *skip_blanks(const char *text)
 {
@@ -64,10 +63,11 @@ static int take_amount(const char *key, size_t size, const char *amount, const c
 	if (strncasecmp(skip_blanks(amount), "none", 4) == 0 && skip_blanks(skip_blanks(amount) + 4) == end)
 		return 0;
 	if ((age ? service_parse_time : service_parse_bytes)(amount, (size_t)(end - amount), limit, &reason) != 0)
-		return clog_error_set(err, -EINVAL, "%.*s=: %s", (int)size, key, reason.text);
+		return clog_error_set(err, -EINVAL, "invalid value for '%.*s': %s", (int)size, key, reason.text);
 	if (*limit == 0)
-		return clog_error_set(err, -EINVAL, "%.*s=0 would %s nothing: write none, or leave it out", (int)size,
-		                      key, cap ? "take" : "keep");
+		return clog_error_set(err, -EINVAL,
+		                      "%.*s=0 would %s no records; write 'none' for no limit, or leave it out",
+		                      (int)size, key, cap ? "accept" : "keep");
 	return 0;
 }
 
@@ -90,11 +90,11 @@ int retention_parse(struct retention *retention, const char *text, struct clog_e
 		const unsigned setting = bytes ? SERVICE_RETAIN_BYTES : age ? SERVICE_RETAIN_AGE : 0;
 		text = skip_blanks(key + size);
 		if (all && !cap)
-			return clog_error_set(err, -EINVAL, "only cap= may follow all, not '%.32s'", key);
+			return clog_error_set(err, -EINVAL, "unexpected '%.32s': only cap= can follow 'all'", key);
 		if ((!bytes && !age && !cap) || *text != '=')
-			return clog_error_set(err, -EINVAL, "bytes=, age= or cap= is missing before '%.32s'", key);
+			return clog_error_set(err, -EINVAL, "expected bytes=, age= or cap= at '%.32s'", key);
 		if (cap ? retention->cap != 0 : (retention->absent & setting) == 0)
-			return clog_error_set(err, -EINVAL, "%.*s= is there twice", (int)size, key);
+			return clog_error_set(err, -EINVAL, "%.*s= is given twice", (int)size, key);
 		const char *const amount = text + 1;
 		retention->absent &= ~setting;
 		text = end_of_amount(amount);

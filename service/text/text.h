@@ -34,7 +34,7 @@ const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]
 #define SERVICE_WHEN_SIZE_MAX 64u /* bytes */
 /* The sentence for a text in none of the forms below. */
 #define SERVICE_WHEN_FORMS \
-	"a time is an age such as 1h, a date such as 2026-12-18T09:00Z, today, 09:00, or seconds since 1970"
+	"expected an age (1h), a date (2026-12-18T09:00Z), a time of day (09:00), 'today', or seconds since 1970"
 /* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18",
  * "20261218", "2026-12-18 09:00:30.5+01:00"; UTC without a zone), a day and a time on this process's clock
  * ("yesterday", "09:00"), the output of date(1), or seconds since 1970 ("1797584400", "@1797584400.5"; with 13, 16 or

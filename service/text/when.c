@@ -15,8 +15,8 @@
 #define DIGITS "0123456789"
 #define DAY_S 86400
 #define FORMS SERVICE_WHEN_FORMS
-#define ZONES "a zone is Z, UTC, an offset such as +01:00, or the local zone's name"
-#define FIXED_ZONES "a zone is Z, UTC, or an offset such as +01:00"
+#define ZONES "invalid time zone: expected Z, UTC, an offset such as +01:00, or the name of the local zone"
+#define FIXED_ZONES "invalid time zone: expected Z, UTC, or an offset such as +01:00"
 
 /* A time on some zone's clock, as it is read. */
 struct civil {
@@ -111,7 +111,8 @@ static bool parse_zone(const char *at, int64_t clock_s, bool utc, long *east_s)
 static int combine(int64_t seconds, uint64_t fraction_ns, uint64_t *time_ns, struct clog_error *err)
 {
 	if (seconds > 0 && (uint64_t)seconds > (UINT64_MAX - fraction_ns) / SECOND_NS)
-		return clog_error_set(err, -EINVAL, "the time is too far ahead: the last year is 2554");
+		return clog_error_set(err, -EINVAL,
+		                      "the time is too far in the future (the last supported year is 2554)");
 	*time_ns = seconds < 0 ? 0 : (uint64_t)seconds * SECOND_NS + fraction_ns;
 	return 0;
 }
@@ -134,9 +135,9 @@ static int convert(const struct civil *civil, const char *zone, uint64_t *time_n
 	if (*zone != '\0' && !parse_zone(zone, clock_s, civil->utc, &east_s))
 		return clog_error_set(err, -EINVAL, "%s", civil->utc ? FIXED_ZONES : ZONES);
 	if (date.tm_mon != civil->date.tm_mon || date.tm_mday != civil->date.tm_mday)
-		return clog_error_set(err, -EINVAL, "there is no such day");
+		return clog_error_set(err, -EINVAL, "that date does not exist");
 	if (civil->day_s > DAY_S)
-		return clog_error_set(err, -EINVAL, "there is no such time of day");
+		return clog_error_set(err, -EINVAL, "the time of day is out of range");
 	return combine(clock_s - east_s, civil->fraction_ns, time_ns, err);
 }
 
@@ -145,12 +146,12 @@ static int parse_date(const char *at, bool utc, uint64_t *time_ns, struct clog_e
 	int year = 0, month = 0, day = 0, hour = 0;
 	if (!take_field(&at, "", 4, &year) || !take_field(&at, "-", 2, &month) || !take_field(&at, "-", 2, &day) ||
 	    isdigit((unsigned char)*at))
-		return clog_error_set(err, -EINVAL, "a date is YYYY-MM-DD, such as 2026-12-18");
+		return clog_error_set(err, -EINVAL, "expected a date as YYYY-MM-DD, such as 2026-12-18");
 	struct civil civil = {.date = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day}, .utc = utc};
 	if (take_field(&at, "Tt _", 2, &hour))
 		take_clock(&at, hour, &civil);
 	else if (*at == '-') /* in 2026-12-18-09 the 09 is more likely meant as the hour than as a zone */
-		return clog_error_set(err, -EINVAL, "a date may be followed by THH:MM:SS and a zone");
+		return clog_error_set(err, -EINVAL, "expected THH:MM:SS and an optional time zone after the date");
 	take(&at, " ");
 	return convert(&civil, *at == '\0' ? "Z" : at, time_ns, err);
 }

@@ -25,12 +25,14 @@ static void finish(struct change *change)
 		                          change->changed);
 		answer.size = size > 0 ? (size_t)size : 0;
 		if (size < 0)
-			answer = (struct topic_answer){.error = {-ENOMEM, "the change was made, but memory is short"}};
+			answer = (struct topic_answer){
+				.error = {-ENOMEM,
+			                  "the change was made, but the server ran out of memory for the response"}};
 	} else if (change->done == change->count && change->touched) {
 		answer.error = *failure;
 	} else if (change->touched || change->doubtful) {
 		clog_error_set(&answer.error, failure->code,
-		               "%zu of %zu partitions are left; repeat the request to finish them: %s",
+		               "%zu of %zu partitions are not done yet (repeat the request to finish them): %s",
 		               change->count - change->done, change->count, failure->text);
 	} else {
 		clog_error_set(&answer.error, failure->code, "%s%s",
@@ -56,7 +58,7 @@ static bool is_answered(struct change *change)
 	const int status = service_unknown(change->command.status) ? -EHOSTUNREACH : change->command.status;
 	if (status != 0 && change->touched)
 		clog_error_set(&change->failure, status,
-		               "all partitions were changed, but the group may have started meanwhile: %s",
+		               "all partitions were changed, but the group may have started in the meantime: %s",
 		               service_error(status)->message);
 	else if (status != 0)
 		clog_error_set(&change->failure, status, "%s", service_error(status)->message);
@@ -71,8 +73,7 @@ static void on_verified(struct service_command *command, void *arg)
 	if ((rc == 0 || rc == -ENOENT) && judge_runs(change, &group))
 		clog_error_set(
 			&change->failure, -EBUSY,
-			"the group %s started during the change, and may undo it: stop its consumers, and repeat "
-			"the request",
+			"the group '%s' started during the change and may undo it; stop its consumers and try again",
 			change->request.group);
 	finish(change);
 }
@@ -138,7 +139,7 @@ static bool step(struct lane *lane)
 		                                                   : -ENOTEMPTY;
 		if (rc != 0) {
 			judge_fail(lane, rc,
-			           rc == -ENOTEMPTY ? "new records keep coming: stop the writers first"
+			           rc == -ENOTEMPTY ? "new records keep arriving; stop the producers first"
 			                            : change->caller->refusal);
 			return false;
 		}
@@ -260,7 +261,7 @@ int topic_admin_change(struct gate_caller *caller, const struct service_topic_re
 		return rc;
 	struct change *change = malloc(sizeof *change);
 	if (change == NULL)
-		return clog_error_set(&refusal->error, -ENOMEM, "no memory");
+		return clog_error_set(&refusal->error, -ENOMEM, "out of memory");
 	*change = (struct change){.caller = caller,
 	                          .service = caller->service,
 	                          .request = *request,

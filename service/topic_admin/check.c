@@ -38,7 +38,7 @@ int check_request(struct gate_caller *caller, const struct service_topic_request
 	if (flaw == NULL && check_has_group(request))
 		flaw = service_reader_name_flaw(request->group, strlen(request->group));
 	if (flaw == NULL && request->partitions > SERVICE_PARTITIONS_MAX)
-		flaw = "a topic has 1 to 10,000 partitions";
+		flaw = "the number of partitions must be from 1 to 10,000";
 	if (flaw != NULL)
 		return clog_error_set(err, -EINVAL, "%s", flaw);
 	if (request->kind == SERVICE_TOPIC_COUNT)
@@ -49,10 +49,10 @@ int check_request(struct gate_caller *caller, const struct service_topic_request
 
 int check_no_topic(const struct service_topic_request *request, struct clog_error *err)
 {
-	return clog_error_set(err, -ENOENT, "there is no topic %s", request->topic);
+	return clog_error_set(err, -ENOENT, "the topic '%s' does not exist", request->topic);
 }
 
 int check_no_group(const struct service_topic_request *request, struct clog_error *err)
 {
-	return clog_error_set(err, -ENOENT, "the topic %s has no group %s", request->topic, request->group);
+	return clog_error_set(err, -ENOENT, "the topic '%s' has no group '%s'", request->topic, request->group);
 }

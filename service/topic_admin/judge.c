@@ -57,8 +57,8 @@ bool judge_runs(const struct change *change, const struct listed_group *group)
 int judge_refuse_running(struct change *change)
 {
 	return clog_error_set(&change->failure, -EBUSY,
-	                      "the group %s is running: stop its consumers first. One that was killed counts until its "
-	                      "session has timed out",
+	                      "the group '%s' is active; stop its consumers first (a killed consumer counts until its "
+	                      "session times out)",
 	                      change->request.group);
 }
 
@@ -80,7 +80,8 @@ static int choose_partitions(struct change *change)
 	int rc = 0;
 	if (CREATES(change) && wanted < present)
 		return clog_error_set(&change->failure, -EINVAL,
-		                      "the topic has %" PRIu32 " partitions, and cannot shrink", present);
+		                      "the topic already has %" PRIu32 " partitions, and the number cannot be reduced",
+		                      present);
 	const int32_t lowest = CREATES(change) && wanted > present ? (int32_t)present : 0;
 	for (int32_t i = lowest; rc == 0 && i < (int32_t)(CREATES(change) ? wanted : present); i++)
 		rc = buffer_add(&change->partitions, &i, sizeof i);
@@ -92,7 +93,7 @@ static int choose_partitions(struct change *change)
 			rc = buffer_add(&change->partitions, &partition, sizeof partition);
 	}
 	if (rc != 0)
-		return clog_error_set(&change->failure, rc, "no memory");
+		return clog_error_set(&change->failure, rc, "out of memory");
 	change->count = change->partitions.size / sizeof(int32_t);
 	if (change->count == 0)
 		return check_no_topic(request, &change->failure);
@@ -115,7 +116,7 @@ static int judge_topic(struct change *change)
 	const int rc = check_has_group(request) ? judge_find_group(change, &group) : 0;
 	if (rc != 0)
 		return rc == -ENOENT ? check_no_group(request, &change->failure)
-		                     : clog_error_set(&change->failure, rc, "no memory");
+		                     : clog_error_set(&change->failure, rc, "out of memory");
 	return judge_needs_stop(request) && judge_runs(change, &group) ? judge_refuse_running(change) : 0;
 }
 
@@ -147,7 +148,8 @@ static void judge_partitions(struct change *change)
 		else if (service_log_find(change->service, lane->name, &log) != 0)
 			continue;
 		else if (command->kind == SERVICE_REMOVE_LOG && service_log_start(&log) < log.next_offset)
-			judge_fail(lane, -ENOTEMPTY, "the partition still has records, which only force drops");
+			judge_fail(lane, -ENOTEMPTY,
+			           "the partition is not empty; use the 'force' option to delete its records too");
 		else if (command->kind == SERVICE_TRIM && service_log_spares_keys(&log))
 			judge_fail(lane, -EPERM, NULL);
 	}

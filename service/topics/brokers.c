@@ -57,7 +57,7 @@ static void judge_leader(const struct view *view)
 		/* Followers report it only if it ends without a change at the leader. */
 		const bool heals = member->role == SERVICE_VOTER && view->leader->level >= HANDS_OVER_LEVEL;
 		if (serves(view, member) && (heals || view->leader == view->self)) {
-			say(view->service, "Kafka's clients wait, because the leader %s runs without --kafka",
+			say(view->service, "Kafka clients are blocked, because the leader '%s' runs without --kafka",
 			    view->leader->name);
 			return;
 		}
@@ -71,24 +71,24 @@ static void judge_self(const struct view *view)
 		return;
 	if (own->uncertified)
 		say(view->service,
-		    "Kafka's clients are sent to %s, but this member's certificate does not name that host: "
-		    "add it, or set --kafka-advertise",
+		    "Kafka clients are directed to %s, but this member's certificate does not cover that host; add it "
+		    "to the certificate, or set --kafka-advertise",
 		    own->address);
 	for (const struct service_member *other = view->members; view->self != NULL && other < view->end; other++) {
 		if (other == view->self || !serves(view, other))
 			continue;
 		if (own->loopback && !share_machine(view->self, other))
 			say(view->service,
-			    "Kafka's clients are sent to %s, which those of %s cannot reach: give --kafka this "
-			    "machine's name",
+			    "Kafka clients are directed to the loopback address %s, which clients of member '%s' "
+			    "cannot reach; pass this machine's host name to --kafka",
 			    own->address, other->name);
 		else if (strcasecmp(own->address, address_of(view, other)) == 0)
 			say(view->service,
-			    "Kafka's clients are sent to %s for both this member and %s: give each a "
-			    "--kafka-advertise of its own",
+			    "the Kafka address %s is advertised by both this member and '%s'; give each its own "
+			    "--kafka-advertise",
 			    own->address, other->name);
 		else if (((view->self->id ^ other->id) & SERVICE_BROKER_ID_MASK) == 0)
-			say(view->service, "this member and %s have the same id as Kafka's brokers: replace one",
+			say(view->service, "this member and '%s' have the same Kafka broker id; replace one of them",
 			    other->name);
 	}
 }

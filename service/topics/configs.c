@@ -4,15 +4,15 @@
 #include <assert.h>
 
 #define FIRST_LETTER 'A'
-#define STORAGE "clog manages its storage by itself"
-#define CODEC "compression is one switch for the whole cluster"
-#define SYNCED "a majority syncs every record before it is acknowledged"
+#define STORAGE "clog manages its storage automatically"
+#define CODEC "compression is set for the whole cluster, not per topic"
+#define SYNCED "every record is synced to disk on a majority before it is acknowledged"
 #define THROTTLE "replication is not throttled"
-#define ANY_TIME "clog takes records of any time"
+#define ANY_TIME "clog accepts records with any timestamp"
 #define LOCAL "all records stay on the members' disks"
-#define FORMAT "clog serves only the record format of Kafka 0.11 and later"
-#define UNLIMITED "cleanup.policy lacks delete"
-#define UNCOMPACTED "cleanup.policy lacks compact"
+#define FORMAT "clog supports only the record format of Kafka 0.11 and later"
+#define UNLIMITED "cleanup.policy does not include 'delete'"
+#define UNCOMPACTED "cleanup.policy does not include 'compact'"
 static_assert(SERVICE_RECORD_SIZE_MAX == 1044480, "a sentence names it");
 
 /* A row's place is its number: add new ones at the end, at a new level. */
@@ -28,7 +28,7 @@ static const struct {
 	[SERVICE_CONFIG_TOMBSTONE_MS] = {"delete.retention.ms", UNCOMPACTED, SERVICE_POLICY_COMPACT},
 	[SERVICE_CONFIG_TIME_TYPE] = {"message.timestamp.type"},
 	[SERVICE_CONFIG_COMPRESSION] = {"compression.type", CODEC},
-	[SERVICE_CONFIG_MESSAGE_SIZE] = {"max.message.bytes", "a value has at most 1044480 bytes in every topic"},
+	[SERVICE_CONFIG_MESSAGE_SIZE] = {"max.message.bytes", "the limit is 1044480 bytes per value in every topic"},
 	[SERVICE_CONFIG_INSYNC_REPLICAS] = {"min.insync.replicas", SYNCED},
 	[SERVICE_CONFIG_THROTTLED_LEADERS] = {"leader.replication.throttled.replicas", THROTTLE},
 	[SERVICE_CONFIG_THROTTLED_FOLLOWERS] = {"follower.replication.throttled.replicas", THROTTLE},
@@ -41,7 +41,7 @@ static const struct {
 	{"index.interval.bytes", STORAGE},
 	{"local.retention.bytes", LOCAL},
 	{"local.retention.ms", LOCAL},
-	{"max.compaction.lag.ms", "old values have no deadline, but clog log compact drops them at once"},
+	{"max.compaction.lag.ms", "compaction has no deadline; run 'clog log compact' to remove old values at once"},
 	{"message.downconversion.enable", FORMAT},
 	{"message.format.version", FORMAT},
 	{"message.timestamp.after.max.ms", ANY_TIME},
@@ -56,7 +56,7 @@ static const struct {
 	{"segment.index.bytes", STORAGE},
 	{"segment.jitter.ms", STORAGE},
 	{"segment.ms", STORAGE},
-	{"unclean.leader.election.enable", "only a member with all acknowledged records can lead"},
+	{"unclean.leader.election.enable", "only a member that has all acknowledged records can become the leader"},
 };
 static_assert(sizeof rows / sizeof rows[0] == SERVICE_CONFIGS, "each config has a row");
 static_assert(SERVICE_CONFIGS * (SERVICE_CONFIG_SIZE_MAX + 2) + 2 * SERVICE_CONFIG_LIST_SIZE_MAX < SERVICE_CONFIGS_SIZE,

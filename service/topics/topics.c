@@ -10,7 +10,7 @@ const char *service_topic_flaw(const char *topic)
 {
 	const size_t size = strlen(topic);
 	if (size > SERVICE_TOPIC_SIZE_MAX || strpbrk(topic, "@%") != NULL)
-		return "a topic's name has 1 to 249 of A-Z a-z 0-9 . _ - and does not begin with a dot";
+		return "a topic name must be 1 to 249 characters from A-Z a-z 0-9 . _ - and must not start with a dot";
 	return strcmp(topic, SERVICE_DEFAULT_LOG_NAME) == 0 ? NULL : service_log_name_flaw(topic, size);
 }
 
@@ -122,12 +122,13 @@ const char *service_topic_obstacle(struct service *service, const char *topic)
 {
 	struct service_log log, letters;
 	if (strcmp(topic, SERVICE_DEFAULT_LOG_NAME) == 0)
-		return "the log \"log\" cannot be removed";
+		return "the default log 'log' cannot be removed";
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
 			if (reader.delivery.attempts != 0 &&
 			    service_log(service, reader.delivery.dead_letter, &letters) == 0 &&
 			    service_topic_covers(topic, letters.name))
-				return "the topic is a reader's dead-letter log: change that reader's delivery first";
+				return "a reader sends its dead letters to this topic; change that reader's delivery "
+				       "settings first";
 	return NULL;
 }

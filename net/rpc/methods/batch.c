@@ -14,26 +14,26 @@ const char *batch_check(const Log__V1__ProduceRequest *request)
 {
 	bool false_null = request->record != NULL && is_false_null(request->record);
 	if (request->record == NULL && request->n_values == 0 && request->n_records == 0)
-		return "the request is malformed: it has no record";
+		return "invalid request: no record to append";
 	if (request->record != NULL && request->n_values > 0)
-		return "the request is malformed: it has a record, and values besides";
+		return "invalid request: 'record' and 'values' cannot be used together";
 	if (request->n_records > 0 && (request->record != NULL || request->n_values > 0))
-		return "the request is malformed: it has records, and a record or values besides";
+		return "invalid request: 'records' cannot be used together with 'record' or 'values'";
 	if (request->n_values + request->n_records > BATCH_VALUES_MAX)
-		return "a request has at most 65536 values";
+		return "too many records in one request (at most 65536)";
 	if (request->n_encoded_attributes > 0 && request->n_encoded_attributes != request->n_values)
-		return "the request is malformed: encoded_attributes needs one item for each of the values";
+		return "invalid request: 'encoded_attributes' must have one item for each item of 'values'";
 	for (size_t i = 0; i < request->n_records; i++)
 		false_null = false_null || is_false_null(request->records[i]);
 	if (false_null)
-		return "the request is malformed: null_value excludes a value and newline";
+		return "invalid request: 'null_value' cannot be used together with 'value' or 'newline'";
 	if (request->n_locks > SERVICE_APPEND_LOCKS || (request->n_locks > 0 && request->locks[0] == 0) ||
 	    (request->n_locks > 1 && request->locks[1] == 0))
-		return "the request is malformed: locks has at most two tokens, and none is 0";
+		return "invalid request: 'locks' takes at most two tokens, which must not be 0";
 	if (request->session == 0 && (request->session_key != 0 || request->sequence != 0))
-		return "the request is malformed: it has a key or a sequence, and no session";
+		return "invalid request: 'session_key' and 'sequence' require 'session'";
 	if (request->session != 0 && (request->session_key == 0 || request->sequence == 0))
-		return "the request is malformed: a session needs its key, and a sequence from 1";
+		return "invalid request: 'session' requires 'session_key' and a 'sequence' of at least 1";
 	return NULL;
 }
 

@@ -38,7 +38,7 @@ static const char *sentence(const struct call *call, int error)
 		return reason;
 	switch (error) {
 	case -EINVAL:
-		return asked->kind == SERVICE_TRIM ? "that is past the end of the log" : "the command is malformed";
+		return asked->kind == SERVICE_TRIM ? "the offset is past the end of the log" : "invalid command";
 	case -ENOSPC:
 		return service_full_sentence(call->rpc->service, asked);
 	default:
@@ -193,9 +193,9 @@ static bool check_setting(struct call *call, const Clog__V1__CommandRequest *req
 	struct clog_error err = {0};
 	int rc;
 	if (strlen(request->key) >= SERVICE_KEY_SIZE)
-		rc = clog_error_set(&err, -EINVAL, "a key has at most 95 bytes");
+		rc = clog_error_set(&err, -EINVAL, "the setting's name is too long (at most 95 bytes)");
 	else if (request->setting.len > SERVICE_VALUE_SIZE_MAX)
-		rc = clog_error_set(&err, -EMSGSIZE, "a setting has at most 32768 bytes");
+		rc = clog_error_set(&err, -EMSGSIZE, "the setting's value is too large (at most 32768 bytes)");
 	else
 		rc = auth_setting_check(&setting, &err);
 	if (rc != 0)
@@ -240,14 +240,14 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Clog__V1__CommandRequest *request = arena_unpack(&call->rpc->arena,
 	                                                       &clog__v1__command_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no CommandRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid CommandRequest");
 		return true;
 	}
 	const struct service_command_row *row = request->kind < SERVICE_COMMAND_KINDS
 	                                                ? service_command_row(request->kind)
 	                                                : NULL;
 	if (row == NULL || row->method != NULL || row->right == SERVICE_RIGHT_NOBODY) {
-		call_refuse(call, -EINVAL, "there is no such command");
+		call_refuse(call, -EINVAL, "unknown command");
 		return true;
 	}
 	command->only_asks = row->read_only;
@@ -256,7 +256,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (!allow_action(call, gate_action(request->kind)))
 		return true;
 	if (request->role > SERVICE_SPARE) {
-		call_refuse(call, -EINVAL, "there is no such role");
+		call_refuse(call, -EINVAL, "unknown role: expected voter, standby or spare");
 		return true;
 	}
 	command->command.kind = (enum service_command_kind)request->kind;
@@ -273,11 +273,11 @@ static bool open_session(struct call *call, const void *data, size_t size)
 	const Clog__V1__OpenSessionRequest *request = arena_unpack(
 		&call->rpc->arena, &clog__v1__open_session_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no OpenSessionRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid OpenSessionRequest");
 		return true;
 	}
 	if (request->key == 0) {
-		call_refuse(call, -EINVAL, "the key of a session is any number but 0");
+		call_refuse(call, -EINVAL, "the session key must not be 0");
 		return true;
 	}
 	command->command.session_key = request->key;
@@ -291,7 +291,7 @@ static bool raise_level(struct call *call, const void *data, size_t size)
 	const Clog__V1__RaiseLevelRequest *request = arena_unpack(
 		&call->rpc->arena, &clog__v1__raise_level_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no RaiseLevelRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid RaiseLevelRequest");
 		return true;
 	}
 	command->command.level = request->level;
@@ -305,9 +305,9 @@ static bool set_compression(struct call *call, const void *data, size_t size)
 	const Clog__V1__CompressionRequest *request = arena_unpack(
 		&call->rpc->arena, &clog__v1__compression_request__descriptor, data, size);
 	if (request == NULL)
-		call_refuse(call, -EINVAL, "this is no CompressionRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid CompressionRequest");
 	else if (!service_compression_parse(request->codec, &command->command.on))
-		call_refuse(call, -EINVAL, "the codec is " SERVICE_COMPRESSION_WORDS);
+		call_refuse(call, -EINVAL, "unknown codec: expected " SERVICE_COMPRESSION_WORDS);
 	else
 		ask(call);
 	return true;
@@ -319,7 +319,7 @@ static bool about_log(struct call *call, const void *data, size_t size)
 	const Clog__V1__LogRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__log_request__descriptor, data,
 	                                                   size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no LogRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid LogRequest");
 		return true;
 	}
 	if (service_command_has_log(service_command_row(command->command.kind))) {
@@ -407,13 +407,13 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	const Clog__V1__ReaderRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__reader_request__descriptor,
 	                                                      data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no ReaderRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid ReaderRequest");
 		return true;
 	}
 	const enum service_subject subject = request->reader[0] != '\0' || request->reader_id != 0 ? SERVICE_OF_READER
 	                                                                                           : SERVICE_OF_LOG;
 	if (call->method == &command_flag && !service_flag_find(subject, request->flag, &command->command.kind)) {
-		call_refuse(call, -EINVAL, "there is no such flag");
+		call_refuse(call, -EINVAL, "unknown flag");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))

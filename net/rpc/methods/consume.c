@@ -174,7 +174,7 @@ static bool take_since(struct call *call, const Log__V1__ConsumeRequest *request
 	struct clog_error err = {0};
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	if (request->offset != 0)
-		call_refuse(call, -EINVAL, "offset and since both say where to begin");
+		call_refuse(call, -EINVAL, "'offset' and 'since' cannot be used together");
 	else if (service_parse_when(request->since, strlen(request->since), now_ns, &consume->cursor.since_ns, &err) !=
 	         0)
 		call_refuse(call, -EINVAL, err.text);
@@ -188,7 +188,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Log__V1__ConsumeRequest *request = arena_unpack(&call->rpc->arena, &log__v1__consume_request__descriptor,
 	                                                      data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no ConsumeRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid ConsumeRequest");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))

@@ -40,7 +40,7 @@ static bool is_known(struct call *call, const void *data, size_t size)
 	const Grpc__Health__V1__HealthCheckRequest *request = arena_unpack(
 		&call->rpc->arena, &grpc__health__v1__health_check_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no HealthCheckRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid HealthCheckRequest");
 		return false;
 	}
 	if (request->service[0] == '\0' || strcmp(request->service, "log.v1.Log") == 0)
@@ -49,7 +49,7 @@ static bool is_known(struct call *call, const void *data, size_t size)
 	if (call->method == &health_watch)
 		reply(call, GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN);
 	else
-		call_finish(call, STATUS_NOT_FOUND, "there is no such service here");
+		call_finish(call, STATUS_NOT_FOUND, "unknown service");
 	return false;
 }
 
@@ -77,7 +77,7 @@ static void drain(struct call *call)
 {
 	if (call->waiting_place != NULL)
 		reply(call, look(call));
-	call_finish(call, STATUS_UNAVAILABLE, "the member is stopping");
+	call_finish(call, STATUS_UNAVAILABLE, "this member is shutting down");
 }
 
 void health_tick(struct rpc *rpc)

@@ -94,7 +94,8 @@ static void reply(struct hold *hold)
 	                       ? list_handled(hold, is_new ? response.offset : hold->handled_from, &response)
 	                       : 0;
 	if (rc == -EOVERFLOW)
-		call_refuse(call, -EINVAL, "the reader has more open jobs than this client can follow: upgrade it");
+		call_refuse(call, -EINVAL,
+		            "the reader has more unfinished jobs than this client can track; upgrade the client");
 	else if (rc != 0)
 		call_fail(call, rc);
 	call_reply(call, &response.base);
@@ -212,12 +213,12 @@ static bool message(struct call *call, const void *data, size_t size)
 	                                                    data, size);
 	struct service_reader reader;
 	if (request == NULL || request->token == 0 || request->reader_id == 0)
-		call_refuse(call, -EINVAL, "this is no HoldRequest with a reader_id and a token");
+		call_refuse(call, -EINVAL, "malformed request: expected a HoldRequest with 'reader_id' and 'token'");
 	else if (!lookup_log(call, request->log, 0) || !lookup_reader(call, "", request->reader_id, &reader))
 		return false;
 	else if (would_run_early(call, request, &reader))
 		call_refuse(call, -EINVAL,
-		            "the reader has a delay, which this client would ignore: upgrade it, or add --jobs 1");
+		            "this client would ignore the reader's delay; upgrade the client, or add --jobs 1");
 	else
 		renew(call, request);
 	return true;

@@ -70,17 +70,18 @@ static bool take_condition(struct call *call, const Log__V1__KeyCondition *condi
 	if (condition == NULL)
 		return true;
 	if (condition->base.n_unknown_fields > 0)
-		call_refuse(call, -EINVAL, "the condition has a test that this member does not know: upgrade it");
+		call_refuse(call, -EINVAL, "this member does not support the condition's test; upgrade it");
 	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_EXISTS)
 		*version = condition->exists ? SERVICE_VERSION_SOME : SERVICE_VERSION_NONE;
 	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_TAG && condition->tag / SERVICE_TAG_BASE != 1)
-		call_refuse(call, -EINVAL, "this is no tag: take it from GetKey or ListKeys, of 0.5.0 or later");
+		call_refuse(call, -EINVAL, "invalid tag: use one that GetKey or ListKeys returned");
 	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_TAG)
 		*version = condition->tag;
 	else if (condition->test_case != LOG__V1__KEY_CONDITION__TEST_VERSION)
-		call_refuse(call, -EINVAL, "the condition is empty: set version, tag or exists, or leave it out");
+		call_refuse(call, -EINVAL,
+		            "the condition is empty; set 'version', 'tag' or 'exists', or omit the condition");
 	else if (condition->version >= SERVICE_VERSION_SOME)
-		call_refuse(call, -EINVAL, "no version is that high");
+		call_refuse(call, -EINVAL, "the condition's version is out of range");
 	else
 		*version = condition->version;
 	return !call->done;
@@ -112,7 +113,7 @@ static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__Key
 	if (own->waits)
 		call_keep(call);
 	else if (rc == -EINVAL && change->action == SERVICE_KEY_RENAME)
-		call_refuse(call, rc, "key and new_key are the same");
+		call_refuse(call, rc, "'key' and 'new_key' are the same");
 	else
 		answer(call, rc < 0 ? rc : change->status);
 }
@@ -123,7 +124,8 @@ static bool take_headers(struct call *call, const Log__V1__PutKeyRequest *reques
 	struct key_call *own = call->state;
 	Log__V1__Attributes message;
 	if (request->append) {
-		call_refuse(call, -EINVAL, "append keeps the key's headers, and takes no others");
+		call_refuse(call, -EINVAL,
+		            "headers cannot be set together with 'append', which keeps the key's existing headers");
 		return false;
 	}
 	log__v1__attributes__init(&message);
@@ -142,7 +144,7 @@ static bool put(struct call *call, const void *data, size_t size)
 	const Log__V1__PutKeyRequest *request = arena_unpack(&call->rpc->arena, &log__v1__put_key_request__descriptor,
 	                                                     data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no PutKeyRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid PutKeyRequest");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))
@@ -160,7 +162,7 @@ static bool delete_key(struct call *call, const void *data, size_t size)
 	const Log__V1__DeleteKeyRequest *request = arena_unpack(&call->rpc->arena,
 	                                                        &log__v1__delete_key_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no DeleteKeyRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid DeleteKeyRequest");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))
@@ -176,7 +178,7 @@ static bool rename_key(struct call *call, const void *data, size_t size)
 	const Log__V1__RenameKeyRequest *request = arena_unpack(&call->rpc->arena,
 	                                                        &log__v1__rename_key_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no RenameKeyRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid RenameKeyRequest");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))

@@ -41,7 +41,7 @@ static bool get(struct call *call, const void *data, size_t size)
 	const Log__V1__GetKeyRequest *request = arena_unpack(&call->rpc->arena, &log__v1__get_key_request__descriptor,
 	                                                     data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no GetKeyRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid GetKeyRequest");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))
@@ -100,7 +100,8 @@ static bool list(struct call *call, const void *data, size_t size)
 	                                                       &log__v1__list_keys_request__descriptor, data, size);
 	if (request == NULL || request->size > SERVICE_READ_SIZE_MAX) {
 		call_refuse(call, -EINVAL,
-		            request == NULL ? "this is no ListKeysRequest" : "a page has at most 1048576 bytes");
+		            request == NULL ? "malformed request: not a valid ListKeysRequest"
+		                            : "page size too large (at most 1048576 bytes)");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))

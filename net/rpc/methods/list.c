@@ -228,22 +228,26 @@ const char *list_backup_loss(struct service *service, const struct service_comma
 	if (service_log(service, id, &log) != 0)
 		return NULL;
 	if (!with_pauses && (log.compact || log.kept_count > 0))
-		return "the log is compacted, and this client would lose its kept records: upgrade it";
+		return "this client is too old to back up a compacted log; upgrade the client";
 	if (service_flags_level(SERVICE_OF_LOG, service_log_flags(&log)) > level)
-		return "the log has a newer setting, which this client would lose: upgrade it";
+		return "this client is too old to back up one of the log's settings; upgrade the client";
 	if (level < SERVICE_AGENDA_LEVEL && log.has_due)
-		return "the log has due times, and this client's backup would run its jobs early: upgrade it";
+		return "this client is too old to back up due times, so restored jobs would run early; upgrade the "
+		       "client";
 	if (level < SERVICE_AGENDA_LEVEL && command->many_marks)
-		return "so many jobs are waiting that this client would lose acknowledgements: upgrade it";
+		return "this client is too old to back up so many waiting jobs, and would lose acknowledgements; "
+		       "upgrade the client";
 	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);) {
 		const unsigned needed = MAX(service_flags_level(SERVICE_OF_READER, service_reader_flags(&reader)),
 		                            service_delivery_level(&reader.delivery));
 		if (needed > level)
-			return "a reader has a newer setting, which this client would lose: upgrade it";
+			return "this client is too old to back up one of a reader's settings; upgrade the client";
 		if (level < SERVICE_AGENDA_LEVEL && reader.put_off > 0)
-			return "jobs were put off, and this client's backup would run them early: upgrade it";
+			return "this client is too old to back up postponed jobs, so they would run early after a "
+			       "restore; upgrade the client";
 		if (!with_pauses && needed > SERVICE_QUEUE_LEVEL)
-			return "a reader has retry=, delay= or paused, which this client would lose: upgrade it";
+			return "this client is too old to back up a reader's retry=, delay= or paused state; upgrade "
+			       "the client";
 	}
 	return NULL;
 }
@@ -254,9 +258,10 @@ static const char *backup_advice(struct service *service, const struct service_l
 	for (struct service_reader reader = {0};
 	     level < SERVICE_AGENDA_LEVEL && service_reader_next(service, log->id, reader.name, &reader);)
 		if (reader.has_agenda && reader.failing > 0)
-			return "this client does not back up the attempts and pauses of failed jobs: upgrade it";
+			return "this client is too old to back up the attempt counts and retry times of failed jobs; "
+			       "upgrade the client";
 	if (level < SERVICE_CONFIGS_LEVEL && log->configs != NULL)
-		return "this client does not back up topics' Kafka settings: upgrade it";
+		return "this client is too old to back up Kafka topic settings; upgrade the client";
 	return NULL;
 }
 
@@ -322,7 +327,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Clog__V1__ListLogsRequest *request = arena_unpack(&call->rpc->arena,
 	                                                        &clog__v1__list_logs_request__descriptor, data, size);
 	if (request == NULL)
-		call_refuse(call, -EINVAL, "this is no ListLogsRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid ListLogsRequest");
 	else if (lookup_current(call, ANY_NAME))
 		give(call, request);
 	return call->done;

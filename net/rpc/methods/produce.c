@@ -105,10 +105,11 @@ static void take_answer(struct call *call, const struct sent *sent)
 	if (status == 0)
 		acknowledge(call, sent);
 	else if (status == -EEXIST && ((const struct produce *)call->state)->batch.by_key)
-		fail(call, status, "a record with one of these keys may have come since the expected offset");
+		fail(call, status, "a record with one of these keys may have been appended since the expected offset");
 	else
 		fail(call, status,
-		     status == -EINVAL ? "the session has another key, or other records have some of these numbers"
+		     status == -EINVAL ? "wrong session key, or some of these sequence numbers were already used for "
+		                         "other records"
 		                       : NULL);
 }
 

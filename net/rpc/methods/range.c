@@ -112,9 +112,9 @@ void range_reply(struct call *call, const struct service_read *read, bool attrib
 	for (uint32_t position = 0; measure(&entry, read, position, attributes);)
 		at = put_entry(at, &entry, read, &position);
 	if (at == begin && read->data_size > 0) {
-		call_refuse(
-			call, -EPROTONOSUPPORT,
-			"the record has a key, headers or other attributes, which this client would lose: upgrade it");
+		call_refuse(call, -EPROTONOSUPPORT,
+		            "this client is too old to read the record's key, headers or other attributes; upgrade the "
+		            "client");
 		return;
 	}
 	call_reply_end(call, (size_t)(at - begin));

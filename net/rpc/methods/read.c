@@ -175,12 +175,12 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Clog__V1__ReadRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__read_request__descriptor,
 	                                                    data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no ReadRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid ReadRequest");
 	} else if (!serves(call, request->kind)) {
-		call_refuse(call, -EINVAL, "there is no such kind of read");
+		call_refuse(call, -EINVAL, "unknown kind of read");
 	} else if (request->kind != SERVICE_STAT && request->kind != SERVICE_RECORD &&
 	           request->size > SERVICE_READ_SIZE_MAX) {
-		call_refuse(call, -EINVAL, "more is asked for than a read gives: 1048576 bytes");
+		call_refuse(call, -EINVAL, "read size too large (at most 1048576 bytes)");
 	} else if (!lookup_log(call, request->log, request->log_id)) {
 		return false;
 	} else {

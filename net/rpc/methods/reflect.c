@@ -55,7 +55,7 @@ static void give_file(struct call *call, Grpc__Reflection__V1__ServerReflectionR
                       const struct descriptor *found)
 {
 	if (found == NULL) {
-		give_error(call, response, STATUS_NOT_FOUND, "that is not known here");
+		give_error(call, response, STATUS_NOT_FOUND, "unknown file or symbol");
 		return;
 	}
 	Grpc__Reflection__V1__FileDescriptorResponse files = GRPC__REFLECTION__V1__FILE_DESCRIPTOR_RESPONSE__INIT;
@@ -97,7 +97,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	Grpc__Reflection__V1__ServerReflectionResponse response =
 		GRPC__REFLECTION__V1__SERVER_REFLECTION_RESPONSE__INIT;
 	if (size > QUESTION_SIZE_MAX) {
-		call_refuse(call, -EINVAL, "a request has at most 4096 bytes");
+		call_refuse(call, -EINVAL, "reflection request too large (at most 4096 bytes)");
 		return true;
 	}
 	if (!call_room(call)) {
@@ -107,7 +107,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	Grpc__Reflection__V1__ServerReflectionRequest *request = arena_unpack(
 		&call->rpc->arena, &grpc__reflection__v1__server_reflection_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no ServerReflectionRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid ServerReflectionRequest");
 		return true;
 	}
 	response.valid_host = request->host;
@@ -124,10 +124,10 @@ static bool message(struct call *call, const void *data, size_t size)
 		break;
 	case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_CONTAINING_EXTENSION:
 	case GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_ALL_EXTENSION_NUMBERS_OF_TYPE:
-		give_error(call, &response, STATUS_NOT_FOUND, "there are no extensions here");
+		give_error(call, &response, STATUS_NOT_FOUND, "this server has no protobuf extensions");
 		break;
 	default:
-		give_error(call, &response, STATUS_INVALID_ARGUMENT, "nothing is asked");
+		give_error(call, &response, STATUS_INVALID_ARGUMENT, "empty reflection request");
 	}
 	return true;
 }

@@ -19,7 +19,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	const struct connection *connection = call->connection;
 	struct service_state state;
 	if (arena_unpack(&call->rpc->arena, &log__v1__get_servers_request__descriptor, data, size) == NULL) {
-		call_refuse(call, -EINVAL, "this is no GetServersRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid GetServersRequest");
 		return true;
 	}
 	service_state(call->rpc->service, &state);

@@ -36,12 +36,14 @@ static bool message(struct call *call, const void *data, size_t size)
 	struct service_state state;
 	service_state(call->rpc->service, &state);
 	if (arena_unpack(&call->rpc->arena, &clog__v1__get_settings_request__descriptor, data, size) == NULL) {
-		call_refuse(call, -EINVAL, "this is no GetSettingsRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid GetSettingsRequest");
 	} else if (!state.settings_known && state.settled && state.leader == state.self && state.voters == 1) {
-		call_refuse(call, -EUCLEAN, "damage on the only member's disk hides the settings");
+		call_refuse(call, -EUCLEAN,
+		            "cannot read the cluster's settings, because data on the only member's disk is corrupt");
 	} else if (!state.settings_known) {
 		call->error = -EAGAIN;
-		call_finish(call, STATUS_UNAVAILABLE, "this member does not know the settings");
+		call_finish(call, STATUS_UNAVAILABLE,
+		            "this member has not loaded the cluster's settings yet; try again");
 	} else {
 		give(call, state.settings_entry);
 	}

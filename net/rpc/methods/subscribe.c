@@ -87,7 +87,8 @@ static void on_hold(struct service_hold *hold, void *arg)
 	else if (hold->status != 0)
 		call_fail(call, hold->status);
 	else if (hold->grant != own->grant)
-		call_finish(call, STATUS_ABORTED, "the reader was moved, or another process has held it: call again");
+		call_finish(call, STATUS_ABORTED,
+		            "the reader was moved, or another consumer took it over; retry the call");
 	else
 		advance(call);
 }
@@ -122,9 +123,9 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Log__V1__ConsumeReaderRequest *request = arena_unpack(
 		&call->rpc->arena, &log__v1__consume_reader_request__descriptor, data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no ConsumeReaderRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid ConsumeReaderRequest");
 	} else if (request->next_offset > own->consume.cursor.offset) {
-		call_refuse(call, -EINVAL, "next_offset acknowledges a record that this call has not delivered");
+		call_refuse(call, -EINVAL, "'next_offset' acknowledges a record that this call has not delivered");
 	} else if (!own->holding) {
 		return subscribe(call, request);
 	} else if (request->next_offset > own->acknowledged) {
@@ -147,10 +148,12 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 		if (own->grant != 0 ? own->hold.held || own->hold.delayed : state.leader != 0)
 			own->healthy_ms = now_ms;
 		if (connection_silent(call->connection, now_ms))
-			call_finish(call, STATUS_ABORTED, "the client did not answer a ping, and has lost the reader");
+			call_finish(call, STATUS_ABORTED,
+			            "the client did not answer a ping, so the reader was released");
 		else if (now_ms >= own->healthy_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH,
-			            "the reader's timeout has passed, or this member cannot hold it now: call again");
+			            "the reader's timeout expired, or this member cannot serve the reader right now; "
+			            "retry the call");
 	}
 }
 

@@ -21,7 +21,7 @@ static bool copy_name(char to[SERVICE_LOG_NAME_SIZE], const char *from)
 static const char *take_request(struct service_topic_request *request, const Clog__V1__TopicRequest *from)
 {
 	if (from == NULL || (unsigned)from->kind >= SERVICE_TOPIC_KINDS || (unsigned)from->place > SERVICE_AT_TIME)
-		return "this is no TopicRequest";
+		return "malformed request: not a valid TopicRequest";
 	*request = (struct service_topic_request){.kind = (enum service_topic_kind)from->kind,
 	                                          .from = from->from,
 	                                          .limit = from->limit,
@@ -34,10 +34,10 @@ static const char *take_request(struct service_topic_request *request, const Clo
 	                                          .place = (enum service_place)from->place,
 	                                          .time_ns = from->time_ns};
 	if (!copy_name(request->topic, from->topic) || !copy_name(request->group, from->group))
-		return "a name has at most 255 bytes";
+		return "topic or group name too long (at most 255 bytes)";
 	if (request->kind == SERVICE_TOPIC_FLAG &&
 	    !service_flag_find(from->group[0] != '\0' ? SERVICE_OF_READER : SERVICE_OF_LOG, from->flag, &request->flag))
-		return "there is no such flag";
+		return "unknown flag";
 	return NULL;
 }
 
@@ -51,7 +51,8 @@ static void give(struct call *call, struct topic_answer *answer)
 	} else if (code != 0) {
 		call_refuse(call, code == -EKEYREJECTED ? -EACCES : code, answer->error.text);
 	} else if (answer->size > JSON_SIZE_MAX) {
-		call_refuse(call, -EMSGSIZE, "the answer has over 2 MiB: ask for less, or use HTTP");
+		call_refuse(call, -EMSGSIZE,
+		            "the response is too large (over 2 MiB); request fewer items, or use HTTP");
 	} else if (!call->done) {
 		response.json = answer->json;
 		call_reply(call, &response.base);

@@ -247,7 +247,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Clog__V1__WatchRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__watch_request__descriptor,
 	                                                     data, size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no WatchRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid WatchRequest");
 		return true;
 	}
 	if (!changes_start(&watch->changes, call, request))

@@ -60,7 +60,8 @@ static void settle(struct call *call, const Log__V1__WorkRequest *request)
 	struct job *job = work_jobs_find(call, take.token);
 	const bool own = job != NULL && job->call == call;
 	if (take.token == 0 || (take.attempt == 0 && action.kind != ACTION(UNSEEN)))
-		call_refuse(call, -EINVAL, "a receipt needs a token and an attempt: send it as it came");
+		call_refuse(call, -EINVAL,
+		            "invalid receipt: missing 'token' or 'attempt'; send the receipt back unchanged");
 	else if (receipt->origin != 0 && receipt->origin != work->origin)
 		work_jobs_refuse(call, &take);
 	else if (take.attempt == 0 && own)
@@ -136,12 +137,13 @@ static bool message(struct call *call, const void *data, size_t size)
 	const Log__V1__WorkRequest *request = arena_unpack(&call->rpc->arena, &log__v1__work_request__descriptor, data,
 	                                                   size);
 	if (request == NULL) {
-		call_refuse(call, -EINVAL, "this is no WorkRequest");
+		call_refuse(call, -EINVAL, "malformed request: not a valid WorkRequest");
 	} else if (request->take > (request->token != 0 ? 1 : WORK_TAKES_MAX)) {
-		call_refuse(call, -EINVAL, "take is at most 4096, and at most 1 with a token");
+		call_refuse(call, -EINVAL, "'take' must be at most 4096, or at most 1 if 'token' is set");
 	} else if (has_stray_field(request)) {
 		call_refuse(call, -EINVAL,
-		            "reason, pause_ns and final go with failed; unseen takes pause_ns, and with it a reason");
+		            "'reason', 'pause_ns' and 'final' require 'failed'; 'unseen' allows only 'pause_ns', "
+		            "optionally with 'reason'");
 	} else if (work->reader != 0 || start(call, request)) {
 		if (request->pid != 0)
 			work->worker.pid = request->pid;
@@ -178,9 +180,9 @@ void work_tick(struct rpc *rpc, uint64_t now_ms)
 		const bool silent = connection_silent(call->connection, now_ms);
 		work->hung = silent && channel_delivery(call->connection->channel) == CHANNEL_PROMPT;
 		if (silent)
-			call_refuse(call, -EHOSTUNREACH, "the client did not answer a ping: call again");
+			call_refuse(call, -EHOSTUNREACH, "the client did not answer a ping; retry the call");
 		else if (now_ms >= work->led_ms + RPC_UNHELD_MS)
-			call_refuse(call, -EHOSTUNREACH, "this member has no leader: call again");
+			call_refuse(call, -EHOSTUNREACH, "this member cannot reach a leader; retry the call");
 		else
 			work_jobs_conclude(call);
 	}
