@@ -43,11 +43,15 @@ COMMON = {
 }
 
 
+def programs(cases):
+    return ", ".join(sorted({case.program for case in cases}))
+
+
 def common():
     """A row for each common use, with the programs that do it."""
     for result, example in COMMON.items():
-        programs = sorted({case.program for case in OF_LOGS if case.works and case.result == result})
-        yield f"| {example} | {result} | {', '.join(programs)} |\n"
+        cases = [case for case in OF_LOGS if case.works and case.result == result]
+        yield f"| {example} | {result} | {programs(cases)} |\n"
 
 
 def rows(cases):
@@ -61,16 +65,15 @@ def rows(cases):
 
 def tables():
     """What works, and what does not."""
+    special = [case for case in OF_LOGS if case.works and case.result not in COMMON and case.phase != WATCH]
     return ("## What works\n\n| use | result | programs |\n| --- | --- | --- |\n" + "".join(common()) +
-            "\n| program | use | result |\n| --- | --- | --- |\n" +
-            "".join(rows(case for case in OF_LOGS if case.works and case.result not in COMMON and case.phase != WATCH)) +
-            "\n## Watchers\n\nThese follow a log by [inotify](mount.md#inotify) with their default settings, also from one "
-            "part into the next.\n\n| program | use | result, and what it needs |\n| --- | --- | --- |\n" +
+            "| `cp text keys/` | a record in a [drop folder](keys.md#drop-folders) | " +
+            programs(case for case in CASES if case.phase == KEYS) + " |\n"
+            f"\nOther uses are tested with {programs(special)}.\n"
+            "\n## Watchers\n\nThese programs follow a log by [inotify](mount.md#inotify).\n\n"
+            "| program | use | result |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if case.phase == WATCH)) +
-            "\n## Drop folders\n\nHere `keys` is the [folder](keys.md#drop-folders) of a log that is not compacted. "
-            "[Keys](#keys) has the programs for a compacted one.\n\n| program | use | result |\n| --- | --- | --- |\n" +
-            "".join(rows(case for case in CASES if case.phase == KEYS)) +
-            "\n## What does not\n\n| program | use | why |\n| --- | --- | --- |\n" +
+            "\n## What does not work\n\n| program | use | why |\n| --- | --- | --- |\n" +
             "".join(rows(case for case in CASES if not case.works)))
 
 
