@@ -19,7 +19,7 @@ from pages import MACHINES, ROOT, blocks  # noqa: E402
 from unit_user import open_device  # noqa: E402
 from wait import STRETCH_MAX, until  # noqa: E402
 
-START_PAGE = "docs/guide/start.md"
+START_PAGE = "docs/guide/three-machines.md"
 INSIDE = "CLOG_TEST_INSIDE"
 SERVICE = ROOT + "/deploy/systemd"
 # scp FILE... MACHINE:FOLDER

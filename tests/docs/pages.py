@@ -1,12 +1,12 @@
 """The pages of the manual, and the commands that they show.
 
 An indented block holds commands, and a test runs them. Everything else (syntax, output, the text of a file) is fenced.
-A block whose first line begins with `$ ` is a transcript: what follows a command is its output. Transcripts run at one
-member. Every other block has a comment before it that says where it runs:
+A block whose first line begins with `$ ` is a transcript: what follows a command is its stdout and stderr, as a
+person sees them. Transcripts run at one member: the README and the guide share theirs, and each other page gets a new
+one. Every other block has a comment before it that says where it runs:
 
     <!-- run: member -->                    at the page's member, in order with the transcripts (test_commands.py)
     <!-- run: n1 -->                        on that machine of the guide's cluster, by MachinesTest.follow (machines.py)
-    <!-- run: tarball -->                   beside the tarball (tests/package/tarball.py)
     <!-- run: tests/system/proxies.py -->   by that test, which takes it from the page
     <!-- not run: the reason -->
 """
@@ -26,6 +26,15 @@ def text(path):
     """A file of the checkout."""
     with open(os.path.join(ROOT, path), encoding="utf-8") as file:
         return file.read()
+
+
+def guide():
+    """The guide's pages, in the order of their links to the next one."""
+    page = "docs/guide/install.md"
+    yield page
+    while link := re.search(r"^Next: \[.*\]\((.*)\)", text(page), re.M):
+        page = "docs/guide/" + link.group(1)
+        yield page
 
 
 def headings(page):

@@ -5,7 +5,6 @@ import os
 import re
 import signal
 import subprocess
-import unittest
 import urllib.request
 
 import machines
@@ -31,11 +30,9 @@ class Guide(member.MemberTest):
     def setUp(self):
         super().setUp()
         start, = [block for place, block in blocks(START) if place == HERE]
-        with open(self.member.said_path, "wb") as said:
-            clogd = self.spawn(["bash", "-c", "exec " + start.removesuffix("&")], stderr=said)
-        self.addCleanup(clogd.wait, 60)
-        self.addCleanup(clogd.terminate)
-        until(lambda: os.path.exists(self.member.path("leader", "state")), 60, "it is mounted, and leads")
+        pid = int(self.shell(start))
+        self.addCleanup(until, lambda: not member.mounts_below(self.member.folder), 60, "it has unmounted")
+        self.addCleanup(os.kill, pid, signal.SIGTERM)
 
     def follow(self, page, mark):
         """Runs the page's commands that have these words in them."""
@@ -53,47 +50,40 @@ class Guide(member.MemberTest):
 
     def test_python_appends_a_record_for_each_write_and_each_message(self):
         self.assertEqual(self.python(WRITING, "import logging"), "offset 0\n")
-        self.assert_log([b"order 19 paid\n", b"one record,\neven with several lines\n"])
+        self.assert_log([b"order 1001 paid\n", b"one record,\neven with several lines\n"])
 
     def test_node_and_its_loggers_append_a_record_each(self):
         self.run_program(["node", "-e", program(WRITING, "winston")],
                          env=os.environ | {"NODE_PATH": ROOT + "/tests/node/node_modules"})
         self.assertEqual(self.next(), 3)
-        self.assertEqual(self.record(0), b"order 20 paid\n")
+        self.assertEqual(self.record(0), b"order 1002 paid\n")
         self.assertEqual(json.loads(self.record(1))["msg"], "from pino")
         self.assertEqual(json.loads(self.record(2))["message"], "from winston")
 
     def test_generated_stubs_append(self):
         os.symlink(ROOT + "/proto", self.member.folder + "/proto")
         self.follow(WRITING, "protoc ")
-        self.assertEqual(self.python(WRITING, "import grpc"), "0 b'order 11 refunded\\n'\n")
-        self.assert_log([b"order 11 refunded\n"])
+        self.assertEqual(self.python(WRITING, "import grpc"), "0 b'order 1003 paid\\n'\n")
+        self.assert_log([b"order 1003 paid\n"])
 
     def consume(self, count):
         """What Kafka's consumer prints for so many records, before Ctrl-C stops it."""
         consumer = self.spawn(["env", "--default-signal=INT", "python3", "-c", program(KAFKA, "import Consumer")],
                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         printed = [consumer.stdout.readline().rstrip() for _ in range(count)]
-        until(lambda: self.shell("cat mnt/orders/readers/shipping/lag 2> /dev/null || true") == b"0\n", 60,
+        until(lambda: self.shell("cat mnt/orders/readers/warehouse/lag 2> /dev/null || true") == b"0\n", 60,
               "it has committed")
         consumer.send_signal(signal.SIGINT)
         self.assertEqual(consumer.communicate(timeout=60)[0], "")
         return printed
 
     def test_kafkas_consumer_gets_what_was_produced_and_resumes_after_its_commits(self):
-        self.follow(KAFKA, "orders")
-        self.assertEqual(self.python(KAFKA, "import Producer"), "offset 3\n")
-        self.assertEqual(self.consume(4),
-                         ["0 None b'tea'", "1 None b'coffee'", "2 None b'cake'", "3 b'customer-7' b'scone'"])
+        self.follow(START, "mnt/orders")
+        self.assertEqual(self.python(KAFKA, "import Producer"), "offset 2\n")
+        self.assertEqual(self.consume(3), [r"0 None b'1001 ann tea\n'", r"1 None b'1002 bob coffee\n'",
+                                           "2 b'ann' b'1016 ann coffee'"])
         self.shell("echo jam >> mnt/orders/append")
-        self.assertEqual(self.consume(1), [r"4 None b'jam\n'"])
-
-
-class Readme(unittest.TestCase):
-    def test_it_starts_the_tarball_by_the_commands_that_the_tarballs_test_runs(self):
-        shown, tested = ([block for place, block in blocks(page) if place == "tarball"]
-                         for page in ("README.md", START))
-        self.assertEqual(shown, tested[:1])
+        self.assertEqual(self.consume(1), [r"3 None b'jam\n'"])
 
 
 if __name__ == "__main__":

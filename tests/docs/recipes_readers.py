@@ -43,10 +43,10 @@ class Readers(member.MemberTest):
         self.assertEqual(self.output(), list(lines))
 
     def test_tail_and_follow_show_new_records(self):
-        self.shell("mkdir mnt/web")
+        self.shell("mkdir mnt/orders")
         for number, command in enumerate(script(READING, "Watching new records").splitlines()):
             process = self.start("bash", "-c", command)
-            until(lambda n=number: self.shell(f"echo {n} >> mnt/web/append") or str(n) in self.output(), 60, command)
+            until(lambda n=number: self.shell(f"echo {n} >> mnt/orders/append") or str(n) in self.output(), 60, command)
             self.kill(process)
 
     def test_rsyslog_ships_the_parts(self):
@@ -63,15 +63,21 @@ class Readers(member.MemberTest):
         self.expect("old", "new")
 
     def test_the_next_loop_gets_the_record_at_which_the_first_was_killed(self):
-        self.shell("mkdir -p mnt/web/readers/report; printf '%s\\n' a b c >> mnt/web/lines")
+        self.shell("mkdir -p mnt/orders/readers/report; printf '%s\\n' a b c >> mnt/orders/lines")
         loop = script(READING, "A loop that keeps running")
         first = self.start("bash", "-c", 'handle() { echo "first $1"; cat; [ "$1" != b ] || sleep infinity; }\n' + loop)
         self.expect("first a", "first b")
-        until(lambda: member.read(self.member.path("web/readers/report/offset")) == b"1\n")
+        until(lambda: member.read(self.member.path("orders/readers/report/offset")) == b"1\n")
         self.start("bash", "-c", 'handle() { echo "second $1"; }\n' + loop)
         self.kill(first)
-        self.shell("echo d >> mnt/web/append")
+        self.shell("echo d >> mnt/orders/append")
         self.expect("first a", "first b", "second b", "second c", "second d")
+
+    def test_the_next_loop_gets_the_record_whose_handler_failed(self):
+        self.shell("mkdir -p mnt/orders/readers/report; printf '%s\\n' a b c >> mnt/orders/lines")
+        loop = script(READING, "A loop that keeps running")
+        self.assertEqual(self.shell('handle() { echo "$1"; [ "$1" != b ]; }\n' + loop), b"a\nb\n")
+        self.assertEqual(self.shell('handle() { echo "$1"; false; }\n' + loop), b"b\n")
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""docs/guide/start.md leads a newcomer to a cluster."""
+"""docs/guide/three-machines.md leads a newcomer to a cluster."""
 
 import re
 import shlex
@@ -11,13 +11,13 @@ from pages import text
 PRODUCER = """import json
 from confluent_kafka import Producer
 producer = {}
-producer.produce("events", "scone", on_delivery=lambda error, record: print(error or "delivered"))
+producer.produce("orders", "scone", on_delivery=lambda error, record: print(error or "delivered"))
 producer.flush(30)
 """
 
 
 class Start(machines.MachinesTest):
-    page = "docs/guide/start.md"
+    page = "docs/guide/three-machines.md"
 
     def test_a_newcomer_gets_to_a_cluster_by_the_page_alone(self):
         # Its name is its real address, which its certificate lacks. The others' are 127.0.1.1.
@@ -63,7 +63,7 @@ class Start(machines.MachinesTest):
         admin.shell(f"mv alice '{far.folder}/home/my keys'")
         line = re.search(r"`(Producer.*)`", text(self.page)).group(1).replace("admin", "my keys")
         self.assertEqual(far.shell(f"/usr/bin/python3 -c {shlex.quote(PRODUCER.format(line))}"), "delivered\n")
-        self.assertEqual(far.shell("cd /; ~/'my keys'/kcat.sh -C -t events -e -q"), "tea\ncoffee\nscone\n")
+        self.assertEqual(far.shell("cd /; ~/'my keys'/kcat.sh -C -t orders -e -q"), "tea\ncoffee\nscone\n")
 
     def advertise_wrongly(self):
         n2 = self.machines["n2"]

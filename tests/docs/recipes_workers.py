@@ -1,4 +1,4 @@
-"""The guide's workers, each from the text of its page, and the settings that the manual recommends for a queue."""
+"""The manual's workers, each from the text of its page, and the settings that the manual recommends for a queue."""
 
 import concurrent.futures
 import contextlib
@@ -63,8 +63,8 @@ class Worker:
     def __init__(self, test, name):
         self.test, self.name, self.process = test, name, None
         self.folder = pathlib.Path(test.member.folder, name)
-        self.log = pathlib.Path(test.member.path("jobs" if name == "exec" else name))
-        self.reader = self.log / "readers/resize"
+        self.log = pathlib.Path(test.member.path("mail" if name == "exec" else name))
+        self.reader = self.log / "readers" / ("send" if name == "exec" else "resize")
         self.failed = pathlib.Path(test.member.path(name + "-failed"))
         for folder in self.folder, self.reader, self.failed:
             folder.mkdir(parents=True)
@@ -81,7 +81,7 @@ class Worker:
         """Gives the command that starts it."""
         if self.name == "exec":
             (_, line), = [block for block in pages.blocks(QUEUES, "Doing a job") if block[0]]
-            return ["sh", "-c", "exec " + line]
+            return ["sh", "-c", "exec " + line.replace("./send-mail", "./resize")]
         if self.name in ("bash", "unit"):
             self.save("worker", fenced("bash"))
             return ["./worker", self.reader, "./resize"]
@@ -220,15 +220,14 @@ class Workers(member.MemberTest):
 
 
 class Settings(unittest.TestCase):
-    def test_the_examples_outlast_an_hour_and_give_up_within_three(self):
+    def test_the_example_outlasts_an_hour_and_gives_up_within_three(self):
         units = {"s": 1, "m": 60, "h": 3600}
-        for page in "README.md", QUEUES:
-            line, = re.findall(r"\$ echo (.*attempts.*) > \S+/delivery", pages.text(page))
-            settings = dict(word.split("=") for word in line.split())
-            first, most = (int(time[:-1]) * units[time[-1]] for time in settings["retry"].split(".."))
-            pauses = sum(min(first << failures, most) for failures in range(int(settings["attempts"]) - 1))
-            self.assertTrue(3600 < pauses < 3 * 3600, f"{page}: the pauses add up to {pauses} s")
-            self.assertGreater(int(settings["in_flight"]), 1, "or a failing job holds up all others")
+        line, = re.findall(r"\$ echo (.*attempts.*) > \S+/delivery", pages.text(QUEUES))
+        settings = dict(word.split("=") for word in line.split())
+        first, most = (int(time[:-1]) * units[time[-1]] for time in settings["retry"].split(".."))
+        pauses = sum(min(first << failures, most) for failures in range(int(settings["attempts"]) - 1))
+        self.assertTrue(3600 < pauses < 3 * 3600, f"the pauses add up to {pauses} s")
+        self.assertGreater(int(settings["in_flight"]), 1, "or a failing job holds up all others")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,10 @@
 """A test runs every block of commands that users see. pages.py describes the comments that say where."""
 
 import glob
+import re
 import unittest
 
-from pages import MACHINES, NOT_RUN, PAGES, ROOT, sections, text
+from pages import MACHINES, NOT_RUN, PAGES, ROOT, guide, sections, text
 
 USERS_PAGES = [page for page in PAGES if page != "CONTRIBUTING.md" and not page.startswith("docs/internals/")]
 RECIPES = [text(path) for path in glob.glob("tests/docs/recipes_*.py", root_dir=ROOT)]
@@ -16,7 +17,7 @@ def fault(page, heading, place, block):
     if place in MACHINES:
         followed = any(f'"{page}"' in source and f'follow("{heading}"' in source for source in RECIPES)
         return None if followed else "no script in tests/docs follows this section"
-    if place in ("member", "tarball", NOT_RUN):
+    if place in ("member", NOT_RUN):
         return None
     return None if page in text(place) else f"{place} does not read the page"
 
@@ -26,6 +27,11 @@ class Blocks(unittest.TestCase):
         faults = [f"{page}, {heading}: {why}: {block.splitlines()[0]}" for page in USERS_PAGES
                   for heading, place, block in sections(page) if (why := fault(page, heading, place, block))]
         self.assertFalse(faults, "\n" + "\n".join(faults))
+
+    def test_each_page_of_the_guide_leads_to_the_next_as_the_readme_lists_them(self):
+        listed = re.findall(r"docs/guide/[\w-]+\.md", text("README.md").partition("## Manual")[2])
+        self.assertEqual(list(guide()), listed)
+        self.assertCountEqual(listed, [page for page in PAGES if page.startswith("docs/guide/")])
 
 
 if __name__ == "__main__":

@@ -5,36 +5,49 @@ import re
 
 import machines
 from machines import member
-from pages import PAGES, ROOT, at_a_member
+from pages import PAGES, ROOT, at_a_member, guide
 
 from wait import Deadline  # of tests/system, which machines puts on the path
 
-ONLY_LOOKS = re.compile(r"(?!.*(take|pending|follow))(cat|ls|sed|grep) [^<>;&]*")
+ONLY_LOOKS = re.compile(r"(?!.*(take|pending|follow))(cat|cut|ls|sed|grep) [^<>;&]*")
+STORY = ["README.md", *guide()]
 
 
 class Member(member.MemberTest):
-    """Each page's commands at a new member, named myhost, with gRPC, HTTP and Kafka. CLOG_PAGE picks one page."""
+    """The pages' commands at a member named myhost, with gRPC, HTTP and Kafka. CLOG_PAGE picks one page, or with any
+    page of the guide all of them."""
 
     starts = False
     limit_s = 180
 
+    def seen(self, script):
+        """The lines that a person at a terminal sees."""
+        return self.shell(f"export CLOG_TERMINAL=1; exec 2>&1\n{script}").decode().splitlines()
+
+    def check(self, script, output):
+        if output is None:  # it only has to succeed, and not to complain
+            self.shell(f'clog() {{ command clog --quiet "$@"; }}\n{script}')
+            return
+        said, deadline = self.seen(script), Deadline(10)
+        # Some effects, such as a dead letter, come a moment after their command has returned.
+        while said != output and ONLY_LOOKS.fullmatch(script) and not deadline.passed():
+            said = self.seen(script)
+        self.assertEqual(said, output)
+
     def test_commands_print_what_the_pages_show(self):
         tried = 0
-        for page in [os.environ["CLOG_PAGE"]] if "CLOG_PAGE" in os.environ else PAGES:
-            shown = list(at_a_member(page))
-            if not shown:
+        for pages in [STORY, *([page] for page in PAGES if page not in STORY)]:
+            shown = [(page, *command) for page in pages for command in at_a_member(page)]
+            if not shown or os.environ.get("CLOG_PAGE", pages[0]) not in pages:
                 continue
             self.member = self.new_member("myhost", "--grpc", "127.0.0.1:8400", "--http", "127.0.0.1:8080",
                                           "--kafka", "127.0.0.1:9092")
             self.member.start()
             os.symlink(ROOT + "/proto", self.member.folder + "/proto")
-            for script, output in shown:
+            os.symlink(os.path.dirname(os.path.dirname(os.environ["CLOGD"])), self.member.folder + "/build")
+            for page, script, output in shown:
                 with self.subTest(page=page, script=script):
-                    said, deadline = self.shell(script).decode().splitlines(), Deadline(10)
-                    # Some effects, such as a dead letter, come a moment after their command has returned.
-                    while output not in (None, said) and ONLY_LOOKS.fullmatch(script) and not deadline.passed():
-                        said = self.shell(script).decode().splitlines()
-                    self.assertEqual(said, said if output is None else output)
+                    self.check(script, output)
             tried += len(shown)
             self.assertEqual(self.member.stop(), 0)
         self.assertGreater(tried, 0)
@@ -52,8 +65,8 @@ class Member(member.MemberTest):
         script, = [script for script, _ in at_a_member("docs/guide/keys.md") if "token=" in script]
         self.member = self.new_member("myhost", "--grpc", "127.0.0.1:8400")
         self.member.start()
-        self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; clog cluster raise")
-        rival = "echo theirs | clog --log cfg key put nightly > /dev/null && cat mnt/cfg/keys/nightly > /dev/null"
+        self.shell("mkdir mnt/config; echo 1 > mnt/config/compact")
+        rival = "echo theirs | clog --log config key put nightly > /dev/null && cat mnt/config/keys/nightly > /dev/null"
         for token in 0, 2:
             self.assertIn(b" token = %d " % token, self.shell(script.replace("token=", f"{rival} && token=")))
 

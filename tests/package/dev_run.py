@@ -1,5 +1,6 @@
 """dev/run and dev/deps, in a checkout whose build is done."""
 
+import contextlib
 import os
 import re
 import shutil
@@ -12,8 +13,13 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
 
 import member  # noqa: E402
-from pages import blocks  # noqa: E402
+from pages import at_a_member, blocks  # noqa: E402
 from wait import until  # noqa: E402
+
+
+def shown(page):
+    """The blocks that a page leaves to this test."""
+    return [block for place, block in blocks(page) if place == "tests/package/dev_run.py"]
 
 
 class Run(member.MemberTest):
@@ -50,9 +56,47 @@ class Run(member.MemberTest):
         script = "\n".join(re.findall(r"^  (.*)$", self.said(), re.M))
         return self.shell(f"cd {self.checkout}; set -e\n{script}").decode()
 
+    def members(self):
+        """The processes that run the checkout's clogd."""
+        found = []
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError):
+                if os.readlink(f"/proc/{pid}/exe") == self.checkout + "/build/cmd/clogd":
+                    found.append(int(pid))
+        return found
+
+    def type_in(self, *scripts):
+        """Runs scripts in one shell without a pause, and kills what they leave behind when the test ends."""
+        self.addCleanup(lambda: [os.kill(pid, signal.SIGKILL) for pid in self.members()])
+        return self.shell("\n".join(["set -e", *scripts]), seconds=90).decode()
+
+    def test_the_readme_works_in_one_shell_and_umount_stops_it(self):
+        commands, outputs = zip(*at_a_member("README.md"))
+        said = self.type_in(*shown("README.md"), *commands).replace(socket.gethostname() + "\n", "myhost\n")
+        self.assertEqual(said.partition("The records stay in data.\n")[2].strip().splitlines(), sum(outputs, []))
+        self.assertIn(f"run 'umount mnt' or 'kill {min(self.members())}'", said)
+        self.assertIn(b"event=started", member.read(self.checkout + "/build/clogd.log"))
+        self.shell("umount mnt")
+        until(lambda: not self.members(), 60, "clogd has ended")
+
+    def test_the_guides_shop_grows_to_three_members_and_outlasts_the_first(self):
+        grow, fail = shown("docs/guide/three-machines.md")
+        orders = [command for command, _ in at_a_member("docs/guide/start.md")]
+        self.assertIn("gRPC 127.0.0.1:8400, Kafka 127.0.0.1:9092, dashboard http://127.0.0.1:8080/ui\nmount mnt2",
+                      self.type_in(*shown("docs/guide/start.md"), *orders, grow))
+        until(lambda: self.shell("build/cmd/clog member list").count(b"voter") == 3, 60, "all three vote")
+        self.assertEqual(self.type_in(fail), "1001 ann tea\n1002 bob coffee\n1017 bob tea\n")
+        self.shell("umount mnt2 mnt3")
+        until(lambda: not self.members(), 60, "all members have ended")
+
+    def test_a_start_in_the_background_that_fails_says_why_and_leaves_no_member(self):
+        self.write("data2", "a file")
+        self.assertRegex(self.type_in("dev/run --background --members 2 2>&1 || echo status $?"),
+                         r"(?s)data2.*\nstatus [12]\n$")
+        until(lambda: not self.members(), 60, "the first member has ended")
+
     def test_one_member_grows_to_three(self):
-        shown, = [block for place, block in blocks("README.md") if place == "tests/package/dev_run.py"]
-        process = self.start("bash", "-c", "exec " + shown)
+        process = self.start("dev/run")
         self.assertIn("data\n", self.follow_its_advice())
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(60), 0)

@@ -1,4 +1,4 @@
-"""The tarball, in a root folder that has nothing else but busybox: it does what docs/guide/start.md shows.
+"""The tarball, in a root folder that has nothing else but busybox: it does what the guide shows.
 
     tarball.py --build DIR     packs that build
     tarball.py --arch arm64    builds for another processor, which is then emulated
@@ -19,7 +19,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
 
 import manual  # noqa: E402
-from pages import ROOT, blocks  # noqa: E402
+from pages import ROOT  # noqa: E402
 from scratch import Scratch, recipe  # noqa: E402
 from watcher import Watcher  # noqa: E402
 from wait import until  # noqa: E402
@@ -27,7 +27,8 @@ from wait import until  # noqa: E402
 FOLDER = "CLOG_TEST_TARBALL"
 # qemu-user shows its own command line in /proc, which --reload reads, and does not tell whose a TCP connection is.
 EMULATED = "--arch" in sys.argv
-SHOWN = [block for place, block in blocks("docs/guide/start.md") if place == "tarball"]
+ONE_MEMBER = recipe("docs/guide/install.md", "The tarball", "--mount")
+THREE_MEMBERS = recipe("docs/guide/three-machines.md", "Three members on one machine", "--portable")
 
 
 def run(*command):
@@ -84,9 +85,8 @@ class Tarball(unittest.TestCase):
             return set(re.findall(r"/.*\.so.*", maps.read()))
 
     def test_two_commands_mount_a_log_that_outlasts_an_upgrade(self):
-        self.assertEqual(len(SHOWN[0].splitlines()), 2)
-        self.shell(SHOWN[0])
-        self.await_mount("mnt")
+        self.assertEqual(len(ONE_MEMBER.splitlines()), 2)
+        self.shell(ONE_MEMBER)
         watcher = self.enterContext(Watcher(self.root + "/a: home/mnt/log/stream"))
         self.assertEqual(self.shell("echo data >> mnt/append; cat mnt/records/0"), "data\n")
         watcher.wait_for("modify")
@@ -103,15 +103,15 @@ class Tarball(unittest.TestCase):
         self.assertEqual(min(self.members()), member)
 
     def test_at_most_eight_commands_start_three_members_with_tls(self):
-        self.assertLessEqual(len(SHOWN[1].splitlines()), 8)
-        self.assertNotRegex(SHOWN[1], r"[;|]|&&")
-        self.shell(SHOWN[1])
+        self.assertLessEqual(len(THREE_MEMBERS.splitlines()), 7)  # and one that unpacks
+        self.assertNotRegex(THREE_MEMBERS, r"[;|]|&&")
+        self.assertTrue(self.shell('tar -xzf clog-*.tar.gz; ln -s "$PWD"/clog-*/bin/* /bin\n' + THREE_MEMBERS)
+                        .endswith("\none\n"))
         for name in ("n1", "n2", "n3"):
             self.await_mount(name + "/mnt")
             self.assertIn("\ntls: ", self.shell(f"cat {name}/mnt/status/config"))
         until(lambda: self.shell("clog-*/bin/clog member list").count("voter") == 3, 60, "all three vote")
-        self.assertEqual(self.shell("echo one >> n2/mnt/append; cat n3/mnt/log/stream; clog-*/bin/clog read 0"),
-                         "one\none\n")
+        self.assertEqual(self.shell("clog-*/bin/clog read 0"), "one\n")
 
     def test_links_to_the_programs_work_and_traces_are_sent(self):
         collector = http.server.HTTPServer(("127.0.0.1", 0), Collector)
@@ -149,8 +149,7 @@ class Installed(unittest.TestCase):
     def test_its_name_and_its_programs_have_the_version(self):
         version = subprocess.getoutput(ROOT + "/dev/version")
         self.assertEqual(self.name.split("-")[1], version)
-        self.assertEqual(self.machine.shell(recipe("docs/guide/install.md", "The tarball", "--version")),
-                         f"clogd {version}\n")
+        self.assertEqual(self.machine.shell("tar -xzf clog-*.tar.gz; clog-*/bin/clogd --version"), f"clogd {version}\n")
 
     def test_it_has_the_manual(self):
         self.machine.shell(self.install)

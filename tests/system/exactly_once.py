@@ -1,4 +1,5 @@
-"""The recipes of docs/guide/writing.md for an append that timed out: run as shown, they leave one record."""
+"""The steps of docs/guide/writing.md for an append that timed out leave one record: by the page's own script for the
+mount, and by the same steps with clog and over HTTP."""
 
 import os
 import re
@@ -15,12 +16,54 @@ from pages import blocks  # noqa: E402  pylint: disable=wrong-import-position
 LARGE = 20000  # bytes of a packet that does not get through
 RECORD = "order 17 " + "x" * 3 * LARGE
 LOCAL = re.compile(r"127\.0\.0\.1:(8400|8080)")
+# Each script takes the record as its last word.
+SHOWN, = [block for place, block in blocks("docs/guide/writing.md") if place == "member" and "conv=excl" in block]
+BY_MOUNT = SHOWN.rpartition("\n")[0] + "\nappend_once mnt/log"
+BY_CLOG = """
+next() { clog status | awk '$1 == "next" { print $2; found = 1 } END { exit !found }'; }
+append_once() {
+  local n found
+  n=$(next) || return
+  until echo "$1" | clog append --at "$n"; do
+    found=$(clog read "$n") || { sleep 1; continue; }
+    [ "$found" != "$1" ] || { echo "$n"; break; }
+    n=$(next) || return
+  done
+}
+append_once"""
+BY_HTTP = """
+cat > append_once.py <<'END'
+import json, sys, time, urllib.error, urllib.request
 
+def call(path, body=None, headers={}):
+    request = urllib.request.Request("http://127.0.0.1:8080/v1/" + path, body, headers)
+    try:
+        with urllib.request.urlopen(request) as answer:
+            return answer.status, answer.read()
+    except urllib.error.HTTPError as error:
+        return error.code, error.read()
+    except OSError as error:                                # the connection broke
+        return 0, str(error).encode()
 
-def recipe(mark):
-    """The script with these words in it, without its last line, which appends."""
-    found, = [block for place, block in blocks("docs/guide/writing.md") if place == "member" and mark in block]
-    return found.rpartition("\n")[0]
+def append_once(record):
+    offset = json.loads(call("status")[1])["next_offset"]
+    while True:
+        status, answer = call("records", record, {"Content-Type": "application/octet-stream",
+                                                  "Clog-Expected-Offset": str(offset)})
+        if status == 201:
+            return offset
+        print(status, answer.decode(), file=sys.stderr)
+        status, found = call(f"records/{offset}")
+        if status == 200 and found == record:               # an earlier try is there
+            return offset
+        if status == 200:                                   # another writer's record is there
+            offset = json.loads(call("status")[1])["next_offset"]
+        else:                                               # not known yet
+            time.sleep(1)
+
+print(append_once(sys.argv[1].encode()))
+END
+python3 append_once.py"""
 
 
 class ExactlyOnce(cluster.ClusterTest):
@@ -66,7 +109,7 @@ class ExactlyOnce(cluster.ClusterTest):
     def test_a_shell_at_a_follower_whose_record_got_there(self):
         follower = next(member for member in self.members if member is not self.leading())
         self.cut(follower)
-        child = self.begin_recipe(follower, recipe("conv=excl") + "\nappend_once", b"Connection timed out")
+        child = self.begin_recipe(follower, BY_MOUNT, b"Connection timed out")
         self.assertEqual(read(self.leading().path("records/0")).decode(), RECORD + "\n")
         self.finish_recipe(child)
 
@@ -74,14 +117,14 @@ class ExactlyOnce(cluster.ClusterTest):
         leader = self.leading()
         others = [member for member in self.members if member is not leader]
         self.cut(*others)
-        child = self.begin_recipe(leader, recipe("append_once.py") + "\npython3 append_once.py", b"504 ")
+        child = self.begin_recipe(leader, BY_HTTP, b"504 ")
         self.shell(f"echo other >> {others[0].mount}/append")
         self.assertEqual(read(others[0].path("records/0")), b"other\n")
         self.finish_recipe(child, ["other"])
 
     def test_clog_that_gave_up(self):
         self.cut(*self.members)
-        child = self.begin_recipe(self.leading(), recipe("clog append --at") + "\nappend_once", b"unknown")
+        child = self.begin_recipe(self.leading(), BY_CLOG, b"unknown")
         self.finish_recipe(child)
 
 

@@ -197,8 +197,6 @@ class LockTest(ApartTest):
 
 class WithoutFaults(LockTest):
     def test_contenders_at_all_members_and_a_clog_mount_take_turns(self):
-        guide = pages.text("docs/guide/work-queues.md").replace("echo 'only one at a time'", "job")
-        self.assertIn(PLAIN, guide)
         turns = f"own=$NAME; for turn in 1 2 3 4 5; do NAME=$own.$turn; {PLAIN} || exit; done"
         contenders = [self.contend(place, turns, shell, TICKS="1", PAUSE="0.02") for place in [*self.members, Far(self)]
                       for shell in (["bash"], ["dash"], ["busybox", "sh"])]
