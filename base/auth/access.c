@@ -112,7 +112,7 @@ static int take(struct auth_access *access, const struct auth_setting *setting, 
 	    0)
 		access->token_count++;
 	else
-		tell(first, setting->key, "what is kept of the token cannot be read");
+		tell(first, setting->key, "the stored token is corrupt");
 	return 0;
 }
 
@@ -146,7 +146,7 @@ int auth_setting_check(const struct auth_setting *setting, struct clog_error *er
 	if (strncmp(setting->key, AUTH_TOKEN_KEY, prefix) != 0 ||
 	    token_decode(&token, setting->key + prefix, setting->value, setting->size) == 0)
 		return 0;
-	return clog_error_set(err, -EINVAL, "this is not what is kept of a token");
+	return clog_error_set(err, -EINVAL, "invalid value: not a stored token");
 }
 
 int auth_setting_level(const struct auth_setting *setting)
@@ -177,7 +177,8 @@ static int check_token(const struct auth_access *access, const char *text, size_
 	const struct token *found = NULL;
 	unsigned char hash[TOKEN_HASH_SIZE];
 	if (!access->known)
-		return clog_error_set(err, -EAGAIN, "it is not known here yet which tokens there are");
+		return clog_error_set(err, -EAGAIN,
+		                      "cannot check the token: this member has not received the cluster's tokens yet");
 	if (token_hash(text, size, hash) < 0)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	/* All of them, and all bytes: how long it takes says nothing. */
@@ -185,8 +186,7 @@ static int check_token(const struct auth_access *access, const char *text, size_
 		if (CRYPTO_memcmp(access->tokens[i].hash, hash, sizeof hash) == 0)
 			found = &access->tokens[i];
 	if (found == NULL)
-		return clog_error_set(err, -EACCES,
-		                      "the token is not known here: it was never made, or it was revoked");
+		return clog_error_set(err, -EACCES, "invalid token: it does not exist or was revoked");
 	if (is_over(found->until_s))
 		return clog_error_set(err, -EACCES, "the token has expired");
 	snprintf(name, AUTH_NAME_SIZE, "%s", found->name);
@@ -200,7 +200,8 @@ static int check_web_token(const struct auth_access *access, const char *text, s
 {
 	uint64_t until_s;
 	if (access->keys == NULL || access->keys->count == 0)
-		return clog_error_set(err, -EACCES, "JSON Web Tokens are not taken here: there are no keys for them");
+		return clog_error_set(err, -EACCES,
+		                      "JSON Web Tokens are not accepted: this member has no keys to verify them");
 	const int status = web_token_check(access->keys, text, size, now_s(), name, &until_s, err);
 	if (status == 0)
 		*principal = (struct auth_principal){.kind = AUTH_JWT, .name = name, .until_s = until_s};
@@ -213,15 +214,15 @@ int auth_access_bearer(const struct auth_access *access, const char *text, size_
 	*principal = (struct auth_principal){.kind = AUTH_NOBODY};
 	name[0] = '\0';
 	if (access == NULL)
-		return clog_error_set(err, -EACCES, "tokens are not taken here");
+		return clog_error_set(err, -EACCES, "this member does not accept tokens");
 	if (size > AUTH_BEARER_SIZE_MAX)
-		return clog_error_set(err, -EACCES, "the token is malformed: it is larger than %u bytes",
+		return clog_error_set(err, -EACCES, "the token is malformed: it is longer than %u bytes",
 		                      AUTH_BEARER_SIZE_MAX);
 	if (size == AUTH_TOKEN_SIZE - 1 && memcmp(text, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0)
 		return check_token(access, text, size, name, principal, err);
 	if (web_token_is(text, size))
 		return check_web_token(access, text, size, name, principal, err);
-	return clog_error_set(err, -EACCES, "the token is malformed: it is neither one of clog's nor a JSON Web Token");
+	return clog_error_set(err, -EACCES, "the token is malformed: it is neither a clog token nor a JSON Web Token");
 }
 
 /* ---- What they may ---- */

@@ -77,8 +77,7 @@ static int read_user(struct acl *acl, const char *name, unsigned line, struct cl
 	if (name[strspn(name, "0123456789")] != '\0')
 		acl->names_users = acl->names_users || strcmp(name, ANY) != 0;
 	else if (name[0] != '\0' && !is_uid(name))
-		return fail(line,
-		            "the user's number is none: it is decimal, at most 4294967294, and has no zero before it",
+		return fail(line, "invalid user ID: expected a decimal number up to 4294967294, without leading zeros",
 		            err);
 	return 0;
 }
@@ -101,14 +100,14 @@ static int read_subject(struct acl *acl, struct rule *rule, const char *text, un
 	if (strcmp(text, AUTH_ANONYMOUS_NAME) == 0)
 		rule->kind = AUTH_ANONYMOUS;
 	if (rule->kind == AUTH_TOKEN)
-		return fail(line, "a token is no subject here: it may do what it was granted when it was made", err);
+		return fail(line, "a rule cannot name a token: a token's rights are fixed when it is created", err);
 	if (!found && strchr(text, ':') != NULL)
-		return fail(line, "the subject's kind is not known: it is user:, cert: or jwt:", err);
+		return fail(line, "unknown kind of subject: expected user:, cert: or jwt:", err);
 	if (!is_any_or_name(rule->name))
-		return fail(
-			line,
-			"the subject is none: it is user:, cert: or jwt: and 1 to 255 letters, digits and signs, or *",
-			err);
+		return fail(line,
+		            "invalid subject: expected user:NAME, cert:NAME, jwt:NAME or *, where NAME is 1 to 255 "
+		            "ASCII characters without spaces, double quotes or *",
+		            err);
 	return rule->kind == AUTH_USER ? read_user(acl, rule->name, line, err) : 0;
 }
 
@@ -123,7 +122,7 @@ static int read_action(struct rule *rule, const char *text, unsigned line, struc
 			rule->actions = 1u << action;
 			return 0;
 		}
-	return fail(line, "the action is none of produce, read, consume, observe, admin and *", err);
+	return fail(line, "invalid action: expected produce, read, consume, observe, admin or *", err);
 }
 
 /* Whether a name is in apostrophes, which it may have. */
@@ -148,20 +147,20 @@ static int read_rule(struct acl *acl, char *text, unsigned line, struct clog_err
 		if (count < FIELDS)
 			fields[count] = trim(field);
 	if (strcmp(fields[0], "p") != 0)
-		return fail(line, "a rule begins with p and a comma, and a comment with #", err);
+		return fail(line, "expected a rule that starts with 'p,' or a comment that starts with '#'", err);
 	if (count >= FIELDS && strchr(fields[3], '#') != NULL)
-		return fail(line, "a comment needs a line of its own", err);
+		return fail(line, "a comment must be on its own line", err);
 	if (count != FIELDS)
-		return fail(line, "a rule is p, SUBJECT, OBJECT, ACTION", err);
+		return fail(line, "invalid rule: expected 'p, SUBJECT, OBJECT, ACTION'", err);
 	if (!is_ascii(fields[1]) || !is_ascii(fields[2]) || !is_ascii(fields[3]))
-		return fail(line, "it has a character that is not ASCII", err);
+		return fail(line, "the rule contains a non-ASCII character", err);
 	struct rule rule = {0};
 	int status = read_subject(acl, &rule, fields[1], line, err);
 	if (status == 0 && !is_any_or_name(fields[2]))
-		status = fail(line, "the object is none: it is a log's name, or *", err);
+		status = fail(line, "invalid object: expected a log name or *", err);
 	rule.object = fields[2];
 	if (status == 0 && acl->strict && (is_quoted(rule.name) || is_quoted(rule.object)))
-		status = fail(line, "a name is in apostrophes: leave them out", err);
+		status = fail(line, "remove the single quotes around the name", err);
 	if (status == 0)
 		status = read_action(&rule, fields[3], line, err);
 	if (status == 0)
@@ -216,7 +215,7 @@ static int read_text(struct acl *acl, size_t size, struct clog_error *err)
 		line++;
 		const char *const end = rest != NULL ? rest - 1 : acl->text + size;
 		if (strlen(at) != (size_t)(end - at))
-			return fail(line, "it has a NUL byte", err);
+			return fail(line, "unexpected NUL byte", err);
 		at = trim(at);
 		const int status = at[0] == '\0' || at[0] == '#' ? 0 : read_rule(acl, at, line, err);
 		if (status < 0)
@@ -230,9 +229,10 @@ static int read_text(struct acl *acl, size_t size, struct clog_error *err)
 static int create(struct acl **out, const char *text, size_t size, bool strict, struct clog_error *err)
 {
 	if (acl_text_is_utf16(text, size))
-		return clog_error_set(err, -EINVAL, "line 1: the list is in UTF-16: save it as UTF-8");
+		return clog_error_set(err, -EINVAL, "line 1: the access list is in UTF-16; save it as UTF-8");
 	if (size > AUTH_ACL_SIZE_MAX)
-		return clog_error_set(err, -EMSGSIZE, "the access list is larger than %u bytes", AUTH_ACL_SIZE_MAX);
+		return clog_error_set(err, -EMSGSIZE, "the access list is too large (at most %u bytes)",
+		                      AUTH_ACL_SIZE_MAX);
 	struct acl *const acl = malloc(sizeof *acl + size + 1);
 	if (acl == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
@@ -337,11 +337,10 @@ int auth_acl_keeps(const char *text, size_t size, const struct auth_principal *a
 	}
 	/* The name comes last: where there is little room, the advice is what counts. */
 	return keeps ? 0
-	             : clog_error_set(
-			       err, -EINVAL,
-			       "who sets this could not admin any more: add a rule, or force it (clog acl --force, "
-			       "HTTP ?force=true): %s",
-			       auth_text(author, name));
+	             : clog_error_set(err, -EINVAL,
+	                              "you would lose the right 'admin'; confirm with clog acl --force (HTTP: "
+	                              "?force=true), or add a rule for %s",
+	                              auth_text(author, name));
 }
 
 /* Whether the line is a rule once this is added. */

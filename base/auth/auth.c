@@ -53,20 +53,38 @@ int auth_authorize_any(const struct auth_policy *policy, const struct auth_princ
 	return rc;
 }
 
+/* Names a principal as the subject of a sentence. */
+static const char *describe(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE + 32])
+{
+	static const char *const kinds[] = {[AUTH_USER] = "user",
+	                                    [AUTH_CERTIFICATE] = "certificate",
+	                                    [AUTH_TOKEN] = "token",
+	                                    [AUTH_JWT] = "JWT subject"};
+	if (principal->kind == AUTH_NOBODY)
+		return "an unauthenticated client";
+	if (principal->kind == AUTH_ANONYMOUS)
+		return "an anonymous client";
+	if (principal->name == NULL)
+		snprintf(text, AUTH_TEXT_SIZE + 32, "user %u", (unsigned)principal->uid);
+	else
+		snprintf(text, AUTH_TEXT_SIZE + 32, "the %s '%s'", kinds[principal->kind], principal->name);
+	return text;
+}
+
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE])
 {
-	char name[AUTH_TEXT_SIZE];
-	const bool named = log != NULL && strcmp(log, "log") != 0;
-	const char *const here = action == NULL ? " here" : "";
+	char name[AUTH_TEXT_SIZE + 32], lack[32] = "has no rights", where[272] = "";
 	const char *advice = "";
+	if (action != NULL)
+		snprintf(lack, sizeof lack, "lacks the right '%s'", action);
+	if (log != NULL && strcmp(log, "log") != 0)
+		snprintf(where, sizeof where, " on the log '%.255s'", log);
 	if (is_shut_out(policy, principal))
-		advice = ": clogd runs without --allow-other, so other users are kept out";
+		advice = ": clogd runs without --allow-other, so other users have no access";
 	else if (principal->kind == AUTH_ANONYMOUS)
-		advice = ": send a token, or name anonymous in the access list";
-	snprintf(text, AUTH_REFUSAL_SIZE, "%s may %s%s%s%.255s%s", auth_text(principal, name),
-	         action != NULL ? "not " : "do nothing", action != NULL ? action : "", named ? " on the log " : here,
-	         named ? log : "", advice);
+		advice = "; send a token, or add a rule for 'anonymous' to the access list";
+	snprintf(text, AUTH_REFUSAL_SIZE, "%s %s%s%s", describe(principal, name), lack, where, advice);
 	return text;
 }
 

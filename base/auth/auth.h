@@ -92,10 +92,10 @@ bool auth_all_users_see(const struct auth_policy *policy, const char *log);
 #define AUTH_TEXT_SIZE (AUTH_NAME_SIZE + 8u)
 char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE]);
 
-/* Why auth_authorize returned -EACCES, as a sentence for the one who asks: "user:1000 may not produce". action NULL: any.
- * It names the log, unless that is "log" or NULL: "user:1000 may not produce on the log orders". The caller has checked the
- * name. Returns text. */
-#define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 368u)
+/* Why auth_authorize returned -EACCES, as a sentence for the caller: "user 1000 lacks the right 'produce'". action NULL:
+ * any. It names the log, unless that is "log" or NULL: "the token 'ci' lacks the right 'produce' on the log 'orders'".
+ * The caller has checked the name. Returns text. */
+#define AUTH_REFUSAL_SIZE (AUTH_TEXT_SIZE + 448u)
 char *auth_refusal_on(const struct auth_policy *policy, const struct auth_principal *principal, const char *action,
                       const char *log, char text[AUTH_REFUSAL_SIZE]);
 

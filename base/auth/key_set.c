@@ -119,13 +119,15 @@ static int take_key(const json_t *jwk, const char *path, key_set_take_cb take, v
 {
 	const char *const kid = text_of(jwk, "kid");
 	if (is_private(jwk))
-		return clog_error_set(err, -EINVAL, "%s: a private key, which belongs to the issuer alone", path);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: contains a private key, which only the issuer should have; use the public key", path);
 	errno = 0;
 	EVP_PKEY *const pkey = make(jwk);
 	if (pkey == NULL && errno == ENOMEM)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	if (pkey == NULL)
-		return clog_error_set(err, -EBADMSG, "%s: the key '%s' is damaged", path, kid != NULL ? kid : "");
+		return clog_error_set(err, -EBADMSG, "%s: the key '%s' is corrupt", path, kid != NULL ? kid : "");
 	return take(arg, kid != NULL ? kid : "", pkey, err);
 }
 
@@ -152,7 +154,7 @@ static int take_list(const json_t *list, const char *path, key_set_take_cb take,
 		return 0;
 	if (first.code != 0)
 		return clog_error_set(err, first.code, "%s", first.text);
-	return clog_error_set(err, -EINVAL, "%s: there is no key for RS256 or ES256 in the set", path);
+	return clog_error_set(err, -EINVAL, "%s: the key set contains no RS256 or ES256 key", path);
 }
 
 int key_set_read(const char *text, size_t size, const char *path, key_set_take_cb take, void *arg,
@@ -163,9 +165,9 @@ int key_set_read(const char *text, size_t size, const char *path, key_set_take_c
 	const json_t *const list = json_object_get(set, "keys");
 	int status;
 	if (set == NULL)
-		status = clog_error_set(err, -EBADMSG, "%s, line %d: not JSON: %s", path, reason.line, reason.text);
+		status = clog_error_set(err, -EBADMSG, "%s, line %d: invalid JSON: %s", path, reason.line, reason.text);
 	else if (!json_is_array(list))
-		status = clog_error_set(err, -EBADMSG, "%s: no set of keys: it has no list \"keys\"", path);
+		status = clog_error_set(err, -EBADMSG, "%s: not a JSON Web Key Set: missing \"keys\" array", path);
 	else
 		status = take_list(list, path, take, arg, skipped, err);
 	json_decref(set);

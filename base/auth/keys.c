@@ -37,17 +37,19 @@ static int judge(struct key *key, EVP_PKEY *pkey, const char *path, struct clog_
 	const int bits = EVP_PKEY_get_bits(pkey);
 	if (EVP_PKEY_get_base_id(pkey) == EVP_PKEY_RSA) {
 		if (bits < KEYS_RSA_BITS_MIN || bits > KEYS_RSA_BITS_MAX)
-			return clog_error_set(err, -EINVAL, "%s: an RSA key of %d bits: it must have %d to %d", path,
-			                      bits, KEYS_RSA_BITS_MIN, KEYS_RSA_BITS_MAX);
+			return clog_error_set(err, -EINVAL,
+			                      "%s: unsupported RSA key size of %d bits: expected %d to %d", path, bits,
+			                      KEYS_RSA_BITS_MIN, KEYS_RSA_BITS_MAX);
 		key->algorithm = "RS256";
 		key->signature_size = (size_t)EVP_PKEY_get_size(pkey);
 		return 0;
 	}
 	if (EVP_PKEY_get_base_id(pkey) != EVP_PKEY_EC)
-		return clog_error_set(err, -EINVAL, "%s: neither an RSA key nor one on the curve P-256", path);
+		return clog_error_set(err, -EINVAL, "%s: unsupported key type: expected RSA, or EC on the curve P-256",
+		                      path);
 	EVP_PKEY_get_group_name(pkey, group, sizeof group, NULL);
 	if (strcmp(group, "prime256v1") != 0)
-		return clog_error_set(err, -EINVAL, "%s: a key on another curve than P-256", path);
+		return clog_error_set(err, -EINVAL, "%s: unsupported elliptic curve: expected P-256", path);
 	key->algorithm = "ES256";
 	key->signature_size = ES256_SIGNATURE_SIZE;
 	return 0;
@@ -70,17 +72,17 @@ static int add(void *arg, const char *kid, EVP_PKEY *pkey, struct clog_error *er
 	struct key key = {.pkey = pkey};
 	int status = judge(&key, pkey, reading->path, err);
 	if (status == 0 && strlen(kid) >= KEYS_KID_SIZE)
-		status = clog_error_set(err, -EINVAL, "%s: a key's id is longer than %u bytes", reading->path,
+		status = clog_error_set(err, -EINVAL, "%s: a key ID is too long (at most %u bytes)", reading->path,
 		                        KEYS_KID_SIZE - 1);
 	bool known = false;
 	for (size_t i = 0; i < keys->count && status == 0 && !known; i++) {
 		known = strcmp(keys->keys[i].kid, kid) == 0;
 		if (known && EVP_PKEY_eq(keys->keys[i].pkey, pkey) != 1)
-			status = clog_error_set(err, -EINVAL, "%s: another key has the id '%s', too", reading->path,
-			                        kid);
+			status = clog_error_set(err, -EINVAL, "%s: the key ID '%s' is already used by a different key",
+			                        reading->path, kid);
 	}
 	if (status == 0 && !known && keys->count == KEYS_MAX)
-		status = clog_error_set(err, -EINVAL, "%s: more than %u keys", reading->folder, KEYS_MAX);
+		status = clog_error_set(err, -EINVAL, "%s: too many keys (at most %u)", reading->folder, KEYS_MAX);
 	if (status < 0 || known) {
 		EVP_PKEY_free(pkey);
 		return status;
@@ -93,17 +95,17 @@ static int add(void *arg, const char *kid, EVP_PKEY *pkey, struct clog_error *er
 static int take_key(struct reading *reading, const char *kid, const char *text, size_t size, struct clog_error *err)
 {
 	if (memmem(text, size, "PRIVATE KEY", strlen("PRIVATE KEY")) != NULL)
-		return clog_error_set(err, -EINVAL,
-		                      "%s: a private key, which belongs to who makes tokens alone: the public one is "
-		                      "needed here",
-		                      reading->path);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: contains a private key, which only the issuer should have; use the public key",
+			reading->path);
 	BIO *const bio = BIO_new_mem_buf(text, (int)size);
 	if (bio == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	EVP_PKEY *const pkey = PEM_read_bio_PUBKEY(bio, NULL, NULL, NULL);
 	BIO_free(bio);
 	if (pkey == NULL)
-		return clog_error_set(err, -EBADMSG, "%s: no public key in PEM", reading->path);
+		return clog_error_set(err, -EBADMSG, "%s: contains no public key in PEM format", reading->path);
 	return add(reading, kid, pkey, err);
 }
 
@@ -119,10 +121,10 @@ static int take_text(struct reading *reading, const char *name, char *text, ssiz
 {
 	char kid[NAME_MAX + 1] = "";
 	if (size < 0)
-		return clog_error_set(err, (int)size, "%s: the key cannot be read: %s", reading->path,
+		return clog_error_set(err, (int)size, "%s: cannot read the key: %s", reading->path,
 		                      fileset_reason((int)size));
 	if (size > (ssize_t)KEYS_FILE_SIZE_MAX)
-		return clog_error_set(err, -EBADMSG, "%s: larger than a file of keys may be, %u bytes", reading->path,
+		return clog_error_set(err, -EBADMSG, "%s: the key file is too large (at most %u bytes)", reading->path,
 		                      KEYS_FILE_SIZE_MAX);
 	size = clog_error_clean(text, (size_t)size, reading->path, err);
 	if (size < 0)

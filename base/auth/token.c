@@ -45,10 +45,9 @@ int auth_grants_read(const char *text, bool granted[AUTH_ACTION_COUNT], struct c
 	for (const char *word = text;; word++) {
 		const size_t size = strcspn(word, ",");
 		if (grant(word, size, granted) < 0)
-			return clog_error_set(
-				err, -EINVAL,
-				"what is granted is one or more of produce, read, consume, observe and admin, with "
-				"commas between them");
+			return clog_error_set(err, -EINVAL,
+			                      "invalid rights: expected a comma-separated list of produce, read, "
+			                      "consume, observe or admin");
 		word += size;
 		if (*word == '\0')
 			return 0;
@@ -133,12 +132,12 @@ static int check(const struct auth_token *token, struct clog_error *err)
 	if (token->name == NULL || !is_name(token->name))
 		return clog_error_set(
 			err, -EINVAL,
-			"a token's name has 1 to %u bytes of A-Z a-z 0-9 . _ - and does not begin with a dot",
+			"invalid token name: expected 1 to %u characters from A-Z a-z 0-9 . _ - and no leading dot",
 			TOKEN_NAME_SIZE - 1);
 	if (!any)
-		return clog_error_set(err, -EINVAL, "the token would be granted nothing");
+		return clog_error_set(err, -EINVAL, "a token needs at least one right");
 	if (token->until_s != 0 && token->until_s <= token->created_s)
-		return clog_error_set(err, -EINVAL, "the token would end before it begins");
+		return clog_error_set(err, -EINVAL, "the token's expiry time must be after its creation time");
 	return 0;
 }
 
@@ -151,7 +150,7 @@ int auth_token_create(const struct auth_token *token, char text[AUTH_TOKEN_SIZE]
 		return status;
 	const ssize_t size = getrandom(random, sizeof random, 0);
 	if (size != sizeof random)
-		return clog_error_set(err, size < 0 ? -errno : -EIO, "the kernel gives no random bits: %s",
+		return clog_error_set(err, size < 0 ? -errno : -EIO, "cannot get random bytes for the token: %s",
 		                      strerror(size < 0 ? errno : EIO));
 	memcpy(text, TOKEN_PREFIX, sizeof TOKEN_PREFIX);
 	base64url_encode(random, sizeof random, text + strlen(TOKEN_PREFIX));

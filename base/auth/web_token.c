@@ -84,18 +84,19 @@ static int judge_header(const json_t *header, const struct keys *keys, const str
 	const json_t *const kid = json_object_get(header, "kid"), *const type = json_object_get(header, "typ");
 	const char *const algorithm = json_string_value(json_object_get(header, "alg"));
 	if (algorithm == NULL || (strcmp(algorithm, "RS256") != 0 && strcmp(algorithm, "ES256") != 0))
-		return refuse(err, "is signed neither by RS256 nor by ES256");
+		return refuse(err, "uses an unsupported algorithm: expected RS256 or ES256");
 	if (json_object_get(header, "crit") != NULL)
-		return refuse(err, "demands what is not known here (crit)");
+		return refuse(err, "requires an unsupported extension (crit)");
 	if (type != NULL && !is_type(type))
-		return refuse(err, "is of another type than JWT and at+jwt (typ)");
+		return refuse(err, "has an unsupported type (typ): expected JWT or at+jwt");
 	if (kid != NULL && !json_is_string(kid))
-		return refuse(err, "is malformed: its key's id (kid) is no text");
+		return refuse(err, "is malformed: its key ID (kid) is not a string");
 	*key = keys_find(keys, json_string_value(kid));
 	if (*key == NULL)
-		return refuse(err, kid != NULL ? "is signed by a key that is not known here (kid)"
-		                               : "does not say which key it is signed by (kid)");
-	return strcmp((*key)->algorithm, algorithm) == 0 ? 0 : refuse(err, "is not signed by the algorithm of its key");
+		return refuse(err, kid != NULL ? "is signed with an unknown key (kid)" : "has no key ID (kid)");
+	return strcmp((*key)->algorithm, algorithm) == 0
+	               ? 0
+	               : refuse(err, "names an algorithm (alg) that does not match its key");
 }
 
 /* ---- The signature ---- */
@@ -142,7 +143,7 @@ static int verify(const struct web_token *token, const struct key *key, struct c
 		good = is_signed(token, key, signature, (size_t)size);
 	}
 	ERR_clear_error();
-	return good ? 0 : refuse(err, "has a wrong signature");
+	return good ? 0 : refuse(err, "has an invalid signature");
 }
 
 /* ---- The claims ---- */
@@ -167,14 +168,14 @@ static int judge_times(const json_t *claims, uint64_t now_s, uint64_t *until_s, 
 	int status = time_of(claims, "exp", &time_s);
 	if (status < 0)
 		return refuse(err,
-		              status == -ENOENT ? "does not say when it ends (exp)" : "is malformed: exp is no time");
+		              status == -ENOENT ? "has no expiry time (exp)" : "is malformed: exp is not a valid time");
 	*until_s = time_s + WEB_TOKEN_LEEWAY_S;
 	if (now_s >= *until_s)
 		return refuse(err, "has expired");
 	for (size_t i = 0; i < sizeof begins / sizeof begins[0]; i++) {
 		status = time_of(claims, begins[i], &time_s);
 		if (status == -EINVAL)
-			return refuse(err, "is malformed: nbf or iat is no time");
+			return refuse(err, "is malformed: nbf or iat is not a valid time");
 		if (status == 0 && time_s > now_s + WEB_TOKEN_LEEWAY_S)
 			return refuse(err, "is not valid yet");
 	}
@@ -191,11 +192,11 @@ static int judge_audience(const json_t *claims, const struct keys *keys, struct 
 {
 	const json_t *const named = json_object_get(claims, "aud");
 	if (named == NULL && !keys->any_audience)
-		return refuse(err, "does not say whom it is for (aud), and may be meant for others");
+		return refuse(err, "has no audience (aud), so it may be meant for another service");
 	bool found = named == NULL || names(named, keys->audience);
 	for (size_t i = 0; i < json_array_size(named) && !found; i++)
 		found = names(json_array_get(named, i), keys->audience);
-	return found ? 0 : refuse(err, "is for another audience (aud)");
+	return found ? 0 : refuse(err, "is for a different audience (aud)");
 }
 
 static int judge_claims(const json_t *claims, const struct keys *keys, uint64_t now_s, char name[AUTH_NAME_SIZE],
@@ -203,14 +204,14 @@ static int judge_claims(const json_t *claims, const struct keys *keys, uint64_t 
 {
 	int status = judge_times(claims, now_s, until_s, err);
 	if (status == 0 && keys->issuer != NULL && !names(json_object_get(claims, "iss"), keys->issuer))
-		status = refuse(err, "is by another issuer (iss)");
+		status = refuse(err, "is from a different issuer (iss)");
 	if (status == 0)
 		status = judge_audience(claims, keys, err);
 	if (status < 0)
 		return status;
 	const json_t *const subject = json_object_get(claims, "sub");
 	if (!json_is_string(subject) || !acl_is_name(json_string_value(subject), json_string_length(subject)))
-		return refuse(err, "has no subject (sub) that an access list can name");
+		return refuse(err, "has a missing or invalid subject (sub)");
 	memcpy(name, json_string_value(subject), json_string_length(subject) + 1);
 	return 0;
 }

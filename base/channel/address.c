@@ -32,15 +32,15 @@ static const char *name_fault(const char *name)
 	if (name[size - 1] == '.')
 		size--;
 	if (size > NAME_MAX_SIZE)
-		return "the name is longer than 253 bytes";
+		return "the host name is too long (at most 253 bytes)";
 	if (!only(name, NAME_BYTES "."))
-		return "a name has letters, digits, '-', '_' and '.' only";
+		return "a host name can contain only letters, digits, '-', '_' and '.'";
 	for (const char *label = name; label == name || *label != '\0';) {
 		size_t label_size = strcspn(label, ".");
 		if (label_size == 0)
-			return "the name has an empty label";
+			return "the host name has a leading dot or two dots in a row";
 		if (label_size > LABEL_MAX_SIZE)
-			return "the name has a label longer than 63 bytes";
+			return "a part of the host name is too long (at most 63 bytes between dots)";
 		label += label_size + (label[label_size] == '.');
 	}
 	return NULL;
@@ -51,9 +51,9 @@ static const char *ipv6_fault(const char *host)
 	struct sockaddr_in6 address;
 	const char *zone = strchr(host, '%');
 	if (uv_ip6_addr(host, 0, &address) != 0)
-		return "in brackets stands an IPv6 address";
+		return "expected an IPv6 address inside the brackets";
 	if (zone != NULL && (zone[1] == '\0' || !only(zone + 1, NAME_BYTES ".")))
-		return "after '%' stands the name of an interface";
+		return "expected a network interface name after '%'";
 	return NULL;
 }
 
@@ -62,18 +62,18 @@ static const char *host_fault(const char *host)
 	struct sockaddr_in address;
 	/* No name ends in a label of digits that has others before it: what looks so is an address gone wrong. */
 	if (only(host, DIGITS ".") && strchr(host, '.') > host)
-		return uv_ip4_addr(host, 0, &address) == 0 ? NULL : "this is no IPv4 address";
+		return uv_ip4_addr(host, 0, &address) == 0 ? NULL : "invalid IPv4 address";
 	return name_fault(host);
 }
 
 static const char *port_fault(const char *port)
 {
 	if (port[0] == '\0')
-		return "it has no port";
+		return "missing port: expected HOST:PORT";
 	if (!only(port, DIGITS))
 		return "the port is not a number";
 	if (strlen(port) >= CHANNEL_PORT_SIZE || strtoul(port, NULL, 10) > UINT16_MAX)
-		return "the port is above 65535";
+		return "the port is out of range (at most 65535)";
 	return NULL;
 }
 
@@ -82,23 +82,23 @@ static const char *find_parts(const char *address, const char **host, size_t *ho
 {
 	const char *end = address[0] == '[' ? strchr(address, ']') : strrchr(address, ':');
 	if (end == NULL)
-		return address[0] == '[' ? "the bracket is not closed" : "it has no port";
+		return address[0] == '[' ? "missing ']' after the IPv6 address" : "missing port: expected HOST:PORT";
 	if (address[0] != '[' && strchr(address, ':') != end)
-		return "it has more than one ':' (an IPv6 address stands in brackets: [::1]:7400)";
+		return "too many colons; put an IPv6 address in brackets, as in [::1]:7400";
 	*host = address;
 	*port = end + 1;
 	if (address[0] == '[') {
 		(*host)++;
 		if (end[1] == '\0')
-			return "it has no port";
+			return "missing port: expected HOST:PORT";
 		if (end[1] != ':')
-			return "after the bracket stands ':' and the port";
+			return "expected ':' and a port after ']'";
 		(*port)++;
 	}
 	*host_size = (size_t)(end - *host);
 	if (*host_size == 0)
-		return "it has no host";
-	return *host_size < CHANNEL_HOST_SIZE ? NULL : "the name is longer than 253 bytes";
+		return "missing host: expected HOST:PORT";
+	return *host_size < CHANNEL_HOST_SIZE ? NULL : "the host name is too long (at most 253 bytes)";
 }
 
 int channel_split(const char *address, char host[CHANNEL_HOST_SIZE], char port[CHANNEL_PORT_SIZE],
@@ -131,7 +131,8 @@ int channel_look_up(const char *listen, struct sockaddr_storage *address, struct
 		return rc;
 	rc = getaddrinfo(host[0] == '\0' ? NULL : host, port, &hints, &found);
 	if (rc != 0)
-		return clog_error_set(err, -EINVAL, "%s: no address to listen at: %s", listen, gai_strerror(rc));
+		return clog_error_set(err, -EINVAL, "%s: cannot resolve the address to listen on: %s", listen,
+		                      gai_strerror(rc));
 	memset(address, 0, sizeof *address);
 	memcpy(address, found->ai_addr, found->ai_addrlen);
 	freeaddrinfo(found);
@@ -192,8 +193,8 @@ int channel_admit(const char *service, const char *listen, bool guarded, struct 
 	if (channel_is_loopback((struct sockaddr *)address))
 		return 0;
 	return clog_error_set(err, -EACCES,
-	                      "%s can be reached from other machines: without certificates (--tls DIR) %s is served on "
-	                      "127.0.0.1 or [::1] only",
+	                      "%s is reachable from other machines, which requires certificates (--tls DIR); without "
+	                      "them, %s can listen only on 127.0.0.1 or [::1]",
 	                      listen, service);
 }
 
@@ -211,8 +212,7 @@ int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, 
 	if (rc == 0)
 		rc = uv_tcp_getsockname(listener, (struct sockaddr *)address, &size);
 	return rc == 0 ? widened
-	               : clog_error_set(err, rc, "%s: %s: it is not possible to listen there: %s", service, listen,
-	                                uv_strerror(rc));
+	               : clog_error_set(err, rc, "%s: cannot listen on %s: %s", service, listen, uv_strerror(rc));
 }
 
 void channel_address_text(const struct sockaddr *address, char text[CHANNEL_ADDRESS_SIZE])

@@ -133,7 +133,7 @@ static void take_plain(struct channel *channel)
 			return;
 		if (size < 0)
 			channel_fail(channel, (int)size,
-			             tls_stream_closed(channel->stream) ? "the other side closed it" : err.text);
+			             tls_stream_closed(channel->stream) ? "the peer closed the connection" : err.text);
 		else
 			channel->ops->bytes(channel->arg, plain, (size_t)size);
 	}
@@ -160,9 +160,9 @@ static void answer_refusal(struct channel *channel)
 static void answer_first(struct channel *channel, const unsigned char *data, size_t size)
 {
 	static const char alert[] = {21, 3, 3, 0, 2, 2, 70}; /* TLS, fatal: protocol_version */
-	static const char https[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n\r\n"
-				    "TLS is spoken here: https://\n";
-	static const char plain[] = "TLS is not spoken here\n";
+	static const char https[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: "
+				    "text/plain\r\n\r\nTLS is required on this port: use https://\n";
+	static const char plain[] = "TLS is not enabled on this port\n";
 	const bool http = is_http(data, size) && memcmp(data, "PRI", 3) != 0;
 	const uv_buf_t answer = channel->stream == NULL ? uv_buf_init((char *)plain, sizeof plain - 1)
 	                        : http                  ? uv_buf_init((char *)https, sizeof https - 1)
@@ -194,8 +194,8 @@ static bool take_first(struct channel *channel, const unsigned char *data, size_
 	if (!channel->connects)
 		answer_first(channel, data, size);
 	channel_fail(channel, -EPROTO,
-	             !here               ? "it speaks TLS: --tls is missing here"
-	             : channel->connects ? "it does not speak TLS: --tls is set here, and not there"
+	             !here               ? "the peer uses TLS, but --tls is not set on this side"
+	             : channel->connects ? "the peer does not use TLS, but --tls is set on this side"
 	                                 : CHANNEL_NO_TLS);
 	return false;
 }
@@ -237,7 +237,7 @@ static void on_read(uv_stream_t *stream, ssize_t size, const uv_buf_t *buffer)
 	         channel->ops->ended != NULL)
 		end(channel);
 	else if (size == UV_EOF)
-		channel_fail(channel, -ECONNRESET, "the other side closed it");
+		channel_fail(channel, -ECONNRESET, "the peer closed the connection");
 	else if (size < 0)
 		channel_fail(channel, (int)size, uv_strerror((int)size));
 	channel_flush(channel);

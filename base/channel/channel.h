@@ -78,7 +78,7 @@ void channel_allow_plain(struct channel *channel);
  * client of HTTP/1 or HTTP/2 gets CHANNEL_REFUSED, with the sentence as its body. */
 void channel_refuse_plain(struct channel *channel, const char *sentence);
 #define CHANNEL_REFUSED "HTTP/1.1 403 Forbidden\r\n" /* the first line of that answer */
-#define CHANNEL_NO_TLS "it does not speak TLS"       /* a sentence of `closed` */
+#define CHANNEL_NO_TLS "the peer does not use TLS"   /* a sentence of `closed` */
 /* Right after channel_accept: keeps a plain one from opening and from reading. Later: lets it. */
 void channel_hold(struct channel *channel, bool held);
 /* Whether its bytes travel without TLS. Only when opened. */
@@ -174,7 +174,7 @@ int channel_listen(struct uv_tcp_s *listener, const char *service, const char *l
                    void (*cb)(struct uv_stream_s *listener, int status), struct sockaddr_storage *address,
                    struct clog_error *err);
 /* Why it was widened. */
-#define CHANNEL_WIDENED "this machine has the name for itself alone, where no other reaches it"
+#define CHANNEL_WIDENED "the host name resolves to a loopback address here, which other machines cannot reach"
 
 /* ---- Names ----
  *

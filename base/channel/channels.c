@@ -65,7 +65,7 @@ int channels_create(struct channels **made, uv_loop_t *loop, unsigned silence_ms
 		channels->input = malloc(CHANNEL_INPUT_SIZE + PLAIN_SIZE);
 	if (channels == NULL || channels->input == NULL) {
 		free(channels);
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	channels->loop = loop;
 	channels->silence_ms = silence_ms;

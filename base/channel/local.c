@@ -107,13 +107,13 @@ int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
 const char *local_refusal(int status)
 {
 	if (status == -EXDEV)
-		return "a certificate or a token is needed, since this process is in another container or sandbox than "
-		       "the "
-		       "member and its data folder";
+		return "a certificate or token is required, because this process runs in a different container or "
+		       "sandbox than clogd and its data folder";
 	if (status == -ESRCH)
-		return "a certificate or a token is needed, since hidepid or ProtectProc= hides this process from the "
-		       "member";
-	return "a certificate or a token is needed, since the member cannot check the mounts of this process";
+		return "a certificate or token is required, because hidepid or ProtectProc= hides this process from "
+		       "clogd";
+	return "a certificate or token is required, because clogd cannot check whether this process runs in a "
+	       "container or sandbox";
 }
 
 /* ---- Addresses ---- */
@@ -145,7 +145,7 @@ int local_parse(const char *text, struct local_address *address, struct clog_err
 	if (member == NULL && strcmp(rest, "local") != 0)
 		return 0;
 	if (member != NULL && !tls_name_ok(member))
-		return clog_error_set(err, -EINVAL, "%s: a member's name or process id must follow the slash", text);
+		return clog_error_set(err, -EINVAL, "%s: expected a member name or process ID after 'local/'", text);
 	*address = (struct local_address){.users = {0, geteuid(), 0}};
 	snprintf(address->member, sizeof address->member, "%s", member != NULL ? member : "");
 	if (at == NULL) {
@@ -155,7 +155,7 @@ int local_parse(const char *text, struct local_address *address, struct clog_err
 	char user[256];
 	snprintf(user, sizeof user, "%.*s", (int)(at - text), text);
 	if (!find_user(user, &address->users[0]))
-		return clog_error_set(err, -EINVAL, "%s: there is no such user", text);
+		return clog_error_set(err, -EINVAL, "%s: no such user", text);
 	address->users[1] = address->users[2] = address->users[0];
 	return 1;
 }

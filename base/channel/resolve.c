@@ -203,7 +203,7 @@ static void answered(void *arg, int status, const struct buffer *answer)
 	if (status == 0)
 		memcpy(&outcome, answer->data, sizeof outcome);
 	else
-		clog_error_set(&outcome.err, status == -ETIMEDOUT ? status : -EAGAIN, "%s cannot be looked up: %s",
+		clog_error_set(&outcome.err, status == -ETIMEDOUT ? status : -EAGAIN, "cannot resolve %s: %s",
 		               lookup->delegated.address, strerror(-status));
 	discard(lookup);
 	lookup->cb(lookup->arg, outcome.err.code, outcome.err.code == 0 ? &outcome.resolved : NULL, outcome.err.text);
@@ -349,8 +349,8 @@ fail_resolver:
 fail_init:
 	ares_library_cleanup();
 	if (rc == -EINVAL)
-		return clog_error_set(err, rc, "DNS servers \"%s\": these are no addresses", servers);
-	return clog_error_set(err, rc, "names cannot be resolved: %s", strerror(-rc));
+		return clog_error_set(err, rc, "invalid DNS servers '%s': expected IP addresses", servers);
+	return clog_error_set(err, rc, "cannot start the DNS resolver: %s", strerror(-rc));
 }
 
 void resolver_timeout(struct resolver *resolver, unsigned timeout_ms)

@@ -41,15 +41,16 @@ static void fail(const struct query *query, int status)
 	if (lookup->status != 0 && lookup->status != -ENOENT)
 		return;
 	if (status == ARES_ENODATA)
-		what = query == &lookup->records ? "the name has no SRV records" : "the name has no address";
+		what = query == &lookup->records ? "no SRV records found in DNS"
+		                                 : "the host name has no IP address in DNS";
 	else if (error == -ENOENT)
-		what = "there is no such name";
+		what = "host name not found";
 	else if (error == -ETIMEDOUT)
-		what = "no DNS server answered in time";
+		what = "the DNS lookup timed out";
 	else if (error == -EBADMSG)
-		what = "the DNS server's answer cannot be read";
+		what = "malformed response from the DNS server";
 	else if (error == -EAGAIN)
-		what = "the DNS servers cannot be reached, or fail";
+		what = "the DNS servers are unreachable or failing";
 	else
 		what = ares_strerror(status);
 	lookup->status = error;
@@ -178,7 +179,8 @@ static void on_records(void *arg, int status, int timeouts, unsigned char *answe
 	size_t count = choose(lookup, replies, records);
 	if (count == 0) {
 		lookup->status = -ENOENT;
-		snprintf(lookup->sentence, sizeof lookup->sentence, "%s: its SRV records name no host", query->host);
+		snprintf(lookup->sentence, sizeof lookup->sentence, "%s: the SRV records do not name any host",
+		         query->host);
 	}
 	for (size_t i = 0; i < count; i++) {
 		struct query *target = &lookup->targets[i];

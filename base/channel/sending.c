@@ -144,7 +144,7 @@ static void write_slice(struct channel *channel, const void *data, size_t size)
 	if (channel->stream != NULL && channel->end == 0 && size >= RECORD_SIZE / 2)
 		seal(channel, data, size);
 	else if (keep(channel, data, size) != 0)
-		channel_fail(channel, -ENOMEM, "no memory");
+		channel_fail(channel, -ENOMEM, "out of memory");
 }
 
 /* The other side can work on these bytes while more are made, and the kernel copies them from the processor's cache. */

@@ -16,7 +16,7 @@ static bool is_utf_16(const char *text, size_t size)
 ssize_t clog_error_clean(char *text, size_t size, const char *path, struct clog_error *err)
 {
 	if (is_utf_16(text, size))
-		return clog_error_set(err, -EINVAL, "%s: the text is in UTF-16: save it as UTF-8", path);
+		return clog_error_set(err, -EINVAL, "%s: the text is in UTF-16; save it as UTF-8", path);
 	const size_t mark = strlen(MARK);
 	size_t kept = 0;
 	for (size_t at = size >= mark && memcmp(text, MARK, mark) == 0 ? mark : 0; at < size; at++) {

@@ -156,13 +156,14 @@ const char *fileset_reason(int error)
 {
 	switch (error) {
 	case FILESET_OWN_MOUNT:
-		return "it leads into this program's own mount, which is not there at a start: use a copy";
+		return "the path leads into this program's own mount, which does not exist at startup; use a copy "
+		       "outside the mount";
 	case -ETIMEDOUT:
-		return "its filesystem does not answer";
+		return "the filesystem is not responding";
 	case -ECHILD:
-		return "no process can be started to read it";
+		return "cannot start a helper process to read the file";
 	case -EINVAL:
-		return "it is no file";
+		return "not a regular file";
 	default:
 		return strerror(-error);
 	}

@@ -48,7 +48,7 @@ static int read_certificates(const struct tls_source *source, const char *name, 
 	if (given == NULL)
 		return tls_pem_read_certificates(source, name, certificates, err);
 	*certificates = X509_chain_up_ref(given);
-	return *certificates != NULL ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+	return *certificates != NULL ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
 static int take_authorities(struct tls_context *context, const struct tls_source *source, STACK_OF(X509) * given,
@@ -99,8 +99,8 @@ static int take_key(SSL_CTX *ssl, const struct tls_source *source, EVP_PKEY *giv
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return taken ? 0
-	             : clog_error_set(err, -EACCES, "%s/%s is not the key of the certificate in %s", source->folder,
-	                              name, tls_source_name(source, TLS_CERTIFICATE));
+	             : clog_error_set(err, -EACCES, "%s/%s does not match the certificate in %s", source->folder, name,
+	                              tls_source_name(source, TLS_CERTIFICATE));
 }
 
 /* Whether a certificate may be used on the sides that its kind is seen on: others refuse it else. */
@@ -120,7 +120,7 @@ static int check_own(struct tls_context *context, const struct tls_source *sourc
 	if (check == NULL || !X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(context->ssl), certificate, chain)) {
 		X509_STORE_CTX_free(check);
 		ERR_clear_error();
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	const char *const name = tls_source_name(source, TLS_CERTIFICATE);
 	int right = X509_verify_cert(check);
@@ -130,16 +130,16 @@ static int check_own(struct tls_context *context, const struct tls_source *sourc
 	X509_STORE_CTX_free(check);
 	ERR_clear_error();
 	if (right != 1)
-		return clog_error_set(err, -EACCES, "%s/%s: %s, by the authority in %s", source->folder, name,
+		return clog_error_set(err, -EACCES, "%s/%s: %s (checked against the CA in %s)", source->folder, name,
 		                      X509_verify_cert_error_string(reason), tls_source_name(source, TLS_CA));
 	if (tls_identity_of(certificate, &context->identity) != 0)
 		return clog_error_set(err, -EACCES,
-		                      "%s/%s does not say who it is for: it has no name "
-		                      "URI:clog://CLUSTER/member/NAME, or more than one",
+		                      "%s/%s is not a clog certificate: it needs exactly one subjectAltName such as "
+		                      "URI:clog://CLUSTER/member/NAME",
 		                      source->folder, name);
 	if (!has_purpose(certificate, context->identity.kind))
 		return clog_error_set(
-			err, -EACCES, "%s/%s is not for this use: its extended key usage must have %s", source->folder,
+			err, -EACCES, "%s/%s has the wrong extended key usage: it must include %s", source->folder,
 			name, context->identity.kind == TLS_MEMBER ? "serverAuth and clientAuth" : "clientAuth");
 	return 0;
 }
@@ -215,7 +215,7 @@ static int load(struct tls_context **context, const struct tls_source *source, c
 			SSL_CTX_free(made->ssl);
 		free(made);
 		ERR_clear_error();
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	made->references = 1;
 	made->anonymous = anonymous;
@@ -260,8 +260,10 @@ int tls_context_check_identity(const struct tls_context *context, const struct t
 	if (found->kind == wanted->kind && strcmp(found->cluster, wanted->cluster) == 0 &&
 	    strcmp(found->name, wanted->name) == 0)
 		return 0;
-	return clog_error_set(err, -EACCES, "%s: the certificate is for %s of %s now, and not for %s of %s", folder,
-	                      found->name, found->cluster, wanted->name, wanted->cluster);
+	return clog_error_set(
+		err, -EACCES,
+		"%s: the new certificate is for '%s' in the cluster '%s', but it must be for '%s' in '%s'", folder,
+		found->name, found->cluster, wanted->name, wanted->cluster);
 }
 
 int tls_context_renew(struct tls_context **context, const char *folder, const struct fileset *files,

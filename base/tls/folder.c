@@ -50,6 +50,6 @@ int tls_secret_check(const struct stat *found, const char *path, struct clog_err
 	const mode_t others = found->st_mode & (S_IRWXG | S_IRWXO);
 	if (others == 0 || (found->st_uid == 0 && others == S_IRGRP))
 		return 0;
-	return clog_error_set(err, -EACCES, "%s can be read or written by others: chmod 600%s", path,
-	                      found->st_uid == 0 ? ", or 640 for a group" : "");
+	return clog_error_set(err, -EACCES, "%s is accessible to other users; run chmod 600 on it%s", path,
+	                      found->st_uid == 0 ? " (or 640, to let its group read it)" : "");
 }

@@ -73,5 +73,5 @@ const char *tls_reason(void)
 	unsigned long code = ERR_peek_error();
 	const char *reason = code == 0 ? NULL : ERR_reason_error_string(code);
 	ERR_clear_error();
-	return reason != NULL ? reason : "no reason is known";
+	return reason != NULL ? reason : "unknown error";
 }

@@ -111,11 +111,12 @@ static int check(const char *what, const char *name, unsigned days, struct clog_
 {
 	if (!tls_name_ok(name))
 		return clog_error_set(err, -EINVAL,
-		                      "'%s' is no name for a %s: it takes 1 to %d of A-Z a-z 0-9 . _ - and no "
-		                      "dot first",
+		                      "'%s' is not a valid %s name: expected 1 to %d characters from A-Z a-z 0-9 . _ - "
+		                      "and no leading dot",
 		                      name, what, TLS_NAME_SIZE - 1);
 	if (days == 0 || days > TLS_DAYS_MAX)
-		return clog_error_set(err, -EINVAL, "%u days: it is 1 to %u", days, TLS_DAYS_MAX);
+		return clog_error_set(err, -EINVAL, "invalid validity period of %u days: expected 1 to %u", days,
+		                      TLS_DAYS_MAX);
 	return 0;
 }
 
@@ -142,13 +143,13 @@ static int create(const char *folder, const char *cluster, unsigned days, struct
 	if (snprintf(path, sizeof path, "%s/ca.pem", folder) >= (int)sizeof path)
 		return clog_error_set(err, -ENAMETOOLONG, "%s: the path is too long", folder);
 	if (access(path, F_OK) == 0)
-		return clog_error_set(err, -EEXIST, "%s is there: an authority is not replaced", path);
+		return clog_error_set(err, -EEXIST, "%s already exists; refusing to overwrite a CA", path);
 	ERR_clear_error();
 	EVP_PKEY *key = EVP_EC_gen("P-256");
 	X509 *certificate = X509_new();
 	int rc = 0;
 	if (key == NULL || certificate == NULL || !fill_authority(certificate, key, cluster, days))
-		rc = clog_error_set(err, -ENOMEM, "the certificate cannot be made: %s", tls_reason());
+		rc = clog_error_set(err, -ENOMEM, "cannot create the certificate: %s", tls_reason());
 	/* The certificate last: with it the authority is there. A key alone is what an earlier try has left. */
 	if (rc == 0)
 		rc = tls_pem_write(folder, "ca-key.pem", NULL, NULL, key, err);
@@ -192,11 +193,10 @@ void tls_issue_cluster(const X509 *certificate, char cluster[TLS_NAME_SIZE])
 static int check_times(const struct tls_authority *authority, const char *folder, struct clog_error *err)
 {
 	if (X509_cmp_current_time(X509_get0_notAfter(authority->certificate)) <= 0)
-		return clog_error_set(err, -EACCES, "%s/ca.pem has expired: what it issued would be valid nowhere",
+		return clog_error_set(err, -EACCES, "%s/ca.pem has expired, so it cannot issue valid certificates",
 		                      folder);
 	if (X509_cmp_current_time(X509_get0_notBefore(authority->certificate)) > 0)
-		return clog_error_set(err, -EACCES, "%s/ca.pem is not valid yet: is the clock of this machine right?",
-		                      folder);
+		return clog_error_set(err, -EACCES, "%s/ca.pem is not valid yet; check this machine's clock", folder);
 	return 0;
 }
 
@@ -210,17 +210,21 @@ int tls_issue_load_authority(struct tls_authority *authority, const char *folder
 	authority->certificate = sk_X509_shift(certificates);
 	sk_X509_pop_free(certificates, X509_free);
 	if (count > 1)
-		return clog_error_set(err, -EBADMSG, "%s/ca.pem has %d certificates: which one issues?", folder, count);
+		return clog_error_set(
+			err, -EBADMSG,
+			"%s/ca.pem contains %d certificates; to issue certificates, it must contain only the CA's own",
+			folder, count);
 	rc = tls_pem_read_key(&(struct tls_source){folder}, "ca-key.pem", &authority->key, err);
 	if (rc == 0 && X509_check_private_key(authority->certificate, authority->key) != 1) {
 		ERR_clear_error();
-		rc = clog_error_set(err, -EBADMSG, "%s/ca-key.pem is not the key of ca.pem", folder);
+		rc = clog_error_set(err, -EBADMSG, "%s/ca-key.pem does not match ca.pem", folder);
 	}
 	tls_issue_cluster(authority->certificate, authority->cluster);
 	if (rc == 0 && !tls_name_ok(authority->cluster))
-		rc = clog_error_set(err, -EBADMSG,
-		                    "%s/ca.pem is no authority of a cluster: it has no name URI:clog://CLUSTER",
-		                    folder);
+		rc = clog_error_set(
+			err, -EBADMSG,
+			"%s/ca.pem is not the CA of a clog cluster: it has no subjectAltName URI:clog://CLUSTER",
+			folder);
 	return rc == 0 ? check_times(authority, folder, err) : rc;
 }
 
@@ -275,7 +279,7 @@ int tls_issue_leaf(struct tls_parts *parts, const struct tls_authority *authorit
 	    fill_leaf(certificate, key, authority, issue, old) && sk_X509_push(parts->chain, certificate) > 0)
 		return 0;
 	X509_free(certificate);
-	return clog_error_set(err, -ENOMEM, "the certificate cannot be made: %s", tls_reason());
+	return clog_error_set(err, -ENOMEM, "cannot create the certificate: %s", tls_reason());
 }
 
 static bool is_address_6(const char *host)
@@ -288,15 +292,16 @@ static int check_hosts(const struct tls_issue *issue, struct clog_error *err)
 {
 	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_:*";
 	if (issue->host_count > TLS_HOSTS_MAX)
-		return clog_error_set(err, -EINVAL, "%zu hosts are more than %u", issue->host_count, TLS_HOSTS_MAX);
+		return clog_error_set(err, -EINVAL, "too many hosts: %zu (at most %u)", issue->host_count,
+		                      TLS_HOSTS_MAX);
 	for (size_t i = 0; i < issue->host_count; i++) {
 		size_t size = strlen(issue->hosts[i]);
 		if (strpbrk(issue->hosts[i], ":[]") != NULL && !is_address_6(issue->hosts[i]))
-			return clog_error_set(err, -EINVAL,
-			                      "'%s': a host is given without a port, and an address without brackets",
+			return clog_error_set(err, -EINVAL, "invalid host '%s': give it without a port or brackets",
 			                      issue->hosts[i]);
 		if (size == 0 || size >= TLS_HOST_SIZE || strspn(issue->hosts[i], allowed) != size)
-			return clog_error_set(err, -EINVAL, "'%s' is no host's name or address", issue->hosts[i]);
+			return clog_error_set(err, -EINVAL, "invalid host '%s': expected a host name or an IP address",
+			                      issue->hosts[i]);
 	}
 	return 0;
 }

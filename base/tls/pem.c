@@ -26,7 +26,7 @@ static int path_of(char path[PATH_MAX], const char *folder, const char *name, st
 int tls_folder_make(const char *folder, struct clog_error *err)
 {
 	if (mkdir(folder, 0700) != 0 && errno != EEXIST)
-		return clog_error_set(err, -errno, "%s: the folder cannot be made: %s", folder, strerror(errno));
+		return clog_error_set(err, -errno, "%s: cannot create the folder: %s", folder, strerror(errno));
 	return tls_folder_lock(folder, err);
 }
 
@@ -40,7 +40,8 @@ int tls_folder_lock(const char *folder, struct clog_error *err)
 	int rc = errno == EWOULDBLOCK ? -EBUSY : -errno;
 	close(fd);
 	return clog_error_set(err, rc, "%s: %s", folder,
-	                      rc == -EBUSY ? "certificates are made there at this moment" : strerror(-rc));
+	                      rc == -EBUSY ? "another process is writing certificates to this folder; try again"
+	                                   : strerror(-rc));
 }
 
 /* ---- Reading ---- */
@@ -62,7 +63,7 @@ static int clean(BIO **text, const char *path, struct clog_error *err)
 	BIO *cleaned = BIO_new(BIO_s_mem());
 	if (cleaned == NULL || BIO_write(cleaned, data, (int)kept) != kept) {
 		BIO_free(cleaned);
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	BIO_free(*text);
 	*text = cleaned;
@@ -75,18 +76,18 @@ static int take_text(const struct fileset *files, const char *name, const char *
 	const struct fileset_file *file;
 	int rc = fileset_find(files, name, &file);
 	if (rc == -EINVAL)
-		return clog_error_set(err, -EBADMSG, "%s is no file", path);
+		return clog_error_set(err, -EBADMSG, "%s is not a regular file", path);
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", path, fileset_reason(rc));
 	if (file->attr.st_size > TLS_FILE_SIZE_MAX)
-		return clog_error_set(err, -EFBIG, "%s has more than %u bytes", path, TLS_FILE_SIZE_MAX);
+		return clog_error_set(err, -EFBIG, "%s is too large (at most %u bytes)", path, TLS_FILE_SIZE_MAX);
 	rc = secret ? tls_secret_check(&file->attr, path, err) : 0;
 	if (rc != 0)
 		return rc;
 	*text = BIO_new(BIO_s_mem());
 	rc = *text != NULL && BIO_write(*text, file->text, (int)file->size) == (int)file->size
 	             ? clean(text, path, err)
-	             : clog_error_set(err, -ENOMEM, "no memory");
+	             : clog_error_set(err, -ENOMEM, "out of memory");
 	if (rc != 0)
 		BIO_free(*text);
 	return rc;
@@ -126,14 +127,14 @@ static int take_all(STACK_OF(X509) * certificates, const char *path, BIO *text, 
 	while ((certificate = PEM_read_bio_X509(text, NULL, no_password, NULL)) != NULL)
 		if (sk_X509_push(certificates, certificate) <= 0) {
 			X509_free(certificate);
-			return clog_error_set(err, -ENOMEM, "no memory");
+			return clog_error_set(err, -ENOMEM, "out of memory");
 		}
 	int count = sk_X509_num(certificates);
 	/* Without this the rest of a file would be passed over in silence. */
 	if (bounds != 2 * (unsigned)count && count > 0)
-		return clog_error_set(err, -EBADMSG, "%s: what follows certificate %d is damaged, or is no certificate",
-		                      path, count);
-	return count > 0 ? 0 : clog_error_set(err, -EBADMSG, "%s has no certificate in PEM", path);
+		return clog_error_set(err, -EBADMSG,
+		                      "%s: the data after certificate %d is corrupt or not a certificate", path, count);
+	return count > 0 ? 0 : clog_error_set(err, -EBADMSG, "%s contains no certificate in PEM format", path);
 }
 
 int tls_pem_read_certificates(const struct tls_source *source, const char *name, STACK_OF(X509) * *certificates,
@@ -148,7 +149,7 @@ int tls_pem_read_certificates(const struct tls_source *source, const char *name,
 		return rc;
 	*certificates = sk_X509_new_null();
 	rc = *certificates != NULL ? take_all(*certificates, path, text, err)
-	                           : clog_error_set(err, -ENOMEM, "no memory");
+	                           : clog_error_set(err, -ENOMEM, "out of memory");
 	BIO_free(text);
 	ERR_clear_error();
 	if (rc != 0)
@@ -168,9 +169,9 @@ int tls_pem_read_key(const struct tls_source *source, const char *name, EVP_PKEY
 	*key = PEM_read_bio_PrivateKey(text, NULL, no_password, NULL);
 	BIO_free(text);
 	ERR_clear_error();
-	return *key != NULL ? 0
-	                    : clog_error_set(err, -EBADMSG, "%s has no key in PEM that can be read without a password",
-	                                     path);
+	return *key != NULL
+	               ? 0
+	               : clog_error_set(err, -EBADMSG, "%s contains no unencrypted private key in PEM format", path);
 }
 
 /* ---- A text with several parts ---- */
@@ -185,9 +186,9 @@ static int add_certificate(struct tls_parts *parts, X509 *certificate, struct cl
 		*list = sk_X509_new_null();
 	int rc = 0;
 	if (leaf && sk_X509_num(*list) > 0 && X509_check_ca(sk_X509_value(*list, 0)) == 0)
-		rc = clog_error_set(err, -EBADMSG, INPUT " has more than one certificate of a member or a client");
+		rc = clog_error_set(err, -EBADMSG, INPUT " contains more than one member or client certificate");
 	else if (*list == NULL || sk_X509_insert(*list, certificate, leaf ? 0 : -1) <= 0)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	if (rc != 0)
 		X509_free(certificate);
 	return rc;
@@ -200,7 +201,7 @@ static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err
 	const unsigned bounds = count_bounds(text);
 	BIO *const keys = BIO_new_mem_buf(data, (int)size);
 	if (keys == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	parts->key = PEM_read_bio_PrivateKey(keys, NULL, no_password, NULL);
 	BIO_free(keys);
 	unsigned count = parts->key != NULL;
@@ -208,11 +209,13 @@ static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err
 	for (X509 *one; rc == 0 && (one = PEM_read_bio_X509(text, NULL, no_password, NULL)) != NULL; count++)
 		rc = add_certificate(parts, one, err);
 	if (rc == 0 && bounds != 2 * count)
-		return clog_error_set(err, -EBADMSG,
-		                      INPUT " is cut short or damaged, or has more than certificates and one key");
+		return clog_error_set(
+			err, -EBADMSG,
+			INPUT " is truncated or corrupt, or contains something other than certificates and one key");
 	if (rc == 0 && parts->chain == NULL && (parts->key != NULL || parts->authorities == NULL))
-		return clog_error_set(err, -EBADMSG, INPUT " has %s",
-		                      parts->key != NULL ? "a key without its certificate" : "no certificate in PEM");
+		return clog_error_set(err, -EBADMSG, INPUT " contains %s",
+		                      parts->key != NULL ? "a key without its certificate"
+		                                         : "no certificate in PEM format");
 	return rc;
 }
 
@@ -221,11 +224,11 @@ int tls_pem_parse(struct tls_parts *parts, const char *text, size_t size, struct
 	if (size == 0)
 		return clog_error_set(err, -EBADMSG, INPUT " is empty");
 	if (size > TLS_FILE_SIZE_MAX)
-		return clog_error_set(err, -EFBIG, INPUT " has more than %u bytes", TLS_FILE_SIZE_MAX);
+		return clog_error_set(err, -EFBIG, INPUT " is too large (at most %u bytes)", TLS_FILE_SIZE_MAX);
 	BIO *copy = BIO_new(BIO_s_mem());
 	int rc = copy != NULL && BIO_write(copy, text, (int)size) == (int)size
 	                 ? clean(&copy, INPUT, err)
-	                 : clog_error_set(err, -ENOMEM, "no memory");
+	                 : clog_error_set(err, -ENOMEM, "out of memory");
 	if (rc == 0)
 		rc = take_parts(parts, copy, err);
 	BIO_free(copy);

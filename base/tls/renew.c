@@ -34,8 +34,8 @@ static int summarize(struct tls_summary *summary, const X509 *certificate, const
 {
 	memset(summary, 0, sizeof *summary);
 	if (tls_identity_of(certificate, &summary->identity) != 0)
-		return clog_error_set(err, -EBADMSG, "%s/%s is not the certificate of a member or a client of clog",
-		                      folder, tls_file_name(folder, TLS_CERTIFICATE));
+		return clog_error_set(err, -EBADMSG, "%s/%s is not a clog member or client certificate", folder,
+		                      tls_file_name(folder, TLS_CERTIFICATE));
 	GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
 	for (int i = 0; i < sk_GENERAL_NAME_num(names) && summary->host_count < TLS_HOSTS_MAX; i++)
 		add_host(summary, sk_GENERAL_NAME_value(names, i));
@@ -61,7 +61,7 @@ int tls_folder_summary(struct tls_summary *summary, const char *folder, struct c
 		summary->end_s = tls_seconds_of(X509_get0_notAfter(first));
 		tls_issue_cluster(first, summary->identity.cluster);
 		if (!tls_name_ok(summary->identity.cluster))
-			rc = clog_error_set(err, -EBADMSG, "%s/%s names no cluster", folder, name);
+			rc = clog_error_set(err, -EBADMSG, "%s/%s does not name a clog cluster", folder, name);
 	}
 	sk_X509_pop_free(certificates, X509_free);
 	return rc;
@@ -82,8 +82,10 @@ static int check_trusted(const struct tls_authority *authority, const char *fold
 		found = found || X509_cmp(sk_X509_value(trusted, i), authority->certificate) == 0;
 	sk_X509_pop_free(trusted, X509_free);
 	return found ? 0
-	             : clog_error_set(err, -EACCES, "%s/%s does not have this authority: the folder is another one's",
-	                              folder, name);
+	             : clog_error_set(
+			       err, -EACCES,
+			       "%s/%s does not contain this CA's certificate: the folder belongs to a different CA",
+			       folder, name);
 }
 
 /* Whether the authority can vouch for the old certificate's key again, and that gains anything. */
@@ -93,12 +95,12 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 	                                                                                                 TLS_KEY);
 	if (X509_verify(old, X509_get0_pubkey(authority->certificate)) != 1)
 		return clog_error_set(err, -EACCES,
-		                      "%s/%s was issued by another authority: moving it to this one takes --new-key",
+		                      "%s/%s was issued by a different CA; use --new-key to move it to this one",
 		                      folder, name);
 	if (ASN1_TIME_compare(X509_get0_notAfter(old), X509_get0_notAfter(authority->certificate)) >= 0)
 		return clog_error_set(err, -ERANGE,
-		                      "%s/%s already lasts as long as the authority: replace the authority", folder,
-		                      name);
+		                      "cannot extend %s/%s: it is already valid until the CA expires; replace the CA",
+		                      folder, name);
 	EVP_PKEY *key = NULL;
 	struct clog_error why;
 	int rc = tls_pem_read_key(&(struct tls_source){folder}, key_name, &key, &why);
@@ -106,7 +108,7 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 		return rc == -ENOENT ? 0 : clog_error_set(err, rc, "%s", why.text);
 	if (X509_check_private_key(old, key) != 1)
 		rc = clog_error_set(err, -EACCES,
-		                    "%s/%s is not the key of the certificate in %s: --new-key replaces both", folder,
+		                    "%s/%s does not match the certificate in %s; use --new-key to replace both", folder,
 		                    key_name, name);
 	EVP_PKEY_free(key);
 	return rc;
@@ -120,7 +122,7 @@ static int renew(const struct tls_authority *authority, const struct tls_renewal
 	if (rc != 0)
 		return rc;
 	if (strcmp(summary.identity.cluster, authority->cluster) != 0)
-		return clog_error_set(err, -EACCES, "%s is for the cluster %s, and the authority for the cluster %s",
+		return clog_error_set(err, -EACCES, "%s is for the cluster '%s', but the CA is for the cluster '%s'",
 		                      folder, summary.identity.cluster, authority->cluster);
 	rc = check_trusted(authority, folder, err);
 	if (rc == 0 && !renewal->new_key)
@@ -142,7 +144,8 @@ int tls_renew(const char *folder_of_authority, const struct tls_renewal *renewal
 	struct tls_authority authority = {0};
 	STACK_OF(X509) * old;
 	if (renewal->days == 0 || renewal->days > TLS_DAYS_MAX)
-		return clog_error_set(err, -EINVAL, "%u days: it is 1 to %u", renewal->days, TLS_DAYS_MAX);
+		return clog_error_set(err, -EINVAL, "invalid validity period of %u days: expected 1 to %u",
+		                      renewal->days, TLS_DAYS_MAX);
 	const int locked = tls_folder_lock(folder, err);
 	if (locked < 0)
 		return locked;
@@ -170,13 +173,16 @@ static int check_parts(const struct tls_parts *parts, const char *folder, struct
 	struct tls_summary old;
 	int rc = tls_context_try(&context, folder, parts, &why);
 	if (rc != 0)
-		return clog_error_set(err, rc, "nothing is installed, because the result would not load: %s", why.text);
+		return clog_error_set(err, rc, "nothing was installed, because the new files would not load: %s",
+		                      why.text);
 	/* A certificate that cannot be read is being repaired. */
 	if (tls_folder_certified(folder) && tls_folder_summary(&old, folder, NULL) == 0)
 		rc = tls_context_check_identity(context, &old.identity, folder, &why);
 	tls_context_unref(context);
 	return rc == 0 ? 0
-	               : clog_error_set(err, rc, "nothing is installed, because the name would change: %s", why.text);
+	               : clog_error_set(err, rc,
+	                                "nothing was installed, because the certificate's name would change: %s",
+	                                why.text);
 }
 
 int tls_install(const char *folder, const char *text, size_t size, struct clog_error *err)

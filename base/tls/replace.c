@@ -43,10 +43,11 @@ static int follow_link(char path[PATH_MAX], struct clog_error *err)
 	if (strstr(target, "/..") != NULL) /* how the kubelet names the versions of a secret */
 		return clog_error_set(
 			err, -EROFS,
-			"%s belongs to a secret of Kubernetes: renew the secret, or let cert-manager do it", path);
+			"%s is part of a Kubernetes secret; update the secret, or let cert-manager renew it", path);
 	/* The user of a service may own the folder, and must not direct root's writes elsewhere. */
 	if (link.st_uid != 0 && link.st_uid != geteuid() && link.st_uid != found.st_uid)
-		return clog_error_set(err, -EACCES, "%s is one user's link to another user's file", path);
+		return clog_error_set(err, -EACCES, "%s: refusing to follow a symbolic link to another user's file",
+		                      path);
 	memcpy(path, target, strlen(target) + 1);
 	return 0;
 }
@@ -95,9 +96,10 @@ static int stage_text(struct file *file, BIO *text, struct clog_error *err)
 		return clog_error_set(err, -errno, "%s: %s", file->staged, strerror(errno));
 	int rc = replaces ? inherit_access(fd, file, &old) : 0;
 	if (rc != 0)
-		clog_error_set(err, rc, "%s would lose its owner or its mode: %s", file->path, strerror(-rc));
+		clog_error_set(err, rc, "%s: cannot preserve the file's owner and permissions: %s", file->path,
+		               strerror(-rc));
 	else if ((rc = write_all(fd, text)) != 0)
-		clog_error_set(err, rc, "%s: it cannot be written: %s", file->path, strerror(-rc));
+		clog_error_set(err, rc, "%s: cannot write the file: %s", file->path, strerror(-rc));
 	close(fd);
 	return rc;
 }
@@ -115,7 +117,8 @@ static int stage(struct file *file, const char *folder, bool follow, struct clog
 		made = PEM_write_bio_X509(text, sk_X509_value(file->certificates, i));
 	int rc = made == 1 ? 0 : clog_error_set(err, -ENOMEM, "%s: %s", file->path, tls_reason());
 	if (rc == 0 && BIO_pending(text) > (int)TLS_FILE_SIZE_MAX)
-		rc = clog_error_set(err, -EFBIG, "%s would have more than %u bytes", file->path, TLS_FILE_SIZE_MAX);
+		rc = clog_error_set(err, -EFBIG, "%s would be too large (at most %u bytes)", file->path,
+		                    TLS_FILE_SIZE_MAX);
 	if (rc == 0 && follow)
 		rc = follow_link(file->path, err);
 	if (rc == 0)
@@ -131,7 +134,7 @@ static int sync_parent(const struct file *file, struct clog_error *err)
 	const int rc = fd >= 0 && fsync(fd) == 0 ? 0 : -errno;
 	if (fd >= 0)
 		close(fd);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: it cannot be written: %s", file->path, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot write the file: %s", file->path, strerror(-rc));
 }
 
 static int replace(struct file *files, size_t count, const char *folder, bool follow, struct clog_error *err)
@@ -142,7 +145,7 @@ static int replace(struct file *files, size_t count, const char *folder, bool fo
 	/* Nothing slow comes between a key and its certificate. */
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (rename(files[i].staged, files[i].path) != 0)
-			rc = clog_error_set(err, -errno, "%s: it cannot be written: %s", files[i].path,
+			rc = clog_error_set(err, -errno, "%s: cannot write the file: %s", files[i].path,
 			                    strerror(errno));
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = sync_parent(&files[i], err);
@@ -160,7 +163,7 @@ int tls_pem_write(const char *folder, const char *name, X509 *certificate, STACK
 		return replace(&file, 1, folder, false, err);
 	file.certificates = more != NULL ? sk_X509_dup(more) : sk_X509_new_null();
 	const bool listed = file.certificates != NULL && sk_X509_unshift(file.certificates, certificate) > 0;
-	const int rc = listed ? replace(&file, 1, folder, false, err) : clog_error_set(err, -ENOMEM, "no memory");
+	const int rc = listed ? replace(&file, 1, folder, false, err) : clog_error_set(err, -ENOMEM, "out of memory");
 	sk_X509_free(file.certificates);
 	return rc;
 }

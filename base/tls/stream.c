@@ -89,8 +89,8 @@ static bool is_first_record_plain(unsigned long code)
 	       reason == SSL_R_BAD_RECORD_TYPE || reason == SSL_R_PACKET_LENGTH_TOO_LONG;
 }
 
-static const char no_name[] =
-	"its certificate does not say who it is: it has no name URI:clog://CLUSTER/member/NAME, or more than one";
+static const char no_name[] = "the peer's certificate is not a clog certificate: it needs exactly one subjectAltName "
+			      "such as URI:clog://CLUSTER/member/NAME";
 
 /* What an error that is none of waiting means. */
 static int explain_failure(struct tls_stream *stream, struct clog_error *err)
@@ -98,22 +98,22 @@ static int explain_failure(struct tls_stream *stream, struct clog_error *err)
 	unsigned long code = ERR_peek_error();
 	long trust = SSL_get_verify_result(stream->ssl);
 	if (stream->wire.no_memory || ERR_GET_REASON(code) == ERR_R_MALLOC_FAILURE)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	if (trust == TLS_NO_IDENTITY)
 		return clog_error_set(err, -EACCES, "%s", no_name);
 	if (trust != X509_V_OK)
-		return clog_error_set(err, -EACCES, "its certificate is not trusted: %s",
+		return clog_error_set(err, -EACCES, "the peer's certificate is not trusted: %s",
 		                      X509_verify_cert_error_string(trust));
 	if (!SSL_is_init_finished(stream->ssl) && is_first_record_plain(code))
-		return clog_error_set(err, -EPROTO, "it does not speak TLS");
+		return clog_error_set(err, -EPROTO, "the peer does not use TLS");
 	if (ERR_GET_REASON(code) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE)
-		return clog_error_set(err, -EACCES, "it has no certificate");
+		return clog_error_set(err, -EACCES, "the peer did not present a certificate");
 	if (ERR_GET_REASON(code) == SSL_R_UNSUPPORTED_PROTOCOL ||
 	    ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_PROTOCOL_VERSION)
-		return clog_error_set(err, -EPROTO, "it does not speak TLS 1.3%s",
+		return clog_error_set(err, -EPROTO, "the peer does not support TLS 1.3%s",
 		                      stream->side == TLS_ACCEPT_ANYBODY_1_2 ? " or 1.2" : "");
 	/* Reasons of 1000 and up are alerts: what the other side has to say. */
-	const char *who = ERR_GET_REASON(code) > 1000 ? "TLS, from the other side" : "TLS";
+	const char *who = ERR_GET_REASON(code) > 1000 ? "TLS alert from the peer" : "TLS";
 	return clog_error_set(err, -EPROTO, "%s: %s", who, tls_reason());
 }
 
@@ -125,7 +125,7 @@ static int explain(struct tls_stream *stream, int result, struct clog_error *err
 		rc = -EAGAIN;
 	} else if (kind == SSL_ERROR_ZERO_RETURN) {
 		stream->closed = true;
-		rc = clog_error_set(err, -ENODATA, "the other side has ended it");
+		rc = clog_error_set(err, -ENODATA, "the peer closed the TLS session");
 	} else {
 		rc = stream->failed = explain_failure(stream, err);
 	}
@@ -135,7 +135,7 @@ static int explain(struct tls_stream *stream, int result, struct clog_error *err
 
 static int failed_before(const struct tls_stream *stream, struct clog_error *err)
 {
-	return clog_error_set(err, stream->failed, "the stream has failed before");
+	return clog_error_set(err, stream->failed, "the TLS connection has already failed");
 }
 
 /* ---- Receiving ---- */
@@ -149,7 +149,8 @@ static int recognise(struct tls_stream *stream, struct clog_error *err)
 	if (certificate == NULL || tls_identity_of(certificate, &stream->peer) != 0)
 		return clog_error_set(err, -EACCES, "%s", no_name);
 	if (stream->side == TLS_CONNECT && stream->peer.kind != TLS_MEMBER)
-		return clog_error_set(err, -EACCES, "its certificate is a client's, and not a member's");
+		return clog_error_set(err, -EACCES,
+		                      "the server presented a client certificate instead of a member certificate");
 	stream->known = true;
 	return 0;
 }
@@ -176,7 +177,7 @@ int tls_stream_receive(struct tls_stream *stream, const void *data, size_t size,
 		return failed_before(stream, err);
 	if (size > 0 && wire_add(&stream->wire.in, data, size) != 0) {
 		stream->failed = -ENOMEM;
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	return shake(stream, err);
 }
@@ -233,7 +234,9 @@ int tls_stream_write(struct tls_stream *stream, const void *data, size_t size, s
 		if (result != 1) {
 			int rc = explain(stream, result, err);
 			/* Memory is never full, so there is nothing to wait for. */
-			return rc == -EAGAIN ? clog_error_set(err, -EPROTO, "TLS: nothing can be written now") : rc;
+			return rc == -EAGAIN
+			               ? clog_error_set(err, -EPROTO, "TLS: the connection is not ready for writing")
+			               : rc;
 		}
 		at += written;
 		size -= written;

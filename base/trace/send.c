@@ -263,7 +263,7 @@ static void take_failure(CURLcode result, long status)
 		return;
 	}
 	if (result == CURLE_OK)
-		snprintf(reason, sizeof reason, "the collector answered with status %ld", status);
+		snprintf(reason, sizeof reason, "the trace collector returned HTTP status %ld", status);
 	else
 		snprintf(reason, sizeof reason, "%s",
 		         sender.error[0] != '\0' ? sender.error : libcurl.easy_strerror(result));
@@ -394,8 +394,8 @@ int trace_check(const struct trace_settings *settings, struct clog_error *err)
 		const int rc = fileset_find(&set, "", &file);
 		fileset_finish(&set);
 		if (rc != 0 && rc != -EINVAL)
-			return clog_error_set(err, rc, "%s: the file for the collector cannot be read: %s", paths[i],
-			                      fileset_reason(rc));
+			return clog_error_set(err, rc, "%s: cannot read this TLS file for the trace collector: %s",
+			                      paths[i], fileset_reason(rc));
 	}
 	return libcurl_load(err);
 }
@@ -408,7 +408,7 @@ int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, c
 		return rc;
 	rc = queue_open(settings->queue_max, settings->batch_max, on_queue, NULL);
 	if (rc != 0)
-		return clog_error_set(err, rc, "no memory");
+		return clog_error_set(err, rc, "out of memory");
 	libcurl.global_init(CURL_GLOBAL_DEFAULT);
 	sender.loop = loop;
 	sender.settings = settings;
@@ -420,7 +420,7 @@ int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, c
 	sender.easy = libcurl.easy_init();
 	if (sender.multi == NULL || sender.easy == NULL || !set_options(settings)) {
 		finish();
-		return clog_error_set(err, -ENOMEM, "libcurl cannot send spans to %s", settings->url);
+		return clog_error_set(err, -ENOMEM, "cannot set up libcurl to send spans to %s", settings->url);
 	}
 	context_sample(&(struct sampler){.on = true, .parent_based = settings->parent_based, .share = settings->share});
 	return 0;

@@ -65,10 +65,12 @@ static int take_url(struct trace_settings *settings, const char *name, const cha
 	const size_t host = strcspn(text + scheme, "/?#");
 	/* It is shown in events and in the mount. */
 	if (memchr(text + scheme, '@', scheme == 0 ? strlen(text) : host) != NULL)
-		return clog_error_set(err, -EINVAL,
-		                      "%s: a URL is no place for a password; OTEL_EXPORTER_OTLP_HEADERS is", name);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: the URL must not contain credentials; put them in OTEL_EXPORTER_OTLP_HEADERS", name);
 	if (scheme == 0 || host == 0 || text[strcspn(text, " \t\r\n\"?#")] != '\0')
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no URL such as http://127.0.0.1:4318", name, text);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: invalid URL '%s': expected a URL such as http://127.0.0.1:4318", name, text);
 	size_t size = strlen(text);
 	const bool bare = text[scheme + host] == '\0' || text[scheme + host + 1] == '\0';
 	const bool extended = bare || always;
@@ -79,7 +81,7 @@ static int take_url(struct trace_settings *settings, const char *name, const cha
 	if (length < (int)sizeof settings->url)
 		return 0;
 	settings->url[0] = '\0';
-	return clog_error_set(err, -EINVAL, "%s is longer than %u bytes", name, TRACE_URL_SIZE - 1);
+	return clog_error_set(err, -EINVAL, "%s is too long (at most %u bytes)", name, TRACE_URL_SIZE - 1);
 }
 
 static int parse_endpoint(void *settings, const char *name, const char *text, struct clog_error *err)
@@ -128,17 +130,19 @@ static int take_values(struct trace_values *values, const char *name, const char
 {
 	char *to = values->text;
 	if (strlen(text) + 2 * (size_t)TRACE_VALUES_MAX > sizeof values->text)
-		return clog_error_set(err, -EINVAL, "%s is longer than %zu bytes", name,
+		return clog_error_set(err, -EINVAL, "%s is too long (at most %zu bytes)", name,
 		                      sizeof values->text - 2 * (size_t)TRACE_VALUES_MAX);
 	for (const char *at = text;; at++) {
 		const size_t size = strcspn(at, ","), key = strcspn(at, "=,");
 		if (size > 0 && values->count == TRACE_VALUES_MAX)
-			return clog_error_set(err, -EINVAL, "%s has more than %d values", name, TRACE_VALUES_MAX);
+			return clog_error_set(err, -EINVAL, "%s has too many values (at most %d)", name,
+			                      TRACE_VALUES_MAX);
 		if (size > 0) {
 			char *const value = key < size ? decode(to, at, key) : NULL;
 			char *const end = value != NULL ? decode(value, at + key + 1, size - key - 1) : NULL;
 			if (end == NULL || to[0] == '\0' || !is_utf8(to) || !is_utf8(value))
-				return clog_error_set(err, -EINVAL, "%s is no list such as name=value,name=value",
+				return clog_error_set(err, -EINVAL,
+				                      "%s is invalid: expected a list such as name=value,name=value",
 				                      name);
 			values->all[values->count].name = to;
 			values->all[values->count++].value = value;
@@ -164,7 +168,7 @@ static int parse_service(void *to, const char *name, const char *text, struct cl
 {
 	struct trace_settings *const settings = to;
 	if (strlen(text) >= sizeof settings->service || !is_utf8(text))
-		return clog_error_set(err, -EINVAL, "%s is longer than %zu bytes, or no UTF-8", name,
+		return clog_error_set(err, -EINVAL, "%s is too long (at most %zu bytes) or not valid UTF-8", name,
 		                      sizeof settings->service - 1);
 	memcpy(settings->service, text, strlen(text) + 1);
 	return 0;
@@ -189,7 +193,9 @@ static int parse_share(void *to, const char *name, const char *text, struct clog
 	char *end;
 	const double share = strtod(text, &end);
 	if (end == text || *end != '\0' || !(share >= 0 && share <= 1))
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no share from 0 to 1, such as 0.01", name, text);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: invalid sampling ratio '%s': expected a number from 0 to 1, such as 0.01",
+		                      name, text);
 	*(uint64_t *)to = (uint64_t)(share * (double)ALL_TRACES);
 	return 0;
 }
@@ -207,8 +213,8 @@ static int parse_sampler(void *to, const char *name, const char *text, struct cl
 	                               strcasecmp(kind, "traceidratio") == 0};
 	if (!found.off && !found.ratio && strcasecmp(kind, "always_on") != 0)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: '%s' is not known here: always_on, always_off and traceidratio are, and "
-		                      "these with parentbased_ before them",
+		                      "%s: unknown sampler '%s': expected always_on, always_off or traceidratio, "
+		                      "optionally with the prefix parentbased_",
 		                      name, text);
 	*(struct sampling *)to = found;
 	return 0;
@@ -232,7 +238,8 @@ static int take_number(uint32_t *number, const char *name, const char *text, uin
 	errno = 0;
 	const unsigned long long value = strtoull(text, &end, 10);
 	if (text[0] < '0' || text[0] > '9' || *end != '\0' || errno != 0 || value == 0 || value > most)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no number from 1 to %u", name, text, most);
+		return clog_error_set(err, -EINVAL, "%s: invalid value '%s': expected a number from 1 to %u", name,
+		                      text, most);
 	*number = (uint32_t)value;
 	return 0;
 }
@@ -270,7 +277,7 @@ static void take_numbers(struct trace_settings *settings, struct environment *en
 static int parse_path(void *to, const char *name, const char *text, struct clog_error *err)
 {
 	if (strlen(text) >= TRACE_PATH_SIZE)
-		return clog_error_set(err, -EINVAL, "%s is longer than %u bytes", name, TRACE_PATH_SIZE - 1);
+		return clog_error_set(err, -EINVAL, "%s is too long (at most %u bytes)", name, TRACE_PATH_SIZE - 1);
 	memcpy(to, text, strlen(text) + 1);
 	return 0;
 }
@@ -281,7 +288,8 @@ static int parse_only(void *to, const char *name, const char *text, struct clog_
 	const char *const only = to;
 	return strcasecmp(text, only) == 0
 	               ? 0
-	               : clog_error_set(err, -EINVAL, "%s: '%s' is not known here; %s is", name, text, only);
+	               : clog_error_set(err, -EINVAL, "%s: unsupported value '%s': only %s is supported", name, text,
+	                                only);
 }
 
 static int parse_disabled(void *off, const char *name, const char *text, struct clog_error *err)
@@ -289,7 +297,7 @@ static int parse_disabled(void *off, const char *name, const char *text, struct 
 	if (strcasecmp(text, "true") == 0)
 		*(bool *)off = true;
 	else if (strcasecmp(text, "false") != 0)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is neither true nor false", name, text);
+		return clog_error_set(err, -EINVAL, "%s: invalid value '%s': expected true or false", name, text);
 	return 0;
 }
 
@@ -299,7 +307,7 @@ static int parse_exporter(void *off, const char *name, const char *text, struct 
 	if (strcasecmp(text, "none") == 0)
 		*(bool *)off = true;
 	else if (strcasecmp(text, "otlp") != 0)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is not known here; otlp and none are", name, text);
+		return clog_error_set(err, -EINVAL, "%s: unsupported exporter '%s': expected otlp or none", name, text);
 	return 0;
 }
 

@@ -72,8 +72,8 @@ static const struct format {
 
 static int fail(int rc, const char *folder, const char *name, struct clog_error *err)
 {
-	const char *const cause = rc == -EXDEV     ? "it is one user's link to another user's file"
-	                          : rc == -EBADMSG ? "it is not the text that belongs there"
+	const char *const cause = rc == -EXDEV     ? "refusing to follow a symbolic link to another user's file"
+	                          : rc == -EBADMSG ? "not a text file in the expected format"
 	                                           : strerror(-rc);
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s/%s: %s", folder, name, cause);
 }
@@ -247,7 +247,7 @@ static int check_brokers(const char *brokers, struct clog_error *err)
 {
 	char address[CLIENT_FILES_BROKERS_SIZE], host[CHANNEL_HOST_SIZE], port[CHANNEL_PORT_SIZE];
 	if (strlen(brokers) >= sizeof address)
-		return clog_error_set(err, -EINVAL, "the brokers' addresses have more than %zu bytes",
+		return clog_error_set(err, -EINVAL, "the list of broker addresses is too long (at most %zu bytes)",
 		                      sizeof address - 1);
 	for (const char *at = brokers;; at++) {
 		const size_t size = strcspn(at, ",");
@@ -256,7 +256,7 @@ static int check_brokers(const char *brokers, struct clog_error *err)
 			return -EINVAL;
 		/* They go into a script unescaped. */
 		if (host[0] == '\0' || strpbrk(host, "'\"\\\n") != NULL)
-			return clog_error_set(err, -EINVAL, "%s: a broker needs a host", address);
+			return clog_error_set(err, -EINVAL, "%s: invalid broker address: expected HOST:PORT", address);
 		at += size;
 		if (*at == '\0')
 			return 0;

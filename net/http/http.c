@@ -90,7 +90,7 @@ int http_open(struct http **made, struct uv_loop_s *loop, struct service *servic
 {
 	struct http *http = calloc(1, sizeof *http);
 	if (http == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	http->tls_folder = options->tls_folder;
 	http->loop = loop;
 	http->service = service;

@@ -53,17 +53,16 @@ const char *http_body_types(const struct http_request *request)
 {
 	const enum http_body body = request->target.route->body;
 	if (body == HTTP_BODY_NONE)
-		return "this request has no body, and no Content-Type";
+		return "this request must not have a body or a Content-Type header";
 	if (body == HTTP_BODY_RECORDS)
-		return "the header Content-Type has to be application/octet-stream for one record, "
-		       "application/x-ndjson or application/json for many; "
-		       "plain lines go to /lines instead of /records";
+		return "unsupported Content-Type: use application/octet-stream for one record, or application/x-ndjson "
+		       "or application/json for several; send plain text to /lines instead of /records";
 	if (body == HTTP_BODY_LINES && request->browser)
-		return "with a browser's User-Agent the header Content-Type has to be application/octet-stream, "
-		       "application/x-ndjson or application/json";
+		return "unsupported Content-Type: a browser must send application/octet-stream, application/x-ndjson "
+		       "or application/json";
 	if (body == HTTP_BODY_LINES)
-		return "the header Content-Type has to be text/plain, application/x-ndjson or application/json";
-	return "the header Content-Type has to be application/json";
+		return "unsupported Content-Type: expected text/plain, application/x-ndjson or application/json";
+	return "unsupported Content-Type: expected application/json";
 }
 
 const char *http_body_word(struct http_request *request)

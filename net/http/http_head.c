@@ -52,15 +52,16 @@ static bool take_length(struct http_request *request, const struct http_lines *l
 	const int encoding_rc = http_parse_header(lines, "transfer-encoding", &encoding);
 	request->lost = true;
 	if (encoding_rc != -ENOENT && (rc != -ENOENT || request->old))
-		http_answer_error(request, -EINVAL, "Transfer-Encoding goes with HTTP/1.1, and without Content-Length");
+		http_answer_error(request, -EINVAL,
+		                  "Transfer-Encoding requires HTTP/1.1 and cannot be combined with Content-Length");
 	else if (encoding_rc == -EINVAL || (encoding_rc == 0 && strcasecmp(encoding, "chunked") != 0))
 		http_answer_refusal(request, 501, NULL, -EINVAL,
-		                    "no other Transfer-Encoding than chunked is known here");
+		                    "unsupported Transfer-Encoding: only 'chunked' is supported");
 	else if (rc == -EINVAL || (rc == 0 && http_number(length, &size) != 0))
-		http_answer_error(request, -EINVAL, "the header Content-Length is not one number");
+		http_answer_error(request, -EINVAL, "invalid Content-Length header: expected a single number");
 	else if (rc == -ENOENT && encoding_rc == -ENOENT && needs_body(request, lines))
 		http_answer_refusal(request, 411, NULL, -EINVAL,
-		                    "the header Content-Length is missing, and the body is not in chunks");
+		                    "missing Content-Length header; send it, or use Transfer-Encoding: chunked");
 	else
 		request->lost = false;
 	request->in_chunks = encoding_rc == 0;
@@ -84,7 +85,7 @@ static int take_condition(struct http_request *request, const struct http_lines 
 	for (size_t i = 0; i < sizeof headers / sizeof headers[0]; i++) {
 		const int rc = copy(lines, headers[i].name, headers[i].text);
 		if (rc == -EINVAL && !headers[i].saves)
-			return clog_error_set(err, rc, "the header %s is there twice, or has more than %d bytes",
+			return clog_error_set(err, rc, "the %s header is repeated or longer than %d bytes",
 			                      headers[i].name, HTTP_WORD_SIZE - 1);
 		request->conditional |= rc == 0;
 		/* An empty list has no tag that could match. It must not pass for no condition. */
@@ -99,7 +100,7 @@ static int take_words(struct http_request *request, const struct http_lines *lin
 	char text[HTTP_WORD_SIZE];
 	int rc = copy(lines, "content-type", request->content_type);
 	if (rc == -EINVAL)
-		return clog_error_set(err, rc, "the header Content-Type is there twice, or too long");
+		return clog_error_set(err, rc, "the Content-Type header is repeated or too long");
 	/* A long list of what is accepted ends with what is accepted least. */
 	(void)copy(lines, "accept", request->accept);
 	rc = take_condition(request, lines, err);
@@ -115,7 +116,8 @@ static int take_words(struct http_request *request, const struct http_lines *lin
 	                   strncmp(agent, "Mozilla/", strlen("Mozilla/")) == 0;
 	rc = copy(lines, "clog-expected-offset", text);
 	if (rc == -EINVAL || (rc == 0 && http_number(text, &request->expected) != 0))
-		return clog_error_set(err, -EINVAL, "the header Clog-Expected-Offset is a number from 0 to 2^63 - 1");
+		return clog_error_set(err, -EINVAL,
+		                      "invalid Clog-Expected-Offset header: expected a number from 0 to 2^63 - 1");
 	if (copy(lines, "traceparent", text) == 0)
 		(void)trace_parse(text, strlen(text), &request->trace);
 	rc = copy(lines, "last-event-id", text);
@@ -124,7 +126,7 @@ static int take_words(struct http_request *request, const struct http_lines *lin
 		if (strcmp(text, HTTP_REMOVED) == 0)
 			return clog_error_set(err, -EIDRM, "the log was removed");
 		if (rc != 0 || http_number(text, &request->target.from) != 0 || request->target.from == INT64_MAX)
-			return clog_error_set(err, -EINVAL, "the header Last-Event-ID is not an offset");
+			return clog_error_set(err, -EINVAL, "invalid Last-Event-ID header: expected a record's offset");
 		request->target.from++;
 		request->target.has_from = true;
 		request->target.has_since = false;
@@ -137,11 +139,11 @@ static int take_host(const struct http_lines *lines, char host[HTTP_WORD_SIZE], 
 {
 	const int rc = copy(lines, "host", host);
 	if (rc == -EINVAL)
-		return clog_error_set(err, -EINVAL, "the header Host is there twice, or too long");
+		return clog_error_set(err, -EINVAL, "the Host header is repeated or too long");
 	if (rc == -ENOENT && !lines->old)
-		return clog_error_set(err, -EINVAL, "the header Host is missing");
+		return clog_error_set(err, -EINVAL, "missing Host header");
 	if (lines->authority != NULL && strlen(lines->authority) >= HTTP_WORD_SIZE)
-		return clog_error_set(err, -EINVAL, "the target's host is too long");
+		return clog_error_set(err, -EINVAL, "the host name in the request URL is too long");
 	if (lines->authority != NULL)
 		memcpy(host, lines->authority, strlen(lines->authority) + 1);
 	return rc == 0 || lines->authority != NULL;
@@ -157,7 +159,7 @@ static int check_origin(struct http_request *request, const struct http_lines *l
 	if (hosts < 0)
 		return hosts;
 	if (origin_rc == -EINVAL)
-		return clog_error_set(err, -EACCES, "the header Origin is there twice, or too long");
+		return clog_error_set(err, -EACCES, "the Origin header is repeated or too long");
 	/* A page may link here: what is only read by a navigation, no page of another site gets to see. */
 	const bool judged = site_rc != -ENOENT && request->method != HTTP_GET && request->method != HTTP_HEAD;
 	return http_origin_check(&place, hosts > 0 ? host : NULL, origin_rc == 0 ? origin : NULL, judged ? site : NULL,
@@ -173,11 +175,14 @@ static int take_upgrade(struct http_request *request, const struct http_lines *l
 		return 0;
 	request->close = true; /* if it is refused */
 	if (request->target.route->handler != http_tail_run || request->method != HTTP_GET || !request->whole)
-		return clog_error_set(err, -EINVAL, "the only upgrade is that of GET on a tail to a WebSocket");
+		return clog_error_set(
+			err, -EINVAL,
+			"cannot upgrade to a WebSocket: only a GET of /tail without a body can be upgraded");
 	if (http_parse_header(lines, "sec-websocket-version", &version) != 0 || strcmp(version, "13") != 0 ||
 	    http_parse_header(lines, "sec-websocket-key", &key) != 0 ||
 	    http_websocket_key(key, request->accept_key) != 0)
-		return clog_error_set(err, -EINVAL, "the WebSocket is not of version 13, or its key is malformed");
+		return clog_error_set(err, -EINVAL,
+		                      "invalid WebSocket handshake: expected version 13 and a valid Sec-WebSocket-Key");
 	return 0;
 }
 
@@ -189,7 +194,8 @@ static int check_cluster(const struct http_request *request, struct clog_error *
 		return clog_error_set(err, -EHOSTUNREACH, "this member has not joined a cluster yet");
 	return state.cluster == request->target.cluster
 	               ? 0
-	               : clog_error_set(err, -EREMCHG, "this member belongs to another cluster");
+	               : clog_error_set(err, -EREMCHG,
+	                                "this member belongs to a different cluster than the one given in ?cluster=");
 }
 
 static int take_lines(struct http_request *request, struct http_lines *lines, struct clog_error *err)
@@ -210,9 +216,10 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 
 static void refuse(struct http_request *request, int rc, const char *sentence)
 {
-	const char *const advice = rc == -ENOENT ? "look the path up: OPTIONS tells the methods of those that there are"
-	                           : rc == -EACCES ? "ask by the member's address, or by a name in --http-name"
-	                                           : NULL;
+	const char *const advice =
+		rc == -ENOENT   ? "check the path against the HTTP reference; OPTIONS lists the methods of a valid path"
+		: rc == -EACCES ? "use the member's address, or a host name that clogd was given with --http-name"
+				: NULL;
 	http_answer_advice(request, http_status_of(rc)->http, NULL, rc, sentence, advice);
 }
 

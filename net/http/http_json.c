@@ -41,14 +41,15 @@ static int take_record(struct record_json_reader *reader, json_t *json, struct s
 	struct clog_error cause;
 	cause.text[0] = '\0';
 	if (index >= HTTP_BATCH_COUNT_MAX)
-		return clog_error_set(err, -EMSGSIZE, "a batch has at most %u records", HTTP_BATCH_COUNT_MAX);
+		return clog_error_set(err, -EMSGSIZE, "too many records in one batch (at most %u)",
+		                      HTTP_BATCH_COUNT_MAX);
 	const int rc = record_json_read(reader, json, batch, &cause);
 	if (rc != 0)
 		return clog_error_set(err, rc, "record %" PRIu32 ": %s", index, cause.text);
 	if (cause.text[0] != '\0' && err != NULL && err->text[0] == '\0')
 		clog_error_set(err, 0, "record %" PRIu32 ": %s", index, cause.text);
 	if (batch->data.size + batch->attributes.size > HTTP_BATCH_SIZE_MAX)
-		return clog_error_set(err, -EMSGSIZE, "a batch has at most %u bytes", HTTP_BATCH_SIZE_MAX);
+		return clog_error_set(err, -EMSGSIZE, "the batch is too large (at most %u bytes)", HTTP_BATCH_SIZE_MAX);
 	return 0;
 }
 
@@ -67,12 +68,13 @@ static int bound(const char *text, size_t size, struct clog_error *err)
 		}
 		quoted = text[i] == '"';
 		if ((text[i] == '[' || text[i] == '{') && ++depth > HTTP_JSON_DEPTH_MAX)
-			return clog_error_set(err, -EINVAL, "JSON is nested deeper than %d at byte %zu",
+			return clog_error_set(err, -EINVAL, "the JSON is nested more than %d levels deep, at byte %zu",
 			                      HTTP_JSON_DEPTH_MAX, i);
 		if ((text[i] == ']' || text[i] == '}') && depth > 0)
 			depth--;
 		if (text[i] == ',' && ++values > HTTP_BATCH_COUNT_MAX)
-			return clog_error_set(err, -EMSGSIZE, "JSON has more than %u values", HTTP_BATCH_COUNT_MAX);
+			return clog_error_set(err, -EMSGSIZE, "the JSON has too many values (at most %u)",
+			                      HTTP_BATCH_COUNT_MAX);
 	}
 	return 0;
 }
@@ -91,7 +93,12 @@ static int parse(const char *text, size_t size, size_t flags, json_t **json, str
 
 int http_json_parse(const char *text, size_t size, json_t **json, struct clog_error *err)
 {
-	return parse(text, size, 0, json, err);
+	int rc = parse(text, size, 0, json, err);
+	if (rc == 0 && (rc = http_saved_convert(*json, err)) != 0) {
+		json_decref(*json);
+		*json = NULL;
+	}
+	return rc;
 }
 
 /* The value of an object's only key. NULL when it is not so. */
@@ -113,7 +120,7 @@ int http_json_produce(const char *text, size_t size, struct service_builder *bat
 	const bool tombstone = json_is_null(value) && json_is_string(json_object_get(record, "key"));
 	rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
 	if (!json_is_string(value) && !tombstone)
-		rc = clog_error_set(err, -EINVAL, "wanted is {\"record\":{\"value\":\"BASE64\"}}");
+		rc = clog_error_set(err, -EINVAL, "invalid body: expected {\"record\":{\"value\":\"BASE64\"}}");
 	if (rc == 0)
 		rc = take_record(&reader, record, batch, err);
 	record_json_reader_finish(&reader);
@@ -129,7 +136,7 @@ int http_json_consume(const char *text, size_t size, uint64_t *offset, struct cl
 		return rc;
 	const json_t *value = only(json, "offset");
 	if (!json_is_integer(value) || json_integer_value(value) < 0)
-		rc = clog_error_set(err, -EINVAL, "wanted is {\"offset\":N}, N from 0 to 2^63 - 1");
+		rc = clog_error_set(err, -EINVAL, "invalid body: expected {\"offset\":N}, with N from 0 to 2^63 - 1");
 	else
 		*offset = (uint64_t)json_integer_value(value);
 	json_decref(json);
@@ -145,8 +152,9 @@ int http_json_list(const char *text, size_t size, struct service_builder *batch,
 		return rc;
 	rc = record_json_reader_init(&reader, RECORD_JSON_STRICT, size, err);
 	if (!json_is_array(json))
-		rc = clog_error_set(err, -EINVAL,
-		                    "wanted is a list of records, each \"BASE64\" or {\"value\":\"BASE64\"}");
+		rc = clog_error_set(
+			err, -EINVAL,
+			"invalid body: expected an array of records, each either \"BASE64\" or {\"value\":\"BASE64\"}");
 	for (size_t i = 0; rc == 0 && i < json_array_size(json); i++)
 		rc = take_record(&reader, json_array_get(json, i), batch, err);
 	record_json_reader_finish(&reader);
@@ -175,7 +183,10 @@ static int take_line(struct record_json_reader *reader, const char *line, size_t
 	while (first < line + size && (*first == ' ' || *first == '\t'))
 		first++;
 	if (first < line + size && *first == '[')
-		return clog_error_set(err, -EINVAL, "record %" PRIu32 " is a list: that is application/json", index);
+		return clog_error_set(err, -EINVAL,
+		                      "record %" PRIu32
+		                      " is an array; to send an array of records, use Content-Type: application/json",
+		                      index);
 	/* A record alone may be a text, which is no document of its own to all parsers. */
 	rc = http_saved_parse(line, size, JSON_DECODE_ANY | JSON_ALLOW_NUL, &json, &cause);
 	if (rc != 0)
@@ -239,7 +250,7 @@ int http_json_delivery(const char *text, size_t size, struct service_delivery *d
 	size_t known = 0;
 	json_t *json = NULL;
 	if (strlen(text) != size)
-		return clog_error_set(err, -EINVAL, "the body has a NUL");
+		return clog_error_set(err, -EINVAL, "the body contains a NUL byte");
 	if (text[strspn(text, " \t\r\n")] != '{')
 		return service_delivery_parse(delivery, dead_letter, kept, text, err);
 	int rc = http_json_parse(text, size, &json, err);
@@ -251,7 +262,8 @@ int http_json_delivery(const char *text, size_t size, struct service_delivery *d
 		         add_field(json, &service_delivery_fields[i], settings + used, sizeof settings - used);
 	}
 	if (known != json_object_size(json))
-		rc = clog_error_set(err, -EINVAL, "the keys are " SERVICE_DELIVERY_JSON_KEYS);
+		rc = clog_error_set(err, -EINVAL,
+		                    "invalid delivery settings: the valid keys are " SERVICE_DELIVERY_JSON_KEYS);
 	json_decref(json);
 	if (rc == 0)
 		rc = service_delivery_parse(delivery, dead_letter, kept, known > 0 ? settings : "default", err);
@@ -281,8 +293,8 @@ int http_json_retention(const char *text, size_t size, struct service_retention 
 	    !take_limit(cap, true, 1, &retention->cap) || !take_limit(bytes, kept != NULL, 1, &retention->bytes) ||
 	    !take_limit(seconds, kept != NULL, UINT64_C(1000000000), &retention->time_ns))
 		rc = clog_error_set(err, -EINVAL,
-		                    "wanted is {\"bytes\":N,\"seconds\":N}, 0 for no bound; PATCH takes either alone; "
-		                    "\"cap\":N may be added");
+		                    "invalid retention: expected {\"bytes\":SIZE,\"seconds\":TIME} and optionally "
+		                    "\"cap\":SIZE, with 0 for no limit; use PATCH to change only one");
 	if (cap != NULL && retention->cap == 0)
 		retention->cap = SERVICE_CAP_NONE;
 	if (kept != NULL)
@@ -305,11 +317,14 @@ int http_json_word(const char *text, size_t size, struct service_word *word, str
 	           : json_unpack(json, "{s?s%, s?o !}", "reason", &reason, &reason_size, "pause_ms", &pause);
 	const json_int_t pause_ms = json_integer_value(pause);
 	if (rc != 0 || (pause != NULL && !json_is_integer(pause)) || pause_ms < 0 || pause_ms > INT64_MAX / 1000000) {
-		rc = clog_error_set(err, -EINVAL, "the keys are reason, which takes a string, and %s",
-		                    fails ? "final, which takes true or false"
-		                          : "pause_ms, which takes a number from 0 to 9223372036854");
+		rc = clog_error_set(
+			err, -EINVAL, "invalid body: the valid keys are \"reason\" (a string) and %s",
+			fails ? "\"final\" (true or false)"
+			      : "\"pause_ms\" (a number from 0 to 9223372036854, or a duration such as \"30s\")");
 	} else if (releases && pause_ms == 0 && (pause == NULL || reason_size > 0)) {
-		rc = clog_error_set(err, -EINVAL, "a release has no body, or pause_ms; a reason needs a pause above 0");
+		rc = clog_error_set(err, -EINVAL,
+		                    "invalid body: a release needs either no body or \"pause_ms\", which must be above "
+		                    "0 if you give a \"reason\"");
 	} else if (releases) {
 		word->pause_ns = (uint64_t)pause_ms * 1000000;
 		service_failure_copy(word->reason, reason, reason_size);

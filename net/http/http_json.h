@@ -25,7 +25,7 @@ struct service_word;
 /* All of these: -EINVAL with a sentence; -EMSGSIZE for a record or a batch that is too large; -E2BIG for its
  * attributes; -ENOMEM. A record is "BASE64", or an object as in docs/reference/attributes.md. */
 
-/* Any JSON within the maxima, as jansson has it; the caller's. */
+/* Any JSON within the maxima, after http_saved_convert; the caller's. */
 int http_json_parse(const char *text, size_t size, struct json_t **json, struct clog_error *err);
 /* {"record":{"value":"BASE64"}}, the book's request to append; an offset beside the value is passed over, as the book
  * does. */

@@ -28,7 +28,7 @@ static void refuse(struct http_request *request, int status)
 	if (http_target_appends(&request->target, request->method))
 		observe_refused_appends(status == -ENOENT ? -EIDRM : status, 1);
 	if (status == -ENOENT)
-		http_answer_advice(request, 404, NULL, status, "there is no such log",
+		http_answer_advice(request, 404, NULL, status, "no such log",
 		                   "GET /v1/logs lists the logs, and PUT /v1/logs/NAME creates one");
 	else
 		http_answer_error(request, status, NULL);
@@ -157,7 +157,7 @@ void http_logs_run(struct http_request *request)
 		if (http_logs_state(request, &log))
 			describe(request, &log, 1);
 	} else if (creates && request->body_size > 0) {
-		http_answer_error(request, -EINVAL, "a request to create a log has no body");
+		http_answer_error(request, -EINVAL, "a request to create a log must not have a body");
 	} else if (http_admin_create(request, creates ? SERVICE_CREATE_LOG : SERVICE_REMOVE_LOG) != NULL) {
 		http_admin_start(request, creates ? NULL : strdup("{}"));
 	}

@@ -3,6 +3,7 @@
 
 #include "base/clock/clock.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -64,30 +65,36 @@ static void take_bytes(struct parameter *parameter, const char *name, struct ser
 		*bytes = (struct service_bytes){value, parameter->text.size - (uint32_t)strlen(name) - 1};
 }
 
-/* For a parameter with only one value. */
-static void take_switch(struct parameter *parameter, const char *text, bool *given)
+static void take_switch(struct parameter *parameter, const char *name, bool *given, bool *on)
 {
-	if (!*given && parameter->listed && strcmp(parameter->text.data, text) == 0)
-		*given = parameter->taken = true;
+	const char *const value = take_value(parameter, name, given);
+	if (value != NULL && !parse_switch(value, strlen(value), on))
+		REFUSE(parameter, "invalid query parameter '%s': " PARSE_SWITCH_EXPECTED, name);
 }
 
 static void take_number(struct parameter *parameter, const char *name, unsigned least, bool *given, uint64_t *number)
 {
 	const char *const value = take_value(parameter, name, given);
 	if (value != NULL && (http_number(value, number) != 0 || *number < least))
-		REFUSE(parameter, "%s is a number from %u to 2^63 - 1", name, least);
+		REFUSE(parameter, "invalid query parameter '%s': expected a number from %u to 2^63 - 1", name, least);
 }
 
-static void take_seconds(struct parameter *parameter, const char *name, bool *given, uint64_t *seconds)
+/* A bare number is seconds. */
+static void take_duration(struct parameter *parameter, const char *name, bool *given, uint64_t *time_ms)
 {
-	if (!is_listed(name, parameter->text.data))
+	const char *const value = take_value(parameter, name, given);
+	uint64_t amount;
+	if (value == NULL)
 		return;
-	take_number(parameter, name, 0, given, seconds);
-	const bool too_long = *seconds > HTTP_CONSUMER_S_MAX;
-	if ((too_long || parameter->status != 0) && route_takes(parameter->target, "lease"))
-		REFUSE(parameter, "wait and lease are seconds, from 0 to %u", HTTP_CONSUMER_S_MAX);
-	else if (too_long)
-		REFUSE(parameter, "%s is seconds, from 0 to %u", name, HTTP_CONSUMER_S_MAX);
+	if (http_number(value, &amount) == 0 && amount <= HTTP_CONSUMER_S_MAX)
+		*time_ms = 1000 * amount;
+	else if (service_parse_time(value, strlen(value), &amount, NULL) == 0 &&
+	         amount <= HTTP_CONSUMER_S_MAX * UINT64_C(1000000000))
+		*time_ms = amount / 1000000;
+	else
+		REFUSE(parameter,
+		       "invalid query parameter '%s': expected 0 to %u seconds, or a duration such as 500ms or 2m",
+		       name, HTTP_CONSUMER_S_MAX);
 }
 
 static bool copy_name(struct http_target *target, const char *name)
@@ -100,7 +107,7 @@ static void take_prefix(struct parameter *parameter)
 {
 	const char *const value = take_value(parameter, "prefix", &parameter->target->has_prefix);
 	if (value != NULL && !copy_name(parameter->target, value))
-		REFUSE(parameter, "the prefix is longer than any log's name");
+		REFUSE(parameter, "invalid query parameter 'prefix': longer than the longest possible log name");
 }
 
 static void take_scope(struct parameter *parameter, const char *name, enum http_scope scope)
@@ -109,9 +116,9 @@ static void take_scope(struct parameter *parameter, const char *name, enum http_
 	if (value == NULL)
 		return;
 	if (parameter->target->scope != HTTP_OF_CLUSTER)
-		REFUSE(parameter, "give one log or one topic");
+		REFUSE(parameter, "the query can name only one log or one topic");
 	else if (!copy_name(parameter->target, value))
-		REFUSE(parameter, "the name is too long");
+		REFUSE(parameter, "the name in the query is too long");
 	parameter->target->scope = scope;
 }
 
@@ -137,7 +144,8 @@ static bool take_receipt(struct parameter *parameter, const char *name)
 {
 	const char *const value = take_value(parameter, name, &parameter->target->has_ack);
 	if (value != NULL && *value != '\0' && http_receipt_decode(&parameter->target->receipt, value) != 0)
-		REFUSE(parameter, "%s is the header Clog-Receipt of the last answer", name);
+		REFUSE(parameter,
+		       "invalid query parameter '%s': expected the Clog-Receipt header of the previous response", name);
 	return value != NULL;
 }
 
@@ -161,11 +169,12 @@ static void take_text(struct parameter *parameter)
 	take_number(parameter, "below", 0, &target->has_from, &target->from);
 	take_number(parameter, "limit", 1, &target->has_limit, &target->limit);
 	take_number(parameter, "partitions", 1, &target->has_partitions, &target->partitions);
-	take_seconds(parameter, "wait", &target->has_wait, &target->wait_s);
-	take_seconds(parameter, "lease", &target->has_lease, &target->lease_s);
-	take_switch(parameter, "force=true", &target->force);
-	take_switch(parameter, "stale=true", &target->stale);
-	take_switch(parameter, "replace=false", &target->spares);
+	take_duration(parameter, "wait", &target->has_wait, &target->wait_ms);
+	take_duration(parameter, "lease", &target->has_lease, &target->lease_ms);
+	take_switch(parameter, "force", &target->has_force, &target->force);
+	take_switch(parameter, "stale", &target->has_stale, &target->stale);
+	take_switch(parameter, "replace", &target->has_replace, &target->replace);
+	take_switch(parameter, "upsert", &target->has_upsert, &target->upsert);
 	take_scope(parameter, "log", HTTP_OF_LOG);
 	take_scope(parameter, "topic", HTTP_OF_TOPIC);
 	take_since(parameter);
@@ -193,14 +202,14 @@ static int refuse_unknown(const struct http_target *target, const char *text, st
 	/* A guess such as key=NAME deserves the list of parameters rather than an alarm. */
 	if (is_secret(text) && !(http_target_is_keys(target) && strncmp(text, "key", strlen("key")) == 0))
 		return clog_error_set(err, -EINVAL,
-		                      "secrets do not belong into URLs, which are kept in logs: this one "
-		                      "is not looked at, and should be replaced");
+		                      "do not put secrets in the URL, because URLs get logged; replace this one, and "
+		                      "send tokens in the Authorization header");
 	const char *more = takes_id(target) ? ", id" : "";
 	if (*query == '\0')
 		more = takes_id(target) ? "id" : "none";
-	return clog_error_set(err, -EINVAL,
-	                      "the query has a parameter that is not known here, or is given twice; known: %s%s%s",
-	                      query, more, http_route_has(target->route, "{key}") ? ", and name after /keys/" : "");
+	return clog_error_set(
+		err, -EINVAL, "unknown or repeated query parameter; valid parameters: %s%s%s", query, more,
+		http_route_has(target->route, "{key}") ? " (and name, if the path ends with /keys/)" : "");
 }
 
 int http_query_take(struct http_target *target, struct service_bytes text, struct clog_error *err)
@@ -211,9 +220,9 @@ int http_query_take(struct http_target *target, struct service_bytes text, struc
 	if (parameter.taken)
 		return 0;
 	if (strlen(text.data) != text.size)
-		return clog_error_set(err, -EINVAL, "the query is malformed");
+		return clog_error_set(err, -EINVAL, "malformed query string: it contains a NUL byte");
 	take_text(&parameter);
 	if (target->has_from && target->has_since)
-		return clog_error_set(err, -EINVAL, "give either from or since");
+		return clog_error_set(err, -EINVAL, "the query parameters 'from' and 'since' cannot be used together");
 	return parameter.taken ? parameter.status : refuse_unknown(target, text.data, err);
 }

@@ -186,11 +186,11 @@ static void refuse_size(struct http_request *request, int rc)
 		http_answer_error(request, rc, NULL);
 		return;
 	}
-	snprintf(sentence, sizeof sentence, "the body has more than %zu bytes", request->body_max);
+	snprintf(sentence, sizeof sentence, "the request body is too large (at most %zu bytes)", request->body_max);
 	if (http_target_appends(&request->target, request->method))
 		http_answer_error(request, rc, sentence);
 	else
-		http_answer_advice(request, 413, NULL, rc, sentence, "send a shorter one");
+		http_answer_advice(request, 413, NULL, rc, sentence, "send a smaller body");
 }
 
 /* Makes room for the body that was announced; for one in chunks as it comes. */
@@ -202,13 +202,12 @@ static void prepare(struct http_request *request)
 	                     request->target.route->body == HTTP_BODY_VALUE;
 	if (appends && request->encoding == HTTP_OTHER_ENCODING && !request->whole) {
 		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL,
-		                    "the only Content-Encoding is gzip: use that, or send the body as it is");
+		                    "unsupported Content-Encoding: use gzip, or send the body uncompressed");
 		return;
 	}
 	if (!appends && request->encoding != HTTP_IDENTITY && !request->whole) {
-		http_answer_refusal(
-			request, 415, "Accept-Encoding: identity\r\n", -EINVAL,
-			"the body is compressed, or otherwise encoded (Content-Encoding): send it as it is");
+		http_answer_refusal(request, 415, "Accept-Encoding: identity\r\n", -EINVAL,
+		                    "this request does not support Content-Encoding; send the body uncompressed");
 		return;
 	}
 	if (request->body_max == 0) {
@@ -229,8 +228,8 @@ static void tell_methods(struct http_request *request)
 	if (request->method == HTTP_OPTIONS)
 		http_answer(request, 204, NULL, headers, NULL, 0);
 	else
-		http_answer_advice(request, 405, headers, -EPERM, "this path does not know the method",
-		                   "use one of those in the header Allow");
+		http_answer_advice(request, 405, headers, -EPERM, "method not allowed for this path",
+		                   "use one of the methods in the Allow header");
 }
 
 void http_request_begin(struct http_request *request, const struct http_lines *lines)

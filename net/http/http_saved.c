@@ -1,7 +1,9 @@
 #include "net/http/http_saved.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "net/http/http_target.h"
+#include "service/text/text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -14,6 +16,7 @@
 
 #define KEY_SIZE 32                  /* bytes of a key that may be known here, its NUL included */
 #define EXACT_MAX 9007199254740992.0 /* up to which each whole number has a double */
+#define SECOND_NS UINT64_C(1000000000)
 
 /* ---- Bytes ---- */
 
@@ -36,17 +39,16 @@ int http_saved_take(struct http_saved *saved, const char *text, size_t size, str
 	if (letter < 0)
 		return 0;
 	if (size % 2 != 0)
-		return clog_error_set(err, -EINVAL, "this is UTF-16, and its last letter is cut: send UTF-8");
+		return clog_error_set(err, -EINVAL, "the body is truncated UTF-16; send UTF-8");
 	saved->made = malloc(size / 2);
 	if (saved->made == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	saved->text = saved->made;
 	saved->size = 0;
 	for (size_t i = bytes[0] >= 0xfe ? 2 : 0; i < size; i += 2) {
 		if (bytes[i + !letter] != 0 || bytes[i + (size_t)letter] > 0x7f) {
 			http_saved_finish(saved);
-			return clog_error_set(err, -EINVAL,
-			                      "this is UTF-16 with other letters than ASCII's: send UTF-8");
+			return clog_error_set(err, -EINVAL, "the body is UTF-16 with non-ASCII characters; send UTF-8");
 		}
 		saved->made[saved->size++] = (char)bytes[i + (size_t)letter];
 	}
@@ -67,20 +69,20 @@ static const char *cause_of(const char *text, size_t size, size_t position)
 	static const struct {
 		const char *begin, *cause;
 	} causes[] = {
-		{"//", "JSON has no comments"},
-		{"/*", "JSON has no comments"},
-		{"#", "JSON has no comments"},
-		{"'", "texts are in double quotes"},
-		{"\xe2\x80", "texts are in straight double quotes"},
-		{"```", "it is in a fence of Markdown"},
-		{"}", "there may be a comma too many before it"},
-		{"]", "there may be a comma too many before it"},
+		{"//", "comments are not allowed"},
+		{"/*", "comments are not allowed"},
+		{"#", "comments are not allowed"},
+		{"'", "strings need double quotes"},
+		{"\xe2\x80", "strings need straight double quotes, not curly ones"},
+		{"```", "remove the Markdown code fence"},
+		{"}", "check for a trailing comma"},
+		{"]", "check for a trailing comma"},
 	};
 	size_t at = position < size ? position : size;
 	while (size > 0 && memchr(" \t\r\n", text[size - 1], 4) != NULL)
 		size--;
 	if (size == 0)
-		return "it is empty";
+		return "the input is empty";
 	at = at < size ? at : size;
 	/* The position is that of the last byte of what was read, or behind it. */
 	for (unsigned back = 0; back < 4; back++, at--) {
@@ -124,14 +126,14 @@ static int settle_key(json_t *object, const char *key, json_t *value, struct clo
 		small[i] = (char)tolower((unsigned char)key[i]);
 	const bool other = strcmp(small, key) != 0;
 	if (other && json_object_get(object, small) != NULL)
-		return clog_error_set(err, -EINVAL, "the key \"%s\" is there twice, in other letters", small);
+		return clog_error_set(err, -EINVAL, "duplicate JSON key \"%s\" (keys are case-insensitive)", small);
 	const bool counts = is_number(small) && take_number(value, &number);
 	if (!other && !counts)
 		return 0;
 	json_t *const settled = counts ? json_integer((json_int_t)number) : json_incref(value);
 	if (other)
 		json_object_del(object, key);
-	return json_object_set_new(object, small, settled) == 0 ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+	return json_object_set_new(object, small, settled) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
 /* Nesting is bounded before. */
@@ -158,16 +160,77 @@ int http_saved_parse(const char *text, size_t size, size_t flags, json_t **json,
 	json_error_t error;
 	*json = json_loadb(text, size, JSON_REJECT_DUPLICATES | flags, &error);
 	if (*json == NULL && json_error_code(&error) == json_error_out_of_memory)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	if (*json == NULL) {
 		const char *const cause = cause_of(text, size, (size_t)error.position);
-		return clog_error_set(err, -EINVAL, "this is not JSON, at byte %d%s%s: %.200s", error.position,
+		return clog_error_set(err, -EINVAL, "invalid JSON at byte %d%s%s: %.200s", error.position,
 		                      cause != NULL ? ": " : "", cause != NULL ? cause : "", error.text);
 	}
 	const int rc = settle(*json, err);
 	if (rc != 0) {
 		json_decref(*json);
 		*json = NULL;
+	}
+	return rc;
+}
+
+/* ---- Sizes, durations, and yes or no ---- */
+
+static int refuse_text(const char *key, const char *reason, struct clog_error *err)
+{
+	return clog_error_set(err, -EINVAL, "invalid \"%.32s\": %s", key, reason);
+}
+
+/* Reads a size, or a duration in units of `unit_ns`. Bare digits count in the key's own unit. */
+static int read_amount(const char *key, const char *text, uint64_t unit_ns, uint64_t *amount, struct clog_error *err)
+{
+	struct clog_error cause;
+	if (http_number(text, amount) == 0)
+		return 0;
+	if ((unit_ns == 0 ? service_parse_bytes : service_parse_time)(text, strlen(text), amount, &cause) != 0)
+		return refuse_text(key, cause.text, err);
+	if (unit_ns == 0)
+		return *amount <= INT64_MAX ? 0 : refuse_text(key, "the size is too large", err);
+	/* Rounding could give 0, which means no limit. */
+	if (*amount % unit_ns != 0)
+		return refuse_text(key, unit_ns == SECOND_NS ? "expected whole seconds" : "expected whole milliseconds",
+		                   err);
+	*amount /= unit_ns;
+	return 0;
+}
+
+static int convert(json_t *object, const char *key, const char *text, struct clog_error *err)
+{
+	const char *const suffix = strrchr(key, '_');
+	const uint64_t unit_ns = strcmp(key, "seconds") == 0                    ? SECOND_NS
+	                         : suffix != NULL && strcmp(suffix, "_ms") == 0 ? SECOND_NS / 1000
+	                                                                        : 0;
+	json_t *value;
+	if (strcmp(key, "final") == 0 || strcmp(key, "unlabelled") == 0) {
+		bool on;
+		if (!parse_switch(text, strlen(text), &on))
+			return refuse_text(key, PARSE_SWITCH_EXPECTED, err);
+		value = json_boolean(on);
+	} else if (unit_ns != 0 || strcmp(key, "bytes") == 0 || strcmp(key, "cap") == 0) {
+		uint64_t amount;
+		if (read_amount(key, text, unit_ns, &amount, err) != 0)
+			return -EINVAL;
+		value = json_integer((json_int_t)amount);
+	} else {
+		return 0;
+	}
+	return json_object_set_new(object, key, value) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
+}
+
+int http_saved_convert(json_t *json, struct clog_error *err)
+{
+	const char *key;
+	json_t *value;
+	int rc = 0;
+	json_object_foreach(json, key, value)
+	{
+		if (rc == 0 && json_is_string(value))
+			rc = convert(json, key, json_string_value(value), err);
 	}
 	return rc;
 }

@@ -39,14 +39,14 @@ static int take_route(struct http_target *target, const struct http_route *route
                       struct clog_error *err)
 {
 	if (route == NULL)
-		return clog_error_set(err, -ENOENT, "there is nothing at this path");
+		return clog_error_set(err, -ENOENT, "no such path");
 	target->route = route;
 	const char *const text = path + strcspn(route->path, "{");
 	if (http_route_has(route, "{offset}") && http_number(text, &target->offset) != 0)
-		return clog_error_set(err, -EINVAL, "an offset is a number from 0 to 2^63 - 1");
+		return clog_error_set(err, -EINVAL, "invalid offset in the path: expected a number from 0 to 2^63 - 1");
 	if (http_route_has(route, "{name}") &&
 	    snprintf(target->name, sizeof target->name, "%s", text) >= (int)sizeof target->name)
-		return clog_error_set(err, -EINVAL, "the name is too long");
+		return clog_error_set(err, -EINVAL, "the name in the path is too long");
 	if (http_route_has(route, "{key}") && *text != '\0')
 		target->key = (struct service_bytes){text, (uint32_t)strlen(text)};
 	return 0;
@@ -97,7 +97,10 @@ int http_target_path(struct http_target *target, enum http_method method, const 
 {
 	const char *const log = after(path, "/v1/logs/"), *const topic = after(path, "/v1/topics/");
 	const char *const ending = after(path, "/v1");
-	*target = (struct http_target){.route = &http_route_none, .wait_s = HTTP_WAIT_S, .lease_s = HTTP_LEASE_S};
+	*target = (struct http_target){.route = &http_route_none,
+	                               .wait_ms = UINT64_C(1000) * HTTP_WAIT_S,
+	                               .lease_ms = UINT64_C(1000) * HTTP_LEASE_S,
+	                               .replace = true};
 	if (log != NULL)
 		return take_log(target, method, HTTP_SCOPE_LOG, log, err);
 	if (topic != NULL)

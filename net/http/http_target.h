@@ -28,7 +28,8 @@ struct http_target {
 	uint64_t cluster; /* the id of the only cluster that may answer */
 	bool has_cluster;
 	bool has_from, has_limit, has_id, has_prefix, has_since, has_ack, has_wait, has_lease, has_partitions;
-	uint64_t since_ns, wait_s, lease_s, partitions;
+	bool has_force, has_stale, has_replace, has_upsert;
+	uint64_t since_ns, wait_ms, lease_ms, partitions;
 	struct http_receipt receipt; /* all 0: none */
 	uint64_t id;          /* that the log must have */
 	uint64_t from, limit; /* from: of a trim or a pass, below */
@@ -38,8 +39,9 @@ struct http_target {
 	/* For keys. The bytes are borrowed from the path or the query, and null unless they were given. */
 	struct service_bytes key; /* {key}; or a listing begins after it */
 	struct service_bytes prefix, to;
-	bool stale;  /* the read does not ask the leader */
-	bool spares; /* the rename replaces no key */
+	bool stale;   /* the read does not ask the leader */
+	bool replace; /* the rename may overwrite a key */
+	bool upsert;  /* the PUT looks the key up, to say whether it created it */
 };
 
 /* Takes a path, decoded, without its query. -ENOENT when there is nothing there, -EINVAL for an invalid offset or

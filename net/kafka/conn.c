@@ -130,11 +130,12 @@ static bool is_stranger(const struct connection *connection)
 static bool admit(struct connection *connection)
 {
 	const int64_t size = schema_load(connection->prefix, sizeof connection->prefix);
-	const char *const flaw = size < (connection->bare_token ? 2 : HEADER_SIZE_MIN) || size > KAFKA_REQUEST_SIZE_MAX
-	                                 ? "a request has over 16 MiB, or the client does not speak Kafka's protocol"
-	                         : size > KAFKA_SMALL_SIZE && is_stranger(connection)
-	                                 ? "a request before the login has over 32 KiB"
-	                                 : NULL;
+	const char *const flaw =
+		size < (connection->bare_token ? 2 : HEADER_SIZE_MIN) || size > KAFKA_REQUEST_SIZE_MAX
+			? "the request is larger than 16 MiB, or the client is not using the Kafka protocol"
+		: size > KAFKA_SMALL_SIZE && is_stranger(connection)
+			? "the request is too large (at most 32 KiB before authentication)"
+			: NULL;
 	if (flaw != NULL) {
 		conn_close(connection, OBSERVE_MALFORMED, flaw);
 		return false;
@@ -146,7 +147,7 @@ static bool admit(struct connection *connection)
 	connection->received = 0;
 	connection->used_ms = listener_now(connection->kafka);
 	if (connection->incoming == NULL)
-		conn_close(connection, OBSERVE_CROWDED, "there is no memory for a request");
+		conn_close(connection, OBSERVE_CROWDED, "out of memory while receiving a request");
 	return connection->incoming != NULL;
 }
 
@@ -190,7 +191,7 @@ static void keep(struct connection *connection, const unsigned char *data, size_
 		const size_t capacity = connection->unread.size + size;
 		void *more = realloc(unread->data, capacity);
 		if (more == NULL) {
-			conn_close(connection, OBSERVE_CROWDED, "there is no memory for a request");
+			conn_close(connection, OBSERVE_CROWDED, "out of memory while receiving a request");
 			return;
 		}
 		resize_unread(connection, (struct buffer){more, unread->size, capacity});
@@ -339,7 +340,7 @@ static void check_times(struct connection *connection, uint64_t now_ms)
 		conn_close(connection, OBSERVE_CROWDED, SERVICE_EVICTED);
 	else if (connection->incoming != NULL && !is_blocked(connection) &&
 	         now_ms > connection->used_ms + KAFKA_ARRIVAL_MS)
-		conn_close(connection, OBSERVE_LATE, "a request has not arrived within a minute");
+		conn_close(connection, OBSERVE_LATE, "timed out after a minute waiting for the rest of a request");
 	else if (listener_stopping(kafka) ? (idle && channel_backlog(connection->channel) == 0) ||
 	                                            now_ms > kafka->acceptor.stop_ms + ACCEPTOR_DRAIN_MS
 	                                  : idle && now_ms > connection->used_ms + KAFKA_IDLE_MS)

@@ -49,13 +49,15 @@ struct lacked {
 #define SCRAM_CHANGES ARRAY(unread_list, OF(NAME, SKIP(INT8, 0), SKIP(INT32, 0), SKIP(BYTES, 0), SKIP(BYTES, 0)))
 #define WITH_REASON OF(THROTTLE, ERROR, MESSAGE, EMPTY)
 
-#define ACLS KAFKA_SECURITY_DISABLED, "rights are in its own access list, see clog acl"
-#define SCRAM KAFKA_UNSUPPORTED_VERSION, "clients log in with certificates or tokens"
-#define TOKENS KAFKA_DELEGATION_TOKEN_AUTH_DISABLED, "see clog token"
-#define QUOTAS KAFKA_UNSUPPORTED_VERSION, "it has no quotas"
-#define PLACING KAFKA_UNSUPPORTED_VERSION, "every member has all partitions, and one leads them all"
-#define TRANSACTIONS KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "it has no transactions"
-#define OTHER KAFKA_UNSUPPORTED_VERSION, "it speaks the protocol of Kafka 2.8, without the brokers' internals"
+#define ACLS KAFKA_SECURITY_DISABLED, "use 'clog acl' to manage access"
+#define SCRAM KAFKA_UNSUPPORTED_VERSION, "clients authenticate with certificates or tokens"
+#define TOKENS KAFKA_DELEGATION_TOKEN_AUTH_DISABLED, "use 'clog token' to manage tokens"
+#define QUOTAS KAFKA_UNSUPPORTED_VERSION, "quotas are not implemented"
+#define PLACING KAFKA_UNSUPPORTED_VERSION, "every member stores all partitions, and one member leads them all"
+#define TRANSACTIONS KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "transactions are not implemented"
+#define OTHER                                                                                                          \
+	KAFKA_UNSUPPORTED_VERSION,                                                                                     \
+		"it implements the client protocol of Kafka 2.8, without the brokers' internal requests"
 
 static void refuse(struct request *request);
 
@@ -115,7 +117,7 @@ static void refuse(struct request *request)
 	const struct lacked *const lacked = (const struct lacked *)request->api;
 	struct item *const answer = request->answer;
 	char text[SERVICE_REASON_SIZE];
-	snprintf(text, sizeof text, "clog does not have the request %s: %s", lacked->api.name, lacked->advice);
+	snprintf(text, sizeof text, "clog does not support %s requests: %s", lacked->api.name, lacked->advice);
 	conn_tell(request->connection, NULL, text);
 	if (lacked->api.request != NULL)
 		*answer = *(const struct item *)request->asked;

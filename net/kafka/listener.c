@@ -108,7 +108,7 @@ int kafka_start(struct kafka **kafka, uv_loop_t *loop, const struct kafka_option
 {
 	struct kafka *made = calloc(1, sizeof *made);
 	if (made == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	made->loop = loop;
 	made->service = options->service;
 	made->options = *options;

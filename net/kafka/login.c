@@ -44,10 +44,10 @@ static const char *read_plain(struct service_bytes message, struct service_bytes
 	const struct service_bytes acting = cut(&message, '\0'), user = cut(&message, '\0');
 	*token = message;
 	if (user.data == NULL)
-		return "the message of PLAIN is malformed";
+		return "malformed SASL PLAIN message";
 	return acting.size == 0 || (acting.size == user.size && memcmp(acting.data, user.data, user.size) == 0)
 	               ? NULL
-	               : "a client cannot act for another user";
+	               : "the SASL authorization ID must be empty or the same as the user name";
 }
 
 /* After a header come pairs KEY=VALUE, each ended by the byte 1. Only `auth` counts. */
@@ -62,7 +62,7 @@ static const char *read_bearer(struct service_bytes message, struct service_byte
 			return NULL;
 		}
 	}
-	return "the message of OAUTHBEARER has no bearer token";
+	return "the SASL OAUTHBEARER message contains no bearer token";
 }
 
 static const struct login_mechanism {
@@ -106,7 +106,7 @@ static void start_handshake(struct request *request)
 	answer->error = connection->mechanism != NULL ? KAFKA_OK : KAFKA_UNSUPPORTED_SASL_MECHANISM;
 	request_reply(request);
 	if (connection->mechanism == NULL)
-		conn_close(connection, OBSERVE_UNTRUSTED, "its SASL mechanism is neither PLAIN nor OAUTHBEARER");
+		conn_close(connection, OBSERVE_UNTRUSTED, "unsupported SASL mechanism: expected PLAIN or OAUTHBEARER");
 }
 
 static void start_authenticate(struct request *request)
@@ -115,7 +115,8 @@ static void start_authenticate(struct request *request)
 	const struct proof *asked = request->asked;
 	struct verdict *answer = request->answer;
 	const bool expected = connection->mechanism != NULL;
-	const char *const flaw = expected ? log_in(connection, asked->message) : "SaslHandshake must come first";
+	const char *const flaw = expected ? log_in(connection, asked->message)
+	                                  : "the client must send SaslHandshake before SaslAuthenticate";
 	const uint64_t until_s = connection->caller.principal.until_s, now_s = (uint64_t)time(NULL);
 	answer->reason = flaw;
 	if (flaw != NULL)

@@ -91,13 +91,16 @@ static void add_broker(struct request *request, struct answer *answer, const str
 	struct broker *broker = &answer->brokers.items[answer->brokers.count];
 	if (!metadata_broker(request, member->id, broker)) {
 		if (member->role == SERVICE_VOTER && service_kafka_address(request->kafka->service, member->id) != NULL)
-			warn(request->kafka, member, "it runs without --kafka, so it cannot stand in for the others");
+			warn(request->kafka, member,
+			     "this member runs without --kafka, so it cannot serve Kafka clients if the other members "
+			     "fail");
 		return;
 	}
 	for (const struct broker *other = answer->brokers.items; other < broker; other++) {
 		if (other->id == broker->id) {
 			warn(request->kafka, member,
-			     "the low 24 bits of its id are those of another member: replace it");
+			     "this member has the same Kafka broker ID (the low 24 bits of its member ID) as another "
+			     "member; replace it");
 			return;
 		}
 	}
@@ -253,7 +256,7 @@ static void on_confirmed(struct request *request)
 	const bool all = asked->topics.items == NULL || (asked->topics.count == 0 && request->version == 0);
 	if (is_ignorant(request, asked->topics.count > 0, all)) {
 		conn_tell(request->connection, NULL,
-		          "this member knows no topics yet, so its clients must try another one");
+		          "this member has not received the list of topics yet; the client must try another broker");
 		conn_close(request->connection, OBSERVE_LATE, NULL);
 	}
 	if (all) {
@@ -328,7 +331,7 @@ static void describe_cluster(struct request *request)
 		.operations = apis_operations(request, asked->with_operations, APIS_CLUSTER, NULL)};
 	if (asked->endpoints != OF_BROKERS) {
 		description->error = KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
-		description->message = "clog's members are all brokers";
+		description->message = "unsupported endpoint type: clog has only brokers and no separate controllers";
 	} else if (REQUEST_ARRAY(request, description->nodes, answer.brokers.count)) {
 		for (uint32_t i = 0; i < answer.brokers.count; i++) {
 			const struct broker *broker = &answer.brokers.items[i];

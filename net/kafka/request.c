@@ -91,32 +91,33 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 	struct schema_input input = {request->bytes, request->bytes + request->size, &request->memory};
 	struct header header;
 	if (schema_decode(&input, &header_schema, 0, &header) != 0)
-		return "a request's header is malformed";
+		return "malformed Kafka request header";
 	const struct api *api = request->api = apis_find(header.key);
 	request->version = header.version;
 	request->correlation = header.correlation;
 	request->client_id = header.client_id;
 	if (api == NULL || header.version < api->oldest || (header.version > api->newest && api != &apis_versions)) {
-		snprintf(text, SERVICE_REASON_SIZE, "version %d of request %d (%s) is not supported", header.version,
-		         header.key, api != NULL ? api->name : "unknown");
+		snprintf(text, SERVICE_REASON_SIZE, "unsupported version %d of the Kafka request with API key %d (%s)",
+		         header.version, header.key, api != NULL ? api->name : "unknown");
 		return text;
 	}
 	const char *const outsider = request->connection->client.outsider;
 	if (!api->open && request->connection->caller.principal.kind == AUTH_NOBODY)
-		return outsider != NULL ? outsider : "it has not logged in: a certificate or SASL is needed";
+		return outsider != NULL ? outsider
+		                        : "the client is not authenticated: a client certificate or SASL is required";
 	/* Clients log in only when they connect, and may have a newer token by now. */
 	if (!api->open && gate_token_has_ended(&request->connection->caller))
-		return "its token has expired or was revoked";
+		return "the client's token has expired or was revoked";
 	request->asked = request_allocate(request, api->request != NULL ? api->request->size : 0);
 	const int rc = request->failed ? -ENOMEM : api->request != NULL ? decode_body(request, &input) : 0;
 	request->answer = request_allocate(request, api->response->size);
 	request->state = request_allocate(request, api->state_size);
 	if (rc == 0 && !request->failed)
 		return NULL;
-	snprintf(text, SERVICE_REASON_SIZE, "a request %s %s%s", api->name,
-	         rc == -EBADMSG ? "is malformed, at or after its field "
-	         : rc == -E2BIG ? "has over 65,536 items"
-	                        : "finds no memory",
+	snprintf(text, SERVICE_REASON_SIZE, "the %s request %s%s", api->name,
+	         rc == -EBADMSG ? "is malformed at or after the field "
+	         : rc == -E2BIG ? "has too many items (at most 65,536)"
+	                        : "failed: out of memory",
 	         rc == -EBADMSG ? input.label : "");
 	return text;
 }
@@ -138,7 +139,8 @@ void request_start(struct request *request)
 	}
 	/* A client keeps asking a broker that answers, while the others may have a leader. */
 	if (listener_is_cut_off(request->kafka)) {
-		conn_tell(connection, NULL, "this member cannot reach a majority, so its clients must try another one");
+		conn_tell(connection, NULL,
+		          "this member cannot reach a majority of the cluster; the client must try another broker");
 		conn_close(connection, OBSERVE_LATE, NULL);
 		request_destroy(request);
 		return;
@@ -174,7 +176,7 @@ static void send_answer(const struct request *request, struct channel *channel)
 	const size_t size = schema_encode(request->api->response, version, request->answer, NULL, NULL);
 	/* A Fetch has asked before it read. */
 	if (request->api != &fetch_api && !service_share_fits(&connection->answers, size)) {
-		conn_close(connection, OBSERVE_CROWDED, "there is no memory for an answer");
+		conn_close(connection, OBSERVE_CROWDED, "out of memory while building a response");
 		return;
 	}
 	schema_store(head, 4, (int64_t)(size + head_size - 4));
@@ -190,7 +192,7 @@ void request_reply(struct request *request)
 	request->answered = true;
 	request->waiting = false;
 	if (request->failed)
-		conn_close(connection, OBSERVE_CROWDED, "there is no memory for an answer");
+		conn_close(connection, OBSERVE_CROWDED, "out of memory while building a response");
 	for (struct request *first; (first = connection->first) != NULL && first->answered;) {
 		connection->first = first->next;
 		connection->request_count--;

@@ -45,23 +45,23 @@ static void refuse(struct http_request *request, int status)
 	struct service_log log;
 	const char *const reason = service_log_reason(request->http->service, command, status, text);
 	if (status == -EEXIST)
-		http_answer_advice(request, 409, NULL, status, reason, "use it, or choose another name");
+		http_answer_advice(request, 409, NULL, status, reason, "use the existing one, or choose another name");
 	else if (status == -EMLINK && command->kind == SERVICE_CREATE_READER)
-		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, and ask again");
+		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, then try again");
 	else if (status == -EBUSY &&
 	         (command->kind == SERVICE_REMOVE_LOG || http_route_needs_readers(request->target.route)))
-		http_answer_advice(request, 409, NULL, status, reason, "ask again after that");
+		http_answer_advice(request, 409, NULL, status, reason, "try again once it is no longer in use");
 	else if (status == -EPERM && command->kind == SERVICE_TRIM)
 		http_answer_advice(request, 403, NULL, status, reason, HTTP_TRIM_ADVICE);
 	else if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
 	         service_log_spares_keys(&log))
-		http_answer_advice(request, 409, NULL, status, reason,
-		                   "PUT false to its /compact, DELETE its records below its next_offset, "
-		                   "and ask again");
+		http_answer_advice(
+			request, 409, NULL, status, reason,
+			"PUT false to the log's /compact, DELETE its records below next_offset, then try again");
 	else if (status == -EPERM)
-		http_answer_advice(request, 403, NULL, status, reason, "trim it instead");
+		http_answer_advice(request, 403, NULL, status, reason, "trim the log instead");
 	else if (status == -EINVAL && command->kind == SERVICE_TRIM)
-		http_answer_error(request, status, "the log does not reach to that offset");
+		http_answer_error(request, status, "cannot trim: the offset is past the end of the log");
 	else
 		http_answer_error(request, status, reason);
 }
@@ -72,7 +72,8 @@ static void tell(struct http_request *request, int status, const char *object)
 	char topic[SERVICE_LOG_NAME_SIZE], *text;
 	if (request->target.log[0] == '\0' || !service_is_partition(request->http->service, request->target.log, topic))
 		http_answer_text(request, status, "application/json", object);
-	else if (asprintf(&text, "{\"note\":\"this covers only one partition: /v1/topics/%s has all of them\"%s%s",
+	else if (asprintf(&text,
+	                  "{\"note\":\"this affects only one partition; use /v1/topics/%s for the whole topic\"%s%s",
 	                  topic, object[1] == '}' ? "" : ",", object + 1) < 0)
 		http_answer_break(request);
 	else
@@ -129,7 +130,7 @@ static void answer(struct http_request *request, int status)
 	if (status == -ENOSPC) {
 		http_answer_advice(request, 507, NULL, status,
 		                   service_full_sentence(request->http->service, &request->admin->command),
-		                   "make room, and ask again");
+		                   "free up space, then try again");
 		return;
 	}
 	if (status != 0) {
@@ -207,7 +208,7 @@ ssize_t http_admin_settings(struct http_request *request, const char *key, struc
 	size_t found = 0;
 	service_state(request->http->service, &state);
 	if (!state.settings_known) {
-		http_answer_error(request, -EAGAIN, "this member does not know the settings yet");
+		http_answer_error(request, -EAGAIN, "this member has not received the cluster's settings yet");
 		return -EAGAIN;
 	}
 	const size_t count = service_settings(request->http->service, all, SERVICE_SETTINGS_MAX);
@@ -224,8 +225,8 @@ static void tell_acl(struct http_request *request)
 	if (count < 0)
 		return;
 	if (count == 0 || strcmp(setting.key, AUTH_ACL_KEY) != 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "there is no access list",
-		                   "PUT one here, if there shall be one");
+		http_answer_advice(request, 404, NULL, -ENOENT, "the cluster has no access list",
+		                   "to create one, PUT it to /v1/acl");
 		return;
 	}
 	char *text = malloc(setting.size);
@@ -257,7 +258,7 @@ void http_admin_acl(struct http_request *request)
 	const bool put = request->method == HTTP_PUT;
 	int rc = put ? auth_acl_check(request->body, request->body_size, &err) : 0;
 	if (rc == 0 && put && request->body_size == 0)
-		rc = clog_error_set(&err, -EINVAL, "the list is empty: DELETE takes it away");
+		rc = clog_error_set(&err, -EINVAL, "the access list is empty; to remove the list, use DELETE");
 	if (rc != 0) {
 		http_answer_error(request, rc, err.text);
 		return;
@@ -279,7 +280,9 @@ void http_admin_acl(struct http_request *request)
 void http_admin_trim(struct http_request *request)
 {
 	if (!request->target.has_from) {
-		http_answer_error(request, -EINVAL, "?below=N says below which offset the records go");
+		http_answer_error(
+			request, -EINVAL,
+			"missing query parameter 'below': use ?below=N to delete the records before offset N");
 		return;
 	}
 	struct http_admin *admin = http_admin_create(request, SERVICE_TRIM);
@@ -321,7 +324,7 @@ void http_admin_level(struct http_request *request)
 	if (request->method != HTTP_PUT) {
 		tell_level(request, state.level);
 	} else if (http_number(http_body_word(request), &level) != 0) {
-		http_answer_error(request, -EINVAL, "the body is a level, such as 3");
+		http_answer_error(request, -EINVAL, "invalid body: expected a level number, such as 3");
 	} else if (http_admin_create(request, SERVICE_RAISE) != NULL) {
 		request->admin->command.level = level;
 		http_admin_start(request, NULL);
@@ -343,7 +346,7 @@ void http_admin_compression(struct http_request *request)
 	if (body != NULL && size < sizeof word)
 		memcpy(word, body + quotes, size - 2 * quotes);
 	if (body != NULL && !service_compression_parse(word, &on)) {
-		http_answer_error(request, -EINVAL, "the body is " SERVICE_COMPRESSION_WORDS);
+		http_answer_error(request, -EINVAL, "invalid body: expected " SERVICE_COMPRESSION_WORDS);
 		return;
 	}
 	snprintf(text, sizeof text, "\"%s\"", service_compression_name(on));

@@ -22,8 +22,8 @@ static void refuse(struct http_request *request, int status)
 	stop_waiting(request);
 	if (status == -ENOSPC)
 		http_answer_advice(request, 507, NULL, status,
-		                   "there is no room on disk for the records that a pass keeps",
-		                   "make room, and ask again");
+		                   "cannot compact the log: not enough disk space to copy the records that it keeps",
+		                   "free up disk space, then try again");
 	else
 		http_answer_error(request, status,
 		                  service_log_reason(request->http->service, &request->admin->command, status, text));
@@ -42,7 +42,7 @@ static bool tell(struct http_request *request)
 		return true;
 	}
 	const bool over = log.first_offset >= cut;
-	if (!over && waited_ms < 1000 * request->target.wait_s && !request->http->stopping)
+	if (!over && waited_ms < request->target.wait_ms && !request->http->stopping)
 		return false;
 	stop_waiting(request);
 	snprintf(text, sizeof text,
@@ -110,7 +110,7 @@ static void ask(struct http_request *request)
 void http_compaction_run(struct http_request *request)
 {
 	if (request->body_size > 0) {
-		http_answer_error(request, -EINVAL, "this request has no body");
+		http_answer_error(request, -EINVAL, "this request must not have a body");
 	} else if (http_admin_create(request, SERVICE_COMPACT_NOW) != NULL) {
 		request->admin->command.offset = request->target.has_from ? request->target.from : HTTP_OFFSET_MAX;
 		ask(request);

@@ -97,7 +97,7 @@ void http_history_run(struct http_request *request)
 	char *text = NULL;
 	size_t size = 0;
 	if (count_records(request, records) != 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "this member knows no log or topic of that name",
+		http_answer_advice(request, 404, NULL, -ENOENT, "no such log or topic on this member",
 		                   "GET /v1/logs lists the logs");
 		return;
 	}

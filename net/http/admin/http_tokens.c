@@ -96,8 +96,8 @@ static int read_token(const json_t *json, struct auth_token *token, struct clog_
 	    (json_object_get(json, "seconds") != NULL && seconds == 0))
 		return clog_error_set(
 			err, -EINVAL,
-			"wanted is {\"name\":\"NAME\",\"grants\":[\"produce\",...],\"seconds\":N}; without "
-			"seconds it does not end");
+			"invalid body: expected {\"name\":\"NAME\",\"grants\":[\"produce\",...],\"seconds\":N}; omit "
+			"\"seconds\" for a token that never expires");
 	token->name = name;
 	token->created_s = (uint64_t)time(NULL);
 	token->until_s = seconds != 0 ? token->created_s + (uint64_t)seconds : 0;
@@ -120,8 +120,8 @@ static void make(struct http_request *request, const struct auth_token *token)
 	if (found < 0)
 		return;
 	if (found > 0) {
-		http_answer_advice(request, 409, NULL, -EEXIST, "there is a token of that name",
-		                   "delete it first, or take another name");
+		http_answer_advice(request, 409, NULL, -EEXIST, "a token with that name already exists",
+		                   "delete it first, or choose another name");
 		return;
 	}
 	admin->command.set.key = admin->key;
@@ -159,8 +159,7 @@ void http_tokens_remove(struct http_request *request)
 	if (found < 0)
 		return;
 	if (found == 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "there is no token of that name",
-		                   "/v1/tokens lists those that there are");
+		http_answer_advice(request, 404, NULL, -ENOENT, "no such token", "GET /v1/tokens lists the tokens");
 		return;
 	}
 	admin->command.set.key = admin->key;

@@ -1,6 +1,7 @@
 /* http_topics: topics and groups as units. service/topic_admin/ does the work. */
 #include "net/http/private.h"
 
+#include "base/parse/parse.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
 #include "service/topic_admin/topic_admin.h"
@@ -14,36 +15,37 @@ static int take_body(struct http_request *request, struct service_topic_request 
 		return http_json_retention(request->body, request->body_size, &asked->retention,
 		                           request->method == HTTP_PATCH ? &asked->kept : NULL, err);
 	const char *const word = http_body_word(request);
-	if (asked->kind == SERVICE_TOPIC_FLAG) {
-		asked->on = strcmp(word, "true") == 0;
-		return asked->on || strcmp(word, "false") == 0
+	if (asked->kind == SERVICE_TOPIC_FLAG)
+		return parse_switch(word, strlen(word), &asked->on)
 		               ? 0
-		               : clog_error_set(err, -EINVAL, "the body is true or false");
-	}
+		               : clog_error_set(err, -EINVAL, "invalid body: " PARSE_SWITCH_EXPECTED);
 	if (asked->kind == SERVICE_GROUP_MOVE && !request->target.has_since) {
 		asked->place = strcmp(word, "end") == 0 ? SERVICE_AT_END : SERVICE_AT_FIRST;
 		return asked->place == SERVICE_AT_END || strcmp(word, "first") == 0
 		               ? 0
-		               : clog_error_set(err, -EINVAL, "the body is first or end, or empty with ?since=");
+		               : clog_error_set(
+					 err, -EINVAL,
+					 "invalid body: expected 'first' or 'end', or an empty body with ?since=TIME");
 	}
 	if (asked->kind == SERVICE_TOPIC_TRIM && !asked->force)
-		return clog_error_set(err, -EINVAL,
-		                      "this drops all records of all partitions: confirm it with ?force=true");
+		return clog_error_set(
+			err, -EINVAL,
+			"this deletes all records in all partitions of the topic; add ?force=true to confirm");
 	return request->body_size == 0 || !service_topic_changes(asked)
 	               ? 0
-	               : clog_error_set(err, -EINVAL, "this request has no body");
+	               : clog_error_set(err, -EINVAL, "this request must not have a body");
 }
 
 static void give(struct http_request *request, struct topic_answer *answer)
 {
 	const int code = answer->error.code;
-	const char *const advice = code == -ENOENT         ? "GET /v1/topics and /v1/groups list them"
-	                           : code == -EBUSY        ? "ask again after that"
-	                           : code == -ENOTEMPTY    ? "stop the writers, and ask with ?force=true"
+	const char *const advice = code == -ENOENT  ? "GET /v1/topics lists the topics, and GET /v1/groups the groups"
+	                           : code == -EBUSY ? "try again once it is no longer in use"
+	                           : code == -ENOTEMPTY    ? "stop the writers, then try again with ?force=true"
 	                           : code == -EPERM        ? HTTP_TRIM_ADVICE
-	                           : code == -EMSGSIZE     ? "ask for less"
-	                           : service_unknown(code) ? "ask again: the request is safe to repeat"
-	                           : code == -EHOSTUNREACH ? "ask again: the request is safe to repeat"
+	                           : code == -EMSGSIZE     ? "request fewer items with ?limit="
+	                           : service_unknown(code) ? "try again: this request is safe to repeat"
+	                           : code == -EHOSTUNREACH ? "try again: this request is safe to repeat"
 	                                                   : NULL;
 	if (code == 0)
 		http_answer(request, 200, "application/json", NULL, answer->json, answer->size);

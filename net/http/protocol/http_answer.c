@@ -129,7 +129,7 @@ void http_answer(struct http_request *request, int status, const char *type, con
 	if (status == 200 && request->method == HTTP_GET && request->connection != NULL &&
 	    !service_share_fits(&request->connection->share, size)) {
 		free(body);
-		http_answer_error(request, -EAGAIN, "too many bytes of answers wait here");
+		http_answer_error(request, -EAGAIN, "too much response data is waiting to be read by clients");
 		return;
 	}
 	int rc = put_head(request, status, type, headers);
@@ -231,9 +231,10 @@ bool http_answer_condition(struct http_request *request, const struct http_state
 	if (status == 304)
 		http_answer(request, status, NULL, headers, NULL, 0);
 	else if (status != 0)
-		http_answer_advice(request, status, NULL, -EINVAL,
-		                   "what the headers If-Match, If-None-Match or If-Unmodified-Since expect is not so",
-		                   "look at what there is, and decide again");
+		http_answer_advice(
+			request, status, NULL, -EINVAL,
+			"precondition failed: the If-Match, If-None-Match or If-Unmodified-Since condition is not met",
+			"GET the current state, then decide whether to try again");
 	return status == 0;
 }
 

@@ -37,16 +37,17 @@ int http_gzip_unpack(const void *data, size_t size, size_t size_max, struct buff
 	assert(size <= UINT_MAX && plain->size == 0);
 	z_stream stream = {.next_in = data, .avail_in = (uInt)size};
 	if (inflateInit2(&stream, GZIP_WINDOW) != Z_OK)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	const int status = inflate_members(&stream, size_max, plain);
 	int rc = 0;
 	if (status == Z_MEM_ERROR)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	else if (plain->size > size_max)
-		rc = clog_error_set(err, -EMSGSIZE, "the body unpacks to more than %zu bytes", size_max);
+		rc = clog_error_set(err, -EMSGSIZE,
+		                    "the request body is too large after decompression (at most %zu bytes)", size_max);
 	else if (status != Z_STREAM_END)
-		rc = clog_error_set(err, -EINVAL, "the body is not the gzip that Content-Encoding announces: %s",
-		                    stream.msg != NULL ? stream.msg : "it is cut short");
+		rc = clog_error_set(err, -EINVAL, "cannot decompress the request body as gzip: %s",
+		                    stream.msg != NULL ? stream.msg : "unexpected end of data");
 	else
 		*(char *)buffer_end(plain) = '\0';
 	inflateEnd(&stream);

@@ -66,7 +66,7 @@ int http_origin_names(const char *names, struct clog_error *err)
 		struct authority named;
 		const size_t size = strcspn(at, ",");
 		if (!take_apart(at, size, &named))
-			return clog_error_set(err, -EINVAL, "HTTP: '%.*s' is no NAME or NAME:PORT of a proxy",
+			return clog_error_set(err, -EINVAL, "invalid --http-name '%.*s': expected NAME or NAME:PORT",
 			                      size < 200 ? (int)size : 200, at);
 		at += size;
 		if (*at == '\0')
@@ -108,18 +108,19 @@ int http_origin_check(const struct http_place *place, const char *host, const ch
 {
 	struct authority asked = {0};
 	if (host != NULL && !take_apart(host, strlen(host), &asked))
-		return clog_error_set(err, -EINVAL, "the header Host is malformed");
+		return clog_error_set(err, -EINVAL, "malformed Host header");
 	const bool is_proxy = host != NULL && is_public(place, &asked, 0, 0);
 	if (host != NULL && !place->tls && !is_proxy && !is_named(&asked, place->listen) &&
 	    !is_named(&asked, "localhost") && !is_address(&asked))
 		return clog_error_set(err, -EACCES,
-		                      "the header Host has a name that this member is not known by: --http-name gives "
-		                      "it those of proxies and containers");
+		                      "unknown host name in the Host header; to use a proxy's or container's name, "
+		                      "pass it to clogd with --http-name");
 	if (origin != NULL && !is_here(place, host, is_proxy, origin))
 		return clog_error_set(err, -EACCES,
-		                      "a web page of another origin has made this request; --http-name lets in a "
-		                      "proxy's, with its port where that is not the usual one");
+		                      "cross-origin request refused; if clogd is behind a proxy, pass the proxy's name "
+		                      "(and port, unless it is the default) with --http-name");
 	if (site != NULL && strcasecmp(site, "same-origin") != 0 && strcasecmp(site, "none") != 0)
-		return clog_error_set(err, -EACCES, "a web page of another site has made this request");
+		return clog_error_set(err, -EACCES,
+		                      "cross-site request refused: it was made by a web page on another site");
 	return 0;
 }

@@ -30,16 +30,17 @@ ssize_t http_parse_end(const char *data, size_t size, struct clog_error *err)
 {
 	const size_t seen = size < HTTP_HEADER_SIZE_MAX ? size : HTTP_HEADER_SIZE_MAX;
 	if (size > 0 && (data[0] < 'A' || data[0] > 'Z'))
-		return clog_error_set(err, -EINVAL, "this is no request of HTTP");
+		return clog_error_set(err, -EINVAL, "malformed HTTP request");
 	for (const char *at = data, *end = data + seen; (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++) {
 		if (at == data || at[-1] != '\r')
-			return clog_error_set(err, -EINVAL, "a line does not end with CR and LF");
+			return clog_error_set(err, -EINVAL, "malformed HTTP request: a line does not end with CRLF");
 		if (at - data >= 3 && at[-2] == '\n')
 			return at + 1 - data;
 	}
 	return seen < HTTP_HEADER_SIZE_MAX
 	               ? 0
-	               : clog_error_set(err, -EMSGSIZE, "the headers have more than %u bytes", HTTP_HEADER_SIZE_MAX);
+	               : clog_error_set(err, -EMSGSIZE, "the request headers are too large (at most %u bytes)",
+	                                HTTP_HEADER_SIZE_MAX);
 }
 
 /* Ends the text at the next of a byte, and gives what is behind it; NULL when there is none. */
@@ -87,16 +88,16 @@ static int parse_request(struct http_lines *lines, char *line, struct clog_error
 	char *target = cut(line, ' '), *version = target != NULL ? cut(target, ' ') : NULL;
 	lines->method = line;
 	if (version == NULL || line[0] == '\0' || !is_capitals(line))
-		return clog_error_set(err, -EINVAL, "this is no request of HTTP");
+		return clog_error_set(err, -EINVAL, "malformed HTTP request");
 	lines->old = strcmp(version, "HTTP/1.0") == 0;
 	if (!lines->old && strcmp(version, "HTTP/1.1") != 0)
-		return clog_error_set(err, -EINVAL, "the request is of another version of HTTP than 1.1");
+		return clog_error_set(err, -EINVAL, "unsupported HTTP version: expected HTTP/1.1 or HTTP/1.0");
 	/* What is asked of the server as a whole is asked of its root. */
 	if (strcmp(line, "OPTIONS") == 0 && strcmp(target, "*") == 0)
 		target[0] = '/';
 	lines->path = is_target(target) ? cut_authority(lines, target) : NULL;
 	if (lines->path == NULL)
-		return clog_error_set(err, -EINVAL, "the request's target is no path");
+		return clog_error_set(err, -EINVAL, "malformed HTTP request: the target is not a valid path");
 	lines->query = cut(lines->path, '?');
 	return 0;
 }
@@ -114,16 +115,16 @@ static int parse_header(struct http_lines *lines, char *line, struct clog_error 
 	char *value = cut(line, ':');
 	const size_t name_size = token_size(line);
 	if (line[0] == ' ' || line[0] == '\t')
-		return clog_error_set(err, -EINVAL, "a header goes on in a second line");
+		return clog_error_set(err, -EINVAL, "headers folded over several lines are not supported");
 	if (value == NULL || name_size == 0 || line[name_size] != '\0')
-		return clog_error_set(err, -EINVAL, "a header's name is malformed");
+		return clog_error_set(err, -EINVAL, "malformed header name");
 	if (lines->header_count == HTTP_HEADERS_MAX)
-		return clog_error_set(err, -EMSGSIZE, "there are more than %u headers", HTTP_HEADERS_MAX);
+		return clog_error_set(err, -EMSGSIZE, "too many headers (at most %u)", HTTP_HEADERS_MAX);
 	value += strspn(value, " \t");
 	for (size_t size = strlen(value); size > 0 && (value[size - 1] == ' ' || value[size - 1] == '\t'); size--)
 		value[size - 1] = '\0';
 	if (!is_value(value))
-		return clog_error_set(err, -EINVAL, "a header has a byte that may not be there");
+		return clog_error_set(err, -EINVAL, "invalid character in a request header");
 	lines->headers[lines->header_count++] = (struct http_header){line, value, name_size};
 	return 0;
 }
@@ -132,7 +133,7 @@ int http_parse_lines(struct http_lines *lines, char *text, size_t size, struct c
 {
 	*lines = (struct http_lines){0};
 	if (memchr(text, '\0', size) != NULL)
-		return clog_error_set(err, -EINVAL, "a header has a byte that may not be there");
+		return clog_error_set(err, -EINVAL, "invalid character in a request header");
 	int rc = 0;
 	for (char *line = text, *end = text + size - 2; line < end && rc == 0;) {
 		char *next = (char *)memchr(line, '\n', (size_t)(end - line)) + 1;
@@ -207,7 +208,7 @@ static int pass_over(struct http_chunks *chunks, struct clog_error *err)
 {
 	return ++chunks->extra <= HTTP_CHUNKS_EXTRA_MAX
 	               ? 0
-	               : clog_error_set(err, -EINVAL, "the chunks have more than %u bytes of extensions",
+	               : clog_error_set(err, -EINVAL, "the chunk extensions are too long (at most %u bytes in total)",
 	                                HTTP_CHUNKS_EXTRA_MAX);
 }
 
@@ -220,7 +221,7 @@ static int take_size(struct http_chunks *chunks, char byte, struct clog_error *e
 		return ++chunks->digits > CHUNK_DIGITS_MAX ? pass_over(chunks, err) : 0;
 	}
 	if (digit >= 0 || chunks->digits == 0)
-		return clog_error_set(err, -EINVAL, "a chunk's size is malformed, or larger than any body may be");
+		return clog_error_set(err, -EINVAL, "malformed chunked body: a chunk size is invalid or too large");
 	if (byte == '\r')
 		chunks->state = HTTP_CHUNK_SIZE_LF;
 	else if (byte == ';')
@@ -228,7 +229,7 @@ static int take_size(struct http_chunks *chunks, char byte, struct clog_error *e
 	else if (byte == ' ' || byte == '\t')
 		chunks->state = HTTP_CHUNK_BLANKS;
 	else
-		return clog_error_set(err, -EINVAL, "a chunk's size is malformed");
+		return clog_error_set(err, -EINVAL, "malformed chunked body: invalid chunk size");
 	return 0;
 }
 
@@ -238,13 +239,13 @@ static int take_extension(struct http_chunks *chunks, char byte, struct clog_err
 {
 	const bool blank = byte == ' ' || byte == '\t';
 	if (chunks->state == HTTP_CHUNK_BLANKS && !blank && byte != ';')
-		return clog_error_set(err, -EINVAL, "a chunk's size is malformed");
+		return clog_error_set(err, -EINVAL, "malformed chunked body: invalid chunk size");
 	if (byte == '\r') {
 		chunks->state = HTTP_CHUNK_SIZE_LF;
 		return 0;
 	}
 	if (!blank && ((unsigned char)byte < ' ' || byte == 0x7f))
-		return clog_error_set(err, -EINVAL, "a chunk's extension has a byte that may not be there");
+		return clog_error_set(err, -EINVAL, "malformed chunked body: invalid character in a chunk extension");
 	if (byte == ';')
 		chunks->state = HTTP_CHUNK_EXTENSION;
 	return pass_over(chunks, err);
@@ -256,8 +257,9 @@ static int take_mark(struct http_chunks *chunks, char byte, struct clog_error *e
 	const bool carriage = chunks->state == HTTP_CHUNK_CR || chunks->state == HTTP_CHUNK_LAST_CR;
 	if (byte != (carriage ? '\r' : '\n'))
 		return clog_error_set(err, -EINVAL,
-		                      chunks->state == HTTP_CHUNK_LAST_CR ? "there are trailers behind the last chunk"
-		                                                          : "a chunk does not end with CR and LF");
+		                      chunks->state == HTTP_CHUNK_LAST_CR
+		                              ? "trailers after the last chunk are not supported"
+		                              : "malformed chunked body: a chunk does not end with CRLF");
 	switch (chunks->state) {
 	case HTTP_CHUNK_SIZE_LF:
 		chunks->state = chunks->left > 0 ? HTTP_CHUNK_DATA : HTTP_CHUNK_LAST_CR;

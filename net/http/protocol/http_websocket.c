@@ -75,17 +75,17 @@ static const char *reason_of(unsigned code)
 {
 	switch (code) {
 	case HTTP_CLOSE_GOING_AWAY:
-		return "this member is stopping";
+		return "this member is shutting down";
 	case HTTP_CLOSE_PROTOCOL:
-		return "this is no frame that a client may send";
+		return "invalid WebSocket frame";
 	case HTTP_CLOSE_UNSUPPORTED:
-		return "messages are not taken here, only sent";
+		return "this WebSocket only sends records and does not accept messages";
 	case HTTP_CLOSE_TEXT:
-		return "the reason is not UTF-8";
+		return "the close reason is not valid UTF-8";
 	case HTTP_CLOSE_POLICY:
-		return "access to the log was withdrawn";
+		return "access to the log was revoked";
 	case HTTP_CLOSE_ERROR:
-		return "the next record cannot be read at this member";
+		return "this member cannot read the next record";
 	case HTTP_CLOSE_REMOVED:
 		return "the log was removed";
 	default:

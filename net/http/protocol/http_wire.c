@@ -437,7 +437,7 @@ void http_wire_look(struct http_connection *connection, uint64_t now_ms)
 	struct http_request *request = connection->request;
 	connection->leaving |= connection->http->stopping && request == NULL;
 	if (request != NULL && !request->answered && !request->whole && is_late(connection, now_ms))
-		lose(request, 408, -ETIME, "the body did not come in time");
+		lose(request, 408, -ETIME, "timed out waiting for the request body");
 	else if (is_late(connection, now_ms) || is_stalled(connection, now_ms))
 		connection->ending = true;
 	else if (request != NULL && request->answered && request->more != NULL)

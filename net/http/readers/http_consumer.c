@@ -44,13 +44,14 @@ static void refuse(struct http_request *request, int status)
 {
 	if (status == -EIDRM)
 		http_answer_advice(request, 410, NULL, status, "the reader was removed",
-		                   "create it if need be, and ask without a receipt");
+		                   "create the reader again if you need it, then repeat the request without a receipt");
 	else if (status == -EBUSY)
-		http_answer_advice(request, 409, NULL, status, "another consumer holds the reader",
-		                   "ask again, to take over when that one stops");
+		http_answer_advice(request, 409, NULL, status, "the reader is in use by another consumer",
+		                   "keep trying, and you will take over when that consumer stops");
 	else if (status == -ETIMEDOUT)
-		http_answer_advice(request, 504, NULL, status, "the acknowledgement is not committed yet",
-		                   "ask again with the same receipt");
+		http_answer_advice(request, 504, NULL, status,
+		                   "timed out waiting for the acknowledgement to be committed",
+		                   "try again with the same receipt");
 	else
 		http_answer_error(request, status, NULL);
 }
@@ -115,7 +116,7 @@ static void serve(struct http_consumer *consumer)
 	}
 	const bool releases = request->target.route->step == HTTP_STEP_RELEASE;
 	const uint64_t waited_ms = uv_now(consumer->http->loop) - consumer->since_ms;
-	const bool due = releases || waited_ms >= 1000 * request->target.wait_s;
+	const bool due = releases || waited_ms >= request->target.wait_ms;
 	uint64_t end, first = consumer->hold.offset > log.first_offset ? consumer->hold.offset : log.first_offset;
 	first = service_hold_unhandled(consumer->http->service, &consumer->hold, first, &end);
 	end = consumer->hold.paused ? first : end < log.next_offset ? end : log.next_offset;
@@ -200,15 +201,19 @@ void http_consumer_run(struct http_request *request)
 	const struct http_receipt *receipt = &request->target.receipt;
 	int rc = 0;
 	if (request->body_size > 0)
-		http_answer_error(request, -EINVAL, "this request has no body: the receipt goes into ?ack=");
+		http_answer_error(request, -EINVAL,
+		                  "this request must not have a body; pass the receipt as ?ack=RECEIPT");
 	else if (receipt->token == 0 && request->target.route->step == HTTP_STEP_RELEASE)
-		http_answer_error(request, -EINVAL, "?ack= with the last receipt is missing");
+		http_answer_error(
+			request, -EINVAL,
+			"missing query parameter 'ack': pass the Clog-Receipt header of the previous response");
 	else if (receipt->token != 0 && receipt->reader != reader)
-		http_answer_advice(request, 410, NULL, -EIDRM, "the receipt is for another reader, or a removed one",
-		                   "ask without a receipt");
+		http_answer_advice(request, 410, NULL, -EIDRM,
+		                   "the receipt belongs to a different reader, or to one that was removed",
+		                   "repeat the request without a receipt");
 	else if (receipt->offset > log->next_offset &&
 	         service_token_proof(request->http->service, reader, receipt->token) == SERVICE_PROOF_FULL)
-		http_answer_error(request, -EINVAL, "the receipt is for records that the log does not have");
+		http_answer_error(request, -EINVAL, "invalid receipt: it refers to records past the end of the log");
 	else
 		rc = receipt->offset > log->next_offset ? -ESTALE : create(request, reader);
 	if (rc == -ESTALE) { /* it may be of another cluster, so its client starts as a new consumer */
@@ -223,7 +228,7 @@ void http_consumer_detach(struct http_request *request)
 {
 	struct http_consumer *consumer = request->consumer;
 	service_unwatch(request->http->service, &consumer->watch);
-	consumer->until_ms = uv_now(request->http->loop) + 1000 * request->target.lease_s;
+	consumer->until_ms = uv_now(request->http->loop) + request->target.lease_ms;
 	consumer->principal = request->caller.principal;
 	if (request->caller.principal.name != NULL) {
 		snprintf(consumer->principal_name, sizeof consumer->principal_name, "%s",

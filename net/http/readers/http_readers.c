@@ -2,6 +2,7 @@
 #include "net/http/readers/readers.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "net/http/admin/admin.h"
 #include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
@@ -196,7 +197,8 @@ static void create_or_remove(struct http_request *request, enum service_command_
 {
 	prepare(request, kind)->offset = request->target.from;
 	(void)http_body_word(request); /* blanks count as no body */
-	change_if(request, request->body_size == 0, "this request has no body: ?from= or ?since= places a new reader");
+	change_if(request, request->body_size == 0,
+	          "this request must not have a body; use ?from= or ?since= to choose where a new reader starts");
 }
 
 void http_readers_create(struct http_request *request)
@@ -216,14 +218,15 @@ void http_readers_move(struct http_request *request)
 	command->offset = request->target.from;
 	const bool valid = request->target.has_from ? request->body_size == 0
 	                                            : http_number(word, &command->offset) == 0;
-	change_if(request, valid, "the body is an offset from 0 to 2^63 - 1, or empty with ?from= or ?since=");
+	change_if(request, valid,
+	          "invalid body: expected an offset from 0 to 2^63 - 1, or an empty body with ?from= or ?since=");
 }
 
 void http_readers_skip(struct http_request *request)
 {
 	struct service_command *command = prepare(request, SERVICE_SKIP);
 	change_if(request, http_number(http_body_word(request), &command->offset) == 0,
-	          "the body is an offset from 0 to 2^63 - 1");
+	          "invalid body: expected an offset from 0 to 2^63 - 1");
 }
 
 void http_readers_wake(struct http_request *request)
@@ -233,15 +236,14 @@ void http_readers_wake(struct http_request *request)
 	command->offset = SERVICE_WAKE_ALL;
 	const bool all = strcmp(word, "all") == 0 || strcmp(word, "\"all\"") == 0;
 	change_if(request, all || http_number(word, &command->offset) == 0,
-	          "the body is an offset from 0 to 2^63 - 1, or all");
+	          "invalid body: expected an offset from 0 to 2^63 - 1, or 'all'");
 }
 
 void http_readers_set_flag(struct http_request *request)
 {
 	struct service_command *command = prepare(request, request->target.flag);
 	const char *const word = http_body_word(request);
-	command->on = strcmp(word, "true") == 0;
-	change_if(request, command->on || strcmp(word, "false") == 0, "the body is true or false");
+	change_if(request, parse_switch(word, strlen(word), &command->on), "invalid body: " PARSE_SWITCH_EXPECTED);
 }
 
 /* False once it has refused the request. */
@@ -261,7 +263,8 @@ static bool take_delivery(struct http_request *request, struct service_command *
 	if (name[0] != '\0')
 		rc = gate_dead_letter(&request->caller, name, &delivery->dead_letter);
 	if (rc == -ENOENT)
-		http_answer_advice(request, 404, NULL, rc, request->caller.refusal, "PUT /v1/logs/NAME creates a log");
+		http_answer_advice(request, 404, NULL, rc, request->caller.refusal,
+		                   "create the log first, with PUT /v1/logs/NAME");
 	return http_allow_verdict(request, rc);
 }
 
@@ -283,8 +286,8 @@ static void serve(struct http_request *request)
 	const bool exists = target->route->scope != HTTP_SCOPE_READER ||
 	                    service_reader_find(service, request->log, target->name, &admin->reader) == 0;
 	if (!exists && !target->route->creates) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "the log has no such reader",
-		                   "PUT /v1/logs/LOG/readers/NAME creates one");
+		http_answer_advice(request, 404, NULL, -ENOENT, "no such reader in this log",
+		                   "create it with PUT /v1/logs/LOG/readers/NAME");
 		return;
 	}
 	if (http_answer_condition(request, &(struct http_state){.exists = exists}, NULL))

@@ -19,9 +19,10 @@ static void answer(struct http_request *request, int status)
 	if (status == 0)
 		http_answer_text(request, 200, "application/json", service_redrive_json(&admin->redrive, text));
 	else
-		http_answer_advice(request, http_status_of(status)->http, NULL, status,
-		                   service_log_reason(service, &admin->command, status, reason),
-		                   "some letters may have been sent; asking again sends none of them twice");
+		http_answer_advice(
+			request, http_status_of(status)->http, NULL, status,
+			service_log_reason(service, &admin->command, status, reason),
+			"some dead letters may already have been requeued; try again, and none will be requeued twice");
 }
 
 static void done(struct service_command *command, void *arg)
@@ -66,8 +67,8 @@ static bool take_body(struct http_request *request, struct service_redrive *redr
 	                                 &name, "unlabelled", &unlabelled) != 0 ||
 	                     first < 0 || last < first))
 		rc = clog_error_set(&err, -EINVAL,
-		                    "the keys are first and last, which take offsets in that order; dead_letter, which "
-		                    "takes a log's name; and unlabelled, which takes true or false");
+		                    "invalid body: the valid keys are \"first\" and \"last\" (offsets, with first <= "
+		                    "last), \"dead_letter\" (a log name) and \"unlabelled\" (true or false)");
 	*redrive = (struct service_redrive){.from = SERVICE_REDRIVE_OWN,
 	                                    .with_unlabelled = unlabelled,
 	                                    .offset = (uint64_t)first,

@@ -56,20 +56,23 @@ static void answer(struct http_request *request, int status)
 	if (status == 0 || status == -ENODATA)
 		http_answer(request, 204, NULL, NULL, NULL, 0);
 	else if (status == -ECANCELED)
-		http_answer_advice(request, 409, NULL, -EBUSY,
-		                   "the worker does not have the record: its time ran out, or the receipt was used",
-		                   "take the next record: an unhandled one comes again");
+		http_answer_advice(
+			request, 409, NULL, -EBUSY,
+			"this worker no longer holds the job: its lease expired, or the receipt was already used",
+			"take the next job; an unfinished job is delivered again");
 	else if (status == -EIDRM)
-		http_answer_advice(request, 410, NULL, status, "the reader was removed", "create it if need be");
+		http_answer_advice(request, 410, NULL, status, "the reader was removed",
+		                   "create the reader again if you need it");
 	else if (status == -ETIMEDOUT)
-		http_answer_advice(request, 504, NULL, status, "the worker's answer is not known to be committed",
-		                   "take the next record: an unhandled one comes again");
+		http_answer_advice(request, 504, NULL, status,
+		                   "the outcome is unknown: timed out waiting for the job's result to be committed",
+		                   "take the next job; an unfinished job is delivered again");
 	else if (puts_off && (status == -ENOSPC || status == -EPROTONOSUPPORT))
-		http_answer_advice(request, service_error(status)->http, NULL, status,
-		                   status == -ENOSPC
-		                           ? "the pause is not stored: there is no room for it"
-		                           : "the pause is not stored: a member is too old, or cannot be reached",
-		                   "take the next record: this one comes again, perhaps early");
+		http_answer_advice(
+			request, service_error(status)->http, NULL, status,
+			status == -ENOSPC ? "cannot postpone the job: not enough space to store the delay"
+					  : "cannot postpone the job: a member runs an older version or is unreachable",
+			"take the next job; this one will be delivered again, possibly too early");
 	else
 		http_answer_error(request, status, NULL);
 }
@@ -155,7 +158,7 @@ static int read_word(const struct http_request *request, struct service_word *wo
 	if (request->body_size == 0)
 		return word->kind != SERVICE_WORD_FAIL;
 	if (step != HTTP_STEP_RETRY && step != HTTP_STEP_FAIL && step != HTTP_STEP_RELEASE)
-		return clog_error_set(err, -EINVAL, "this request has no body");
+		return clog_error_set(err, -EINVAL, "this request must not have a body");
 	const int rc = http_json_word(request->body, request->body_size, word, err);
 	return rc == 0 ? 1 : rc;
 }
@@ -167,7 +170,7 @@ static int create(struct http_request *request, const struct service_reader *rea
 	const struct http_target *target = &request->target;
 	struct service_take take = {.reader = reader->id,
 	                            .token = target->receipt.token,
-	                            .at_once = target->wait_s == 0,
+	                            .at_once = target->wait_ms == 0,
 	                            .offset = target->receipt.offset,
 	                            .attempt = (uint32_t)target->receipt.grant,
 	                            .delayed = true};
@@ -182,11 +185,11 @@ static int create(struct http_request *request, const struct service_reader *rea
 	                               .request = request,
 	                               .take = take,
 	                               .step = target->route->step,
-	                               .lease_ms = target->has_lease ? 1000 * target->lease_s
+	                               .lease_ms = target->has_lease ? target->lease_ms
 	                                           : reader->delivery.timeout_ns != 0
 	                                                   ? reader->delivery.timeout_ns / 1000000
 	                                                   : UINT64_C(1000) * HTTP_TAKE_LEASE_S,
-	                               .until_ms = uv_now(http->loop) + 1000 * target->wait_s};
+	                               .until_ms = uv_now(http->loop) + target->wait_ms};
 	worker->says = word != NULL;
 	if (word != NULL)
 		worker->word = *word;
@@ -215,10 +218,13 @@ void http_worker_run(struct http_request *request)
 	if (words < 0)
 		http_answer_error(request, words, err.text);
 	else if (!takes && (receipt->grant <= TAKE_MARK || receipt->grant - TAKE_MARK > UINT32_MAX))
-		http_answer_error(request, -EINVAL, "?receipt= must have the header Clog-Receipt of a take");
+		http_answer_error(request, -EINVAL,
+		                  "missing or invalid query parameter 'receipt': pass the Clog-Receipt header that "
+		                  "/take returned");
 	else if (!takes && receipt->reader != reader->id)
-		http_answer_advice(request, 410, NULL, -EIDRM, "the receipt is for another reader, or a removed one",
-		                   "take the next record");
+		http_answer_advice(request, 410, NULL, -EIDRM,
+		                   "the receipt belongs to a different reader, or to one that was removed",
+		                   "take the next job");
 	else if (http_allow_verdict(request, gate_take(&request->caller, http_request_log(request))))
 		rc = create(request, reader, words > 0 ? &word : NULL);
 	if (rc != 0)

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define PATH_SIZE (SERVICE_LOG_NAME_SIZE + 24)
-#define OWN_JSON "to store your own JSON as it is, POST it to /v1/lines or /v1/logs/NAME/lines"
+#define OWN_JSON "to store your own JSON unchanged, POST it to /v1/lines or /v1/logs/NAME/lines"
 
 /* Joins texts that are known to fit. With snprintf this costs more than the append itself. */
 static void join(char *to, const char *const *texts)
@@ -115,7 +115,7 @@ static void start_one(struct http_request *request, const char *body, uint32_t s
 		struct service_attributes attributes;
 		const struct service_bytes encoded = {request->attributes, request->attributes_size};
 		if (service_attributes_decode(&attributes, encoded) == 0 && attributes.null && size > 0) {
-			http_answer_error(request, -EINVAL, "with Clog-Null the body must be empty");
+			http_answer_error(request, -EINVAL, "the body must be empty when Clog-Null is true");
 			return;
 		}
 		batch.attributes = request->attributes;
@@ -131,7 +131,8 @@ static int decode_lines(const struct http_request *request, char *body, size_t s
 	const struct service_bytes encoded = {request->attributes, request->attributes_size};
 	if (encoded.data != NULL &&
 	    (service_attributes_decode(&attributes, encoded) != 0 || attributes.null || attributes.newline))
-		return clog_error_set(err, -EINVAL, "Clog-Null and Clog-Newline do not go with lines");
+		return clog_error_set(err, -EINVAL,
+		                      "the Clog-Null and Clog-Newline headers cannot be used with /lines");
 	/* In a compacted log the last piece of a line would pass for the key's value. */
 	struct service_log log;
 	const bool cuts = request->http->split_long_lines &&
@@ -145,8 +146,8 @@ static int decode_records(const struct http_request *request, const char *body, 
 {
 	if (request->attributes != NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "Clog-Key and the like go with application/octet-stream: in JSON each record has "
-		                      "its own key, headers and producer_time");
+		                      "headers such as Clog-Key require application/octet-stream; in JSON, give each "
+		                      "record its own \"key\", \"headers\" and \"producer_time\"");
 	if (request->target.route->body == HTTP_BODY_BOOK)
 		return http_json_produce(body, size, builder, err);
 	return (http_request_is_type(request, "application/json") ? http_json_list : http_json_lines)(body, size,
@@ -161,7 +162,7 @@ static void start_many(struct http_request *request, char *body, size_t size)
 	int rc = lines ? decode_lines(request, body, size, &builder, &err)
 	               : decode_records(request, body, size, &builder, &err);
 	if (rc == 0 && builder.batch.count == 0)
-		rc = clog_error_set(&err, -EINVAL, "there is no record in it");
+		rc = clog_error_set(&err, -EINVAL, "the request body contains no records");
 	if (rc == 0 && err.text[0] != '\0') {
 		struct clog_error warning;
 		clog_error_set(&warning, 0, "%s; " OWN_JSON, err.text);
@@ -172,7 +173,8 @@ static void start_many(struct http_request *request, char *body, size_t size)
 	else if (rc == -EMEDIUMTYPE)
 		http_answer_refusal(request, 415, "Accept-Encoding: gzip, identity\r\n", -EINVAL, err.text);
 	else if (rc == -EINVAL && !lines)
-		http_answer_advice(request, 400, NULL, rc, err.text, "this path takes records in base64; " OWN_JSON);
+		http_answer_advice(request, 400, NULL, rc, err.text,
+		                   "this path expects base64-encoded records; " OWN_JSON);
 	else
 		http_answer_error(request, rc, err.text);
 	service_builder_finish(&builder);

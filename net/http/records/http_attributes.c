@@ -21,7 +21,8 @@ static int parse_time(const char *text, uint64_t *time_ns, struct clog_error *er
 {
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	const int rc = service_parse_when(text, strlen(text), now_ns, time_ns, err);
-	return rc == 0 && *time_ns == 0 ? clog_error_set(err, -EINVAL, "it must be later than the start of 1970") : rc;
+	return rc == 0 && *time_ns == 0 ? clog_error_set(err, -EINVAL, "the time must be after 1970-01-01T00:00:00Z")
+	                                : rc;
 }
 
 /* Decodes text, without the blanks around it, to *room, and moves that past the bytes. */
@@ -54,10 +55,9 @@ static int take_headers(struct service_attributes *attributes, const char *list,
 		const char *const equals = memchr(list, '=', (size_t)(end - list));
 		if (equals == NULL || !unescape(list, equals, room, &name) || name.data == NULL ||
 		    !unescape(equals + 1, end, room, &value))
-			return clog_error_set(
-				err, -EINVAL,
-				"the header Clog-Headers is a list of NAME=VALUE, with %%2C for a comma and "
-				"%%25 for a percent sign");
+			return clog_error_set(err, -EINVAL,
+			                      "invalid Clog-Headers header: expected NAME=VALUE,...; write a comma as "
+			                      "%%2C and a percent sign as %%25");
 		if (service_attributes_add(attributes, name, value) != 0)
 			return clog_error_set(err, -E2BIG, SERVICE_ATTRIBUTES_TOO_LARGE);
 	}
@@ -66,10 +66,9 @@ static int take_headers(struct service_attributes *attributes, const char *list,
 
 static int take_flag(const char *name, const char *text, bool *flag, struct clog_error *err)
 {
-	*flag = strcasecmp(text, "true") == 0;
-	return *flag || strcasecmp(text, "false") == 0
+	return parse_switch(text, strlen(text), flag)
 	               ? 0
-	               : clog_error_set(err, -EINVAL, "the header %s is true or false", name);
+	               : clog_error_set(err, -EINVAL, "invalid %s header: " PARSE_SWITCH_EXPECTED, name);
 }
 
 static int take_one(struct service_attributes *attributes, const struct http_lines *lines,
@@ -87,19 +86,24 @@ static int take_one(struct service_attributes *attributes, const struct http_lin
 	else if (strcasecmp(name, "key") == 0)
 		rc = unescape(text, strchr(text, '\0'), room, &attributes->key)
 		             ? 0
-		             : clog_error_set(err, -EINVAL, "the header Clog-Key has a bare percent sign: write %%25");
+		             : clog_error_set(
+				       err, -EINVAL,
+				       "invalid percent-encoding in the Clog-Key header; write a percent sign as %%25");
 	else if (strcasecmp(name, "producer-time") == 0)
 		rc = parse_time(text, &attributes->time_ns, &cause) == 0
 		             ? 0
-		             : clog_error_set(err, -EINVAL, "the header Clog-Producer-Time: %s", cause.text);
+		             : clog_error_set(err, -EINVAL, "invalid Clog-Producer-Time header: %s", cause.text);
 	else if (strcasecmp(name, "header") == 0 || strncasecmp(name, "header-", strlen("header-")) == 0)
-		return clog_error_set(err, -EINVAL, "a record's headers go into Clog-Headers, as NAME=VALUE");
+		return clog_error_set(err, -EINVAL,
+		                      "unknown header: send a record's headers as 'Clog-Headers: NAME=VALUE,...'");
 	else if (strcasecmp(name, "omitted") == 0)
-		return clog_error_set(err, -EINVAL, "Clog-Omitted says that attributes are missing: copy it as JSON");
+		return clog_error_set(err, -EINVAL,
+		                      "the Clog-Omitted header means that this record's key or headers were left out; "
+		                      "copy the record as JSON instead");
 	else
 		return 0;
 	if (rc == 0 && http_parse_header(lines, header->name, &text) != 0)
-		return clog_error_set(err, -EINVAL, "the header %s is there twice", header->name);
+		return clog_error_set(err, -EINVAL, "the %s header is repeated", header->name);
 	return rc;
 }
 
@@ -115,14 +119,14 @@ int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_
 		if (strncasecmp(lines->headers[i].name, PREFIX, strlen(PREFIX)) == 0)
 			rc = take_one(&attributes, lines, &lines->headers[i], &room, err);
 	if (rc == 0 && attributes.null && attributes.newline)
-		rc = clog_error_set(err, -EINVAL, "a null value has no newline");
+		rc = clog_error_set(err, -EINVAL, "Clog-Null and Clog-Newline cannot both be true");
 	/* Never too large: the headers of a request are smaller than attributes may be. */
 	const int encoded_size = rc == 0 ? service_attributes_size(&attributes) : 0;
 	if (encoded_size <= 0)
 		return rc;
 	*encoded = malloc((size_t)encoded_size);
 	if (*encoded == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	service_attributes_encode(&attributes, *encoded);
 	*size = (uint32_t)encoded_size;
 	return 0;

@@ -3,7 +3,10 @@
  * HTTP's conditions say more than one version can: they are lists, and may exclude tags. So a conditional change looks
  * the key up, judges what it finds, and asks the service for a change of exactly that version. If another writer came
  * between, it begins again. The first lookup does not ask the leader, which checks every success; a refusal always
- * rests on a fresh one. */
+ * rests on a fresh one.
+ *
+ * A plain PUT is a blind append, which needs neither an index nor the right to read, so it cannot know whether the key
+ * existed. With ?upsert=true it goes the way of a conditional change, and answers 201 if it created the key. */
 #include "net/http/records/records.h"
 
 #include "base/error/error.h"
@@ -56,7 +59,8 @@ static int take_attributes(struct http_request *request, const struct http_lines
 	const struct service_bytes key = request->target.key;
 	const char *range;
 	if (http_parse_header(lines, "content-range", &range) != -ENOENT)
-		return clog_error_set(err, -EINVAL, "a value is set as a whole: leave Content-Range out");
+		return clog_error_set(err, -EINVAL,
+		                      "Content-Range is not supported: PUT replaces the key's whole value");
 	const int rc = http_attributes_take(lines, &request->attributes, &request->attributes_size, err);
 	if (rc != 0)
 		return rc;
@@ -64,10 +68,10 @@ static int take_attributes(struct http_request *request, const struct http_lines
 	                              (struct service_bytes){request->attributes, request->attributes_size}) != 0)
 		return clog_error_set(err, -EINVAL, "the record's attributes are malformed");
 	if (attributes->null)
-		return clog_error_set(err, -EINVAL, "Clog-Null does not go with PUT: DELETE removes a key");
+		return clog_error_set(err, -EINVAL, "Clog-Null cannot be used with PUT; use DELETE to remove a key");
 	if (attributes->key.data != NULL &&
 	    (attributes->key.size != key.size || memcmp(attributes->key.data, key.data, key.size) != 0))
-		return clog_error_set(err, -EINVAL, "the header Clog-Key names another key than the URL");
+		return clog_error_set(err, -EINVAL, "the Clog-Key header does not match the key in the URL");
 	return 0;
 }
 
@@ -79,14 +83,16 @@ int http_keys_take(struct http_request *request, const struct http_lines *lines,
 	/* The empty key needs ?name=, so that an unset variable in a script changes nothing. */
 	if (!lists(request) && target->key.data == NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "name a key after /keys/ or with ?name=; /keys without a slash lists them");
+		                      "missing key: put it after /keys/ or in ?name=; to list the keys, GET /keys "
+		                      "without the trailing slash");
 	if (request->method == HTTP_POST && target->to.data == NULL)
-		return clog_error_set(err, -EINVAL, "POST renames a key, and needs ?to=; PUT sets its value");
+		return clog_error_set(err, -EINVAL,
+		                      "missing query parameter 'to': POST renames a key; to set its value, use PUT");
 	if (request->expected != SERVICE_ANYWHERE)
-		return clog_error_set(err, -EINVAL, "Clog-Expected-Offset does not go with keys: use If-Match");
+		return clog_error_set(err, -EINVAL, "Clog-Expected-Offset cannot be used with keys; use If-Match");
 	request->keys = calloc(1, sizeof *request->keys + target->key.size + target->prefix.size + target->to.size);
 	if (request->keys == NULL)
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	keep(&target->to, keep(&target->prefix, keep(&target->key, request->keys->bytes)));
 	return request->method == HTTP_PUT ? take_attributes(request, lines, err) : 0;
 }
@@ -257,8 +263,8 @@ static void start_change(struct http_request *request, uint64_t version)
 	                                      .value = {request->body, (uint32_t)request->body_size},
 	                                      .attributes = &request->keys->attributes,
 	                                      .to = request->target.to,
-	                                      .to_version = request->target.spares ? SERVICE_VERSION_NONE
-	                                                                           : SERVICE_VERSION_ANY};
+	                                      .to_version = request->target.replace ? SERVICE_VERSION_ANY
+	                                                                            : SERVICE_VERSION_NONE};
 	request->pending = true;
 	const int rc = service_key_change(request->http->service, change, changed, request);
 	if (rc < 0)
@@ -283,14 +289,15 @@ static void refuse_condition(struct http_request *request, uint64_t version)
 {
 	char tag[TAG_SIZE], headers[TAG_SIZE + 64], sentence[TAG_SIZE + 96];
 	if (version == SERVICE_VERSION_NONE) {
-		http_answer_advice(request, 412, NULL, -ENOENT, "the condition does not hold: there is no such key",
+		http_answer_advice(request, 412, NULL, -ENOENT, "precondition failed: no such key",
 		                   "create it with If-None-Match: *");
 		return;
 	}
 	snprintf(headers, sizeof headers, "ETag: %s\r\nClog-Offset: %" PRIu64 "\r\n",
 	         tag_of(request, version, false, tag), version);
-	snprintf(sentence, sizeof sentence, "the condition does not hold: the key exists, and its ETag is %s", tag);
-	http_answer_advice(request, 412, headers, -EEXIST, sentence, "read the key, and decide again");
+	snprintf(sentence, sizeof sentence, "precondition failed: the key exists, and its ETag is %s", tag);
+	http_answer_advice(request, 412, headers, -EEXIST, sentence,
+	                   "GET the key's current value, then decide whether to try again");
 }
 
 /* Goes on with what a lookup has found. */
@@ -306,12 +313,14 @@ static void judge(struct http_request *request, uint64_t version, uint32_t size)
 			refuse(request, -ENOENT);
 		else
 			refuse_condition(request, version);
-	} else if (request->target.spares && keys->change.status == -EEXIST && keys->change.version == version) {
+	} else if (!request->target.replace && keys->change.status == -EEXIST && keys->change.version == version) {
 		/* The key is as it was, so the new name has stopped the rename. */
-		http_answer_advice(request, 409, NULL, -EEXIST, "there is a key with the new name",
-		                   "choose another name, or leave replace=false out");
+		http_answer_advice(request, 409, NULL, -EEXIST,
+		                   "cannot rename the key: a key with the new name already exists",
+		                   "choose another name, or omit replace=false to overwrite it");
 	} else if (keys->tries >= SERVICE_KEY_TRIES_MAX) {
-		http_answer_error(request, -EAGAIN, "other writers keep changing the key");
+		http_answer_error(request, -EAGAIN,
+		                  "cannot change the key: other writers keep changing it at the same time");
 	} else if (renames && !http_request_count(request, size)) {
 		http_answer_error(request, -EAGAIN, NULL);
 	} else {
@@ -373,13 +382,14 @@ static void run_change(struct http_request *request)
 {
 	const struct service_bytes key = request->target.key, to = request->target.to;
 	const bool renames = request->method == HTTP_POST;
-	const bool looks = renames || request->if_match[0] != '\0' || request->if_none_match[0] != '\0';
+	const bool looks = renames || request->target.upsert || request->if_match[0] != '\0' ||
+	                   request->if_none_match[0] != '\0';
 	if (looks && !http_allow(request, AUTH_READ))
 		return;
 	if (request->method != HTTP_PUT && request->body_size > 0)
-		http_answer_error(request, -EINVAL, "this request has no body");
+		http_answer_error(request, -EINVAL, "this request must not have a body");
 	else if (renames && key.size == to.size && memcmp(key.data, to.data, key.size) == 0)
-		http_answer_error(request, -EINVAL, "the new name is the same as the old one");
+		http_answer_error(request, -EINVAL, "cannot rename the key: the new name is the same as the old one");
 	else if (request->encoding == HTTP_GZIP && request->body_size > 0 && !unpack(request))
 		return;
 	else if (looks)

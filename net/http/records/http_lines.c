@@ -26,13 +26,13 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 	const char *const format = http_gzip_detect(text, size);
 	if (format != NULL)
 		return clog_error_set(err, -EMEDIUMTYPE,
-		                      "the lines are compressed with %s: send them plain, or packed once by gzip with "
+		                      "the body is compressed with %s; send plain text, or gzip it once and set "
 		                      "Content-Encoding: gzip",
 		                      format);
 	if (size >= 4 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
 	                  ((text[0] == '\0') != (text[1] == '\0') && (text[0] == '\0') == (text[2] == '\0') &&
 	                   (text[1] == '\0') == (text[3] == '\0'))))
-		return clog_error_set(err, -EMEDIUMTYPE, "the lines are in UTF-16: send UTF-8");
+		return clog_error_set(err, -EMEDIUMTYPE, "the body is in UTF-16; send UTF-8");
 	return 0;
 }
 
@@ -41,11 +41,13 @@ static int add(struct output *output, char *line, size_t size)
 {
 	const uint32_t number = ++output->line_count;
 	if (number > HTTP_LINES_COUNT_MAX)
-		return clog_error_set(output->err, -EMSGSIZE, "the body has more than %u lines", HTTP_LINES_COUNT_MAX);
+		return clog_error_set(output->err, -EMSGSIZE, "too many lines in the request body (at most %u)",
+		                      HTTP_LINES_COUNT_MAX);
 	if (size >= SERVICE_RECORD_SIZE_MAX && !output->cuts)
 		return clog_error_set(output->err, -EMSGSIZE,
-		                      "line %" PRIu32 " has more than %u bytes with its newline; clogd takes such "
-		                      "lines with --long-lines split, unless the log is compacted",
+		                      "line %" PRIu32
+		                      " is too long (at most %u bytes with its newline); clogd --long-lines split "
+		                      "accepts such lines, except in a compacted log",
 		                      number, SERVICE_RECORD_SIZE_MAX);
 	const char behind = line[size];
 	line[size] = '\n';
@@ -58,11 +60,13 @@ static int add(struct output *output, char *line, size_t size)
 	}
 	line[size] = behind;
 	if (rc == -EMSGSIZE)
-		return clog_error_set(output->err, rc, "the lines and their attributes have more than %u bytes",
-		                      SERVICE_BATCH_SIZE_MAX);
+		return clog_error_set(
+			output->err, rc,
+			"the lines are too large for one request (at most %u bytes, including keys and headers)",
+			SERVICE_BATCH_SIZE_MAX);
 	return rc == 0 ? 0
 	               : clog_error_set(output->err, rc, "%s",
-	                                rc == -ENOMEM ? "no memory" : service_error(rc)->message);
+	                                rc == -ENOMEM ? "out of memory" : service_error(rc)->message);
 }
 
 int http_lines_split(char *text, size_t size, bool cuts, const struct service_attributes *attributes,
@@ -139,8 +143,8 @@ static int add_value(struct output *output, char *begin, const char *end)
 static int refuse_json(const struct output *output)
 {
 	return clog_error_set(output->err, -EINVAL,
-	                      "the body is not JSON objects or one array, at value %" PRIu32
-	                      ": send other lines as text/plain",
+	                      "invalid JSON at value %" PRIu32
+	                      ": expected a sequence of objects or one array; send other lines as text/plain",
 	                      output->line_count + 1);
 }
 

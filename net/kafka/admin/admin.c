@@ -36,9 +36,9 @@ bool admin_begin(struct request *request, unsigned action, bool anywhere)
 	else if (rc != 0)
 		admin_refuse(request, code_of(admin, rc), request_copy(request, caller->refusal));
 	else if (!request->confirmed)
-		admin_refuse(request, admin->elsewhere, "this member has no contact with a leader");
+		admin_refuse(request, admin->elsewhere, "this member cannot reach the leader");
 	else if (listener_stopping(request->kafka) || (!anywhere && !listener_leads(request->kafka)))
-		admin_refuse(request, admin->elsewhere, "this member does not lead, or is stopping");
+		admin_refuse(request, admin->elsewhere, "this member is not the leader, or is shutting down");
 	return *admin->now.error == KAFKA_OK;
 }
 
@@ -47,8 +47,7 @@ bool admin_find(struct request *request, int32_t partition, struct service_log *
 	const struct admin *admin = request->state;
 	if (topic_find(request->kafka, admin->now.name, partition, log) == 0)
 		return true;
-	admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
-	             partition == 0 ? "there is no such topic" : "there is no such partition");
+	admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, partition == 0 ? "no such topic" : "no such partition");
 	return false;
 }
 
@@ -67,7 +66,8 @@ int admin_configure(struct request *request)
 	struct service_log log;
 	/* The topic may be hidden by this request, so admin_find would miss it. */
 	if (service_partition(request->kafka->service, now->name, (int32_t)now->partition, &log) != 0)
-		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "a partition was removed meanwhile");
+		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+		                    "a partition was removed while the request was in progress");
 	if (admin_cleanup_next(&now->cleanup, &log, &now->phase, &command) ||
 	    service_partition_inherit(&now->model, &log, &command))
 		return admin_command(request, command);

@@ -86,7 +86,7 @@ static bool check_all(struct request *request)
 	}
 	if (new_logs > state.log_room)
 		admin_refuse(request, KAFKA_POLICY_VIOLATION,
-		             "a cluster has at most 10,000 logs, and a compacted partition counts twice");
+		             "too many logs (at most 10,000 in a cluster, and a compacted partition counts as two)");
 	return new_logs <= state.log_room;
 }
 
@@ -120,7 +120,7 @@ static bool begin_change(struct request *request, int8_t type, const char *name)
 	admin->now = (struct admin_item){.name = name, .error = &result->error, .message = &result->message};
 	if (type != ADMIN_OF_TOPIC) {
 		admin_refuse(request, KAFKA_INVALID_CONFIG,
-		             "only topics have settings that can be changed; a broker's are options of clogd");
+		             "only topic settings can be changed; to configure a broker, use clogd's options");
 		return false;
 	}
 	if (!admin_begin(request, AUTH_ADMIN, true) || !admin_find(request, 0, &log))

@@ -76,7 +76,7 @@ static int remove_next(struct request *request)
 		return SERVICE_DONE;
 	if (now->commands >= COMMANDS_PER_PARTITION * (now->partition_count - now->partition + 2))
 		return admin_refuse(request, KAFKA_POLICY_VIOLATION,
-		                    "others keep appending to the topic: stop them first");
+		                    "cannot delete the topic while producers are writing to it; stop them first");
 	now->tolerated = -ENOTEMPTY;
 	if (service_log_start(&log) == log.next_offset)
 		return admin_command(request, (struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log.id});
@@ -101,7 +101,8 @@ static int step_deletion(struct request *request)
 	                                 .error = &result->error,
 	                                 .message = request->version >= 5 ? &result->message : NULL};
 	if (result->name == NULL)
-		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_ID, "topics have no ids in clog: name the topic");
+		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_ID,
+		                    "clog does not support topic IDs; specify the topic by name");
 	if (!admin_begin(request, AUTH_ADMIN, false) || !admin_find(request, 0, &log))
 		return SERVICE_DONE;
 	const char *const reason = service_topic_obstacle(request->kafka->service, result->name);
@@ -148,8 +149,7 @@ static int step_trim(struct request *request)
 	}
 	const uint64_t offset = asked->offset == TO_THE_END ? log.next_offset : (uint64_t)asked->offset;
 	if (offset > log.next_offset)
-		return admin_refuse(request, KAFKA_OFFSET_OUT_OF_RANGE,
-		                    "the offset lies past the end of the partition");
+		return admin_refuse(request, KAFKA_OFFSET_OUT_OF_RANGE, "the offset is past the end of the partition");
 	return admin_command(request, (struct service_command){.kind = SERVICE_TRIM, .log = log.id, .offset = offset});
 }
 

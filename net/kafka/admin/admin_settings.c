@@ -85,28 +85,29 @@ static const char *take_meaning(struct request *request, enum service_config con
 	struct admin_settings *settings = settings_of(request);
 	switch (config) {
 	case SERVICE_CONFIG_POLICY:
-		return take_policy(settings, operation, value) ? NULL : "is delete, compact, or both with a comma";
+		return take_policy(settings, operation, value) ? NULL
+		                                               : "must be 'delete', 'compact' or 'compact,delete'";
 	case SERVICE_CONFIG_RETENTION_MS:
 	case SERVICE_CONFIG_RETENTION_BYTES:
 		if (operation > ADMIN_DELETE)
 			return "can only be set or deleted";
-		return take_limit(request, config, value) ? NULL : "is a whole number, or -1 for no limit";
+		return take_limit(request, config, value) ? NULL : "must be an integer, or -1 for no limit";
 	case SERVICE_CONFIG_LAG_MS:
 		settings->lag_named = true;
 		settings->lag_ns = SERVICE_LAG_NS;
 		if (value != NULL && !service_config_read_time(value, &settings->lag_ns))
-			settings->compaction_flaw = "min.compaction.lag.ms is a whole number, from 0 on";
+			settings->compaction_flaw = "min.compaction.lag.ms must be a non-negative integer";
 		return NULL;
 	case SERVICE_CONFIG_TOMBSTONE_MS:
 		if (!service_config_read_time(value, &settings->tombstone_ns) && value != NULL)
-			settings->compaction_flaw = "delete.retention.ms is a whole number, from 0 on";
+			settings->compaction_flaw = "delete.retention.ms must be a non-negative integer";
 		return NULL;
 	case SERVICE_CONFIG_TIME_TYPE:
 		settings->time_named = true;
 		settings->append_time = value != NULL && strcmp(value, SERVICE_APPEND_TIME_WORD) == 0;
 		if (settings->append_time || value == NULL || strcmp(value, SERVICE_CREATE_TIME_WORD) == 0)
 			return NULL;
-		return "is " SERVICE_CREATE_TIME_WORD " or " SERVICE_APPEND_TIME_WORD;
+		return "must be " SERVICE_CREATE_TIME_WORD " or " SERVICE_APPEND_TIME_WORD;
 	default:
 		return NULL;
 	}
@@ -131,7 +132,7 @@ bool admin_take_setting(struct request *request, const char *name, int operation
 {
 	const enum service_config config = service_config_find(name);
 	const char *const flaw = config == SERVICE_CONFIGS
-	                                 ? "is not known as a setting of Kafka's topics"
+	                                 ? "is not a known Kafka topic setting"
 	                                 : take(request, config, operation, operation == ADMIN_DELETE ? NULL : value);
 	char sentence[SERVICE_REASON_SIZE];
 	if (flaw == NULL)
@@ -222,9 +223,10 @@ int admin_store(struct request *request, bool optional)
 static const char *why_unstored(struct request *request)
 {
 	if (((struct admin *)request->state)->now.storing == ADMIN_UNSTORED)
-		return "that needs level 5. Run clog cluster raise once you will not downgrade, and set it again";
+		return "this requires cluster level 5; once you no longer need to downgrade, run 'clog cluster raise' "
+		       "and set it again";
 	const char *const reason = request_reason(request);
-	return reason != NULL ? reason : "its value is too long or not printable, or another change has replaced it";
+	return reason != NULL ? reason : "its value is too long or not printable, or another change overwrote it";
 }
 
 int admin_store_last(struct request *request)

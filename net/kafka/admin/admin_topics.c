@@ -124,10 +124,12 @@ static int create(struct request *request, uint32_t first, int64_t count, bool o
 	static_assert(KAFKA_PARTITIONS_MAX == 10000, "a sentence names it");
 	struct admin_item *now = &((struct admin *)request->state)->now;
 	if (count < 1 || count > KAFKA_PARTITIONS_MAX)
-		return admin_refuse(request, KAFKA_INVALID_PARTITIONS, "a topic has 1 to 10,000 partitions");
-	if (count <= first)
 		return admin_refuse(request, KAFKA_INVALID_PARTITIONS,
-		                    "the topic has at least that many partitions already, and cannot lose any");
+		                    "invalid number of partitions: expected 1 to 10,000");
+	if (count <= first)
+		return admin_refuse(
+			request, KAFKA_INVALID_PARTITIONS,
+			"the topic already has at least that many partitions, and the number cannot be reduced");
 	if (only_check)
 		return SERVICE_DONE;
 	const bool compact = (now->cleanup.policy & SERVICE_POLICY_COMPACT) != 0;
@@ -172,7 +174,7 @@ static int step_creation(struct request *request)
 	if (topic_is_hidden(request->kafka, topic->name) && !request_is_cut_short(request))
 		return admin_pause(request);
 	if (topic_find(request->kafka, topic->name, 0, &log) == 0)
-		return admin_refuse(request, KAFKA_TOPIC_ALREADY_EXISTS, "the topic exists already");
+		return admin_refuse(request, KAFKA_TOPIC_ALREADY_EXISTS, "the topic already exists");
 	for (uint32_t i = 0; i < topic->settings.count; i++)
 		if (!admin_take_setting(request, topic->settings.items[i].name, ADMIN_SET,
 		                        topic->settings.items[i].value))

@@ -170,22 +170,24 @@ static struct answer find(struct request *request)
 	/* librdkafka gives up only on this code and on TRANSACTIONAL_ID_AUTHORIZATION_FAILED, for which Java's client
 	 * hides the message. */
 	if (asked->kind == OF_TRANSACTION) {
-		const char *reason = "clog has no transactions: remove transactional.id from the producer's settings";
+		const char *reason =
+			"clog does not support transactions; remove transactional.id from the producer's settings";
 		conn_tell(request->connection, NULL, reason);
 		return refusal(KAFKA_CLUSTER_AUTHORIZATION_FAILED, reason);
 	}
 	if (asked->kind != OF_GROUP)
 		return refusal(KAFKA_INVALID_REQUEST, "only consumer groups have a coordinator");
 	if (!group_name_encode(asked->key, name))
-		return refusal(KAFKA_INVALID_GROUP_ID,
-		               "a group's id has 1 to 255 bytes, of which all but A-Z a-z 0-9 . _ - "
-		               "count three times");
+		return refusal(KAFKA_INVALID_GROUP_ID, "invalid group ID: expected 1 to 255 bytes, where each byte "
+		                                       "other than A-Z a-z 0-9 . _ - counts as three");
 	const int16_t code = check_right(request);
 	if (code == KAFKA_GROUP_AUTHORIZATION_FAILED)
 		return refusal(code, request->connection->caller.refusal);
 	service_state(request->kafka->service, &state);
 	if (code != KAFKA_OK || !metadata_broker(request, state.leader, &broker))
-		return refusal(KAFKA_COORDINATOR_NOT_AVAILABLE, "no leader that serves Kafka's protocol is known");
+		return refusal(
+			KAFKA_COORDINATOR_NOT_AVAILABLE,
+			"no coordinator is available: the cluster has no leader, or the leader runs without --kafka");
 	return (struct answer){.id = broker.id, .host = broker.host, .port = broker.port};
 }
 

@@ -66,7 +66,8 @@ static void tell_unstored(struct group *group, int status)
 	if (group->refusal != status)
 		observe_event(OBSERVE_WARNING, "group_not_stored", OBSERVE_TEXT("group", group->name),
 		              OBSERVE_TEXT("reason", status == -ENOSPC ? "the disk is full"
-		                                                       : "its members' data is over a limit"));
+		                                                       : "the metadata and assignments of the group's "
+		                                                         "members are too large to store"));
 	group->refusal = status;
 }
 
@@ -207,6 +208,6 @@ void coordinator_load(struct kafka *kafka)
 		const struct service_bytes bytes = {roster.data, roster.size};
 		if (group_decode(&coordinator->table, roster.name, bytes, listener_now(kafka)) != 0)
 			observe_event(OBSERVE_WARNING, "group_not_stored", OBSERVE_TEXT("group", roster.name),
-			              OBSERVE_TEXT("reason", "what was stored cannot be loaded"));
+			              OBSERVE_TEXT("reason", "cannot load the group's saved state"));
 	}
 }

@@ -123,8 +123,8 @@ static bool would_starve(struct request *request, const struct group *group)
 		if (service_topic_flaw(topic) == NULL && gate_has(caller, AUTH_CONSUME, topic) &&
 		    !gate_has(&leader, GATE_ANY, topic)) {
 			conn_tell(request->connection, topic,
-			          "its group is led by another user, who may not see this topic: choose another "
-			          "group.id");
+			          "cannot join the group: its leader is another user, who has no access to this topic; "
+			          "use a different group.id");
 			return true;
 		}
 	}
@@ -191,7 +191,7 @@ void membership_answer(void *waiter, int16_t code, const struct group *group, co
 	struct request *request = waiter;
 	if (code == KAFKA_GROUP_MAX_SIZE_REACHED || code == KAFKA_MESSAGE_TOO_LARGE)
 		conn_tell(request->connection, NULL,
-		          "a limit on consumer groups, their members or their data is reached");
+		          "too many consumer groups or group members, or their metadata is too large");
 	if (request->api == &membership_sync_api) {
 		if (member != NULL)
 			coordinator_note_sync(request, group->name, member);

@@ -93,19 +93,20 @@ static const char *refusal_of(int status)
 {
 	switch (-status) {
 	case ERANGE:
-		return "a group's offset lies past the end of the partition";
+		return "cannot commit the group's offset: it is past the end of the partition";
 	case EBUSY:
-		return "a group cannot commit while another process or workers hold its reader";
+		return "cannot commit the group's offset: its reader is in use by another process or by workers";
 	case ENOSPC:
-		return "a group's offset finds no room on the disk";
+		return "cannot commit the group's offset: the disk is full";
 	case EMLINK:
-		return "a group's offset needs a reader, and a cluster has at most 10,000";
+		return "cannot commit the group's offset: it needs a new reader, and the cluster has too many (at most "
+		       "10,000)";
 	case EINVAL:
-		return "a commit names a partition twice";
+		return "the offset commit lists the same partition twice";
 	case EPROTONOSUPPORT:
-		return "a cluster's first committed offset needs every member running, and upgraded";
+		return "cannot commit the cluster's first group offset until all members are running and upgraded";
 	default:
-		return "damage on the disk keeps a group from committing";
+		return "cannot commit the group's offset: data on the disk is corrupt";
 	}
 }
 
@@ -115,7 +116,9 @@ static int16_t code_of_row(struct request *request, const char *topic, int statu
 	if (status == 0 || status == -EAGAIN)
 		return coordinator_code(status != 0 ? status : request->command.status);
 	if (status == -EMSGSIZE) {
-		conn_tell(request->connection, topic, "a commit's metadata has over 4,096 bytes, or finds no room");
+		conn_tell(request->connection, topic,
+		          "the metadata of an offset commit is larger than 4,096 bytes, or there is no space left to "
+		          "store it");
 		return KAFKA_OFFSET_METADATA_TOO_LARGE;
 	}
 	if (status == -EIDRM || status == -EACCES || status == -EKEYREJECTED)
@@ -148,7 +151,8 @@ static void on_committed(struct service_command *command, void *arg)
 			const bool stored_bare = row++->metadata == NULL && *error == KAFKA_OK;
 			if (stored_bare && has_metadata(asked, &asked->topics.items[i].partitions.items[k]))
 				conn_tell(request->connection, topic->name,
-				          "a commit's metadata is dropped until every member is upgraded and running");
+				          "the offset was committed without its metadata, which cannot be stored until "
+				          "all members are running and upgraded");
 		}
 	}
 	request_reply(request);
@@ -291,7 +295,8 @@ static int16_t add_deletion(struct request *request, const char *topic, const st
 	if (service_reader_find(request->kafka->service, log.id, name, &reader) == 0 &&
 	    !service_reader_resets(&reader)) {
 		conn_tell(request->connection, topic,
-		          "a user has created this group's reader, or given it settings: use clog group remove");
+		          "cannot delete the group's offset: its reader was created or configured by hand; use 'clog "
+		          "group remove'");
 		return KAFKA_POLICY_VIOLATION;
 	}
 	return offsets_add(request, topic, partition->index, (struct service_commit){.offset = SERVICE_COMMIT_RESET});

@@ -72,9 +72,10 @@ static int16_t refuse(struct batch_unpacker *unpacker, int16_t code, const char 
 static int16_t refuse_for(struct batch_unpacker *unpacker, int status)
 {
 	if (status == -EBADMSG)
-		return refuse(unpacker, KAFKA_CORRUPT_MESSAGE, "the batch cannot be decompressed");
+		return refuse(unpacker, KAFKA_CORRUPT_MESSAGE, "cannot decompress the record batch");
 	if (status == -EOPNOTSUPP)
-		return refuse(unpacker, KAFKA_UNSUPPORTED_COMPRESSION_TYPE, "the batch's codec is unknown");
+		return refuse(unpacker, KAFKA_UNSUPPORTED_COMPRESSION_TYPE,
+		              "the record batch uses an unknown compression codec");
 	return refuse(unpacker, codes_of(status), service_error(status)->message);
 }
 
@@ -84,7 +85,7 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	int64_t time_ms;
 	int rc = 0;
 	if (bytes.size == 0)
-		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record is cut off");
+		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record in the batch is truncated");
 	/* Its first byte is unused. */
 	struct input input = {(const unsigned char *)bytes.data + 1, (const unsigned char *)bytes.data + bytes.size};
 	service_attributes_init(&attributes);
@@ -99,9 +100,10 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 		input.flawed = input.flawed || name.data == NULL;
 	}
 	if (rc == 0 && (input.flawed || headers != 0 || input.at != input.end))
-		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record is malformed");
+		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record in the batch is malformed");
 	if (overflows || (time_ms != -1 && __builtin_mul_overflow(time_ms, MS_NS, &attributes.time_ns)))
-		return refuse(unpacker, KAFKA_INVALID_TIMESTAMP, "a record's time is before 1970 or after 2554");
+		return refuse(unpacker, KAFKA_INVALID_TIMESTAMP,
+		              "invalid record timestamp: it is before 1970 or after 2554");
 	/* 0 would mean that it has none. */
 	attributes.time_ns += time_ms == 0;
 	attributes.null = value.data == NULL;
@@ -131,16 +133,18 @@ static int16_t check_head(struct batch_unpacker *unpacker, const unsigned char *
 {
 	if (size > AT_MAGIC && head[AT_MAGIC] != MAGIC)
 		return refuse(unpacker, KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT,
-		              "only message format 2 is understood: the client must speak Kafka 0.11 or later");
+		              "unsupported message format: the client must use format v2 (Kafka 0.11 or later)");
 	if (size < BATCH_HEAD_SIZE || schema_load(head + AT_LENGTH, 4) != size - AT_LEADER_EPOCH)
-		return refuse(unpacker, KAFKA_INVALID_RECORD, "a request must have exactly one batch for a partition");
+		return refuse(unpacker, KAFKA_INVALID_RECORD,
+		              "a produce request must contain exactly one record batch per partition");
 	if ((uint32_t)schema_load(head + BATCH_CHECKSUM_AT, 4) != batch_checksum(head, size))
-		return refuse(unpacker, KAFKA_CORRUPT_MESSAGE, "the batch fails its checksum");
+		return refuse(unpacker, KAFKA_CORRUPT_MESSAGE, "the record batch is corrupt (checksum mismatch)");
 	if (schema_load(head + AT_FLAGS, 2) & (TRANSACTIONAL | CONTROL))
-		return refuse(unpacker, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "clog has no transactions");
+		return refuse(unpacker, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+		              "clog does not support transactions");
 	unpacker->producer = batch_producer((struct service_bytes){head, size});
 	if (unpacker->producer.epoch > INT16_MAX || unpacker->producer.sequence > INT32_MAX)
-		return refuse(unpacker, KAFKA_INVALID_RECORD, "the producer's epoch or sequence is negative");
+		return refuse(unpacker, KAFKA_INVALID_RECORD, "the producer's epoch or sequence number is negative");
 	return KAFKA_OK;
 }
 
@@ -189,7 +193,8 @@ int16_t batch_unpack(struct batch_unpacker *unpacker, struct service_bytes batch
 	const int64_t count = schema_load(head + AT_COUNT, 4);
 	code = unpack_records(unpacker, records, schema_load(head + AT_FIRST_TIME, 8));
 	if (code == KAFKA_OK && (count == 0 || count != unpacker->records.batch.count))
-		return refuse(unpacker, KAFKA_INVALID_RECORD, "the batch is empty, or its count of records is wrong");
+		return refuse(unpacker, KAFKA_INVALID_RECORD,
+		              "the record batch is empty, or its record count is wrong");
 	return code;
 }
 

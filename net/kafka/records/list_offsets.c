@@ -86,7 +86,8 @@ static void look_at(struct request *request, const char *topic, const struct ask
 	} else if (asked->time_ms == LATEST || asked->time_ms == EARLIEST) {
 		answer->offset = (int64_t)(asked->time_ms == LATEST ? log.next_offset : service_log_start(&log));
 	} else if (asked->time_ms < 0) {
-		conn_tell(request->connection, topic, "ListOffsets finds the earliest, the latest, or a given time");
+		conn_tell(request->connection, topic,
+		          "unsupported ListOffsets query: only earliest, latest and a timestamp are supported");
 		answer->error = asked->time_ms == HIGHEST ? KAFKA_UNSUPPORTED_VERSION : KAFKA_INVALID_REQUEST;
 	} else {
 		if (__builtin_mul_overflow(asked->time_ms, MS_NS, &since_ns))

@@ -165,9 +165,9 @@ static void on_appended(struct service_append *append, void *arg)
 	if (append->status == -ENOKEY) {
 		const struct rewind_batch refused = arrival_of(request, part);
 		rewind_watch(&request->kafka->rewinds, &refused, listener_now(request->kafka));
-		conn_tell(
-			request->connection, part->topic->name,
-			"the producer's earlier batches are not known: it goes on once it has repeated its oldest one");
+		conn_tell(request->connection, part->topic->name,
+		          "the leader does not know this producer's earlier batches; the producer can continue once it "
+		          "resends its oldest pending batch");
 	}
 	if (append->status == 0 && part->stat != NULL)
 		end_with_time(part);
