@@ -1,6 +1,6 @@
 apiVersion: v2
 name: clog
-description: A replicated commit log that is used as files
+description: A replicated commit log that you use as files
 type: application
 version: 0.5.0
 appVersion: 0.5.0

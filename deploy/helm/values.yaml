@@ -1,13 +1,13 @@
-# With these values, and clog as the release and the namespace, the objects are those of deploy/kubernetes.
+# With these defaults, a release named clog in the namespace clog has the same objects as deploy/kubernetes.
 
 image: ""             # by default clog, with the chart's appVersion as its tag
 imagePullSecrets: []
 replicas: 3           # 1, 3 or 5
-removedMembers: []    # to lower replicas: the pods that go, after clog member remove
-cluster: clog         # its name in certificates; cannot be changed later
+removedMembers: []    # when you lower replicas, list the pods that you have removed with 'clog member remove'
+cluster: clog         # the cluster's name in its certificates; cannot be changed later
 storage:
   size: 10Gi
-  className: ""       # the cluster's default
+  className: ""       # empty means the default storage class
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 1Gi}
@@ -16,10 +16,10 @@ jwt:                  # accept JSON Web Tokens
   issuer: ""
   audience: ""        # by default the cluster's name
 plaintextFrom: []     # networks whose clients may connect without TLS, such as 10.244.0.0/16
-args: []              # further options of clogd, such as --tls-min=1.2
+args: []              # more options for clogd, such as --tls-min=1.2
 nodeSelector: {}
 tolerations: []
-monitoringNamespace: monitoring # from where metrics may be read
-certManager: true     # else make the secrets by clog cert
-serviceMonitor: false # for Prometheus' operator; needs certManager
-hostMount: false      # the log as files on each member's node, in /run/clog/log; privileged
+monitoringNamespace: monitoring # the namespace that may scrape metrics
+certManager: true     # if false, create the secrets yourself with 'clog cert'
+serviceMonitor: false # create a ServiceMonitor for the Prometheus operator; needs certManager
+hostMount: false      # mount the logs at /run/clog/log on each member's node; needs a privileged container

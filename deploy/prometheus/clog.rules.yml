@@ -1,36 +1,38 @@
-# Alerts for clog. severity: critical (appends fail, or soon will), warning (one more fault, and they fail; or it can wait until
-# morning). `manual` names the section of the manual that helps. clog.tests.yml has a test for each: promtool test rules.
+# Alerts for clog. 'critical' means that appends fail, or soon will. 'warning' means that one more fault would make them
+# fail, or that the problem can wait until morning. The annotation 'manual' names the section that says what to do.
+# After a change, run: promtool test rules clog.tests.yml
 groups:
   - name: clog
     rules:
       - alert: ClogNoLeader
         expr: max by (cluster) (clog_has_leader) == 0
-        for: 3s # an election takes one or two
+        for: 3s # an election takes one or two seconds
         labels: {severity: critical}
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no leader"
           description: >-
-            Appends wait for one, and fail after 10 s. A majority of the voters must run and reach each other. Reads go on.
+            Appends wait for a leader, and fail after 10 s. Check that a majority of the voters is running and
+            connected. Stored records can still be read.
           manual: docs/operate/disasters.md#lost-majority
 
       - alert: ClogMemberDown
         expr: up{job="clog"} == 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} is not responding"
           description: >-
-            The member has ended, its machine is down, or Prometheus cannot reach it. The last event of its log says why it ended:
-            `failed` means that its disk did.
+            clogd has stopped, its machine is down, or Prometheus cannot reach it. Read its last event; `failed` usually
+            means a disk error.
           manual: docs/operate/cluster.md#trouble
 
       - alert: ClogPeerDown
         expr: clog_peer_up == 0 and on (cluster, instance) clog_is_leader == 1
         labels: {severity: warning}
         annotations:
-          summary: "The leader does not hear {{ $labels.peer }}"
+          summary: "The leader cannot reach {{ $labels.peer }}"
           description: >-
-            {{ $labels.peer }} has ended, or {{ $labels.instance }} and it cannot reach each other. The event `peer_unreachable`
-            there says why.
+            {{ $labels.peer }} has stopped, or is cut off from {{ $labels.instance }}. The leader's event
+            `peer_unreachable` gives the cause.
           manual: docs/operate/cluster.md#trouble
 
       - alert: ClogCutOff
@@ -38,18 +40,19 @@ groups:
         for: 3s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not hear the leader"
+          summary: "{{ $labels.instance }} cannot reach the leader"
           description: >-
-            The others have one. Appends through this member fail after 10 s, and it shows nothing new. Its events
-            `peer_unreachable` say why.
+            Other members have a leader. Appends through this member fail after 10 s, and it receives no new records.
+            Its event `peer_unreachable` gives the cause.
           manual: docs/operate/cluster.md#trouble
 
       - alert: ClogRestarts
         expr: changes(clog_start_time_seconds[10m]) > 2
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} starts again and again"
-          description: "{{ $value }} times in 10 minutes. The last events before each start say why."
+          summary: "{{ $labels.instance }} keeps restarting"
+          description: >-
+            It has restarted {{ $value }} times in 10 minutes. Read the last events before each restart.
           manual: docs/operate/cluster.md#trouble
 
       - alert: ClogAppendsFail
@@ -58,8 +61,10 @@ groups:
           (increase(clog_append_errors_total{reason=~"no_leader|disk_full|damage|unknown|other"}[1m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "Appends through {{ $labels.instance }} fail: {{ $labels.reason }}"
-          description: "{{ $value | humanize }} in the last minute. `unknown` ones may yet be found in the log."
+          summary: "Appends through {{ $labels.instance }} are failing: {{ $labels.reason }}"
+          description: >-
+            {{ $value | humanize }} failed in the last minute. If the reason is `unknown`, the records may still have
+            been appended.
           manual: docs/reference/errors.md
 
       - alert: ClogAppendsSlow
@@ -70,8 +75,8 @@ groups:
         annotations:
           summary: "Appends through {{ $labels.instance }} are slow"
           description: >-
-            One in 100 takes more than {{ $value | humanizeDuration }}. clog_append_stage_seconds of the leader says what that time
-            goes to: its queue, its disk, or the quorum (the network, and the others' disks).
+            The 99th percentile is {{ $value | humanizeDuration }}. The leader's clog_append_stage_seconds shows where
+            the time goes: its queue, its disk, or the quorum (the network and the followers' disks).
           manual: docs/operate/monitoring.md#slow-appends
 
       - alert: ClogPeerBehind
@@ -81,26 +86,28 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.peer }} is behind"
+          summary: "{{ $labels.peer }} is behind the leader"
           description: >-
-            It lacks {{ $value | humanize }} entries, and cannot replace a member that is lost. A new member catches up; an old one
-            has a slow disk or network.
+            It is {{ $value | humanize }} entries behind, so it cannot stand in for a failed member. This is normal for
+            a new member; otherwise check its disk and network.
           manual: docs/reference/health.md
 
       - alert: ClogManyLogs
         expr: max by (cluster) (clog_logs) > 9000
         labels: {severity: warning}
         annotations:
-          summary: "The cluster has {{ $value }} logs, and refuses new ones past 10,000"
-          description: "Remove logs that are not needed, or start a second cluster."
+          summary: "The cluster has {{ $value }} logs, and the limit is 10,000"
+          description: >-
+            Remove logs that you do not need, or start a second cluster.
           manual: docs/operate/monitoring.md#logs
 
       - alert: ClogLogNearCap
         expr: max by (cluster, log) (clog_log_cap_used_ratio) >= 0.8 < 1
         labels: {severity: warning}
         annotations:
-          summary: "The log {{ $labels.log }} has {{ $value | humanizePercentage }} of its cap"
-          description: "Look for a runaway writer, or a stopped reader with keep. Then trim the log, or raise the cap."
+          summary: "The log {{ $labels.log }} is at {{ $value | humanizePercentage }} of its cap"
+          description: >-
+            Look for a runaway writer, or a stopped reader with `keep`. Then trim the log, or raise the cap.
           manual: docs/operate/disks.md#caps
 
       - alert: ClogLogAtCap
@@ -108,7 +115,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The log {{ $labels.log }} has reached its cap, and refuses appends"
-          description: "Trim the log, let its readers with keep catch up, or raise the cap. Other logs are not affected."
+          description: >-
+            Trim the log, let its readers with `keep` catch up, or raise the cap. Other logs are not affected.
           manual: docs/operate/disks.md#caps
 
       - alert: ClogDiskFills
@@ -119,16 +127,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within 8 hours"
-          description: "As it fills now. Trim the log, set a retention, or give it a larger disk."
+          description: >-
+            This assumes the rate of the last hour. Trim logs, set a retention, or move to a larger disk.
           manual: docs/operate/disks.md#disk-space
 
       - alert: ClogDiskFull
         expr: clog_disk_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no room for records"
+          summary: "{{ $labels.instance }} has no disk space for records"
           description: >-
-            Its own disk is full, or those of a majority: then appends are refused. Trims and settings still find room.
+            Its own disk is full, or the disks of a majority are. In the second case all appends fail. Trim logs to free
+            space; that works on a full disk.
           manual: docs/operate/disks.md#full-disk
 
       - alert: ClogDamage
@@ -138,10 +148,10 @@ groups:
           unless clog_events_total offset 1h > 0)
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} found damage in its log"
+          summary: "{{ $labels.instance }} found corrupt data on its disk"
           description: >-
-            Nothing wrong was served. It is repaired from another member, which the event `log_mended` tells. A disk that does this
-            twice should be replaced.
+            No corrupt record was served. The member repairs the data from another member, and then logs `log_mended`.
+            Replace the disk if this happens twice.
           manual: docs/operate/disks.md#damage
 
       - alert: ClogDamaged
@@ -149,8 +159,10 @@ groups:
         for: 1m # a repair from another member takes seconds
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot repair its damage"
-          description: "No other member has given it the data. The damaged records answer with an I/O error there."
+          summary: "{{ $labels.instance }} cannot repair corrupt data"
+          description: >-
+            No other member has supplied a good copy. Reads of the affected records fail at this member with an I/O
+            error.
           manual: docs/operate/disks.md#damage
 
       - alert: ClogScrubLate
@@ -158,7 +170,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not checked all its files for a week"
-          description: "The scrub cannot read some of them, or the data is too large for its pace. Damage may go unnoticed."
+          description: >-
+            The background check cannot read some files, or cannot keep up with the amount of data. Corruption may go
+            unnoticed.
           manual: docs/reference/storage.md#the-scrub
 
       - alert: ClogStalled
@@ -166,8 +180,10 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} makes no progress"
-          description: "Its disk hangs, or entries do not reach it. Appends through it fail; `status/health` there names the cause."
+          summary: "{{ $labels.instance }} is stalled"
+          description: >-
+            Its disk is hanging, or it receives no entries from the leader, so appends through it fail. Its
+            `status/health` gives the cause.
           manual: docs/operate/disks.md#hung-or-slow-disk
 
       - alert: ClogCatchingUp
@@ -176,7 +192,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has been catching up for 10 minutes"
-          description: "Until it is done, appends through it wait, and no other member may be stopped."
+          description: >-
+            Appends through it wait until it has caught up. Do not stop another member meanwhile.
           manual: docs/reference/health.md
 
       - alert: ClogClockFar
@@ -185,7 +202,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong"
-          description: "By {{ $value | humanizeDuration }}, compared with a majority's. The member does not lead until it is right."
+          description: >-
+            It differs from the majority's by {{ $value | humanizeDuration }}. The member avoids leading until you
+            correct it.
           manual: docs/operate/disasters.md#clocks
 
       - alert: ClogCertificateEnds
@@ -193,8 +212,10 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} ends soon"
-          description: "In {{ $value | humanizeDuration }}. After that the others refuse the member."
+          summary: "A certificate of {{ $labels.instance }} expires soon"
+          description: >-
+            It expires in {{ $value | humanizeDuration }}, and other members will then refuse this one. Renew it with
+            `clog cert renew`.
           manual: docs/operate/cluster.md#certificates
 
       - alert: ClogTokenEnds
@@ -202,8 +223,10 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
-          summary: "A token of cluster {{ $labels.cluster }} ends soon"
-          description: "In {{ $value | humanizeDuration }}. Then who uses it is refused. `clog token list` says which one it is."
+          summary: "A token of cluster {{ $labels.cluster }} expires soon"
+          description: >-
+            It expires in {{ $value | humanizeDuration }}, and its clients will then be refused. `clog token list` shows
+            which token it is.
           manual: docs/operate/access.md#issue-and-revoke-a-token
 
       - alert: ClogUnhealthy
@@ -211,8 +234,9 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is not well: {{ $labels.state }}"
-          description: "`status/health` in its mount, or /readyz, has a sentence that says more."
+          summary: "{{ $labels.instance }} is unhealthy: {{ $labels.state }}"
+          description: >-
+            For details, read `status/health` in its mount, or /readyz.
           manual: docs/reference/health.md
 
       - alert: ClogConnectionsRefused
@@ -220,8 +244,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses connections: {{ $labels.interface }}, {{ $labels.reason }}"
-          description: "{{ $value | humanize }} a second. The events `rpc_refused`, `kafka_refused` and `peer_refused` say whose."
+          summary: "{{ $labels.instance }} is refusing connections: {{ $labels.interface }}, {{ $labels.reason }}"
+          description: >-
+            It refuses {{ $value | humanize }} per second. The events `rpc_refused`, `kafka_refused` and `peer_refused`
+            name the clients.
           manual: docs/reference/limits.md
 
       - alert: ClogKafkaBrokerUnusable
@@ -229,8 +255,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot send Kafka's clients to one of the members"
-          description: "While that member leads, they wait. The event `kafka_broker_unusable` names it, and the cause."
+          summary: "{{ $labels.instance }} reports a member that Kafka clients cannot use"
+          description: >-
+            Kafka clients stall while that member is the leader. The event `kafka_broker_unusable` names the member and
+            the cause.
           manual: docs/operate/monitoring.md#kafka
 
       - alert: ClogEventsLost
@@ -238,7 +266,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot write its events"
-          description: "{{ $value | humanize }} were lost in 10 minutes: what reads its stderr is slow, or has no room."
+          description: >-
+            {{ $value | humanize }} events were dropped in 10 minutes. The program that reads its stderr is too slow, or
+            out of disk space.
           manual: docs/operate/monitoring.md#lost-events
 
       # A skip by hand does not count here.
@@ -248,8 +278,8 @@ groups:
         annotations:
           summary: "Readers of cluster {{ $labels.cluster }} have lost records"
           description: >-
-            A trim or retention took about {{ $value | humanize }} in 10 minutes before they were handled. The event
-            `records_skipped` names the readers. For `clog.redrive` they were dead letters that nobody had sent back.
+            A trim or retention removed about {{ $value | humanize }} records in 10 minutes before they were handled.
+            The event `records_skipped` names the readers. If it names `clog.redrive`, the records were dead letters.
           manual: docs/operate/monitoring.md#readers
 
       - alert: ClogDeadLetters
@@ -258,8 +288,9 @@ groups:
         annotations:
           summary: "Workers of cluster {{ $labels.cluster }} have given up on records"
           description: >-
-            About {{ $value | humanize }} went to a dead-letter log in 10 minutes. `clog reader list --all` shows whose
-            they are, and each one's header `clog.reason` says why. Fix the cause, then use `clog reader redrive`.
+            About {{ $value | humanize }} records became dead letters in 10 minutes. `clog reader list --all` shows
+            their readers, and each record's header `clog.reason` says why it failed. Fix the cause, then run `clog
+            reader redrive`.
           manual: docs/operate/monitoring.md#readers
 
       # At most one of the next three fires for a reader. Only the leader reports workers, and a worker has a gap
@@ -277,14 +308,14 @@ groups:
         for: 25m
         labels: {severity: warning}
         annotations:
-          summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} makes no progress"
+          summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} is stuck"
           description: >-
-            {{ $value | humanize }} records wait, and none was handled in 25 minutes. If `clog reader list` shows no
-            workers, start one. Otherwise `clog reader holders` names the process that hangs.
+            {{ $value | humanize }} records are waiting, and none was handled in 25 minutes. If `clog reader list` shows
+            no workers, start one. Otherwise `clog reader holders` names the process that hangs.
           manual: docs/operate/monitoring.md#readers
 
       # A job that is scheduled for later holds the reader's offset back, so the offset says nothing about such a
-      # queue. It is well as long as some of its failed jobs get done.
+      # queue. It counts as healthy while some of its failed jobs succeed.
       - alert: ClogJobsFailing
         expr: >-
           min by (cluster, log, reader) (clog_reader_failing_records) > 0
@@ -300,8 +331,8 @@ groups:
         annotations:
           summary: "Jobs of reader {{ $labels.reader }} of log {{ $labels.log }} keep failing"
           description: >-
-            {{ $value | humanize }} have failed, and the oldest job has not finished in 25 minutes. `clog reader failing`
-            says why. Skip a job that can never succeed. In an outage skip nothing: the jobs are retried.
+            {{ $value | humanize }} jobs have failed, and the oldest job has not finished in 25 minutes. `clog reader
+            failing` shows why. Skip only jobs that can never succeed; after an outage, the jobs are retried.
           manual: docs/operate/monitoring.md#readers
 
       - alert: ClogReaderPaused
@@ -310,5 +341,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} has been paused for an hour"
-          description: "It hands out nothing until `clog reader resume`. Retention goes on, unless the reader has `keep`."
+          description: >-
+            Workers get no jobs until you run `clog reader resume`. Retention continues, unless the reader has `keep`.
           manual: docs/operate/monitoring.md#readers

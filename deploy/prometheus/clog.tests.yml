@@ -232,7 +232,7 @@ tests:
           - exp_labels: {cluster: c, instance: n1, severity: warning}
             exp_annotations:
               summary: The clock of n1 is wrong
-              description: By -1h 0m 0s, compared with a majority's. The member does not lead until it is right.
+              description: It differs from the majority's by -1h 0m 0s. The member avoids leading until you correct it.
               manual: docs/operate/disasters.md#clocks
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20s, exp_samples: [{labels: '{}', value: 1}]}

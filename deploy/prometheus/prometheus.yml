@@ -1,13 +1,13 @@
-# Scrapes a cluster over TLS. docs/operate/monitoring.md has the steps before it.
+# Scrapes a cluster over TLS. docs/operate/monitoring.md shows how to set it up.
 global:
-  scrape_interval: 1s # an alert is as late as this and the next one together
+  scrape_interval: 1s # alerts are delayed by this plus evaluation_interval
   evaluation_interval: 1s
 
 rule_files:
   - clog.rules.yml
 
 scrape_configs:
-  - job_name: clog # the rules and the dashboard go by this name
+  - job_name: clog # the rules and the dashboard select this name
     scheme: https
     tls_config:
       ca_file: ca.pem

@@ -1,5 +1,5 @@
 {{- if .Values.certManager }}
-# Whoever can read the secret {{ .Release.Name }}-ca can become a member.
+# Anyone who can read the secret {{ .Release.Name }}-ca can become a member.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -16,7 +16,7 @@ spec:
   commonName: {{ .Values.cluster }}
   secretName: {{ .Release.Name }}-ca
   duration: 87600h
-  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never} # so that it is renewed without a change of authority
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never} # a renewal must keep the CA's key
   issuerRef: {name: {{ .Release.Name }}-self, kind: Issuer}
 ---
 apiVersion: cert-manager.io/v1

@@ -1,4 +1,4 @@
-{{- /* Refuses values that would break the cluster, before Helm changes anything. Makes no objects. */}}
+{{- /* Refuses values that would break the cluster, before Helm changes anything. Creates no objects. */}}
 {{- $replicas := int .Values.replicas }}
 {{- $removed := .Values.removedMembers | default list }}
 {{- $jwt := .Values.jwt | default dict }}
@@ -12,7 +12,7 @@
 {{- range $i := until $replicas }}
   {{- $member := printf "%s-%d" $.Release.Name $i }}
   {{- if has $member $removed }}
-    {{- fail (printf "replicas=%d includes %s, which is in removedMembers. To add it again, delete its claim and take it off that list." $replicas $member) }}
+    {{- fail (printf "replicas=%d includes %s, which is in removedMembers. To add it again, delete its PersistentVolumeClaim and remove it from that list." $replicas $member) }}
   {{- end }}
 {{- end }}
 
@@ -33,7 +33,7 @@
 {{- end }}
 {{- range $going }}
   {{- if not (has . $removed) }}
-    {{- fail (printf "This would shrink the cluster from %d members to %d, and can cost it its majority. %s To shrink it, run 'clog member remove' for %s first, then add --set 'removedMembers={%s}'." $members $replicas $keep (join " and " $going) (join "," $going)) }}
+    {{- fail (printf "This would shrink the cluster from %d members to %d, and could lose its majority. %s To shrink it, run 'clog member remove' for %s first, then add --set 'removedMembers={%s}'." $members $replicas $keep (join " and " $going) (join "," $going)) }}
   {{- end }}
 {{- end }}
 

@@ -1,4 +1,4 @@
-# The names of the members: clog-0.clog-peers and so on, also before they are ready.
+# Gives each member a DNS name, such as clog-0.clog-peers, even before it is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -14,7 +14,7 @@ spec:
     - {name: https, port: 8443, targetPort: https}
     - {name: kafka, port: 9092, targetPort: kafka}
 ---
-# For clients: any member that is ready.
+# Sends clients to any member that is ready.
 apiVersion: v1
 kind: Service
 metadata:

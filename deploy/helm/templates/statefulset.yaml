@@ -7,7 +7,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-peers
-  podManagementPolicy: Parallel # the first start needs all of them; updates still go one by one
+  podManagementPolicy: Parallel # the first start needs all pods; updates still replace one at a time
   minReadySeconds: 10
   selector:
     matchLabels: {{ include "clog.labels" . }}
@@ -16,7 +16,7 @@ spec:
       labels: {{ include "clog.labels" . }}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # variables named CLOG_... are options
+      enableServiceLinks: false # clogd would read the CLOG_... variables as options
       terminationGracePeriodSeconds: 60
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{ toJson . }}
@@ -57,7 +57,7 @@ spec:
             - --bootstrap
             - --grpc=0.0.0.0:8400
             - --http=0.0.0.0:8443
-            - --kafka=0.0.0.0:9092 # clients are told the host of --advertise
+            - --kafka=0.0.0.0:9092 # advertised to clients with the host of --advertise
             {{- if .Values.hostMount }}
             - --mount=/run/clog/log
             - --allow-other
@@ -84,7 +84,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - {name: CLOG_TLS, value: /etc/clog/tls/$(POD_NAME)} # of clogd, and of clog by kubectl exec
+            - {name: CLOG_TLS, value: /etc/clog/tls/$(POD_NAME)} # for clogd, and for clog under kubectl exec
             - {name: CLOG_SERVER, value: "127.0.0.1:8400"}
           ports:
             - {name: peers, containerPort: 7400}
@@ -107,7 +107,7 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 2
           lifecycle:
-            preStop: # until no Service sends anybody here; SIGTERM then hands leadership over
+            preStop: # wait until the Service stops routing here; on SIGTERM a leader hands over
               exec: {command: [sleep, "5"]}
           resources: {{ toJson .Values.resources }}
           securityContext:

@@ -6,7 +6,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: clog-peers
-  podManagementPolicy: Parallel # the first start needs all of them; updates still go one by one
+  podManagementPolicy: Parallel # the first start needs all pods; updates still replace one at a time
   minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: clog, app.kubernetes.io/instance: clog}
@@ -15,7 +15,7 @@ spec:
       labels: {app.kubernetes.io/name: clog, app.kubernetes.io/instance: clog}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false # variables named CLOG_... are options
+      enableServiceLinks: false # clogd would read the CLOG_... variables as options
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -47,13 +47,13 @@ spec:
             - --bootstrap
             - --grpc=0.0.0.0:8400
             - --http=0.0.0.0:8443
-            - --kafka=0.0.0.0:9092 # clients are told the host of --advertise
+            - --kafka=0.0.0.0:9092 # advertised to clients with the host of --advertise
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
-            - {name: CLOG_TLS, value: /etc/clog/tls/$(POD_NAME)} # of clogd, and of clog by kubectl exec
+            - {name: CLOG_TLS, value: /etc/clog/tls/$(POD_NAME)} # for clogd, and for clog under kubectl exec
             - {name: CLOG_SERVER, value: "127.0.0.1:8400"}
           ports:
             - {name: peers, containerPort: 7400}
@@ -76,7 +76,7 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 2
           lifecycle:
-            preStop: # until no Service sends anybody here; SIGTERM then hands leadership over
+            preStop: # wait until the Service stops routing here; on SIGTERM a leader hands over
               exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 500m, memory: 512Mi}

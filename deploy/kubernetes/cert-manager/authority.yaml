@@ -1,4 +1,4 @@
-# Whoever can read the secret clog-ca can become a member.
+# Anyone who can read the secret clog-ca can become a member.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
@@ -15,7 +15,7 @@ spec:
   commonName: clog
   secretName: clog-ca
   duration: 87600h
-  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never} # so that it is renewed without a change of authority
+  privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Never} # a renewal must keep the CA's key
   issuerRef: {name: clog-self, kind: Issuer}
 ---
 apiVersion: cert-manager.io/v1

@@ -1,4 +1,4 @@
-# An administrator's. Further clients are the same with another name.
+# An administrator's certificate. For another client, copy it and change the name.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:

@@ -1,4 +1,4 @@
-# One for each member, whom the URI names. The DNS names are for clients that check them; the second clog is the namespace.
+# One certificate for each member, identified by its URI. Clients check the DNS names, in which the second 'clog' is the namespace.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:

@@ -1,4 +1,4 @@
-# Each night a backup to a claim of its own, which has to be there: backup.
+# Takes a backup every night, into an existing PersistentVolumeClaim named backup.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

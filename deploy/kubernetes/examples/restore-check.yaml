@@ -1,5 +1,5 @@
-# The job of restore.yaml on a volume that is thrown away. Once it has completed, you know that the pod is admitted, the image is
-# there, and the backup is whole and fits. Keep the image, the size and the storage class the same in both files.
+# Tries the job of restore.yaml on a scratch volume. If it completes, the pod is admitted, the image is
+# available, and the backup is intact and fits. Keep the image, the size and the storage class the same in both files.
 apiVersion: batch/v1
 kind: Job
 metadata:

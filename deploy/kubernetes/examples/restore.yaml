@@ -1,4 +1,4 @@
-# Puts a backup into the claim of clog-0, which is to be empty. The StatefulSet takes the claim that it finds.
+# Restores a backup into the claim of clog-0, which must be empty. The StatefulSet then adopts that claim.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

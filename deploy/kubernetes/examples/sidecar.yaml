@@ -1,4 +1,4 @@
-# A pod whose application has the log as files in /shared/log: a sidecar mounts it. Kubernetes 1.29 or newer.
+# A sidecar mounts the logs at /shared/log for the pod's application. Needs Kubernetes 1.29 or newer.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -12,11 +12,11 @@ spec:
       restartPolicy: Always
       # With mode 666 the application may append and read under any user id. Only this pod sees the mount.
       command: [clog, mount, /shared/log, --allow-other, --mode=666, --server=clog:8400, --tls=/etc/clog/tls]
-      startupProbe: # the application starts once the log is there
+      startupProbe: # the application starts once the logs are mounted
         exec: {command: [mountpoint, -q, /shared/log]}
         periodSeconds: 1
         failureThreshold: 120
-      securityContext: {runAsUser: 0, privileged: true} # for /dev/fuse and the mount to reach the other container
+      securityContext: {runAsUser: 0, privileged: true} # needed for /dev/fuse, and to share the mount
       volumeMounts:
         - {name: shared, mountPath: /shared, mountPropagation: Bidirectional}
         - {name: tls, mountPath: /etc/clog/tls, readOnly: true}

@@ -1,4 +1,4 @@
-# Accepts the tokens of service accounts. The ConfigMap clog-jwt-keys has to exist; docs/operate/kubernetes.md shows how to make it.
+# Accepts the tokens of service accounts. The ConfigMap clog-jwt-keys must exist; docs/operate/kubernetes.md shows how to create it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

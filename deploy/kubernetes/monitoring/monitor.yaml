@@ -1,4 +1,4 @@
-# Prometheus comes as the client metrics; an access list has to let it observe.
+# Prometheus connects as the client 'metrics'. If you have an access list, grant it the right 'observe'.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -12,7 +12,7 @@ spec:
     - port: https
       path: /metrics
       scheme: https
-      relabelings: # they group by cluster, which becomes NAMESPACE/RELEASE
+      relabelings: # set the label 'cluster' to NAMESPACE/RELEASE
         - sourceLabels: [__meta_kubernetes_namespace, __meta_kubernetes_service_label_app_kubernetes_io_instance]
           separator: /
           targetLabel: cluster

@@ -1,4 +1,4 @@
-# The log as files in /run/clog/log of each member's node, for pods there that mount that folder.
+# Mounts the logs at /run/clog/log on each member's node, for other pods on that node to use.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
