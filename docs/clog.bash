@@ -6,40 +6,40 @@ _clog_words() {
   local words
   case $1/$2 in
     # begin words: made by docs/commands.py
-    /) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version --server --tls --token-file --log --version' ;;
-    help/) words='append read tail key mount bench log trim retain reader topic group status member transfer token acl backup compression cluster cert restore verify recover help version' ;;
-    append/*) words='--lines --split --null --key --header --time --due --at --json --server --tls --token-file' ;;
-    read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file' ;;
-    tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file' ;;
+    /) words='append read tail key mount bench log trim retain reader topic group status member transfer compression cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader topic group status member transfer compression cluster token acl cert backup restore verify recover help version options' ;;
+    append/*) words='--lines --split --null --key --header --time --due --at --json --server --tls --token-file --quiet' ;;
+    read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
+    tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
     key/) words='get list locks put remove rename --server --tls --token-file' ;;
-    key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file' ;;
-    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file' ;;
-    bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file' ;;
+    key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file --quiet' ;;
+    mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file --quiet' ;;
+    bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file --quiet' ;;
     log/) words='list create compact remove --server --tls --token-file' ;;
-    log/*) words='--json --compact --expire-keys --force --server --tls --token-file' ;;
-    trim/*) words='--all --server --tls --token-file' ;;
-    retain/*) words='--bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --server --tls --token-file' ;;
+    log/*) words='--json --compact --expire-keys --force --server --tls --token-file --quiet' ;;
+    trim/*) words='--all --server --tls --token-file --quiet' ;;
+    retain/*) words='--bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --server --tls --token-file --quiet' ;;
     reader/) words='list create move keep delivery holders failing waiting wake skip redrive pause resume remove --server --tls --token-file' ;;
-    reader/*) words='--all --json --since --change --dead-letter --unlabelled first end yes no default all --server --tls --token-file' ;;
+    reader/*) words='--all --json --since --change --dead-letter --unlabelled first end yes no default all --server --tls --token-file --quiet' ;;
     topic/) words='list show create retain trim remove --server --tls --token-file' ;;
-    topic/*) words='--json --partitions --bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --force --server --tls --token-file' ;;
+    topic/*) words='--json --partitions --compact --expire-keys --bytes --age --cap --change --all --whole-parts --append-time --force --server --tls --token-file --quiet' ;;
     group/) words='list show move keep pause resume remove --server --tls --token-file' ;;
-    group/*) words='--json --since first end yes no --server --tls --token-file' ;;
-    status/*) words='--json --server --tls --token-file' ;;
+    group/*) words='--json --since first end yes no --server --tls --token-file --quiet' ;;
+    status/*) words='--json --server --tls --token-file --quiet' ;;
     member/) words='list remove role --mount --server --tls --token-file' ;;
-    member/*) words='--json --mount voter standby spare --server --tls --token-file' ;;
-    transfer/*) words='--mount --server --tls --token-file' ;;
-    token/) words='create list revoke --server --tls --token-file' ;;
-    token/*) words='--grant --ttl --out --json --server --tls --token-file' ;;
-    acl/) words='show set unset --server --tls --token-file' ;;
-    acl/*) words='--json --force --server --tls --token-file' ;;
-    backup/*) words='--log --records-only --permitted-only --trim --trim-topic --same-cluster --server --tls --token-file' ;;
-    compression/*) words='zstd none --server --tls --token-file' ;;
+    member/*) words='--json --mount voter standby spare --server --tls --token-file --quiet' ;;
+    transfer/*) words='--mount --server --tls --token-file --quiet' ;;
+    compression/*) words='zstd none --server --tls --token-file --quiet' ;;
     cluster/) words='init raise' ;;
     cluster/raise) words='--server --tls --token-file' ;;
-    cluster/*) words='--cluster --portable --kafka --no-dashboard' ;;
+    cluster/*) words='--cluster --portable --kafka --no-dashboard --level' ;;
+    token/) words='create list revoke --server --tls --token-file' ;;
+    token/*) words='--grant --ttl --out --json --server --tls --token-file --quiet' ;;
+    acl/) words='show set unset --server --tls --token-file' ;;
+    acl/*) words='--json --force --server --tls --token-file --quiet' ;;
     cert/) words='init member client renew install' ;;
     cert/*) words='--cluster --days --host --out --new-key' ;;
+    backup/*) words='--log --records-only --permitted-only --trim --trim-topic --same-cluster --server --tls --token-file --quiet' ;;
     restore/*) words='--log --name --cluster --level' ;;
     verify/*) words='--any-cluster --json --digest' ;;
     recover/*) words='--json --yes --force' ;;
@@ -75,13 +75,15 @@ _clog_keep() {
 
 # _clog_names KIND [TOPIC]: offers what `clog KIND list` names within a second, if a shell leaves its characters alone.
 _clog_names() {
-  local program=${typed[0]/#\~\//$HOME/} name
+  local program=${typed[0]/#\~\//$HOME/} name prefix=''
+  if [[ $1 == reader && $word == ?*/* ]]; then prefix=${word%%/*}/ log=(--log "${word%%/*}"); fi
   type -P -- "$program" >/dev/null || program=clog
   [ "$1" != reader ] || server+=("${log[@]}")
   [ "$1" != member ] || server+=("${mount[@]}")
   compopt +o filenames 2>/dev/null
   COMPREPLY=()
   while read -r name; do
+    name=$prefix$name
     [[ $name != "$word"* ]] || COMPREPLY+=("${name:${#word}-${#replaced}}")
   done < <(timeout -k 1 1 "$program" "$1" list "${@:2}" --json "${server[@]}" </dev/null 2>/dev/null |
     LC_ALL=C sed -n 's/^{\("topic":"[^"]*",\)\?"name":"\([A-Za-z0-9._@%-]*\)".*/\2/p')
@@ -101,12 +103,13 @@ _clog() {
     # begin common: made by docs/commands.py
       --server | --tls | --token-file | --log | --mount) _clog_keep "${typed[i]}" "${typed[i + 1]}"; ((i++)) ;;
       --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
+      --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time)
+        [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;
       --key | --header | --time | --due | --at | --since | --until | -n | --reader | --exec | --jobs | \
-      --attempts | --dead-letter | --records | --from | --if-version | --owner | --mode | --guard | \
-      --fsname | --wait | --append-timeout | --long-lines | --inotify | --seconds | --size | --outstanding \
-      | --connections | --rate | --bytes | --age | --cap | --whole-parts | --compact | --expire-keys | \
-      --append-time | --partitions | --grant | --ttl | --out | --cluster | --host | --days | --name | \
-      --level) ((i++)) ;;
+      --attempts | --dead-letter | --records | --from | --if-version | --owner | --mode | --fsname | \
+      --append-timeout | --long-lines | --seconds | --size | --outstanding | --connections | --rate | \
+      --bytes | --age | --cap | --partitions | --cluster | --level | --grant | --ttl | --out | --host | \
+      --days | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;
@@ -115,7 +118,7 @@ _clog() {
   case $before in
     # begin values: made by docs/commands.py
     --tls | --token-file | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
-    --guard | --wait | --inotify | --whole-parts | --compact | --expire-keys | --append-time) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
+    --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
     --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
     --grant) mapfile -t COMPREPLY < <(compgen -W 'produce read consume observe admin' -- "$word"); return ;;
     --log) _clog_names log; return ;;
@@ -125,6 +128,13 @@ _clog() {
   esac
   [[ $word == -* ]] || case ${plain[*]} in
     # begin names: made by docs/commands.py
+    'read') _clog_names log; return ;;
+    'tail') _clog_names log; return ;;
+    'bench') _clog_names log; return ;;
+    'trim') _clog_names log; return ;;
+    'retain') _clog_names log; return ;;
+    'reader list') _clog_names log; return ;;
+    'status') _clog_names log; return ;;
     'log compact') _clog_names log; return ;;
     'log remove') _clog_names log; return ;;
     'reader move') _clog_names reader; return ;;
@@ -170,7 +180,7 @@ _clogd() {
   local word=${COMP_WORDS[COMP_CWORD]}
   mapfile -t COMPREPLY < <(compgen -W '--data --mount --name --peer --advertise --join --bootstrap --tls --tls-min --grpc --http --http-name
     --kafka --kafka-advertise --kafka-partitions --kafka-retention --kafka-auto-create --plaintext-from
-    --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --stale-keys --config --check --reload --help --version' -- "$word")
+    --level --background --jwt-keys --jwt-issuer --jwt-audience --jwt-any-audience --trace --trace-sample --guard --allow-other --owner --mode --append-timeout --long-lines --inotify --stale-keys --config --check --reload --help --version' -- "$word")
   if [ ${#COMPREPLY[@]} = 0 ]; then mapfile -t COMPREPLY < <(compgen -f -- "$word"); fi
 }
 

@@ -24,12 +24,12 @@ WIDTH = 100
 SPELLING = r"(?<![\w-])--?[a-z][a-z-]*"
 LITERAL = r"(?<![\w-])[a-z][a-z_-]*=?"  # a word that is typed as it stands
 BUILT_IN = ("--help", "--version")  # cmd/commands/clog.c handles these before any parser runs
-ALL_LOGS = "only this log instead of all; `CLOG_LOG` is ignored"
+ALL_LOGS = "copy only this log (`CLOG_LOG` is ignored)"
 # The commands and options that take the name of something, and the command that lists such names.
 LISTED = {"log": "log", "reader": "reader", "member": "member", "transfer": "member", "token": "token",
           "topic": "topic", "group": "topic", "--log": "log", "--dead-letter": "log", "--reader": "reader"}
 TITLE = "clog: a replicated commit log that is used as files"
-MANUAL = "The manual is in /usr/share/doc/clog, or in share/doc/clog of the tarball. Begin with README.md."
+MANUAL = "The manual is in /usr/share/doc/clog (share/doc/clog in the tarball)."
 
 
 # ---- The table ----
@@ -40,6 +40,9 @@ class Option:
     argument: str
     description: str
     variable: str = ""
+
+    def is_switch(self) -> bool:
+        return "yes|no" in self.argument
 
     def usages(self) -> list[str]:
         return [f"{spelling} {self.argument}".strip() for spelling in self.spellings]
@@ -58,6 +61,14 @@ class Form:
 
 
 @dataclass
+class Verb:
+    word: str
+    summary: str
+    details: str
+    example: str
+
+
+@dataclass
 class Command:
     id: str
     name: str
@@ -66,7 +77,8 @@ class Command:
     summary: str
     details: str
     example: str
-    heading: str  # of the group that it begins, or ""
+    group: str
+    verbs: list[Verb] = field(default_factory=list)  # those with a help of their own
     forms: list[Form] = field(default_factory=list)
     options: list[Option] = field(default_factory=list)
 
@@ -107,7 +119,10 @@ class Table:
             elif macro == "COMMAND":
                 key, name, _, place, logs, summary, details, example = args
                 self.commands.append(Command(key, name, place == "REMOTE", logs, summary, details, example, heading))
-                heading, subcommand, above = "", "", []
+                subcommand, above = "", []
+            elif macro == "VERB":
+                self.commands[-1].verbs.append(Verb(*args))
+                continue
             elif macro == "SUBCOMMAND":
                 subcommand = args[2]
             elif macro == "FORM":
@@ -118,14 +133,14 @@ class Table:
                 if macro == "OPTION":
                     key, name, letter, argument, description = args
                     spellings = ([f"-{letter}"] if letter else []) + ([f"--{name}"] if name else [])
-                    options[key] = Option(spellings, argument, description)
+                    options[key] = Option(spellings, "[yes|no]" if argument == "yes|no" else argument, description)
                 self.add(options[args[0]], above)
             previous = macro
         for command in self.commands:
             for form in command.forms:
                 self.expand(command, form)
-        self.log = self.common["LOG"]
-        self.server = [option for option in self.common.values() if option is not self.log]
+        self.log, self.quiet = self.common["LOG"], self.common["QUIET"]
+        self.server = [option for option in self.common.values() if option not in (self.log, self.quiet)]
 
     def add(self, option: Option, above: list[Form]) -> None:
         command = self.commands[-1]
@@ -146,7 +161,8 @@ class Table:
             if match[0] not in known:
                 sys.exit(f"{TABLE}: a form of {command.name} names {match[0]}, which is not one of its options")
             form.options.append(known[match[0]])
-            return " | ".join(known[match[0]].usages())
+            option = known[match[0]]
+            return match[0] if option.is_switch() else " | ".join(option.usages())
 
         form.text = re.sub(SPELLING, spell, form.words)
 
@@ -159,9 +175,8 @@ class Table:
         """The description of a common option for a page that covers all commands."""
         if option is not self.log:
             return option.description
-        return (f"{option.description}. It applies to {self.names('ONE_LOG')}. {self.names('ALL_LOGS')} take the "
-                "option to handle [one log](#backups-of-one-log), but ignore the variable. The remaining commands "
-                "refuse the option")
+        return (f"{option.description}. It applies to {self.names('ONE_LOG')}. {self.names('ALL_LOGS')} accept the "
+                "option for [one log](#backups-of-one-log), but ignore the variable")
 
 
 def synopsis(form: Form, indent: str = "") -> list[str]:
@@ -169,7 +184,7 @@ def synopsis(form: Form, indent: str = "") -> list[str]:
     lines = [f"{indent}clog"]
     for piece in re.split(r" (?=\[)", form.text):
         is_open = lines[-1].count("[") > lines[-1].count("]")
-        if len(lines[-1]) + 1 + len(piece) > WIDTH and not is_open:
+        if len(lines[-1]) + 1 + len(piece) > WIDTH and not is_open and lines[-1].strip() != "clog":
             lines.append(indent + " " * len("clog " + form.verbs()[0]))
         lines[-1] += " " + piece
     return lines
@@ -194,7 +209,8 @@ def wrapped(markdown: str, first: str, rest: str) -> list[str]:
                          break_long_words=False, break_on_hyphens=False)
 
 
-def help_options(options: list[Option]) -> list[str]:
+def help_options(options: list[Option], whole: bool = False) -> list[str]:
+    """Unless `whole` is set, a description ends after its first sentence."""
     labels = [f"  {', '.join(option.spellings)} {option.argument}".rstrip() + "  " for option in options]
     column = max(len(label) for label in [*labels, ""] if len(label) <= WIDTH // 3)
     lines = []
@@ -202,43 +218,67 @@ def help_options(options: list[Option]) -> list[str]:
         if len(label) > column:
             lines.append(label.rstrip())
             label = ""
-        text = option.description + (f" ({option.variable})" if option.variable else "")
+        text = f"{option.description} [{option.variable}]" if whole else option.description.split(". ")[0]
         lines += wrapped(text, label.ljust(column), " " * column)
     return lines
 
 
 def help_overview(table: Table) -> list[str]:
-    lines = [TITLE]
-    for command in table.commands:
-        lines += ["", command.heading + ":"] if command.heading else []
-        lines += [line for form in command.forms for line in synopsis(form, "  ")] + [" " * 8 + command.summary]
-    return [*lines, "", "Options, before or after the command:", *help_options(list(table.common.values())),
-            "The first three are also keys of ~/.config/clog/config.yaml.", "",
-            "clog help COMMAND has details and examples. Exit status: 0 done, 1 failed, 2 wrong arguments.", MANUAL]
+    lines = [TITLE, "Usage: clog [OPTION]... COMMAND [ARGUMENT]...", ""]
+    group = ""
+    for command in (command for command in table.commands if command.group):
+        lines.append(f"{command.group if command.group != group else '':9}{command.name:13}{command.summary}")
+        group = command.group
+    names = ", ".join(option.spellings[0] for option in table.common.values())
+    return [*lines, "", f"Options: {names}, --version",
+            "See 'clog help COMMAND' for details and examples, and 'clog help options'.", MANUAL]
 
 
-def help_command(table: Table, command: Command) -> list[str]:
-    lines = [TITLE, "", command.summary + ":", *(line for form in command.forms for line in synopsis(form, "  ")), ""]
-    lines += [line for paragraph in command.details.splitlines() for line in wrapped(paragraph, "  ", "  ")]
-    lines += ["  " + MANUAL] if "docs/" in command.details else []
-    asks = command.remote or any(form.subcommand for form in command.forms)
-    only = Option(table.log.spellings, table.log.argument, ALL_LOGS)
-    log: dict[str, list[Option]] = {"NO_LOG": [], "ONE_LOG": [table.log], "ALL_LOGS": [only]}
-    for heading, options in (("Options:", command.options),
-                             ("Common options:", (table.server if asks else []) + log[command.logs])):
-        lines += ["", heading, *help_options(options)] if options else []
-    return [*lines, "", "Example:", *("  " + line for line in command.example.splitlines())]
+def help_common(table: Table) -> list[str]:
+    return ["Common options, before or after the command [and their environment variables]:",
+            *help_options(list(table.common.values()), whole=True), "",
+            "You can also set server, tls and token-file in ~/.config/clog/config.yaml.",
+            "A SIZE is written like 50MiB or 10GB, and a TIME like 90s, 12h or 7d.",
+            "A switch accepts yes/no, true/false, on/off or 1/0. Without a value it means yes.",
+            "Exit status: 0 on success, 1 on failure, 2 for invalid arguments."]
+
+
+def help_page(table: Table, command: Command, verb: Verb | None) -> list[str]:
+    """The help of one verb, or of the whole command, which only lists the verbs that have their own."""
+    about = verb or command
+    forms = [form for form in command.forms if not verb or form.verbs()[1] == verb.word]
+    options = [option for option in command.options if any(option in form.options for form in forms)]
+    options += [Option(table.log.spellings, table.log.argument, ALL_LOGS)] if command.logs == "ALL_LOGS" else []
+    usage = ["Usage:", *(line for form in forms for line in synopsis(form, "  "))]
+    if command.verbs and not verb:
+        usage = [f"Usage: clog {command.name} SUBCOMMAND [ARGUMENT]...",
+                 *(f"  {each.word:10}{each.summary}" for each in command.verbs), "",
+                 f"See 'clog help {command.name} SUBCOMMAND' for its arguments and options."]
+        options = []
+    details = [line for paragraph in about.details.splitlines() for line in wrapped(paragraph, "", "")]
+    details += wrapped(command.details.split(". ")[-1], "", "") if verb and "NAME" in forms[0].words else []
+    asks = command.remote or any(form.subcommand for form in forms)
+    common = [*(table.server if asks else []), *([table.log] if command.logs == "ONE_LOG" else []), table.quiet]
+    names = ", ".join(option.spellings[0] for option in common)
+    parts = [[f"clog {command.name}{' ' + verb.word if verb else ''}: {about.summary[0].lower()}{about.summary[1:]}"],
+             usage, details, ["Options:", *help_options(options)] if options else [],
+             [f"Common options: {names} (see 'clog help options')"] if command.group else [],
+             ["Example:", *("  " + line for line in about.example.splitlines())]]
+    return [line for part in parts if part for line in ["", *part]][1:]
 
 
 def help_source(table: Table) -> str:
     def string(lines: list[str]) -> str:
         return "".join("\n\t" + json.dumps(line + "\n") for line in lines)
 
-    texts = "".join(f"[COMMAND_{command.id}] ={string(help_command(table, command))},\n" for command in table.commands)
+    pages = [("options", "", help_common(table)),
+             *((command.name, verb.word if verb else "", help_page(table, command, verb))
+               for command in table.commands for verb in [None, *command.verbs])]
+    texts = "".join(f'{{"{name}", "{verb}",{string(lines)}}},\n' for name, verb, lines in pages)
     return (f'/* docs/commands.py makes this from {TABLE}. */\n#include "cmd/commands/help.h"\n'
             '#pragma GCC diagnostic ignored "-Woverlength-strings"\n'
             f"const char help_overview[] ={string(help_overview(table))};\n"
-            f"const char *const help_texts[COMMAND_COUNT] = {{\n{texts}}};\n")
+            f"const struct help_page help_pages[] = {{\n{texts}{{0}}}};\n")
 
 
 # ---- The man page ----
@@ -283,6 +323,8 @@ def man_page(table: Table, text: str) -> str:
         for form in command.forms:
             commands += [".It", ".Nm clog " + mdoc_words(form.text)]
         commands += [".El", ".Pp", *mdoc_prose(f"{command.summary}. {command.details}"),
+                     *(line for verb in command.verbs
+                       for line in [".Pp", *mdoc_prose(f"`{verb.word}`: {verb.summary}. {verb.details}".strip())]),
                      *mdoc_options((option, option.description) for option in command.options)]
     common = table.common.values()
     return between_marks(text, '.\\"', {"synopsis": [".Op " + mdoc_words(option.usages()[0]) for option in common],
@@ -306,9 +348,10 @@ def bash_words(table: Table) -> list[str]:
     """Makes the arms of a case over COMMAND/SECOND."""
     server = [word for option in table.server for word in option.spellings]
     names = [command.name for command in table.commands]
-    arms = [("/", [*names, *server, *table.log.spellings, "--version"]), ("help/", names)]
+    arms = [("/", [*names, *server, *table.log.spellings, *table.quiet.spellings, "--version"]),
+            ("help/", [*names, "options"])]
     for command in table.commands:
-        shared = server if command.remote else []
+        shared = server + table.quiet.spellings if command.remote else []
         if verbs := [verb for form in command.forms for verb in form.verbs()[1:]]:
             in_all = [word for word in offered(command.forms) if all(word in offered([form]) for form in command.forms)]
             # Local commands expect their second word before any option.
@@ -335,7 +378,8 @@ def bash_values(table: Table) -> list[str]:
 
 def bash_names(table: Table) -> list[str]:
     """Makes the arms of a case over the words before the cursor, for the forms that go on with an existing name."""
-    arms = []
+    arms = [f"    '{' '.join(form.verbs())}') _clog_names log; return ;;"
+            for command in table.commands for form in command.forms if re.match(r"[a-z ]+ \[LOG\b", form.words)]
     for form in (form for command in table.commands if command.name in LISTED for form in command.forms):
         verbs = " ".join(form.verbs())
         if re.match(rf"{verbs} \[?(NAME|TOPIC)", form.words) and not verbs.endswith(" create"):
@@ -347,12 +391,14 @@ def bash_names(table: Table) -> list[str]:
 
 def bash_common(table: Table) -> list[str]:
     """Makes the arms of a case over an option: it keeps those that say whom to ask, and skips the values of others."""
-    kept = [*(word for option in table.common.values() for word in option.spellings), "--mount"]
-    others = [word for command in table.commands for option in command.options for word in option.spellings
-              if option.argument and word not in kept]
+    kept = [*(word for option in [*table.server, table.log] for word in option.spellings), "--mount"]
+    options = [option for command in table.commands for option in command.options if option.argument]
+    others = [word for option in options for word in option.spellings if not option.is_switch() and word not in kept]
+    switches = unique(word for option in options for word in option.spellings if option.is_switch())
     lines = textwrap.wrap(unique(others).replace(" ", " | "), WIDTH, break_on_hyphens=False)
     return [f'      {" | ".join(kept)}) _clog_keep "${{typed[i]}}" "${{typed[i + 1]}}"; ((i++)) ;;',
             f'      {"=* | ".join(kept)}=*) _clog_keep "${{typed[i]%%=*}}" "${{typed[i]#*=}}" ;;',
+            f"      {switches.replace(' ', ' | ')})", "        [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;",
             *(f"      {line} \\" for line in lines[:-1]), f"      {lines[-1]}) ((i++)) ;;"]
 
 

@@ -6,6 +6,7 @@
 #include "cmd/commands/help.h"
 #include "cmd/lifecycle/background.h"
 #include "cmd/options/process.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/suggest.h"
 #include "cmd/tool/target.h"
 
@@ -35,8 +36,7 @@ static int print_help(int argc, char *argv[], struct clog_error *err)
 {
 	struct target target;
 	const bool named = target_take(&target, &argc, argv, look_up, NULL, NULL) == 0 && argc > 1;
-	const char *const name = !named ? "" : argc > 2 && strcmp(argv[1], "--help") == 0 ? argv[2] : argv[1];
-	return help_print(help_find(name), err);
+	return help_print(named ? argc - 1 : 0, argv + 1, err);
 }
 
 /* If a command has refused its words because the second one is mistyped, says that instead. */
@@ -60,7 +60,8 @@ static int run(int argc, char *argv[], struct clog_error *err)
 	if (target_take(&target, &argc, argv, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
 	if (argc < 2)
-		return clog_refuse(err, "a command is missing");
+		return help_print(0, NULL, err) == CLOG_OK ? CLOG_USAGE : CLOG_FAILED;
+	report_quiet = target.quiet;
 	const char *const name = strcmp(argv[1], "-h") == 0 ? "help" : argv[1];
 	const struct command *const command = help_find(strcmp(name, "--version") == 0 ? "version" : name);
 	if (command == NULL)

@@ -6,6 +6,7 @@
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/settings.h"
 #include "cmd/tool/syntax.h"
 
@@ -51,6 +52,8 @@ static int write_list(const struct target *target, const char *text, size_t size
 	if (status != CLOG_OK)
 		return status;
 	status = settings_command(&remote, &command, err);
+	if (status == CLOG_OK)
+		report_change("%s the access list", size > 0 ? "set" : "removed");
 	remote_close(&remote);
 	return status;
 }

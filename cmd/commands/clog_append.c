@@ -8,6 +8,7 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
 #include "service/readers/queue.h"
 
 #include <errno.h>
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 struct words {
 	bool lines;
@@ -108,8 +110,10 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 		if (status != CLOG_OK)
 			return status;
 	}
-	if (argc - optind > 1)
-		return clog_refuse_extra(argv[optind + 1], err);
+	if (argc - optind > 1) /* of two words, the one that is not a file may be meant as the log */
+		return access(argv[optind], F_OK) != 0 && strcmp(argv[optind], "-") != 0
+		               ? clog_refuse_log(argv[optind], err)
+		               : clog_refuse_extra(argv[optind + 1], err);
 	words->path = optind < argc ? argv[optind] : NULL;
 	if (finish_due(words, err) != CLOG_OK)
 		return CLOG_USAGE;
@@ -172,6 +176,9 @@ int clog_append(const struct target *target, int argc, char *argv[], struct clog
 	int status = take_words(&words, argc, argv, err);
 	if (status == CLOG_OK)
 		status = input_open(&input, words.path, err);
+	if (status == CLOG_FAILED && err->code == -ENOENT && !target->log_told && strpbrk(words.path, "./") == NULL)
+		clog_error_set(err, -ENOENT, "%s: %s (did you mean --log %s?)", words.path, strerror(ENOENT),
+		               words.path);
 	if (status != CLOG_OK)
 		return status;
 	if (!words.lines) {

@@ -6,6 +6,7 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -64,8 +65,6 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			return clog_refuse(err, "--%s: '%s' is not 1 to %" PRIu64 "%s%s", syntax_name(found),
 			                   optarg, most[found], reason.text[0] != '\0' ? ": " : "", reason.text);
 	}
-	if (optind < argc)
-		return clog_refuse_extra(argv[optind], err);
 	if (words->read && words->numbers[OPTION_BENCH_SIZE] != 0)
 		return clog_refuse(err, "--size is of records to append, and --read appends none");
 	return CLOG_OK;
@@ -111,9 +110,12 @@ int clog_bench(const struct target *target, int argc, char *argv[], struct clog_
 	static struct load load; /* large */
 	struct words words;
 	struct remote remote;
+	struct target named = *target;
 	int status = take_words(&words, argc, argv, err);
 	if (status == CLOG_OK)
-		status = remote_open(&remote, target, number_of(&words, OPTION_BENCH_CONNECTIONS, 1), err);
+		status = target_take_log(&named, argc - optind, argv + optind, err);
+	if (status == CLOG_OK)
+		status = remote_open(&remote, &named, number_of(&words, OPTION_BENCH_CONNECTIONS, 1), err);
 	if (status != CLOG_OK)
 		return status;
 	const uint64_t seconds = words.numbers[OPTION_BENCH_RECORDS] != 0 ? 0 : DEFAULT_SECONDS;

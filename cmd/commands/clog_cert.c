@@ -1,10 +1,11 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
-#include "base/parse/parse.h"
 #include "base/tls/tls.h"
 #include "cmd/commands/cert_notes.h"
 #include "cmd/commands/client_files.h"
+#include "cmd/tool/numbers.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 
 #include <errno.h>
@@ -14,6 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define DAY_S 86400u
 
 /* What is said after "clog cert". */
 struct words {
@@ -28,9 +31,12 @@ struct words {
 
 static int take_days(const char *text, unsigned *days, struct clog_error *err)
 {
-	uint64_t number;
-	if (!parse_decimal(text, strlen(text), TLS_DAYS_MAX, &number) || number == 0) {
-		clog_error_set(err, -EINVAL, "--days: '%s' is not 1 to %u", text, TLS_DAYS_MAX);
+	uint64_t number = 0, seconds;
+	if (!numbers_read(text, UINT64_MAX, &number) && numbers_read_span(text, &seconds, NULL) && seconds % DAY_S == 0)
+		number = seconds / DAY_S;
+	if (number == 0 || number > TLS_DAYS_MAX) {
+		clog_error_set(err, -EINVAL, "invalid --days '%s': expected 1 to %u whole days, such as 90, 90d or 2y",
+		               text, TLS_DAYS_MAX);
 		return CLOG_USAGE;
 	}
 	*days = (unsigned)number;
@@ -110,8 +116,11 @@ static int init(int argc, char *argv[], struct clog_error *err)
 		return clog_refuse(err, "--cluster NAME is missing: the cluster's name goes into its certificates");
 	if (words.out != NULL || words.host_count > 0)
 		return clog_refuse(err, "clog cert init takes neither --out nor --host");
-	return status_of(tls_authority_create(words.others[0], words.cluster,
-	                                      words.days != 0 ? words.days : TLS_ROOT_DAYS, err));
+	const int rc = tls_authority_create(words.others[0], words.cluster,
+	                                    words.days != 0 ? words.days : TLS_ROOT_DAYS, err);
+	if (rc == 0)
+		report_change("created a CA for the cluster '%s' in %s", words.cluster, words.others[0]);
+	return status_of(rc);
 }
 
 static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *err)
@@ -140,8 +149,10 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 	if (rc == 0)
 		rc = kind == TLS_CLIENT ? client_files_write(words.out, words.others[0], err)
 		                        : client_files_refresh(words.out, err);
-	if (rc == 0)
+	if (rc == 0) {
+		report_change("wrote a certificate for the %s '%s' to %s", argv[0], wanted.name, words.out);
 		cert_notes_authority(words.others[0], words.out, wanted.days);
+	}
 	if (rc == 0 && had && words.days == 0)
 		cert_notes_lifetime(words.out, &before);
 	if (rc == 0 && had) {

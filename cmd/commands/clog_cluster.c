@@ -7,6 +7,7 @@
 #include "base/tls/tls.h"
 #include "cmd/commands/client_files.h"
 #include "cmd/options/options.h"
+#include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/syntax.h"
 
@@ -40,6 +41,7 @@ struct plan {
 	bool portable;
 	bool dashboard;
 	bool kafka;
+	uint64_t level; /* 0: not given */
 	struct member members[OPTIONS_JOIN_MAX];
 	size_t count;
 };
@@ -130,8 +132,10 @@ static int take_words(struct plan *plan, int argc, char *argv[], struct clog_err
 			plan->kafka = true;
 		else if (found == OPTION_CLUSTER_NO_DASHBOARD)
 			plan->dashboard = false;
-		else
+		else if (found != OPTION_CLUSTER_LEVEL)
 			return clog_refuse_option(found, argv, err);
+		else if (!numbers_read(optarg, SERVICE_LEVEL_MAX, &plan->level) || plan->level == 0)
+			return clog_refuse(err, "invalid level '%s': expected 1 to %u", optarg, SERVICE_LEVEL_MAX);
 	}
 	if (argc - optind < 2 || strcmp(argv[optind], "init") != 0)
 		return clog_refuse(err,
@@ -180,6 +184,8 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 	      "bootstrap: yes\n",
 	      file);
 	fprintf(file, "join: \"%s\"\n", list_addresses(plan, PEER, addresses));
+	if (plan->level != 0)
+		fprintf(file, "level: %u\n", (unsigned)plan->level);
 }
 
 /* Writes the folder of a member, or with NULL the administrator's. */

@@ -3,6 +3,7 @@
 
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 
 static int show(const struct remote *remote, struct clog_error *err)
@@ -31,6 +32,8 @@ int clog_compression(const struct target *target, int argc, char *argv[], struct
 		return status;
 	const int rc = sets ? remote_command(&remote, &command) : 0;
 	status = rc == 0 ? show(&remote, err) : remote_explain(&remote, &command, rc, err);
+	if (sets && rc == 0)
+		report_change("turned compression %s for all logs", command.on ? "on" : "off");
 	remote_close(&remote);
 	return status;
 }

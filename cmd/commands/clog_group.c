@@ -1,4 +1,5 @@
 /* Shows and changes a group: the readers of one name in all partitions of a topic. */
+#include "base/parse/parse.h"
 #include "cmd/commands/topic_text.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/numbers.h"
@@ -27,9 +28,13 @@ static const struct form {
 
 static const struct form *find_form(int count, char *words[], bool since)
 {
+	const char *argument = count == 4 ? words[3] : "";
+	bool on;
+	if (parse_switch(argument, strlen(argument), &on))
+		argument = on ? "yes" : "no";
 	for (const struct form *form = forms; form < forms + sizeof forms / sizeof forms[0]; form++)
 		if (count == (form->argument != NULL ? 4 : 3) && strcmp(words[0], form->verb) == 0 &&
-		    (form->argument == NULL || strcmp(words[3], form->argument) == 0) &&
+		    (form->argument == NULL || strcmp(argument, form->argument) == 0) &&
 		    since == (form->request.place == SERVICE_AT_TIME))
 			return form;
 	return NULL;

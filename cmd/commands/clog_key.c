@@ -7,7 +7,9 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/record_text.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
 #include "service/text/lock_text.h"
 
@@ -179,7 +181,10 @@ static int change_key(struct remote *remote, const struct words *words, struct s
 	if (!service_key_change_reads(&change) && !log.compact)
 		fprintf(stderr, "clog: the log '%s' is not compacted: it has the record, but cannot look keys up\n",
 		        log.name);
-	return change.action == SERVICE_KEY_REMOVE ? CLOG_OK : output_print(err, "%" PRIu64 "\n", change.offset);
+	if (change.action != SERVICE_KEY_REMOVE)
+		return output_print(err, "%" PRIu64 "\n", change.offset);
+	report_change("removed the key '%.200s' from the log '%s'", (const char *)words->key.data, log.name);
+	return CLOG_OK;
 }
 
 static int put(struct remote *remote, const struct words *words, struct clog_error *err)
@@ -212,7 +217,7 @@ static const struct verb {
 } verbs[] = {
 	{"get", "KEY", 1, 1, BIT(STALE) | BIT(WITH_VERSION) | BIT(PRINT_TAG) | BIT(JSON) | BIT(TEXT), get},
 	{"list", "[PREFIX]", 0, 1, BIT(STALE) | BIT(LONG) | BIT(NULL) | BIT(JSON) | BIT(TEXT), list},
-	{"locks", "no operands", 0, 0, BIT(JSON), list_locks},
+	{"locks", "", 0, 0, BIT(JSON), list_locks},
 	{"put", "KEY [VALUE]", 1, 2, CONDITIONS | BIT(APPEND), put},
 	{"remove", "KEY", 1, 1, BIT(IF_VERSION) | BIT(IF_PRESENT), remove_key},
 	{"rename", "KEY NEW", 2, 2, BIT(IF_VERSION) | BIT(NO_REPLACE), rename_key},
@@ -251,7 +256,8 @@ static struct service_bytes bytes_of(const char *text)
 }
 
 /* NULL: the words are refused. */
-static const struct verb *take_verb(struct words *words, int count, char *const rest[], struct clog_error *err)
+static const struct verb *take_verb(struct words *words, int count, char *const rest[], bool log_told,
+                                    struct clog_error *err)
 {
 	const struct verb *verb = NULL;
 	for (size_t i = 0; count > 0 && i < sizeof verbs / sizeof verbs[0]; i++)
@@ -262,8 +268,12 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
 		clog_refuse(err, "clog key takes get, list, locks, put, remove or rename");
-	else if (count - 1 < verb->least || count - 1 > verb->most)
-		clog_refuse(err, "clog key %s takes %s", verb->name, verb->operands);
+	else if (count - 1 == verb->most + 1 && verb->run != put && !log_told)
+		clog_refuse_log(rest[1], err);
+	else if (count - 1 > verb->most)
+		clog_refuse_extra(rest[verb->most + 1], err);
+	else if (count - 1 < verb->least)
+		clog_refuse(err, "usage: clog key %s %s", verb->name, verb->operands);
 	else if (has(words, ~verb->options))
 		clog_refuse(err, "clog key %s does not take --%s", verb->name,
 		            first_option(words->given & ~verb->options));
@@ -298,7 +308,7 @@ int clog_key(const struct target *target, int argc, char *argv[], struct clog_er
 	struct remote remote;
 	if (take_options(&words, argc, argv, err) != CLOG_OK)
 		return CLOG_USAGE;
-	const struct verb *const verb = take_verb(&words, argc - optind, argv + optind, err);
+	const struct verb *const verb = take_verb(&words, argc - optind, argv + optind, target->log_told, err);
 	if (verb == NULL)
 		return CLOG_USAGE;
 	int status = verb->run == put && words.second.data == NULL ? read_value(&words, err) : CLOG_OK;

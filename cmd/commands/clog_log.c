@@ -2,11 +2,12 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/commands/compaction.h"
+#include "cmd/commands/log_list.h"
 #include "cmd/commands/topic_text.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/numbers.h"
-#include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
@@ -17,19 +18,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define FORCE_ROUNDS 5u /* of trimming and removing, while others append */
 #define FLAG_OPTION(kind, ...) {OPTION_RETAIN_##kind, SERVICE_##kind},
-#define FLAG_FORMAT(...) "%s"
-#define FLAG_JSON(kind, field, ...) , log->field ? ",\"" #field "\":true" : ""
-#define FLAG_WORD(kind, field, word, ...) , log->field ? " " word : ""
 
 struct words {
 	bool json, all, force, change;
-	bool compact, expire_keys; /* of a new log */
+	bool compact, expire_keys; /* of a new log or topic */
 	enum service_command_kind flag;
-	const char *value;      /* of the flag; NULL: none is given */
+	unsigned flags;         /* the bits of the flags that have an option; `flag` is the last of them */
+	bool on;                /* its value */
 	uint64_t bytes, age_ns; /* 0: none */
 	unsigned given;         /* the bits of those two that have an option */
 	uint64_t cap;           /* as in struct service_retention */
@@ -45,7 +45,7 @@ static int take_limit(struct words *words, bool bytes, struct clog_error *err)
 	struct clog_error reason = {0};
 	words->given |= bytes ? SERVICE_RETAIN_BYTES : SERVICE_RETAIN_AGE;
 	*limit = 0;
-	if (strcmp(optarg, "none") == 0)
+	if (strcasecmp(optarg, "none") == 0)
 		return CLOG_OK;
 	if ((bytes ? service_parse_bytes : service_parse_time)(optarg, strlen(optarg), limit, &reason) != 0)
 		return clog_refuse(err, "%s: %s", option, reason.text);
@@ -56,13 +56,18 @@ static int take_cap(struct words *words, struct clog_error *err)
 {
 	struct clog_error reason = {0};
 	words->cap = SERVICE_CAP_NONE;
-	if (strcmp(optarg, "none") != 0 && service_parse_bytes(optarg, strlen(optarg), &words->cap, &reason) != 0)
+	if (strcasecmp(optarg, "none") != 0 && service_parse_bytes(optarg, strlen(optarg), &words->cap, &reason) != 0)
 		return clog_refuse(err, "--cap: %s", reason.text);
 	return words->cap != 0 ? CLOG_OK : clog_refuse(err, "--cap 0 would take nothing: leave it out, or give none");
 }
 
+static unsigned flag_bit(enum service_command_kind kind)
+{
+	return 1U << service_command_row(kind)->bit;
+}
+
 /* Takes the option if it sets one of the log's flags. */
-static int take_flag(struct words *words, int found, struct clog_error *err)
+static void take_flag(struct words *words, int found)
 {
 	static const struct {
 		int option;
@@ -71,12 +76,14 @@ static int take_flag(struct words *words, int found, struct clog_error *err)
 	for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
 		if (found != flags[i].option)
 			continue;
-		if (words->value != NULL && words->flag != flags[i].kind)
-			return clog_refuse(err, "clog retain sets one flag at a time");
+		words->flags |= flag_bit(flags[i].kind);
 		words->flag = flags[i].kind;
-		words->value = optarg;
+		words->on = syntax_on;
 	}
-	return CLOG_OK;
+	if (found == OPTION_LOG_COMPACT || found == OPTION_RETAIN_COMPACT)
+		words->compact = syntax_on;
+	if (found == OPTION_LOG_EXPIRE_KEYS || found == OPTION_RETAIN_EXPIRE_KEYS)
+		words->expire_keys = syntax_on;
 }
 
 static int take_words(struct words *words, int argc, char *argv[], enum syntax_command command, struct clog_error *err)
@@ -99,102 +106,33 @@ static int take_words(struct words *words, int argc, char *argv[], enum syntax_c
 		             found == OPTION_TOPIC_ALL;
 		words->change = words->change || found == OPTION_RETAIN_CHANGE;
 		words->force = words->force || found == OPTION_LOG_FORCE || found == OPTION_TOPIC_FORCE;
-		words->compact = words->compact || found == OPTION_LOG_COMPACT;
-		words->expire_keys = words->expire_keys || found == OPTION_LOG_EXPIRE_KEYS;
-		if (take_flag(words, found, err) != CLOG_OK)
-			return CLOG_USAGE;
+		take_flag(words, found);
 	}
 	words->rest = argv + optind;
 	words->count = argc - optind;
 	return CLOG_OK;
 }
 
-/* ---- Listing ---- */
-
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(((const struct service_log *)a)->name, ((const struct service_log *)b)->name);
-}
-
-/* Valid names need no escaping. */
-static int print_log(const struct service_log *log, bool json, int width, struct clog_error *err)
-{
-	const uint64_t size = log->stream_end - log->stream_begin;
-	char bytes[32] = "", age[32] = "", cap[SERVICE_CAP_JSON_SIZE] = "", kept[128] = "";
-	if (json && (log->compact || log->compacted > 0))
-		snprintf(kept, sizeof kept, ",\"start\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"kept_bytes\":%" PRIu64,
-		         service_log_start(log), log->kept_count, log->kept_size);
-	else if (log->kept_count > 0)
-		snprintf(kept, sizeof kept, " kept=%" PRIu64 " kept_bytes=%" PRIu64, log->kept_count, log->kept_size);
-	if (json)
-		return output_print(err,
-		                    "{\"name\":\"%s\",\"first\":%" PRIu64 ",\"next\":%" PRIu64 ",\"bytes\":%" PRIu64
-		                    ",\"retain_bytes\":%" PRIu64
-		                    ",\"retain_ns\":%" PRIu64 "%s" SERVICE_LOG_FLAGS(FLAG_FORMAT) "%s}\n",
-		                    log->name, log->first_offset, log->next_offset, size, log->retain_bytes,
-		                    log->retain_ns, service_cap_json(log->cap, cap) SERVICE_LOG_FLAGS(FLAG_JSON), kept);
-	if (log->retain_bytes != 0)
-		snprintf(bytes, sizeof bytes, " bytes=%" PRIu64, log->retain_bytes);
-	if (log->retain_ns != 0)
-		snprintf(age, sizeof age, " age=%.12gs", (double)log->retain_ns / 1e9);
-	if (log->cap != 0)
-		snprintf(cap, sizeof cap, " cap=%" PRIu64, log->cap);
-	const bool all = log->retain_bytes == 0 && log->retain_ns == 0 && !log->compact;
-	return output_print(
-		err, "%-*s %10" PRIu64 " %10" PRIu64 " %13" PRIu64 " %s%s%s%s" SERVICE_LOG_FLAGS(FLAG_FORMAT) "%s\n",
-		width, log->name, log->first_offset, log->next_offset, size, bytes, age,
-		all ? " all" : "", cap SERVICE_LOG_FLAGS(FLAG_WORD), kept);
-}
-
-static int print_logs(struct remote *remote, bool json, struct clog_error *err)
-{
-	static struct service_log logs[SERVICE_LOG_SLOTS + 1]; /* large */
-	size_t count = 0, width = strlen("NAME");
-	int status = CLOG_OK;
-	if (remote->listed.name[0] != '\0')
-		logs[count++] = remote->listed;
-	for (uint32_t slot = 1; service_log_next(remote->service, &slot, &logs[count]); count++)
-		width = strlen(logs[count].name) > width ? strlen(logs[count].name) : width;
-	qsort(logs, count, sizeof logs[0], by_name);
-	if (!json)
-		status = output_print(err, "%-*s %10s %10s %13s  RETENTION\n", (int)width, "NAME", "FIRST", "NEXT",
-		                      "BYTES");
-	for (size_t i = 0; i < count && status == CLOG_OK; i++)
-		status = print_log(&logs[i], json, (int)width, err);
-	return status == CLOG_OK ? output_flush(err) : status;
-}
-
-static int list(const struct target *target, bool json, struct clog_error *err)
-{
-	struct remote remote;
-	int status = remote_open(&remote, target, 1, err);
-	if (status != CLOG_OK)
-		return status;
-	status = remote_list(&remote, err);
-	if (status == CLOG_OK)
-		status = print_logs(&remote, json, err);
-	remote_close(&remote);
-	return status;
-}
-
 /* ---- Changing ---- */
 
-/* Under whole_parts a trim may stop short of its offset. first: the log's first offset before it. */
-static int check_trim(struct remote *remote, uint64_t offset, uint64_t first, struct clog_error *err)
+/* Reports a trim. Under whole_parts it may have stopped short of its offset. */
+static int check_trim(struct remote *remote, const struct service_command *command, const struct service_log *before,
+                      struct clog_error *err)
 {
-	struct service_log log;
-	if (service_log(remote->service, remote->log, &log) != 0 || !log.whole_parts || log.first_offset >= offset)
-		return CLOG_OK;
-	if (log.first_offset > first) {
-		fprintf(stderr, "clog: trimmed only below %" PRIu64 ": the log drops only whole parts\n",
-		        log.first_offset);
-		return CLOG_OK;
+	const struct service_log log = remote_log(remote);
+	const bool fell_short = log.whole_parts && log.first_offset < command->offset;
+	if (fell_short && log.first_offset == before->first_offset) {
+		clog_error_set(err, -EINVAL,
+		               "nothing was trimmed: the log drops only whole parts, and no part ends at or below "
+		               "offset %" PRIu64 "; use --all, or run 'clog retain %s --whole-parts no' first",
+		               command->offset, log.name);
+		return CLOG_FAILED;
 	}
-	clog_error_set(err, -EINVAL,
-	               "nothing was trimmed: the log drops only whole parts, and none ends at or below %" PRIu64
-	               ". Use --all, or clog retain --whole-parts no",
-	               offset);
-	return CLOG_FAILED;
+	report_command(remote, command, before);
+	if (fell_short)
+		fprintf(stderr, "clog: trimmed only below offset %" PRIu64 ", because the log drops only whole parts\n",
+		        log.first_offset);
+	return CLOG_OK;
 }
 
 /* Fetches the readers of the target's log. False where the caller may not see them, or the server has none. */
@@ -236,10 +174,13 @@ static void warn_of_lifting(const struct service_log *before, const struct servi
 		&merged, command->kept, &(struct service_retention){before->retain_bytes, before->retain_ns});
 	const bool by_omission = command->kept == 0 && (merged.bytes != 0 || merged.time_ns != 0);
 	const char *const advice = by_omission ? "; with --change, a limit that you leave out stays" : "";
+	char size[SERVICE_SIZE_TEXT_SIZE], age[SERVICE_DURATION_TEXT_SIZE];
 	if ((lifted & SERVICE_RETAIN_BYTES) != 0)
-		fprintf(stderr, "clog: the limit of %" PRIu64 " bytes is lifted%s\n", before->retain_bytes, advice);
+		fprintf(stderr, "clog: removed the size limit of %s%s\n",
+		        service_size_print(before->retain_bytes, size), advice);
 	if ((lifted & SERVICE_RETAIN_AGE) != 0)
-		fprintf(stderr, "clog: the age limit of %.12gs is lifted%s\n", (double)before->retain_ns / 1e9, advice);
+		fprintf(stderr, "clog: removed the age limit of %s%s\n", service_duration_print(before->retain_ns, age),
+		        advice);
 }
 
 static int explain_spared_keys(const char *name, struct clog_error *err)
@@ -273,6 +214,8 @@ static int change(const struct target *target, struct service_command command, b
 		command.offset = end.next_offset;
 	if (rc == 0)
 		rc = command.kind == SERVICE_TRIM ? trim(&remote, &command) : remote_command(&remote, &command);
+	if (rc == 0 && command.kind != SERVICE_TRIM)
+		report_command(&remote, &command, &before);
 	if (rc == -EPERM && command.kind == SERVICE_TRIM)
 		status = explain_spared_keys(before.name, err);
 	else if (rc != 0)
@@ -280,7 +223,7 @@ static int change(const struct target *target, struct service_command command, b
 	else if (command.kind == SERVICE_EXPIRE_KEYS && command.on && !before.compact)
 		fprintf(stderr, "clog: this has no effect until the log is compacted\n");
 	else if (command.kind == SERVICE_TRIM)
-		status = check_trim(&remote, command.offset, before.first_offset, err);
+		status = check_trim(&remote, &command, &before, err);
 	else if (command.kind == SERVICE_RETAIN)
 		warn_of_lifting(&before, &command);
 	if (rc == 0 && command.kind == SERVICE_RETAIN && before.next_offset > 0) /* a warning may concern them */
@@ -338,6 +281,8 @@ static int remove_log(const struct target *target, const char *name, bool force,
 		return status;
 	topics_hint(&remote, &named, TOPICS_REMOVE);
 	status = remove_with_records(&remote, err);
+	if (status == CLOG_OK)
+		report_change("removed the log '%s' and its records", name);
 	remote_close(&remote);
 	return status;
 }
@@ -350,7 +295,7 @@ int clog_log(const struct target *target, int argc, char *argv[], struct clog_er
 	const char *const verb = words.count > 0 ? words.rest[0] : "";
 	const bool flagged = words.compact || words.expire_keys;
 	if (words.count == 1 && !words.force && !flagged && strcmp(verb, "list") == 0)
-		return list(target, words.json, err);
+		return log_list(target, words.json, err);
 	if (words.count == 2 && !words.json && !flagged && strcmp(verb, "remove") == 0)
 		return remove_log(target, words.rest[1], words.force, err);
 	if (words.count == 2 && !words.json && !words.force && !flagged && strcmp(verb, "compact") == 0)
@@ -370,24 +315,29 @@ int clog_log(const struct target *target, int argc, char *argv[], struct clog_er
 int clog_trim(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	struct service_command command = {.kind = SERVICE_TRIM};
+	struct target named = *target;
 	struct words words;
 	if (take_words(&words, argc, argv, COMMAND_TRIM, err) != CLOG_OK)
 		return CLOG_USAGE;
-	if (words.count != (words.all ? 0 : 1))
-		return clog_refuse(err, "clog trim takes the first offset to keep, or --all");
-	if (words.count == 1 && !numbers_read(words.rest[0], UINT64_MAX - 1, &command.offset))
-		return clog_refuse(err, "'%s' is not an offset", words.rest[0]);
-	return change(target, command, words.all, err);
+	const int logs = words.count > 0 && !numbers_is_range(words.rest[0]);
+	if (words.count - logs != (words.all ? 0 : 1))
+		return clog_refuse(err, "expected either the first offset to keep or --all");
+	if (!words.all && !numbers_read(words.rest[logs], UINT64_MAX - 1, &command.offset))
+		return clog_refuse(err, "invalid offset '%s'", words.rest[logs]);
+	if (target_take_log(&named, logs, words.rest, err) != CLOG_OK)
+		return CLOG_USAGE;
+	return change(&named, command, words.all, err);
 }
 
 /* Makes the command that the options of `retain` stand for. */
 static int take_retention(const struct words *words, struct service_command *command, struct clog_error *err)
 {
-	if (words->value != NULL) {
-		*command = (struct service_command){.kind = words->flag, .on = strcmp(words->value, "yes") == 0};
-		if ((!command->on && strcmp(words->value, "no") != 0) || words->count != 0 || words->all ||
-		    words->given != 0 || words->change || words->cap != 0)
-			return clog_refuse(err, "clog retain --%s takes yes or no, and no other option",
+	if (words->flags != 0) {
+		*command = (struct service_command){.kind = words->flag, .on = words->on};
+		if (words->flags != flag_bit(words->flag) || words->all || words->given != 0 || words->change ||
+		    words->cap != 0)
+			return clog_refuse(err,
+			                   "--%s cannot be combined with other settings; set it in a separate command",
 			                   service_command_row(words->flag)->word);
 		return CLOG_OK;
 	}
@@ -395,7 +345,7 @@ static int take_retention(const struct words *words, struct service_command *com
 	*command = (struct service_command){.kind = SERVICE_RETAIN,
 	                                    .retain = {words->bytes, words->age_ns, words->cap},
 	                                    .kept = words->change || only_cap ? SERVICE_RETAIN_ALL & ~words->given : 0};
-	if (words->count != 0 || (words->all == (words->given != 0) && !only_cap) || (words->all && words->change))
+	if ((words->all == (words->given != 0) && !only_cap) || (words->all && words->change))
 		return clog_refuse(err, "clog retain takes --bytes SIZE, --age TIME or both, or else --all; "
 		                        "or --cap SIZE");
 	return CLOG_OK;
@@ -404,11 +354,13 @@ static int take_retention(const struct words *words, struct service_command *com
 int clog_retain(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	struct service_command command;
+	struct target named = *target;
 	struct words words;
 	if (take_words(&words, argc, argv, COMMAND_RETAIN, err) != CLOG_OK ||
+	    target_take_log(&named, words.count, words.rest, err) != CLOG_OK ||
 	    take_retention(&words, &command, err) != CLOG_OK)
 		return CLOG_USAGE;
-	return change(target, command, false, err);
+	return change(&named, command, false, err);
 }
 
 /* ---- Topics ---- */
@@ -419,7 +371,10 @@ static enum service_topic_kind find_topic_form(const struct words *words)
 	static const char *const verbs[] = {
 		[SERVICE_TOPICS_LIST] = "list",    [SERVICE_TOPIC_SHOW] = "show", [SERVICE_TOPIC_CREATE] = "create",
 		[SERVICE_TOPIC_REMOVE] = "remove", [SERVICE_TOPIC_TRIM] = "trim", [SERVICE_TOPIC_RETAIN] = "retain"};
-	const bool retains = words->given != 0 || words->change || words->value != NULL || words->cap != 0;
+	const bool creates = words->count > 0 && strcmp(words->rest[0], verbs[SERVICE_TOPIC_CREATE]) == 0;
+	const unsigned at_creation = creates ? flag_bit(SERVICE_COMPACT) | flag_bit(SERVICE_EXPIRE_KEYS) : 0;
+	const bool retains = words->given != 0 || words->change || (words->flags & ~at_creation) != 0 ||
+	                     words->cap != 0;
 	for (enum service_topic_kind kind = 0; words->count > 0 && kind < sizeof verbs / sizeof verbs[0]; kind++)
 		if (verbs[kind] != NULL && strcmp(words->rest[0], verbs[kind]) == 0 &&
 		    (words->count == 2 || (words->count == 1 && kind == SERVICE_TOPICS_LIST)) &&
@@ -429,6 +384,21 @@ static enum service_topic_kind find_topic_form(const struct words *words)
 		    (kind == SERVICE_TOPIC_RETAIN || (!retains && words->all == (kind == SERVICE_TOPIC_TRIM))))
 			return kind;
 	return SERVICE_TOPIC_KINDS;
+}
+
+static int create_topic(const struct target *target, const struct service_topic_request *request,
+                        const struct words *words, struct clog_error *err)
+{
+	struct service_topic_request flag = topics_request(SERVICE_TOPIC_FLAG, request->topic, NULL);
+	if (words->expire_keys && !words->compact)
+		return clog_refuse(err, "--expire-keys needs --compact");
+	int status = topic_text_run(target, request, false, err);
+	flag.on = true;
+	flag.flag = SERVICE_COMPACT;
+	if (status == CLOG_OK && words->compact)
+		status = topic_text_run(target, &flag, false, err);
+	flag.flag = SERVICE_EXPIRE_KEYS;
+	return status == CLOG_OK && words->expire_keys ? topic_text_run(target, &flag, false, err) : status;
 }
 
 int clog_topic(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -445,12 +415,13 @@ int clog_topic(const struct target *target, int argc, char *argv[], struct clog_
 	const bool shows_log = kind == SERVICE_TOPIC_SHOW && service_log_name_flaw(name, strlen(name)) == NULL;
 	if (kind != SERVICE_TOPICS_LIST && !shows_log && service_topic_flaw(name) != NULL)
 		return clog_refuse(err, "%s", service_topic_flaw(name));
-	words.count = 0;
 	if (kind == SERVICE_TOPIC_RETAIN && take_retention(&words, &command, err) != CLOG_OK)
 		return CLOG_USAGE;
 	struct service_topic_request request = topics_request(kind, name, NULL);
 	request.partitions = words.partitions;
 	request.force = words.force;
+	if (kind == SERVICE_TOPIC_CREATE)
+		return create_topic(target, &request, &words, err);
 	if (command.kind == SERVICE_RETAIN) {
 		request.retention = command.retain;
 		request.kept = command.kept;

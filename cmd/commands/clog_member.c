@@ -1,6 +1,7 @@
 /* The members, by the files of a mount, or by a server (members_text.c). */
 #include "cmd/commands/members_text.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 
@@ -181,10 +182,6 @@ static int explain(int code, const char *member, const char *path, enum service_
 static int remove_member(const struct words *words, const char *member, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	if (check_name(member, err) != 0)
-		return CLOG_USAGE;
-	if (words->mount == NULL)
-		return members_text_change(words->target, member, NULL, err);
 	if (path_of(path, words->mount, member, "", err) != 0)
 		return CLOG_USAGE;
 	return rmdir(path) == 0 ? CLOG_OK : explain(errno, member, path, SERVICE_REMOVE, err);
@@ -193,10 +190,6 @@ static int remove_member(const struct words *words, const char *member, struct c
 static int write_role(const struct words *words, const char *member, const char *role, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	if (check_name(member, err) != 0)
-		return CLOG_USAGE;
-	if (words->mount == NULL)
-		return members_text_change(words->target, member, role, err);
 	if (path_of(path, words->mount, member, "/role", err) != 0)
 		return CLOG_USAGE;
 	const enum service_command_kind kind = strcmp(role, "leader") == 0 ? SERVICE_TRANSFER : SERVICE_SET_ROLE;
@@ -207,6 +200,19 @@ static int write_role(const struct words *words, const char *member, const char 
 	const int code = errno;
 	close(fd);
 	return size >= 0 ? CLOG_OK : explain(code, member, path, kind, err);
+}
+
+/* role: NULL removes the member. */
+static int change(const struct words *words, const char *member, const char *role, struct clog_error *err)
+{
+	if (check_name(member, err) != 0)
+		return CLOG_USAGE;
+	const int status = words->mount == NULL ? members_text_change(words->target, member, role, err)
+	                   : role == NULL       ? remove_member(words, member, err)
+	                                        : write_role(words, member, role, err);
+	if (status == CLOG_OK)
+		report_member(member, role);
+	return status;
 }
 
 static bool is_role(const char *role)
@@ -224,11 +230,11 @@ int clog_member(const struct target *target, int argc, char *argv[], struct clog
 	if (strcmp(command, "list") == 0 && words.count == 1)
 		return list(&words, err);
 	if (strcmp(command, "remove") == 0 && words.count == 2)
-		return remove_member(&words, words.others[1], err);
+		return change(&words, words.others[1], NULL, err);
 	if (strcmp(command, "role") == 0 && words.count == 3) {
 		if (!is_role(words.others[2]))
 			return clog_refuse(err, "a role is voter, standby or spare");
-		return write_role(&words, words.others[1], words.others[2], err);
+		return change(&words, words.others[1], words.others[2], err);
 	}
 	return clog_refuse(err, "clog member takes list, remove NAME, or role NAME ROLE");
 }
@@ -241,5 +247,5 @@ int clog_transfer(const struct target *target, int argc, char *argv[], struct cl
 		return status;
 	if (words.count != 1)
 		return clog_refuse(err, "clog transfer takes the name of a member");
-	return write_role(&words, words.others[0], "leader", err);
+	return change(&words, words.others[0], "leader", err);
 }

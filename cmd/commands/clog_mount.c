@@ -64,13 +64,13 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 	int rc = 0;
 	switch (found) {
 	case OPTION_MOUNT_ALLOW_OTHER:
-		mounted->options.allow_other = true;
+		mounted->options.allow_other = syntax_on;
 		break;
 	case OPTION_MOUNT_READ_ONLY:
-		mounted->options.read_only = true;
+		mounted->options.read_only = syntax_on;
 		break;
 	case OPTION_MOUNT_STALE_KEYS:
-		mounted->options.stale_keys = true;
+		mounted->options.stale_keys = syntax_on;
 		break;
 	case OPTION_MOUNT_FSNAME:
 		mounted->options.source = optarg;
@@ -91,19 +91,13 @@ static int take_option(struct mounted *mounted, int found, char *const argv[], s
 		rc = writing_parse_long_lines(optarg, "--long-lines", &mounted->options.split_long_lines, err);
 		break;
 	case OPTION_MOUNT_INOTIFY:
-		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
-			return clog_refuse(err, "--inotify is yes or no, not '%s'", optarg);
-		mounted->options.inotify = optarg[0] == 'y';
+		mounted->options.inotify = syntax_on;
 		break;
 	case OPTION_MOUNT_GUARD:
-		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
-			return clog_refuse(err, "--guard is yes or no, not '%s'", optarg);
-		mounted->options.guard = optarg[0] == 'y' ? FS_GUARD_YES : FS_GUARD_NO;
+		mounted->options.guard = syntax_on ? FS_GUARD_YES : FS_GUARD_NO;
 		break;
 	case OPTION_MOUNT_WAIT:
-		if (strcmp(optarg, "yes") != 0 && strcmp(optarg, "no") != 0)
-			return clog_refuse(err, "--wait is yes or no, not '%s'", optarg);
-		mounted->waits = optarg[0] == 'y';
+		mounted->waits = syntax_on;
 		break;
 	default:
 		return clog_refuse_option(found, argv, err);
@@ -123,8 +117,11 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 		if (status != CLOG_OK)
 			return status;
 	}
-	if (argc - optind != 1)
-		return clog_refuse(err, "clog mount takes the folder where the log shall appear");
+	if (argc == optind)
+		return clog_refuse(err, "missing mount point");
+	if (argc - optind > 1)
+		return clog_refuse(err, "expected one mount point, but got '%s' and '%s'", argv[optind],
+		                   argv[optind + 1]);
 	mounted->options.folder = argv[optind];
 	if (mounted->auth.owner != geteuid() && !mounted->options.allow_other)
 		return clog_refuse(err, "--owner needs --allow-other: without it the mount is for who runs clog alone");

@@ -4,6 +4,7 @@
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 
 #include <inttypes.h>
@@ -35,12 +36,16 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
+	struct service_state before;
+	service_state(remote.service, &before);
 	int rc = remote_command(&remote, &command);
 	while (rc == -EINVAL && optind == argc && command.level > 1) { /* an older server has fewer levels */
 		command = (struct service_command){.kind = SERVICE_RAISE, .level = command.level - 1};
 		rc = remote_command(&remote, &command);
 	}
 	status = rc == 0 ? print(command.cluster_level, err) : remote_explain(&remote, &command, rc, err);
+	if (rc == 0 && before.level != 0 && command.cluster_level > before.level)
+		report_change("raised the cluster from level %u to %" PRIu64, before.level, command.cluster_level);
 	remote_close(&remote);
 	return status;
 }

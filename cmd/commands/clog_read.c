@@ -21,6 +21,8 @@
 #define TAIL_COUNT 10u /* records that tail begins with where nothing is said */
 
 struct words {
+	struct target target;
+	const char *log; /* the operand; NULL: none */
 	enum record_text text;
 	bool as_text;
 	bool follow;
@@ -114,24 +116,36 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	}
 }
 
-static int take_words(struct words *words, int argc, char *argv[], enum syntax_command command, int wanted,
-                      struct clog_error *err)
+/* The operands of read: [LOG] [RANGE]. */
+static int take_operands(struct words *words, int count, char *const rest[], struct clog_error *err)
 {
-	*words = (struct words){.count = TAIL_COUNT};
+	const int logs = count > 0 && !numbers_is_range(rest[0]);
+	if (count > logs + 1)
+		return clog_refuse_extra(rest[logs + 1], err);
+	words->range = count > logs ? rest[logs] : NULL;
+	words->log = logs > 0 ? rest[0] : NULL;
+	if (target_take_log(&words->target, logs, rest, err) != CLOG_OK)
+		return CLOG_USAGE;
+	return words->consume.reader != NULL ? target_name_reader(&words->target, &words->consume.reader, err)
+	                                     : CLOG_OK;
+}
+
+static int take_words(struct words *words, const struct target *target, int argc, char *argv[],
+                      enum syntax_command command, struct clog_error *err)
+{
+	*words = (struct words){.target = *target, .count = TAIL_COUNT};
 	optind = 0;
 	for (int found; (found = syntax_next(command, argc, argv)) != -1;) {
 		const int status = take_option(words, found, argv, err);
 		if (status != CLOG_OK)
 			return status;
 	}
-	if (argc - optind > wanted)
-		return clog_refuse_extra(argv[optind + wanted], err);
 	if (words->as_text && words->text != RECORD_TEXT_JSON)
 		return clog_refuse(err, "--text needs --json");
 	if (words->as_text)
 		words->text = RECORD_TEXT_JSON_TEXT;
-	words->range = optind < argc ? argv[optind] : NULL;
-	return CLOG_OK;
+	return command == COMMAND_READ ? take_operands(words, argc - optind, argv + optind, err)
+	                               : target_take_log(&words->target, argc - optind, argv + optind, err);
 }
 
 /* Reads N, N..M (both are meant) or N.. (to the end as it is now: *end is READER_END). */
@@ -193,9 +207,12 @@ static int check_read(const struct words *words, struct clog_error *err)
 	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
 		return clog_refuse(err, "--until is before --since");
 	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
-	if (beginnings > 1 || (beginnings == 0 && !words->until_told && !words->count_told && !words->kept))
-		return clog_refuse(err, "clog read takes an offset, or two with .. between them, or else --since WHEN, "
-		                        "or else --reader NAME");
+	if (beginnings > 1)
+		return clog_refuse(err, "give only one of an offset, --since and --reader");
+	if (beginnings == 0 && !words->until_told && !words->count_told && !words->kept)
+		return clog_refuse(err,
+		                   "missing offset, --since or --reader (to read everything, try 'clog read %s%s0..')",
+		                   words->log != NULL ? words->log : "", words->log != NULL ? " " : "");
 	return CLOG_OK;
 }
 
@@ -224,8 +241,9 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	struct words words;
 	struct remote remote;
 	uint64_t first = 0, end = READER_END;
-	if (take_words(&words, argc, argv, COMMAND_READ, 1, err) != CLOG_OK || check_read(&words, err) != CLOG_OK)
+	if (take_words(&words, target, argc, argv, COMMAND_READ, err) != CLOG_OK || check_read(&words, err) != CLOG_OK)
 		return CLOG_USAGE;
+	target = &words.target;
 	if (words.consume.reader != NULL)
 		return read_by_reader(target, &words, err);
 	if (words.range != NULL && !read_range(words.range, &first, &end))
@@ -264,7 +282,8 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 {
 	struct words words;
 	struct remote remote;
-	int status = take_words(&words, argc, argv, COMMAND_TAIL, 0, err);
+	int status = take_words(&words, target, argc, argv, COMMAND_TAIL, err);
+	target = &words.target;
 	if (status == CLOG_OK && words.from_told && words.count_told)
 		return clog_refuse(err, "--from and -n say both where to begin");
 	if (status == CLOG_OK)

@@ -1,12 +1,14 @@
 /* Lists, creates, moves and removes a log's named readers, and shows and sets their settings. */
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "client/client.h"
-#include "cmd/commands/redrive.h"
 #include "cmd/commands/reader_list.h"
+#include "cmd/commands/redrive.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
@@ -22,6 +24,7 @@ struct verb;
 
 /* The command line. */
 struct words {
+	struct target target;
 	const struct verb *verb;
 	struct service_command command; /* its name is the reader's */
 	int count;                      /* of the arguments: the words after the name */
@@ -54,6 +57,11 @@ struct verb {
 
 static int refuse_usage(const char *word, struct clog_error *err);
 
+static int take_log(struct words *words, struct clog_error *err)
+{
+	return target_take_log(&words->target, words->count, words->arguments, err);
+}
+
 static int take_place(struct words *words, struct clog_error *err)
 {
 	const char *const value = words->count > 0 ? words->arguments[0] : NULL;
@@ -67,9 +75,8 @@ static int take_place(struct words *words, struct clog_error *err)
 
 static int take_flag(struct words *words, struct clog_error *err)
 {
-	words->command.on = strcmp(words->arguments[0], "yes") == 0;
-	return words->command.on || strcmp(words->arguments[0], "no") == 0 ? CLOG_OK
-	                                                                   : refuse_usage(words->verb->word, err);
+	const char *const value = words->arguments[0];
+	return parse_switch(value, strlen(value), &words->command.on) ? CLOG_OK : refuse_usage(words->verb->word, err);
 }
 
 static int switch_on(struct words *words, struct clog_error *err)
@@ -184,11 +191,20 @@ static int list_jobs(struct remote *remote, struct words *words, const struct se
 
 /* ---- Changing ---- */
 
-static int change(struct remote *remote, struct words *words, const struct service_reader *reader,
-                  struct clog_error *err)
+static int give_command(struct remote *remote, struct words *words, struct clog_error *err)
 {
 	const int rc = remote_command(remote, &words->command);
 	return rc == 0 ? CLOG_OK : remote_explain(remote, &words->command, rc, err);
+}
+
+static int change(struct remote *remote, struct words *words, const struct service_reader *reader,
+                  struct clog_error *err)
+{
+	const struct service_log log = remote_log(remote);
+	const int status = give_command(remote, words, err);
+	if (status == CLOG_OK)
+		report_command(remote, &words->command, &log);
+	return status;
 }
 
 static int set_delivery(struct remote *remote, struct words *words, const struct service_reader *reader,
@@ -236,7 +252,7 @@ static int change_at(struct remote *remote, struct words *words, int index, cons
 {
 	struct clog_error cause = {0};
 	numbers_read(words->arguments[index], UINT64_MAX - 1, &words->command.offset);
-	if (change(remote, words, NULL, &cause) == CLOG_OK)
+	if (give_command(remote, words, &cause) == CLOG_OK)
 		return CLOG_OK;
 	clog_error_set(err, cause.code, "%sat offset %" PRIu64 ", %s", index > 0 ? done : "", words->command.offset,
 	               cause.text);
@@ -248,6 +264,9 @@ static int skip(struct remote *remote, struct words *words, const struct service
 	int status = CLOG_OK;
 	for (int i = 0; status == CLOG_OK && i < words->count; i++)
 		status = change_at(remote, words, i, "the offsets before it were skipped, but ", err);
+	if (status == CLOG_OK)
+		report_change("the reader '%s/%s' now counts %d job%s as done", remote_log(remote).name, reader->name,
+		              words->count, words->count == 1 ? "" : "s");
 	return status;
 }
 
@@ -257,7 +276,7 @@ static int wake(struct remote *remote, struct words *words, const struct service
 	const bool all = command->offset == SERVICE_WAKE_ALL;
 	uint64_t woken = 0;
 	for (int i = 0; i < words->count; i++) {
-		const int status = all ? change(remote, words, reader, err)
+		const int status = all ? give_command(remote, words, err)
 		                       : change_at(remote, words, i, "the offsets before it were woken, but ", err);
 		if (status != CLOG_OK)
 			return status;
@@ -280,30 +299,30 @@ static int redrive(struct remote *remote, struct words *words, const struct serv
 /* ---- The verbs ---- */
 
 #define FLAG_VERB(kind, field, word, ...)                                                                              \
-	{word, "NAME yes|no", SERVICE_##kind, 1, 1, .parse = take_flag, .run = change},
+	{word, "[LOG/]NAME yes|no", SERVICE_##kind, 1, 1, .parse = take_flag, .run = change},
 
 /* clang-format off */
 static const struct verb verbs[] = {
-	{"list", "[--all] [--json]", SERVICE_FIND_READERS, 0, 0, .json = true, .run = list},
-	{"create", "NAME [OFFSET | first | end | --since WHEN]", SERVICE_CREATE_READER, 0, 1, .since = true,
+	{"list", "[LOG | --all] [--json]", SERVICE_FIND_READERS, 0, 1, .json = true, .parse = take_log, .run = list},
+	{"create", "[LOG/]NAME [OFFSET | first | end | --since WHEN]", SERVICE_CREATE_READER, 0, 1, .since = true,
 	 .parse = take_place, .run = place},
-	{"move", "NAME OFFSET | first | end | --since WHEN", SERVICE_MOVE_READER, 0, 1, .since = true,
+	{"move", "[LOG/]NAME OFFSET | first | end | --since WHEN", SERVICE_MOVE_READER, 0, 1, .since = true,
 	 .parse = take_place, .run = place},
 	SERVICE_READER_FLAGS(FLAG_VERB)
-	{"delivery", "NAME [--json]", SERVICE_DELIVERY, 0, 0, .json = true, .run = show_delivery},
-	{"delivery", "NAME [--change] SETTING...", SERVICE_DELIVERY, 1, INT_MAX, .parse = take_delivery,
+	{"delivery", "[LOG/]NAME [--json]", SERVICE_DELIVERY, 0, 0, .json = true, .run = show_delivery},
+	{"delivery", "[LOG/]NAME [--change] SETTING...", SERVICE_DELIVERY, 1, INT_MAX, .parse = take_delivery,
 	 .run = set_delivery},
-	{"holders", "NAME [--json]", SERVICE_FIND_HOLDERS, 0, 0, .json = true, .run = list_holders},
-	{"failing", "NAME [--json]", SERVICE_FIND_FAILING, 0, 0, .json = true, .run = list_jobs},
-	{"waiting", "NAME [--json]", SERVICE_FIND_WAITING, 0, 0, .json = true, .run = list_jobs},
-	{"wake", "NAME OFFSET... | all [--json]", SERVICE_WAKE, 1, INT_MAX, .json = true, .parse = take_offsets_or_all,
-	 .run = wake},
-	{"skip", "NAME OFFSET...", SERVICE_SKIP, 1, INT_MAX, .parse = check_offsets, .run = skip},
-	{"redrive", "NAME [OFFSET | FIRST..LAST]... [--dead-letter LOG] [--unlabelled] [--json]", SERVICE_REDRIVE, 0,
-	 INT_MAX, .json = true, .parse = take_ranges, .run = redrive},
-	{"pause", "NAME", SERVICE_PAUSE_READER, 0, 0, .parse = switch_on, .run = change},
-	{"resume", "NAME", SERVICE_PAUSE_READER, 0, 0, .run = change},
-	{"remove", "NAME", SERVICE_REMOVE_READER, 0, 0, .run = change},
+	{"holders", "[LOG/]NAME [--json]", SERVICE_FIND_HOLDERS, 0, 0, .json = true, .run = list_holders},
+	{"failing", "[LOG/]NAME [--json]", SERVICE_FIND_FAILING, 0, 0, .json = true, .run = list_jobs},
+	{"waiting", "[LOG/]NAME [--json]", SERVICE_FIND_WAITING, 0, 0, .json = true, .run = list_jobs},
+	{"wake", "[LOG/]NAME OFFSET... | all [--json]", SERVICE_WAKE, 1, INT_MAX, .json = true,
+	 .parse = take_offsets_or_all, .run = wake},
+	{"skip", "[LOG/]NAME OFFSET...", SERVICE_SKIP, 1, INT_MAX, .parse = check_offsets, .run = skip},
+	{"redrive", "[LOG/]NAME [OFFSET | FIRST..LAST]... [--dead-letter LOG] [--unlabelled] [--json]",
+	 SERVICE_REDRIVE, 0, INT_MAX, .json = true, .parse = take_ranges, .run = redrive},
+	{"pause", "[LOG/]NAME", SERVICE_PAUSE_READER, 0, 0, .parse = switch_on, .run = change},
+	{"resume", "[LOG/]NAME", SERVICE_PAUSE_READER, 0, 0, .run = change},
+	{"remove", "[LOG/]NAME", SERVICE_REMOVE_READER, 0, 0, .run = change},
 };
 /* clang-format on */
 #define VERBS_END (verbs + sizeof verbs / sizeof verbs[0])
@@ -323,7 +342,8 @@ static int refuse_usage(const char *word, struct clog_error *err)
 			snprintf(forms + strlen(forms), sizeof forms - strlen(forms), "%s%s %s",
 			         forms[0] != '\0' ? ", or " : "", word, verb->usage);
 	}
-	return clog_refuse(err, "clog reader takes %s", forms[0] != '\0' ? forms : all);
+	return forms[0] != '\0' ? clog_refuse(err, "usage: clog reader %s", forms)
+	                        : clog_refuse(err, "expected a subcommand: %s", all);
 }
 
 /* Finds the form that fits the words after the options, of which there is at least one. */
@@ -371,6 +391,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	}
 	if (optind == argc || !take_verb(words, argc - optind, argv + optind))
 		return refuse_usage(optind < argc ? argv[optind] : "", err);
+	if (words->command.name != NULL && target_name_reader(&words->target, &words->command.name, err) != CLOG_OK)
+		return CLOG_USAGE;
 	const char *const name = words->command.name;
 	const char *const flaw = name == NULL ? NULL : service_reader_name_flaw(name, strlen(name));
 	if (flaw != NULL)
@@ -399,12 +421,12 @@ static bool only_shows(const struct words *words)
 
 int clog_reader(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
-	struct words words = {0};
+	struct words words = {.target = *target};
 	struct remote remote;
 	int status = take_words(&words, argc, argv, err);
-	struct target opened = *target;
-	if (status == CLOG_OK && words.all && target->log_told)
-		status = clog_refuse(err, "give either --all or --log");
+	struct target opened = words.target;
+	if (status == CLOG_OK && words.all && opened.log_told)
+		status = clog_refuse(err, "--all cannot be used together with a log name");
 	if (words.all)
 		opened.log = NULL; /* CLOG_LOG does not count */
 	if (status == CLOG_OK)

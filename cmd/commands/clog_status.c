@@ -6,12 +6,16 @@
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+#define FOUNDING_MS 5000u
+#define LOOK_MS 20u
 
 static const char *name_of(const struct service_member *members, size_t count, uint64_t id)
 {
@@ -97,6 +101,26 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 	return status;
 }
 
+static bool has_members(const struct remote *remote)
+{
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	return service_members(remote->service, members, SERVICE_MEMBERS_MAX) > 0;
+}
+
+/* Members that have just been started need a moment to found their cluster and to elect its first leader. */
+static void await_founding(struct remote *remote)
+{
+	struct service_state state;
+	service_state(remote->service, &state);
+	if (has_members(remote) && state.commit > 1)
+		return;
+	for (unsigned waited_ms = 0; state.leader == 0 && waited_ms < FOUNDING_MS; waited_ms += LOOK_MS) {
+		uv_sleep(LOOK_MS);
+		remote_send(remote);
+		service_state(remote->service, &state);
+	}
+}
+
 int clog_status(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	bool json = false;
@@ -104,14 +128,21 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 	for (int found; (found = syntax_next(COMMAND_STATUS, argc, argv)) != -1; json = true)
 		if (found != OPTION_STATUS_JSON)
 			return clog_refuse_option(found, argv, err);
-	if (optind < argc)
-		return clog_refuse_extra(argv[optind], err);
+	struct target named = *target;
 	struct remote remote;
-	int status = remote_open(&remote, target, 1, err);
+	int status = target_take_log(&named, argc - optind, argv + optind, err);
+	if (status == CLOG_OK)
+		status = remote_open(&remote, &named, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	topics_hint(&remote, target, TOPICS_STATUS);
+	if (!json)
+		await_founding(&remote);
+	topics_hint(&remote, &named, TOPICS_STATUS);
 	status = print(&remote, json, err);
+	if (status == CLOG_OK && !json && !has_members(&remote))
+		clog_error_set(err, 0,
+		               "this member is not in a cluster yet: it is waiting for the members listed in 'join'; "
+		               "check that they are running and reachable");
 	remote_close(&remote);
 	return status;
 }

@@ -8,6 +8,7 @@
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/settings.h"
 #include "cmd/tool/syntax.h"
 #include "service/service.h"
@@ -187,9 +188,11 @@ static int create(const struct target *target, struct words *words, struct clog_
 		unlink(words->out); /* it is a token of nobody's */
 	if (file >= 0)
 		close(file);
-	if (status != CLOG_OK || file >= 0)
+	if (status != CLOG_OK)
 		return status;
-	if (output_print(NULL, "%s\n", text) == CLOG_OK && output_flush(NULL) == CLOG_OK)
+	if (file >= 0)
+		report_change("created the token '%s' and wrote it to %s", words->name, words->out);
+	if (file >= 0 || (output_print(NULL, "%s\n", text) == CLOG_OK && output_flush(NULL) == CLOG_OK))
 		return CLOG_OK;
 	if (take_back(target, words->name))
 		clog_error_set(err, -EIO, "the token cannot be printed, so it was revoked");
@@ -281,6 +284,8 @@ static int list_or_revoke(const struct target *target, struct words *words, stru
 		status = settings_read(&remote, refuse_missing, words, err);
 		if (status == CLOG_OK)
 			status = settings_write(&remote, key, NULL, 0, err);
+		if (status == CLOG_OK)
+			report_change("revoked the token '%s'", words->name);
 	}
 	remote_close(&remote);
 	return status;

@@ -4,6 +4,7 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
+#include "cmd/tool/report.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
 
@@ -43,6 +44,8 @@ int compaction_create(const struct target *target, const char *name, bool expire
 	                 : set_flag(&remote, (uint32_t)command.id, name, SERVICE_COMPACT, err);
 	if (status == CLOG_OK && expire_keys)
 		status = set_flag(&remote, (uint32_t)command.id, name, SERVICE_EXPIRE_KEYS, err);
+	if (status == CLOG_OK)
+		report_change("created the compacted log '%s'%s", name, expire_keys ? " with expire-keys=yes" : "");
 	remote_close(&remote);
 	return status;
 }

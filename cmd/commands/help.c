@@ -7,13 +7,20 @@
 
 enum { REMOTE, LOCAL };
 
+static const struct help_page *find_page(const char *command, const char *verb)
+{
+	for (const struct help_page *page = help_pages; page->text != NULL; page++)
+		if (strcmp(page->command, command) == 0 && strcmp(page->verb, verb) == 0)
+			return page;
+	return NULL;
+}
+
 static int run_help(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	(void)target;
-	const struct command *const command = argc > 1 ? help_find(argv[1]) : NULL;
-	if (argc > 1 && command == NULL)
+	if (argc > 1 && find_page(argv[1], "") == NULL)
 		return clog_refuse_command(argv[1], err);
-	return help_print(command, err);
+	return help_print(argc - 1, argv + 1, err);
 }
 
 static int run_version(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -41,8 +48,14 @@ const struct command *help_find(const char *name)
 	return NULL;
 }
 
-int help_print(const struct command *command, struct clog_error *err)
+int help_print(int count, char *const words[], struct clog_error *err)
 {
-	const char *const text = command != NULL ? help_texts[command - commands] : help_overview;
+	const char *names[2] = {"", ""};
+	for (int i = 0, found = 0; i < count && found < 2; i++)
+		if (words[i][0] != '-')
+			names[found++] = words[i];
+	const struct help_page *page = find_page(names[0], names[1]);
+	page = page != NULL ? page : find_page(names[0], "");
+	const char *const text = page != NULL ? page->text : help_overview;
 	return output_write(text, strlen(text), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 }

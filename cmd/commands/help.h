@@ -22,13 +22,20 @@ struct command {
 	} logs;
 };
 
+struct help_page {
+	const char *command; /* or "options" */
+	const char *verb;    /* "" for the whole command */
+	const char *text;    /* NULL after the last page */
+};
+
 /* docs/commands.py writes these during the build. */
 extern const char help_overview[];
-extern const char *const help_texts[COMMAND_COUNT];
+extern const struct help_page help_pages[];
 
 /* The command with a name, or NULL. */
 const struct command *help_find(const char *name);
-/* Prints the help of a command, or with NULL the overview. Returns CLOG_OK, or CLOG_FAILED with a sentence. */
-int help_print(const struct command *command, struct clog_error *err);
+/* Prints the help for the command and verb that the words begin with, or else the overview. Returns CLOG_OK, or
+ * CLOG_FAILED with a sentence. */
+int help_print(int count, char *const words[], struct clog_error *err);
 
 #endif

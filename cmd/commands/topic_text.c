@@ -4,6 +4,7 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
+#include "cmd/tool/report.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 
 #define CELL_SIZE 128u
 #define COLUMNS_MAX 8u
+#define SECOND_NS 1000000000u
 
 /* ---- Tables ---- */
 
@@ -39,16 +41,11 @@ static const char *retention_text(const json_t *row, char cell[CELL_SIZE])
 {
 	const json_t *const limits = json_object_get(row, "retention");
 	const uint64_t bytes = topics_number(limits, "bytes"), seconds = topics_number(limits, "seconds");
-	int size = 0;
 	if (json_is_true(json_object_get(row, "mixed_retention")) ||
 	    json_is_true(json_object_get(row, "mixed_compaction")))
 		return "mixed";
-	if (bytes != 0)
-		size += snprintf(cell, CELL_SIZE, " bytes=%" PRIu64, bytes);
-	if (seconds != 0)
-		size += snprintf(cell + size, CELL_SIZE - (size_t)size, " age=%" PRIu64 "s", seconds);
-	if (topics_number(limits, "cap") != 0)
-		size += snprintf(cell + size, CELL_SIZE - (size_t)size, " cap=%" PRIu64, topics_number(limits, "cap"));
+	report_limits(bytes, seconds * SECOND_NS, topics_number(limits, "cap"), output_is_for_people(), cell);
+	int size = (int)strlen(cell);
 	if (json_is_true(json_object_get(row, "compact")))
 		size += snprintf(cell + size, CELL_SIZE - (size_t)size, " compact%s",
 		                 json_is_true(json_object_get(row, "expire_keys")) ? " expire-keys" : "");
@@ -165,15 +162,18 @@ static struct service_log find_first(struct remote *remote, const struct service
 	return log;
 }
 
-/* As topics_ask, and warns as `clog retain` does for the first partition. */
+/* As topics_ask. It also reports a change, and warns as `clog retain` does for the first partition. */
 static int ask_and_warn(struct remote *remote, const struct service_topic_request *request, json_t **answer,
                         struct clog_error *err)
 {
 	const struct service_log before = find_first(remote, request);
 	const int status = topics_ask(remote, request, answer, err);
-	if (status != CLOG_OK || before.name[0] == '\0')
+	if (status != CLOG_OK || !service_topic_changes(request))
 		return status;
 	const struct service_log after = find_first(remote, request);
+	report_request(request, &after);
+	if (before.name[0] == '\0')
+		return CLOG_OK;
 	const struct service_command command = {
 		.kind = request->kind == SERVICE_TOPIC_FLAG ? request->flag : SERVICE_RETAIN,
 		.log = before.id,

@@ -51,6 +51,8 @@ int clog_refuse(struct clog_error *err, const char *format, ...) __attribute__((
 int clog_refuse_command(const char *word, struct clog_error *err);
 /* Says in err that the command takes no further argument such as this one. Gives CLOG_USAGE. */
 int clog_refuse_extra(const char *word, struct clog_error *err);
+/* The same for a word that may have been meant as the log, where only --log can name one. */
+int clog_refuse_log(const char *word, struct clog_error *err);
 /* Says in err which option getopt_long did not take, when it gave '?' or ':', with opterr 0 and a leading ':' in its
  * short options. Gives CLOG_USAGE. */
 int clog_refuse_option(int found, char *const argv[], struct clog_error *err);

@@ -22,6 +22,11 @@ bool numbers_read(const char *text, uint64_t max, uint64_t *number)
 	return parse_decimal(text, strlen(text), max, number);
 }
 
+bool numbers_is_range(const char *text)
+{
+	return text[0] != '\0' && text[strspn(text, DIGITS ".")] == '\0';
+}
+
 bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *err)
 {
 	uint64_t time_ns;

@@ -9,6 +9,8 @@ struct clog_error;
 
 /* Reads a decimal number of at most max. False for anything else. */
 bool numbers_read(const char *text, uint64_t max, uint64_t *number);
+/* Whether a word has only digits and dots, and so is meant as an offset or a range and not as a log. */
+bool numbers_is_range(const char *text);
 /* Reads a span of time, such as 30d (service_parse_time). False with a sentence for anything else, for less than a second and
  * for more than 36,500 days. */
 bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *err);

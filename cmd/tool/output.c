@@ -1,6 +1,7 @@
 #include "cmd/tool/output.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/escape.h"
 
@@ -65,6 +66,13 @@ static bool is_terminal(void)
 	if (terminal < 0)
 		terminal = isatty(STDOUT_FILENO);
 	return terminal == 1;
+}
+
+bool output_is_for_people(void)
+{
+	const char *const value = getenv("CLOG_TERMINAL");
+	bool on;
+	return value != NULL && parse_switch(value, strlen(value), &on) ? on : is_terminal();
 }
 
 /* Writes the buffer. Unless `all` is true, the beginning of a character that is bound for a terminal stays in it. */

@@ -1,8 +1,11 @@
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/tool/escape.h"
 #include "cmd/tool/suggest.h"
+#include "cmd/tool/syntax.h"
+#include "service/service.h"
 #include "service/text/typed.h"
 
 #include <errno.h>
@@ -33,7 +36,7 @@ int clog_refuse(struct clog_error *err, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(sentence, sizeof sentence, format, arguments);
 	va_end(arguments);
-	clog_error_set(err, -EINVAL, "%s; see clog help%s%s", sentence, clog_command[0] != '\0' ? " " : "",
+	clog_error_set(err, -EINVAL, "%s; see 'clog help%s%s'", sentence, clog_command[0] != '\0' ? " " : "",
 	               clog_command);
 	return CLOG_USAGE;
 }
@@ -59,6 +62,10 @@ int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 	char nearest[SUGGEST_SIZE];
 	if (found == ':')
 		clog_error_set(err, -EINVAL, "%s needs a value", word);
+	else if (found == SYNTAX_BAD_SWITCH)
+		clog_refuse(err, "invalid option '%s': " PARSE_SWITCH_EXPECTED, word);
+	else if (optopt > OPTION_NONE)
+		clog_refuse(err, "--%s does not take a value", syntax_name(optopt));
 	else if (optopt == 0 && suggest_option(clog_command, word, nearest))
 		clog_refuse(err, "'%s' is not an option here (did you mean %s?)", word, nearest);
 	else
@@ -68,5 +75,12 @@ int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 
 int clog_refuse_extra(const char *word, struct clog_error *err)
 {
-	return clog_refuse(err, "'%s' is one word too many", word);
+	return clog_refuse(err, "unexpected argument '%s'", word);
+}
+
+int clog_refuse_log(const char *word, struct clog_error *err)
+{
+	if (service_log_name_flaw(word, strlen(word)) != NULL)
+		return clog_refuse_extra(word, err);
+	return clog_refuse(err, "unexpected argument '%s' (did you mean --log %s?)", word, word);
 }

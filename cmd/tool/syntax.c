@@ -1,6 +1,8 @@
 #include "cmd/tool/syntax.h"
 
+#include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/report.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -24,21 +26,32 @@ static const int rows[] = {
 #include "cmd/tool/commands.def"
 	COMMAND_COUNT};
 #define ROW_COUNT (sizeof rows / sizeof rows[0])
+#define OPERAND 1 /* what getopt_long returns for a word that is not an option, if its short options begin with - */
+
+bool syntax_on;
 
 static bool takes_amount(const char *argument)
 {
 	return strstr(argument, "SIZE") != NULL || strstr(argument, "TIME") != NULL;
 }
 
-int syntax_next(enum syntax_command command, int argc, char *argv[])
+static bool is_switch(int option)
 {
-	struct option names[ROW_COUNT] = {0}, *name = names;
-	char letters[2 * ROW_COUNT] = ":", *letter = letters + 1;
+	return option > OPTION_NONE && strstr(options[option].argument, "yes|no") != NULL;
+}
+
+/* Calls getopt_long once. `mode` begins its short options. */
+static int scan(enum syntax_command command, int argc, char *argv[], const char *mode)
+{
+	struct option names[ROW_COUNT] = {{"quiet", no_argument, NULL, OPTION_NONE}}, *name = names + 1;
+	char letters[2 * ROW_COUNT] = "", *letter = stpcpy(letters, mode);
 	const int *first = rows;
 	while (*first++ != (int)command)
 		continue;
 	for (const int *id = first; *id > OPTION_NONE; id++) {
-		const int has_arg = options[*id].argument[0] != '\0' ? required_argument : no_argument;
+		const int has_arg = is_switch(*id)                     ? optional_argument
+		                    : options[*id].argument[0] != '\0' ? required_argument
+		                                                       : no_argument;
 		if (options[*id].name[0] != '\0')
 			*name++ = (struct option){options[*id].name, has_arg, NULL, *id};
 		if (options[*id].letter != 0)
@@ -47,11 +60,48 @@ int syntax_next(enum syntax_command command, int argc, char *argv[])
 			*letter++ = ':';
 	}
 	const int found = getopt_long(argc, argv, letters, names, NULL);
-	if (found > OPTION_NONE && takes_amount(options[found].argument))
-		clog_warn_of_amounts(optarg);
 	for (const int *id = first; *id > OPTION_NONE; id++)
 		if (found == options[*id].letter)
 			return *id;
+	return found;
+}
+
+/* If a switch has no value yet, takes the next word if that is one. `spare` counts the words that the command can do
+ * without; commands.def explains it. */
+static void take_value(int option, int argc, char *argv[], int *spare)
+{
+	bool on;
+	if (is_switch(option) && optarg == NULL && optind < argc &&
+	    parse_switch(argv[optind], strlen(argv[optind]), &on) &&
+	    (options[option].argument[0] != '[' || (*spare)-- > 0))
+		optarg = argv[optind++];
+}
+
+/* Counts the operands beyond those of `log create NAME` or `mount DIR`, without reordering the words. */
+static int count_spare(enum syntax_command command, int argc, char *argv[])
+{
+	int count = 0;
+	for (int found; (found = scan(command, argc, argv, "-:")) != -1; count += found == OPERAND)
+		take_value(found, argc, argv, &(int){0});
+	count += argc - optind;
+	optind = 0;
+	return count - (command == COMMAND_LOG ? 2 : 1);
+}
+
+int syntax_next(enum syntax_command command, int argc, char *argv[])
+{
+	static int spare;
+	int found;
+	if (optind == 0)
+		spare = count_spare(command, argc, argv);
+	while ((found = scan(command, argc, argv, ":")) == OPTION_NONE)
+		report_quiet = true;
+	take_value(found, argc, argv, &spare);
+	syntax_on = true;
+	if (is_switch(found) && optarg != NULL && !parse_switch(optarg, strlen(optarg), &syntax_on))
+		return SYNTAX_BAD_SWITCH;
+	if (found > OPTION_NONE && takes_amount(options[found].argument))
+		clog_warn_of_amounts(optarg);
 	return found;
 }
 

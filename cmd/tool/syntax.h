@@ -3,6 +3,7 @@
 #define CLOG_CMD_TOOL_SYNTAX_H
 
 #include <getopt.h>
+#include <stdbool.h>
 
 enum syntax_command {
 #define COMMAND(id, ...) COMMAND_##id,
@@ -18,8 +19,14 @@ enum syntax_option {
 	OPTION_END
 };
 
+#define SYNTAX_BAD_SWITCH '=' /* a mistake: the value in --SWITCH=VALUE is neither yes nor no */
+
+/* The value of the switch that syntax_next has just returned. */
+extern bool syntax_on;
+
 /* Calls getopt_long with the command's options; set optind to 0 before the first call. Returns the next option, whether
- * its name or its letter was used, or -1 after the last. For a mistake it returns what clog_refuse_option takes. */
+ * its name or its letter was used, or -1 after the last. For a mistake it returns what clog_refuse_option takes. It
+ * handles --quiet itself. */
 int syntax_next(enum syntax_command command, int argc, char *argv[]);
 /* Returns an option's long name without the dashes, or "" if it has only a letter. */
 const char *syntax_name(enum syntax_option option);

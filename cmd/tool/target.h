@@ -21,6 +21,7 @@ struct target {
 	const char *log;        /* NULL: the default log */
 	bool all_logs;          /* set by a command that has to follow the changes of all */
 	enum client_pace pace;  /* set by a command that need not hear of every append */
+	bool quiet;             /* --quiet stood before the command, or CLOG_QUIET is on */
 	bool log_told;          /* by the command line */
 	bool told;              /* by the command line, one of the first three */
 	bool servers_told;      /* by the command line, the environment or the file */
@@ -40,5 +41,13 @@ int target_take(struct target *target, int *argc, char *argv[], target_lookup_cb
 /* Takes what is still not said from TARGET_FILE, if there is one; those strings are static. An error has a sentence with the
  * file and the line. */
 int target_complete(struct target *target, target_lookup_cb lookup, void *arg, struct clog_error *err);
+
+/* A log as an argument. It overrides CLOG_LOG. These return CLOG_OK, or CLOG_USAGE with a sentence if the name is empty
+ * or the command line has named another log. */
+int target_name_log(struct target *target, const char *name, struct clog_error *err);
+/* If *reader is LOG/NAME, takes the log, whose name is then static, and leaves NAME in *reader. */
+int target_name_reader(struct target *target, const char **reader, struct clog_error *err);
+/* Takes a command's remaining operands, which are nothing or a log. */
+int target_take_log(struct target *target, int count, char *const words[], struct clog_error *err);
 
 #endif
