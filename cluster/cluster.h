@@ -112,6 +112,9 @@ struct cluster_options {
 	/* The seeds are the addresses of all first members, this one's too, and the same for each: the first of them founds the
 	 * cluster once all others have asked it to join and have no log either. */
 	bool bootstrap;
+	/* The level of a cluster that has never run: a new one, or a restored one unless its data needs more. With
+	 * bootstrap it is lowered to what all first members understand. 0 means the lowest. */
+	uint32_t level;
 	bool groups; /* it may coordinate consumer groups, so it looks for their rosters in its log */
 };
 

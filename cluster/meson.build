@@ -13,7 +13,7 @@ cluster_sources = files(
   'promise.c', 'replay.c', 'request.c', 'scrub.c', 'writer.c',
   'append/answer.c', 'append/append.c', 'append/batch.c', 'append/forward.c', 'append/level.c', 'append/place.c',
   'append/due.c', 'append/produce.c', 'append/propose.c', 'append/spans.c',
-  'data/birth.c', 'data/heard.c', 'data/hint.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
+  'data/birth.c', 'data/first_level.c', 'data/heard.c', 'data/hint.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
   'data/saved.c',
   'keys/estimate.c', 'keys/find.c', 'keys/gaps.c', 'keys/guard.c', 'keys/index.c', 'keys/newest.c', 'keys/pass.c', 'keys/plan.c',
   'keys/sieve.c', 'keys/table.c',

@@ -1,4 +1,5 @@
 #include "cluster/data/birth.h"
+#include "cluster/data/first_level.h"
 #include "cluster/data/origin.h"
 #include "cluster/inspect.h"
 #include "cluster/machine/configuration.h"
@@ -300,6 +301,12 @@ static int open_machine(struct cluster *cluster, struct clog_error *err)
 	return rc == 0 ? load_time(cluster, err) : rc;
 }
 
+static int set_first_level(struct cluster *cluster, struct clog_error *err)
+{
+	const uint32_t level = cluster->members.first_level;
+	return level > 1 ? first_level_set(cluster->log, &cluster->machine, cluster->identity.id, level, err) : 0;
+}
+
 int open_founded(struct cluster *cluster, struct clog_error *err)
 {
 	/* Its vote is there already, and must not be older than the log after a crash. */
@@ -307,6 +314,8 @@ int open_founded(struct cluster *cluster, struct clog_error *err)
 	int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
 	if (rc == 0)
 		rc = found(cluster, err);
+	if (rc == 0)
+		rc = set_first_level(cluster, err);
 	cluster->writer.saved = cluster->vote;
 	return rc == 0 ? open_machine(cluster, err) : rc;
 }
@@ -373,6 +382,8 @@ static int open_parts(struct cluster *cluster, const struct cluster_options *opt
 		rc = begin_without_vote(cluster, known, err);
 	if (rc == 0)
 		rc = identity_keep_copy(&cluster->identity, cluster->host->disk, cluster->data, err);
+	if (rc == 0 && first_level_is_due(cluster->log, &cluster->vote))
+		rc = set_first_level(cluster, err);
 	scrub_open(cluster);
 	if (rc == 0)
 		rc = open_machine(cluster, err);

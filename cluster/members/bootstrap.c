@@ -20,9 +20,13 @@ void bootstrap_asked(struct cluster *cluster, const struct message *message)
 	if (!cluster->members.bootstrap || has_log ||
 	    configuration_decode(message->data, message->size, fresh, &count) != 0 || count != 1)
 		return;
-	for (size_t i = 0; i < cluster->members.seed_count; i++)
-		if (strcmp(cluster->members.seeds[i], fresh[0].address) == 0)
-			cluster->members.seeds_new |= UINT32_C(1) << i;
+	for (size_t i = 0; i < cluster->members.seed_count; i++) {
+		if (strcmp(cluster->members.seeds[i], fresh[0].address) != 0)
+			continue;
+		cluster->members.seeds_new |= UINT32_C(1) << i;
+		if (message->level < cluster->members.first_level) /* an older version, which must be able to join */
+			cluster->members.first_level = message->level;
+	}
 }
 
 /* The address of a member without which the cluster cannot be founded here; NULL: it can. */

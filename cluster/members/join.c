@@ -21,6 +21,7 @@ int join_init(struct cluster *cluster, const struct cluster_options *options, st
 		                      options->seed_count, CLUSTER_SEEDS_MAX);
 	cluster->members.voters = options->voters == 0 ? CLUSTER_VOTERS : options->voters;
 	cluster->members.bootstrap = options->bootstrap;
+	cluster->members.first_level = options->level;
 	memcpy(cluster->members.address, address, strlen(address) + 1);
 	for (size_t i = 0; i < options->seed_count; i++) {
 		cluster->members.seeds[i] = strdup(options->seeds[i]);

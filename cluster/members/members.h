@@ -32,6 +32,7 @@ struct members {
 	char *seeds[CLUSTER_SEEDS_MAX];
 	size_t seed_count, seed_turn;
 	bool bootstrap;
+	uint32_t first_level;       /* cluster_options.level */
 	uint32_t seeds_new;         /* a bit for each seed: it has asked to join, and had no log */
 	uint64_t bootstrap_tell_at; /* when to tell who is missing */
 	uint64_t join_at;           /* when to ask again; 0: not at all */

@@ -7,6 +7,7 @@ its time has its clogd killed: then the kernel answers, and the test fails.
 With CLOG_TEST_LOG=NAME a log of that name is created and its folder bound over log/, so that a test of the mount runs on it.
 With CLOG_TEST_UNIT=1 clogd has the user and the capabilities of its systemd unit, and its mount belongs to root.
 A test that must see no election or lost member but those that it causes sets election_ms.
+One that is about raising the level, or about a low one, sets level.
 
 Members have small segments, which spares the disk most of its work. They have segments of the real size with
 CLOG_SOAK=1, on a filesystem of their own, and in a script that ends with main(real_segments=True).
@@ -83,6 +84,7 @@ class Member:
         self.data = self.folder + "/data"
         self.mount = self.folder + "/mnt"
         self.election_ms = None  # clogd's own
+        self.level = None  # likewise
         self.process = None
         self.said_path = self.folder + "/said"
         self.said = ""
@@ -137,6 +139,8 @@ class Member:
         environment = {key: value for key, value in os.environ.items() if not key.startswith("CLOG_")}
         if self.election_ms:
             environment["CLOG_TEST_ELECTION_MS"] = str(self.election_ms)
+        if self.level:
+            environment["CLOG_LEVEL"] = str(self.level)
         if SEGMENT_VARIABLE in os.environ and not os.path.ismount(self.data):
             environment[SEGMENT_VARIABLE] = os.environ[SEGMENT_VARIABLE]
         command = self.as_unit(self.command()) if unit_user.WANTED else self.command()
@@ -221,6 +225,7 @@ class MemberTest(unittest.TestCase):
 
     limit_s = 60
     election_ms = None  # of all its members
+    level = None  # at which a new cluster starts
     starts = True
 
     def setUp(self):
@@ -249,6 +254,7 @@ class MemberTest(unittest.TestCase):
         """A member that is closed with the test."""
         member = Member(name, *options)
         member.election_ms = self.election_ms
+        member.level = self.level
         self.members.append(member)
         return member
 
