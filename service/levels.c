@@ -7,12 +7,11 @@
 #include <string.h>
 
 static const struct service_level levels[] = {
-	[1] = {"0.1.0", "one log", "no log"},
-	[2] = {"0.2.0", "more logs, readers", "only one log"},
-	[3] = {"0.3.0", "work queues, keys, Kafka's producers and groups", "no work queues, keys or long names"},
-	[4] = {"0.4.0", "retries, delays and pauses of work queues, compaction, compression, caps",
-               "no retries, delays, pauses, compaction, compression or caps"},
-	[5] = {"0.5.0", "due times, the read-only right", "no read-only right", "locks across machines"},
+	[1] = {"0.1.0", "no log"},
+	[2] = {"0.2.0", "only one log"},
+	[3] = {"0.3.0", "no work queues, keys or long names"},
+	[4] = {"0.4.0", "no retries, delays, pauses, compaction, compression or caps"},
+	[5] = {"0.5.0", "no due times, locks or right 'read'"},
 };
 static_assert(sizeof levels / sizeof levels[0] == SERVICE_LEVEL_MAX + 1, "each level has a row");
 static_assert(sizeof CLOG_VERSION <= SERVICE_VERSION_SIZE, "other members show all of the version");
@@ -39,55 +38,40 @@ static bool is_too_old(const struct service_member *member, uint64_t level)
 static const char *blame(const struct service_member *member, unsigned level, char text[SERVICE_REASON_SIZE])
 {
 	if (is_too_old(member, level) && member->state != SERVICE_UNREACHABLE)
-		snprintf(text, SERVICE_REASON_SIZE, "member %s runs %s, and level %u needs %s or later: upgrade it",
-		         member->name, member->version, level, levels[level].since);
+		snprintf(text, SERVICE_REASON_SIZE,
+		         "member %s runs clog %s, but level %u needs %s or later; upgrade it", member->name,
+		         member->version, level, levels[level].since);
 	else if (member->state == SERVICE_LEADER) /* 0.2.0 has level 2, but reaches it only by first use */
-		snprintf(text, SERVICE_REASON_SIZE, "member %s leads, and its version lacks this command: upgrade it",
-		         member->name);
+		snprintf(text, SERVICE_REASON_SIZE,
+		         "the leader, member %s, runs a version that lacks this command; upgrade it", member->name);
 	else
 		snprintf(text, SERVICE_REASON_SIZE,
-		         "member %s cannot be reached, and raising the level needs every member: start or remove it",
+		         "member %s is unreachable, and raising the level needs every member; start it or remove it",
 		         member->name);
 	return text;
-}
-
-/* Lists the gains of the levels above one, or their extras. */
-static void list_gains(unsigned above, bool extras, char text[SERVICE_REASON_SIZE])
-{
-	text[0] = '\0';
-	for (unsigned level = above + 1; level <= SERVICE_LEVEL_MAX; level++) {
-		const size_t size = strlen(text);
-		const char *more = extras ? levels[level].extras : levels[level].gains;
-		if (more != NULL)
-			snprintf(text + size, SERVICE_REASON_SIZE - size, "%s%s", size > 0 ? ", " : "", more);
-	}
 }
 
 const char *service_level_outlook(struct service *service, char text[SERVICE_LEVEL_TEXT_SIZE])
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
-	char gains[SERVICE_REASON_SIZE], extras[SERVICE_REASON_SIZE], cause[SERVICE_REASON_SIZE];
+	char cause[SERVICE_REASON_SIZE];
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	service_state(service, &state);
 	if (state.level == 0 || state.level >= SERVICE_LEVEL_MAX)
 		return NULL;
-	list_gains(state.level, false, gains);
-	list_gains(state.level, true, extras);
-	const bool more = extras[0] != '\0';
 	bool known = count > 0;
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		if (members[i].state == SERVICE_UNREACHABLE || is_too_old(&members[i], SERVICE_LEVEL_MAX)) {
-			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u for %.190s%s%.40s: %s",
-			         SERVICE_LEVEL_MAX, gains, more ? ", " : "", extras,
+			snprintf(text, SERVICE_LEVEL_TEXT_SIZE, "cannot be raised to %u: %s", SERVICE_LEVEL_MAX,
 			         blame(&members[i], SERVICE_LEVEL_MAX, cause));
 			return text;
 		}
 		known = known && members[i].level != 0;
 	}
 	snprintf(text, SERVICE_LEVEL_TEXT_SIZE,
-	         "can be raised to %u, and rises by itself at the first use of %s%s%.40s", SERVICE_LEVEL_MAX, gains,
-	         more ? "; clog cluster raise also enables " : "", extras);
+	         "can be raised to %u: 'clog cluster raise' enables all features, but rules out a downgrade",
+	         SERVICE_LEVEL_MAX);
 	return known ? text : NULL;
 }
 
@@ -95,7 +79,7 @@ const char *service_level_reason(struct service *service, const struct service_c
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	if (service_level(command->level) == NULL) {
-		snprintf(text, SERVICE_REASON_SIZE, "there is no such level: clog " CLOG_VERSION " has 1 to %u",
+		snprintf(text, SERVICE_REASON_SIZE, "unknown level: clog " CLOG_VERSION " supports levels 1 to %u",
 		         SERVICE_LEVEL_MAX);
 		return status == -EINVAL ? text : NULL;
 	}

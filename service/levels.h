@@ -2,7 +2,7 @@
  *
  * A cluster writes the formats of its *level*, and a member understands all levels up to its version's highest. The
  * level rises by SERVICE_RAISE, or at the first use of a feature that needs it, once every member understands it. It
- * never falls. */
+ * never falls. A new cluster starts at the highest level, unless cluster_options.level names a lower one. */
 #ifndef CLOG_SERVICE_LEVELS_H
 #define CLOG_SERVICE_LEVELS_H
 
@@ -17,9 +17,7 @@ struct service;
 
 struct service_level {
 	const char *since; /* the first version that understands it */
-	const char *gains; /* what it adds to the level below, with commas. Their first use raises the cluster */
 	const char *lack;  /* completes "a version below it has ..." */
-	const char *extras; /* further gains, which only work once the cluster has been raised; NULL: none */
 };
 /* The static row of a level from 1 to SERVICE_LEVEL_MAX; NULL for any other number. */
 const struct service_level *service_level(uint64_t level);
@@ -28,9 +26,9 @@ const struct service_level *service_level(uint64_t level);
  * . + ~ _ -, so it is one word that is safe to print. */
 void service_version_copy(char to[SERVICE_VERSION_SIZE], const char *from);
 
-/* Says whether the cluster can be raised to SERVICE_LEVEL_MAX, what that gains, and which member prevents it, as far as
- * this service knows. Returns text, or NULL if there is no higher level, or if the cluster's level or a member's
- * version is unknown. */
+/* Says whether the cluster can be raised to SERVICE_LEVEL_MAX, or which member prevents it, as far as this service
+ * knows. Returns text, or NULL if there is no higher level, or if the cluster's level or a member's version is
+ * unknown. */
 const char *service_level_outlook(struct service *service, char text[SERVICE_LEVEL_TEXT_SIZE]);
 
 struct service_command;
