@@ -81,8 +81,9 @@ static void look(void *arg)
 	} else if (!state.settings_known && access->known) {
 		access->known = false;
 		auth_access_forget(access->rules);
-		observe_event(OBSERVE_WARNING, "access_unknown",
-		              OBSERVE_TEXT("reason", "this member does not have the cluster's settings any more"));
+		observe_event(
+			OBSERVE_WARNING, "access_unknown",
+			OBSERVE_TEXT("reason", "this member has lost its copy of the access list and the tokens"));
 	}
 }
 

@@ -16,7 +16,7 @@
 
 static void give_up(int number)
 {
-	static const char sentence[] = "clogd: the check takes too long: a disk or a name server does not answer\n";
+	static const char sentence[] = "clogd: the check timed out: a disk or a name server is not responding\n";
 	(void)!write(STDERR_FILENO, sentence, sizeof sentence - 1);
 	_exit(EXIT_OPTIONS);
 }
@@ -40,7 +40,7 @@ static int read_options_of(pid_t pid, struct options *options, struct clog_error
 	if (status == 0)
 		status = options_read(options, argc, argv, options_environment, NULL, err);
 	if (status == 0 && options->action != OPTIONS_RUN)
-		return clog_error_set(err, -EINVAL, "process %d is not a member", (int)pid);
+		return clog_error_set(err, -EINVAL, "process %d is not a running clogd", (int)pid);
 	options->action = OPTIONS_CHECK;
 	return status;
 }

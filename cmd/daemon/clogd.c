@@ -22,6 +22,7 @@
 #include "cmd/daemon/preflight.h"
 #include "cmd/daemon/renew.h"
 #include "cmd/daemon/tracing.h"
+#include "cmd/lifecycle/background.h"
 #include "cmd/lifecycle/notify.h"
 #include "cmd/lifecycle/signals.h"
 #include "cmd/options/options.h"
@@ -226,11 +227,11 @@ static int open_loop(struct clogd *clogd, struct clog_error *err)
 {
 	int status = uv_loop_init(&clogd->loop);
 	if (status < 0)
-		return clog_error_set(err, status, "the event loop cannot be made: %s", uv_strerror(status));
+		return clog_error_set(err, status, "cannot create the event loop: %s", uv_strerror(status));
 	status = uv_async_init(&clogd->loop, &clogd->wake, advance);
 	if (status < 0) {
 		uv_loop_close(&clogd->loop);
-		return clog_error_set(err, status, "the event loop cannot be woken: %s", uv_strerror(status));
+		return clog_error_set(err, status, "cannot set up the event loop: %s", uv_strerror(status));
 	}
 	clogd->wake.data = clogd;
 	clogd->places.changed = take_change_of_places;
@@ -360,7 +361,8 @@ static int open_member(struct clogd *clogd, struct clog_error *err)
 	struct cluster_host *const host = cluster_loop_host(clogd->host);
 	host->applied = handover_applied(&clogd->places.handover);
 	if (host->applied == NULL)
-		return clog_error_set(err, -errno, "no memory to share with the next clogd: %s", strerror(errno));
+		return clog_error_set(err, -errno, "cannot allocate the shared memory that a reload needs: %s",
+		                      strerror(errno));
 	return member_open(&clogd->cluster, &clogd->options, clogd->renew.tls, host, err);
 }
 
@@ -406,12 +408,15 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	observe_event(OBSERVE_INFO, "started", OBSERVE_TEXT("version", CLOG_VERSION),
 	              OBSERVE_TEXT("name", clogd->options.name), OBSERVE_TEXT("data", clogd->options.data));
 	if (clogd->options.mount_count == 0)
-		observe_event(OBSERVE_INFO, "not_mounted", OBSERVE_TEXT("reason", "there is no --mount"));
+		observe_event(OBSERVE_INFO, "not_mounted", OBSERVE_TEXT("reason", "no --mount was given"));
 	if (clogd->options.plaintext_from != NULL)
 		observe_event(
 			OBSERVE_WARNING, "plaintext_allowed", OBSERVE_TEXT("networks", clogd->options.plaintext_from),
-			OBSERVE_TEXT("reason", "--plaintext-from lets records and tokens cross them unencrypted"));
+			OBSERVE_TEXT(
+				"reason",
+				"because of --plaintext-from, records and tokens cross these networks unencrypted"));
 	notify_ready(&clogd->notify, cluster_service(clogd->cluster));
+	background_ready();
 	return 0;
 }
 
@@ -452,9 +457,13 @@ int main(int argc, char *argv[])
 	struct clog_error err = {0};
 	process_occupy();
 	process_keep_buffers();
-	observe_start();
 	handover_begin(&clogd.places.handover, argv);
 	int status = options_read(&clogd.options, argc, argv, options_environment, NULL, &err);
+	/* After a hand-over the process is in the background already. */
+	if (status == 0 && clogd.options.action == OPTIONS_RUN && clogd.options.background &&
+	    clogd.places.handover.applied < 0)
+		status = background_begin_member(&err);
+	observe_start();
 	if (status == 0 && clogd.options.action == OPTIONS_HELP)
 		return print(options_help);
 	if (status == 0 && clogd.options.action == OPTIONS_VERSION)

@@ -64,11 +64,11 @@ static int compare(const char *data, char *data_path, const char *mount, char *m
 	squeeze(data_path);
 	squeeze(mount_path);
 	if (strcmp(data_path, mount_path) == 0)
-		return clog_error_set(err, -EINVAL, "%s: the data and the mount need a folder each", mount);
+		return clog_error_set(err, -EINVAL, "%s: --data and --mount cannot be the same folder", mount);
 	if (is_within(mount_path, data_path))
-		return clog_error_set(err, -EINVAL, "%s: the mount cannot be in the data folder, %s", mount, data);
+		return clog_error_set(err, -EINVAL, "%s: the mount cannot be inside the data folder %s", mount, data);
 	if (is_within(data_path, mount_path))
-		return clog_error_set(err, -EINVAL, "%s: the data folder cannot be under the mount, %s", data, mount);
+		return clog_error_set(err, -EINVAL, "%s: the data folder cannot be inside the mount %s", data, mount);
 	return 0;
 }
 
@@ -78,8 +78,9 @@ static int compare_mounts(const char *mount, char *mount_path, const char *other
 	squeeze(mount_path);
 	squeeze(other_path);
 	if (is_within(mount_path, other_path) || is_within(other_path, mount_path))
-		return clog_error_set(err, -EINVAL, "%s and %s: two mounts need a folder each, neither in the other",
-		                      mount, other);
+		return clog_error_set(err, -EINVAL,
+		                      "%s and %s: two mounts cannot share a folder, or lie inside each other", mount,
+		                      other);
 	return 0;
 }
 

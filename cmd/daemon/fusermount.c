@@ -40,7 +40,7 @@ int fusermount_check(const char *folder, bool served, bool allow_other, struct c
 		return 0;
 	if (prctl(PR_GET_NO_NEW_PRIVS, 0, 0, 0, 0) == 1 || prctl(PR_CAPBSET_READ, CAP_SYS_ADMIN, 0, 0, 0) == 0)
 		return clog_error_set(err, -EPERM,
-		                      "%s: mounting is not permitted: neither clogd nor fusermount3 gets CAP_SYS_ADMIN",
+		                      "%s: not permitted to mount: neither clogd nor fusermount3 has CAP_SYS_ADMIN",
 		                      folder);
 	if (allow_other && !others_are_allowed())
 		return clog_error_set(err, -EPERM, "%s: --allow-other needs user_allow_other in " CONFIGURATION,

@@ -41,11 +41,14 @@ static int take_certificate(const struct tls_context *tls, const char *folder, s
 {
 	const struct tls_identity *const identity = tls_context_identity(tls);
 	if (identity->kind != TLS_MEMBER)
-		return clog_error_set(err, -EACCES, "%s: the certificate is the client %s's: a member needs its own",
+		return clog_error_set(err, -EACCES,
+		                      "%s: this is the certificate of the client '%s'; clogd needs a member "
+		                      "certificate (see 'clog cert member')",
 		                      folder, identity->name);
 	if (options->name != NULL && strcmp(options->name, identity->name) != 0)
-		return clog_error_set(err, -EACCES, "%s: the certificate is the member %s's, and not %s's", folder,
-		                      identity->name, options->name);
+		return clog_error_set(err, -EACCES,
+		                      "%s: the certificate belongs to member '%s', but this member is named '%s'",
+		                      folder, identity->name, options->name);
 	options->cluster = identity->cluster;
 	options->name = identity->name;
 	return 0;
@@ -82,6 +85,7 @@ static int run(const struct options *told, const struct tls_context *tls, step_c
 	                                  .segment_size = segment_size_of_tests(),
 	                                  .address = told->advertise != NULL ? told->advertise : told->peer,
 	                                  .seeds = seeds,
+	                                  .level = told->level,
 	                                  .groups = told->kafka != NULL,
 	                                  .bootstrap = told->bootstrap};
 	for (char *rest = list, *seed; (seed = strsep(&rest, ",")) != NULL && told->join != NULL;)
@@ -108,8 +112,8 @@ static struct log_disk *choose_disk(const char *data)
 	if (disk == &cow.calls && access(folder, F_OK) != 0)
 		observe_event(OBSERVE_WARNING, "copy_on_write", OBSERVE_TEXT("data", data),
 		              OBSERVE_TEXT("reason",
-		                           "a full Btrfs stops this member if a snapshot includes the folder, or if "
-		                           "its metadata is full; ext4 and XFS do not"));
+		                           "on Btrfs, this member may stop when the disk fills up, if a snapshot "
+		                           "includes the data folder or metadata space runs out; prefer ext4 or XFS"));
 	return disk;
 }
 
@@ -137,7 +141,7 @@ static int check_rights(const char *data, struct clog_error *err)
 	}
 	snprintf(path, sizeof path, "%s", data);
 	if (eaccess(data, F_OK) != 0 && eaccess(dirname(path), W_OK | X_OK) != 0)
-		return clog_error_set(err, -errno, "%s: the data folder cannot be made: %s", data, strerror(errno));
+		return clog_error_set(err, -errno, "%s: cannot create the data folder: %s", data, strerror(errno));
 	return 0;
 }
 

@@ -13,7 +13,7 @@
 static void tell_refused(uint64_t count)
 {
 	observe_event(OBSERVE_WARNING, "connections_refused", OBSERVE_NUMBER("count", count),
-	              OBSERVE_TEXT("reason", "too many files are open: raise the limit (ulimit -n, LimitNOFILE=)"));
+	              OBSERVE_TEXT("reason", "too many open files; raise the limit (ulimit -n, LimitNOFILE=)"));
 }
 
 void open_files_prepare(void)

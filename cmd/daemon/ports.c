@@ -138,7 +138,7 @@ static int check_port(const struct port *ports, size_t number, pid_t running, st
 	const int status = try_bind(&port->address);
 	if (status == 0 || (status == -EADDRINUSE && will_be_free(&wanted, running)))
 		return 0;
-	return clog_error_set(err, status, "%s %s: it is not possible to listen there: %s", port->option, text,
+	return clog_error_set(err, status, "%s %s: cannot listen on this address: %s", port->option, text,
 	                      strerror(-status));
 }
 

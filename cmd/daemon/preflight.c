@@ -87,11 +87,10 @@ static int check_successor(const struct options *options, pid_t asker, pid_t run
 {
 	struct sockaddr_storage address;
 	if (asker != 0 && asker != running)
-		return clog_error_set(
-			err, -EINVAL,
-			"%s is not the data folder of the running clogd (process %d): a reload cannot change "
-			"it, a restart can",
-			options->data, (int)asker);
+		return clog_error_set(err, -EINVAL,
+		                      "%s is not the data folder of the running clogd (process %d): changing it needs "
+		                      "a restart, not a reload",
+		                      options->data, (int)asker);
 	if (asker != 0 && options->peer != NULL && peer->address.ss_family == AF_UNSPEC)
 		return channel_look_up(options->peer, &address, err);
 	return 0;

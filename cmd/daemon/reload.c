@@ -67,11 +67,12 @@ static int await_next(pid_t pid, int process, int maps, const char *data, struct
 	const uint64_t end_ns = uv_hrtime() + RELOAD_WAIT_S * UINT64_C(1000000000);
 	while (has_memory(maps) || running_holder(data) != pid) {
 		if (poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, LOOK_MS) > 0)
-			return clog_error_set(err, -ESRCH, "process %d has ended: its events say why", (int)pid);
+			return clog_error_set(err, -ESRCH, "process %d has exited; see its log for the reason",
+			                      (int)pid);
 		if (uv_hrtime() >= end_ns)
 			return clog_error_set(err, -ETIMEDOUT,
-			                      "process %d was not replaced within %d s: its events say why", (int)pid,
-			                      RELOAD_WAIT_S);
+			                      "process %d did not reload within %d s; see its log for the reason",
+			                      (int)pid, RELOAD_WAIT_S);
 	}
 	return 0;
 }

@@ -18,20 +18,48 @@
 static int parent = -1; /* a pipe to it, until the child is ready */
 static FILE *journal;
 
+/* Waits in the parent. Returns the child's exit status if it has ended, or -1 once it is ready. */
 static int await_child(pid_t child, int from)
 {
 	char byte;
-	int status;
+	int status = 0;
 	if (read(from, &byte, 1) == 1)
-		return EXIT_SUCCESS;
+		return -1;
 	if (waitpid(child, &status, 0) == child && WIFSIGNALED(status))
-		fprintf(stderr, "clog: the mount's process has ended: %s\n", strsignal(WTERMSIG(status)));
-	return BACKGROUND_FAILED;
+		fprintf(stderr, "%s: the background process was killed: %s\n", program_invocation_short_name,
+		        strsignal(WTERMSIG(status)));
+	return WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : EXIT_FAILURE;
+}
+
+/* Forks. Returns 0 in the child, or an error. In the parent it returns the child's id, with await_child's *status. */
+static pid_t split(int *status, struct clog_error *err)
+{
+	int ends[2];
+	const pid_t child = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+	if (child < 0)
+		return clog_error_set(err, -errno, "cannot start a background process: %s", strerror(errno));
+	close(ends[child > 0 ? 1 : 0]);
+	if (child > 0)
+		*status = await_child(child, ends[0]);
+	else
+		parent = ends[1];
+	return child;
+}
+
+int background_begin_member(struct clog_error *err)
+{
+	int status = 0;
+	const pid_t child = split(&status, err);
+	if (child <= 0)
+		return child;
+	if (status < 0)
+		dprintf(STDOUT_FILENO, "%d\n", (int)child);
+	_exit(status < 0 ? EXIT_SUCCESS : status);
 }
 
 int background_begin(int *kept, struct clog_error *err)
 {
-	int ends[2], unused = STDERR_FILENO + 1;
+	int status = 0, unused = STDERR_FILENO + 1;
 	if (*kept >= 0) {
 		if (dup2(*kept, unused) < 0 || fcntl(unused, F_SETFD, FD_CLOEXEC) != 0)
 			return clog_error_set(err, -errno, "descriptor %d: %s", *kept, strerror(errno));
@@ -39,19 +67,15 @@ int background_begin(int *kept, struct clog_error *err)
 	}
 	closefrom(unused);
 	unsetenv("NOTIFY_SOCKET"); /* that of a service which calls mount(8) */
-	const pid_t child = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+	const pid_t child = split(&status, err);
 	if (child < 0)
-		return clog_error_set(err, -errno, "no process can be started for the mount: %s", strerror(errno));
-	if (child > 0) {
-		close(ends[1]);
-		_exit(await_child(child, ends[0]));
-	}
-	close(ends[0]);
-	parent = ends[1];
+		return child;
+	if (child > 0)
+		_exit(status < 0 ? EXIT_SUCCESS : BACKGROUND_FAILED);
 	const int fd = sd_journal_stream_fd("clog", LOG_INFO, 1);
 	journal = fd >= 0 ? fdopen(fd, "w") : fopen("/dev/null", "we");
 	if (journal == NULL || chdir("/") != 0)
-		return clog_error_set(err, -errno, "the process cannot go to the background: %s", strerror(errno));
+		return clog_error_set(err, -errno, "cannot run in the background: %s", strerror(errno));
 	observe_output(journal, OBSERVE_INFO);
 	return 0;
 }
@@ -78,10 +102,12 @@ void background_ready(void)
 	dup2(nothing, STDIN_FILENO);
 	dup2(nothing, STDOUT_FILENO);
 	close(nothing);
-	dup2(fileno(journal), STDERR_FILENO);
-	name_journal();
-	observe_output(NULL, OBSERVE_INFO);
-	fclose(journal);
+	if (journal != NULL) {
+		dup2(fileno(journal), STDERR_FILENO);
+		name_journal();
+		observe_output(NULL, OBSERVE_INFO);
+		fclose(journal);
+	}
 	(void)!write(parent, "", 1);
 	close(parent);
 	parent = -1;

@@ -11,8 +11,11 @@ struct clog_error;
  * above stderr but *kept (-1: none), whose number may change, and sends its events to the journal; without a journal
  * they are dropped. Call it before any thread starts. */
 int background_begin(int *kept, struct clog_error *err);
-/* Leaves the caller's session and standard streams, and lets the parent exit. stderr is the journal from here on. Does
- * nothing in a process that runs in the foreground, or the second time. */
+/* The same for clogd --background. The child keeps its working directory, its descriptors and stderr. At
+ * background_ready the parent prints the child's id; if the child ends first, the parent exits with its status. */
+int background_begin_member(struct clog_error *err);
+/* Leaves the caller's session, stdin and stdout, and lets the parent exit. After background_begin, stderr is the
+ * journal from here on. Does nothing in a process that runs in the foreground, or the second time. */
 void background_ready(void);
 
 #endif

@@ -160,7 +160,7 @@ static void exited(uv_process_t *process, int64_t status, int signal_number)
 	if (status == 0 && signal_number == 0)
 		check->accepted(check->arg);
 	else
-		refuse(check->handover, "it does not start with these options, and has said why on stderr");
+		refuse(check->handover, "the new program rejects these options; it has printed the reason to stderr");
 }
 
 /* The arguments with --check as the last option, in a list that the caller frees. NULL: no memory. */
@@ -215,7 +215,7 @@ void handover_postpone(struct handover *handover)
 {
 	handover->postponed = true;
 	observe_event(OBSERVE_WARNING, "handover_postponed",
-	              OBSERVE_TEXT("reason", "writes wait for the end of an outage"));
+	              OBSERVE_TEXT("reason", "writes are waiting for an outage to end"));
 }
 
 void handover_cancel(struct handover *handover)

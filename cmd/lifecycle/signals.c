@@ -55,7 +55,7 @@ int signals_open(struct signals *signals, uv_loop_t *loop, void (*take)(void *ar
 	if (status < 0) {
 		if (fd >= 0)
 			close(fd);
-		return clog_error_set(err, status, "signals cannot be taken: %s", uv_strerror(status));
+		return clog_error_set(err, status, "cannot install the signal handlers: %s", uv_strerror(status));
 	}
 	signals->poll.data = signals;
 	signals->fd = fd;

@@ -1,6 +1,7 @@
 #include "cmd/options/config.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/options/misread.h"
 
 #include <errno.h>
@@ -14,19 +15,19 @@
 
 #include <cyaml/cyaml.h>
 
-/* YAML 1.1's, but for the single letters. */
+/* The words of parse_switch, as libcyaml needs them. */
 static const cyaml_strval_t switches[] = {
-	{"yes", CONFIG_YES},  {"no", CONFIG_NO},  {"true", CONFIG_YES},
-	{"false", CONFIG_NO}, {"on", CONFIG_YES}, {"off", CONFIG_NO},
+	{"yes", CONFIG_YES}, {"true", CONFIG_YES}, {"on", CONFIG_YES}, {"1", CONFIG_YES},
+	{"no", CONFIG_NO},   {"false", CONFIG_NO}, {"off", CONFIG_NO}, {"0", CONFIG_NO},
 };
 #define SWITCH_COUNT (sizeof switches / sizeof switches[0])
 
 enum config_switch config_switch_of(const char *text)
 {
-	for (size_t i = 0; i < SWITCH_COUNT; i++)
-		if (strcasecmp(text, switches[i].str) == 0)
-			return (enum config_switch)switches[i].val;
-	return CONFIG_UNSET;
+	bool on;
+	if (!parse_switch(text, strlen(text), &on))
+		return CONFIG_UNSET;
+	return on ? CONFIG_YES : CONFIG_NO;
 }
 
 #define TEXT(key, member) CYAML_FIELD_STRING(key, CYAML_FLAG_OPTIONAL, struct config, member, 1)
@@ -49,7 +50,8 @@ static const cyaml_schema_value_t mount_entry = {
 		TEXT("append-timeout", append_timeout), TEXT("long-lines", long_lines), SWITCH("inotify", inotify),    \
 		SWITCH("stale-keys", stale_keys), TEXT("kafka", kafka), TEXT("kafka-advertise", kafka_advertise),      \
 		TEXT("kafka-partitions", kafka_partitions), SWITCH("kafka-auto-create", kafka_auto_create),            \
-		TEXT("kafka-retention", kafka_retention), TEXT("plaintext-from", plaintext_from), CYAML_FIELD_END
+		TEXT("kafka-retention", kafka_retention), TEXT("plaintext-from", plaintext_from),                      \
+		TEXT("level", level), CYAML_FIELD_END
 static const cyaml_schema_field_t fields[] = {FIELDS(TEXT(MOUNTS_KEY, mount[0]))};
 static const cyaml_schema_field_t list_fields[] = {FIELDS(CYAML_FIELD_SEQUENCE(
 	MOUNTS_KEY, CYAML_FLAG_OPTIONAL, struct config, mount, &mount_entry, 1, CONFIG_MOUNTS_MAX))};
@@ -106,19 +108,21 @@ static int refuse_value(cyaml_err_t status, const struct complaint *complaint, c
 {
 	const cyaml_schema_field_t *const field = field_of(complaint->key);
 	if (field == NULL)
-		return clog_error_set(err, -EINVAL, "%s: not a mapping of keys to values, such as data: /var/lib/clog",
+		return clog_error_set(err, -EINVAL,
+		                      "%s: expected lines of the form 'key: value', such as 'data: /var/lib/clog'",
 		                      place);
 	if (field->value.type == CYAML_ENUM)
-		return clog_error_set(err, -EINVAL, "%s: %s is yes or no", place, field->key);
+		return clog_error_set(err, -EINVAL, "%s: %s must be yes or no", place, field->key);
 	if (status == CYAML_ERR_STRING_LENGTH_MAX)
 		return clog_error_set(err, -EINVAL, "%s: %s is longer than %u bytes", place, field->key,
 		                      (unsigned)field->value.string.max);
 	if (status == CYAML_ERR_STRING_LENGTH_MIN)
-		return clog_error_set(err, -EINVAL, "%s: %s is empty", place, field->key);
+		return clog_error_set(err, -EINVAL, "%s: %s must not be empty", place, field->key);
 	if (strcmp(field->key, MOUNTS_KEY) == 0)
-		return clog_error_set(err, -EINVAL, "%s: %s is one text, or a list of at most %d", place, field->key,
-		                      CONFIG_MOUNTS_MAX);
-	return clog_error_set(err, -EINVAL, "%s: %s is one text, not a list or a mapping", place, field->key);
+		return clog_error_set(err, -EINVAL, "%s: %s must be one folder, or a list of at most %d", place,
+		                      field->key, CONFIG_MOUNTS_MAX);
+	return clog_error_set(err, -EINVAL, "%s: %s must be a single value, not a list or a mapping", place,
+	                      field->key);
 }
 
 /* The line of a fault that is not in a value, for which libcyaml names the key before it. 0: not known. */
@@ -150,17 +154,18 @@ static int refuse(cyaml_err_t status, const struct complaint *complaint, unsigne
 	case CYAML_ERR_INVALID_KEY:
 		return clog_error_set(err, -EINVAL, "%s: unknown key '%s'", place, after(complaint->reason, "key: "));
 	case CYAML_ERR_LIBYAML_PARSER:
-		return clog_error_set(err, -EINVAL, "%s: not YAML: %s", place, after(complaint->reason, "libyaml: "));
+		return clog_error_set(err, -EINVAL, "%s: invalid YAML: %s", place,
+		                      after(complaint->reason, "libyaml: "));
 	case CYAML_ERR_UNEXPECTED_EVENT:
 		return clog_error_set(err, -EINVAL, "%s: %s is given twice", place, complaint->key);
 	case CYAML_ERR_ALIAS:
-		return clog_error_set(err, -EINVAL, "%s: aliases are not understood here", place);
+		return clog_error_set(err, -EINVAL, "%s: YAML aliases are not supported", place);
 	case CYAML_ERR_OOM:
 		return clog_error_set(err, -ENOMEM, "%s: out of memory", place);
 	case CYAML_OK:
-		return clog_error_set(err, -EINVAL, "%s: more than one document", place);
+		return clog_error_set(err, -EINVAL, "%s: the file must contain only one YAML document", place);
 	default:
-		return clog_error_set(err, -EINVAL, "%s: not a configuration: %s", place, cyaml_strerror(status));
+		return clog_error_set(err, -EINVAL, "%s: invalid configuration: %s", place, cyaml_strerror(status));
 	}
 }
 
@@ -198,8 +203,10 @@ static int parse(struct config *config, const char *path, const char *text, size
 		config->mount_count = 1;
 	/* What a program makes of 0644 that takes it for a number, and writes it anew. Others like it are no modes in octal. */
 	if (status == CYAML_OK && strcmp(config->mode, "420") == 0)
-		return clog_error_set(err, -EINVAL,
-		                      "%s: mode: 420 is 0644 in decimal: write 644, or 0420 if that is meant", path);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: 'mode: 420' looks like 0644 converted to decimal; write 644, or 0420 if you mean that",
+			path);
 	/* The one warning there is tells that what follows the first document was passed over. */
 	if (status == CYAML_OK && complaint.reason[0] == '\0')
 		return 0;
@@ -253,10 +260,10 @@ int config_load(struct config *config, const char *path, struct clog_error *err)
 		close(file);
 	}
 	if (status == -EFBIG)
-		clog_error_set(err, status, "%s: larger than a configuration file may be, %u bytes", path,
+		clog_error_set(err, status, "%s: the configuration file is too large (at most %u bytes)", path,
 		               CONFIG_FILE_SIZE_MAX);
 	else if (status < 0)
-		clog_error_set(err, status, "%s: the configuration file cannot be read: %s", path, strerror(-status));
+		clog_error_set(err, status, "%s: cannot read the configuration file: %s", path, strerror(-status));
 	else
 		status = config_parse(config, path, text, size, err);
 	free(text);

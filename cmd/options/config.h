@@ -17,7 +17,7 @@ struct clog_error;
 #define CONFIG_ADDRESS_SIZE 264          /* bytes of HOST:PORT, its NUL included */
 
 enum config_switch { CONFIG_UNSET, CONFIG_YES, CONFIG_NO };
-/* Reads yes, no, true, false, on or off, in any letter case; UNSET for any other text. */
+/* As parse_switch; UNSET for any other text. */
 enum config_switch config_switch_of(const char *text);
 
 /* What a file says; empty or UNSET where it says nothing. */
@@ -55,6 +55,7 @@ struct config {
 	char mode[CONFIG_MODE_SIZE];
 	char append_timeout[CONFIG_NAME_SIZE];
 	char long_lines[CONFIG_NAME_SIZE];
+	char level[CONFIG_NAME_SIZE];
 };
 
 /* Reads the file. Errors: the file system's; -EFBIG past CONFIG_FILE_SIZE_MAX; and as config_parse. */

@@ -10,8 +10,8 @@
 
 enum place { FIRST, LAST, ANYWHERE };
 
-#define QUOTES "typographic quotes are part of the value: type \" or '"
-#define INVISIBLE "there is a character that cannot be seen: type the value anew"
+#define QUOTES "the value has curly quotes; use straight ones (\" or ')"
+#define INVISIBLE "the value contains an invisible character; retype it"
 
 static const struct {
 	const char *text;
@@ -30,10 +30,10 @@ static const struct {
 	{"\u202f", ANYWHERE, INVISIBLE}, /* a narrow one */
 	{"\u200b", ANYWHERE, INVISIBLE}, /* one without width */
 	{"\ufeff", ANYWHERE, INVISIBLE}, /* a byte-order mark */
-	{";", LAST, "no semicolon ends a line: leave it out, or put the value in quotes if it has one"},
-	{"~/", FIRST, "~ is the shell's: write the whole path"},
-	{"$", FIRST, "variables are the shell's: write what they stand for"},
-	{", /", ANYWHERE, "several folders are a list: [/one, /two]"},
+	{";", LAST, "the line ends with a semicolon; remove it, or quote the value if it belongs there"},
+	{"~/", FIRST, "~ is not expanded here; write the full path"},
+	{"$", FIRST, "shell variables are not expanded here; write out the value"},
+	{", /", ANYWHERE, "write several folders as a list: [/one, /two]"},
 };
 
 static bool has(const char *value, const char *text, enum place place)
@@ -69,7 +69,7 @@ static int check_tab(const char *path, const yaml_parser_t *parser, const char *
 		at++;
 	if (parser->error != YAML_SCANNER_ERROR || at == NULL || at == text + size || *at != '\t')
 		return 0;
-	return clog_error_set(err, -EINVAL, "%s, line %zu: a tab: YAML is indented by blanks", path,
+	return clog_error_set(err, -EINVAL, "%s, line %zu: YAML does not allow tabs for indentation; use spaces", path,
 	                      parser->problem_mark.line + 1);
 }
 

@@ -19,10 +19,10 @@
 /* clang-format off */
 enum key { DATA, MOUNT, NAME, PEER, ADVERTISE, JOIN, TLS, TLS_MIN, GRPC, HTTP, HTTP_NAME, JWT_KEYS, JWT_ISSUER, JWT_AUDIENCE,
 	JWT_ANY_AUDIENCE, TRACE, TRACE_SAMPLE, BOOTSTRAP, GUARD, ALLOW_OTHER, OWNER, MODE, APPEND_TIMEOUT, LONG_LINES, INOTIFY,
-	STALE_KEYS, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, CONFIG,
-	KEY_COUNT };
+	STALE_KEYS, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, KAFKA_AUTO_CREATE, PLAINTEXT_FROM, LEVEL,
+	CONFIG, KEY_COUNT };
 /* clang-format on */
-enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD };
+enum { HELP = KEY_COUNT, VERSION, CHECK, RELOAD, BACKGROUND };
 
 /* What getopt_long gives for an option is past all characters, so that it can be told from a short option. */
 #define LONG 256
@@ -61,11 +61,16 @@ static const struct option long_options[] = {
 	{"kafka-retention", required_argument, NULL, LONG + KAFKA_RETENTION},
 	{"kafka-auto-create", required_argument, NULL, LONG + KAFKA_AUTO_CREATE},
 	{"plaintext-from", required_argument, NULL, LONG + PLAINTEXT_FROM},
+	{"level", required_argument, NULL, LONG + LEVEL},
 	{"config", required_argument, NULL, LONG + CONFIG},
 	{"help", no_argument, NULL, LONG + HELP},
 	{"version", no_argument, NULL, LONG + VERSION},
 	{"check", no_argument, NULL, LONG + CHECK},
 	{"reload", required_argument, NULL, LONG + RELOAD},
+	{"background", no_argument, NULL, LONG + BACKGROUND},
+	/* Abbreviations that released versions accept, and that later options would make ambiguous. */
+	{"b", optional_argument, NULL, LONG + BOOTSTRAP},
+	{"l", required_argument, NULL, LONG + LONG_LINES},
 	{NULL, 0, NULL, 0},
 };
 
@@ -96,6 +101,7 @@ static const size_t places[KEY_COUNT] = {
 	PLACE(KAFKA_PARTITIONS, kafka_partitions),
 	PLACE(KAFKA_RETENTION, kafka_retention),
 	PLACE(PLAINTEXT_FROM, plaintext_from),
+	PLACE(LEVEL, level),
 };
 
 /* The texts that one source gives; NULL where it gives none. The last of MOUNT's is among the texts, too. */
@@ -129,21 +135,23 @@ static int check_join(const char *text, const char *label, struct clog_error *er
 		size_t size = strcspn(at, ",");
 		const size_t prefix = strncmp(at, "dns:", 4) == 0 ? 4 : 0;
 		if (!is_address(at + prefix, size - prefix))
-			return clog_error_set(err, -EINVAL, "%s: '%.*s' is no HOST:PORT, and no dns:NAME:PORT", label,
+			return clog_error_set(err, -EINVAL,
+			                      "%s: invalid address '%.*s': expected HOST:PORT or dns:NAME:PORT", label,
 			                      (int)size, at);
 		if (++count > OPTIONS_JOIN_MAX)
-			return clog_error_set(err, -EINVAL, "%s: more than %u addresses", label, OPTIONS_JOIN_MAX);
+			return clog_error_set(err, -EINVAL, "%s: too many addresses (at most %u)", label,
+			                      OPTIONS_JOIN_MAX);
 		at += size;
 		if (*at == '\0')
 			return 0;
 	}
 }
 
-/* 0 for a text that is no valid number of partitions. */
-static unsigned partitions_of(const char *text)
+/* 0 for a text that is not a number from 1 to max. */
+static unsigned number_of(const char *text, unsigned max)
 {
 	uint64_t number;
-	return parse_decimal(text, strlen(text), KAFKA_PARTITIONS_MAX, &number) ? (unsigned)number : 0;
+	return parse_decimal(text, strlen(text), max, &number) ? (unsigned)number : 0;
 }
 
 static int retention_of(const char *text, const char *label, struct service_retention *limits, struct clog_error *err)
@@ -160,31 +168,34 @@ static int retention_of(const char *text, const char *label, struct service_rete
 static int check(enum key key, const char *text, const char *label, struct clog_error *err)
 {
 	if (text[0] == '\0')
-		return clog_error_set(err, -EINVAL, "%s is empty", label);
+		return clog_error_set(err, -EINVAL, "%s must not be empty", label);
 	if ((key == GUARD || key == ALLOW_OTHER || key == JWT_ANY_AUDIENCE || key == BOOTSTRAP || key == INOTIFY ||
 	     key == STALE_KEYS || key == KAFKA_AUTO_CREATE) &&
 	    config_switch_of(text) == CONFIG_UNSET)
-		return clog_error_set(err, -EINVAL, "%s is yes or no, not '%s'", label, text);
+		return clog_error_set(err, -EINVAL, "%s must be yes or no, not '%s'", label, text);
 	if (key == TLS_MIN && strcmp(text, "1.2") != 0 && strcmp(text, "1.3") != 0)
-		return clog_error_set(err, -EINVAL, "%s is 1.2 or 1.3, not '%s'", label, text);
+		return clog_error_set(err, -EINVAL, "%s must be 1.2 or 1.3, not '%s'", label, text);
 	if (key == NAME && !parse_is_name(text, strlen(text), CONFIG_NAME_SIZE))
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: '%s' is no name for a member: at most %d of A-Z, a-z, 0-9, '.', '_' and '-', "
-			"not beginning with a dot",
-			label, text, CONFIG_NAME_SIZE - 1);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: invalid member name '%s': use at most %d letters, digits, '.', '_' or '-', "
+		                      "and do not start with a dot",
+		                      label, text, CONFIG_NAME_SIZE - 1);
 	if ((key == PEER || key == ADVERTISE || key == GRPC || key == HTTP || key == KAFKA || key == KAFKA_ADVERTISE) &&
 	    !is_address(text, strlen(text)))
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no HOST:PORT", label, text);
+		return clog_error_set(err, -EINVAL, "%s: invalid address '%s': expected HOST:PORT", label, text);
 	if (key == KAFKA_ADVERTISE && options_is_everywhere(text))
-		return clog_error_set(err, -EINVAL, "%s: clients cannot connect to '%s': name a host", label, text);
-	if (key == KAFKA_PARTITIONS && partitions_of(text) == 0)
-		return clog_error_set(err, -EINVAL, "%s is a number from 1 to %u, not '%s'", label,
-		                      KAFKA_PARTITIONS_MAX, text);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: clients cannot connect to the wildcard address '%s'; give a host name or a real address",
+			label, text);
+	const unsigned max = key == LEVEL ? SERVICE_LEVEL_MAX : KAFKA_PARTITIONS_MAX;
+	if ((key == KAFKA_PARTITIONS || key == LEVEL) && number_of(text, max) == 0)
+		return clog_error_set(err, -EINVAL, "%s must be a number from 1 to %u, not '%s'", label, max, text);
 	if (key == KAFKA_RETENTION)
 		return retention_of(text, label, &(struct service_retention){0}, err);
 	if (key == HTTP_NAME && strpbrk(text, "/*@ ") != NULL)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no NAME[:PORT][,...]", label, text);
+		return clog_error_set(err, -EINVAL, "%s: invalid host name '%s': expected NAME[:PORT][,...]", label,
+		                      text);
 	if (key == JOIN)
 		return check_join(text, label, err);
 	if (key == PLAINTEXT_FROM)
@@ -211,7 +222,7 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 static int add_mount(struct source *source, const char *text, const char *label, struct clog_error *err)
 {
 	if (source->mount_count == CONFIG_MOUNTS_MAX)
-		return clog_error_set(err, -EINVAL, "%s: more than %d folders", label, CONFIG_MOUNTS_MAX);
+		return clog_error_set(err, -EINVAL, "%s: too many folders (at most %d)", label, CONFIG_MOUNTS_MAX);
 	source->mounts[source->mount_count++] = text;
 	return 0;
 }
@@ -223,8 +234,8 @@ static int refuse_argument(int found, char *argv[], struct clog_error *err)
 	if (optopt >= LONG)
 		return clog_error_set(err, -EINVAL, "--%s takes no value", long_options[optopt - LONG].name);
 	if (optopt != 0)
-		return clog_error_set(err, -EINVAL, "unknown option '-%c'; clogd --help lists all", optopt);
-	return clog_error_set(err, -EINVAL, "unknown option '%s'; clogd --help lists all", argv[optind - 1]);
+		return clog_error_set(err, -EINVAL, "unknown option '-%c'; see 'clogd --help'", optopt);
+	return clog_error_set(err, -EINVAL, "unknown option '%s'; see 'clogd --help'", argv[optind - 1]);
 }
 
 static int take_reload(struct options *options, const char *text, struct clog_error *err)
@@ -255,10 +266,12 @@ static int take_arguments(struct source *source, struct options *options, int ar
 		}
 		if (option == RELOAD)
 			return take_reload(options, optarg, err);
-		if (option == CHECK) {
+		if (option == CHECK)
 			*action = OPTIONS_CHECK;
+		if (option == BACKGROUND)
+			options->background = true;
+		if (option >= KEY_COUNT)
 			continue;
-		}
 		source->texts[option] = optarg != NULL ? optarg : switch_words[CONFIG_YES];
 		char label[32];
 		snprintf(label, sizeof label, "--%s", long_options[option].name);
@@ -269,7 +282,7 @@ static int take_arguments(struct source *source, struct options *options, int ar
 			return status;
 	}
 	if (optind < argc)
-		return clog_error_set(err, -EINVAL, "'%s' is not an option; clogd --help lists all", argv[optind]);
+		return clog_error_set(err, -EINVAL, "unexpected argument '%s'; see 'clogd --help'", argv[optind]);
 	return 0;
 }
 
@@ -324,7 +337,8 @@ static int take_file(struct source *source, struct config *config, const char *p
 	source->texts[ALLOW_OTHER] = switch_words[config->allow_other];
 	/* clang-format off */
 	static const enum key checked[] = {NAME, PEER, ADVERTISE, JOIN, TLS_MIN, GRPC, HTTP, HTTP_NAME, OWNER, MODE,
-		APPEND_TIMEOUT, LONG_LINES, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, PLAINTEXT_FROM};
+		APPEND_TIMEOUT, LONG_LINES, KAFKA, KAFKA_ADVERTISE, KAFKA_PARTITIONS, KAFKA_RETENTION, PLAINTEXT_FROM,
+		LEVEL};
 	/* clang-format on */
 	for (size_t i = 0; i < sizeof checked / sizeof checked[0]; i++) {
 		char label[CLOG_ERROR_TEXT_SIZE];
@@ -364,7 +378,8 @@ static int take_owner(struct options *options, const char *owner, const char *mo
 	if (status == 0 && options->uid != geteuid() && !options->allow_other)
 		return clog_error_set(
 			err, -EINVAL,
-			"--owner %s needs --allow-other: without it the mount is for who runs clogd alone", owner);
+			"--owner %s needs --allow-other: without it, only the user running clogd can access the mount",
+			owner);
 	return status;
 }
 
@@ -381,7 +396,8 @@ static void fill(struct options *options, const char *const texts[KEY_COUNT])
 	options->grpc = texts[GRPC];
 	options->kafka = texts[KAFKA];
 	options->kafka_advertise = texts[KAFKA_ADVERTISE];
-	options->kafka_partitions = partitions_of(texts[KAFKA_PARTITIONS]);
+	options->kafka_partitions = number_of(texts[KAFKA_PARTITIONS], KAFKA_PARTITIONS_MAX);
+	options->level = texts[LEVEL] != NULL ? number_of(texts[LEVEL], SERVICE_LEVEL_MAX) : SERVICE_LEVEL_MAX;
 	if (texts[KAFKA_RETENTION] != NULL)
 		retention_of(texts[KAFKA_RETENTION], "", &options->kafka_retention, NULL);
 	options->without_auto_create = config_switch_of(texts[KAFKA_AUTO_CREATE]) == CONFIG_NO;
@@ -439,14 +455,17 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 	merge(options, sources, SOURCE_COUNT, texts);
 	fill(options, texts);
 	if (options->data == NULL)
-		return clog_error_set(err, -EINVAL, "where the data shall be is not said: --data DIR is needed");
+		return clog_error_set(err, -EINVAL,
+		                      "no data folder: pass --data DIR, or set 'data' in the configuration");
 	if (options->peer == NULL && (options->join != NULL || options->advertise != NULL))
-		return clog_error_set(err, -EINVAL,
-		                      "--%s needs --peer HOST:PORT: where this member listens to the others",
-		                      options->join != NULL ? "join" : "advertise");
+		return clog_error_set(
+			err, -EINVAL,
+			"--%s needs --peer HOST:PORT, the address on which this member listens for the others",
+			options->join != NULL ? "join" : "advertise");
 	if (options->bootstrap && (options->join == NULL || strstr(options->join, "dns:") != NULL))
-		return clog_error_set(err, -EINVAL,
-		                      "--bootstrap needs --join with the HOST:PORT of each first member, this one too");
+		return clog_error_set(
+			err, -EINVAL,
+			"--bootstrap needs --join with the HOST:PORT of every initial member, including this one");
 	if (options->jwt_keys == NULL && (options->jwt_audience != NULL || options->jwt_issuer != NULL))
 		return clog_error_set(err, -EINVAL, "--jwt-%s needs --jwt-keys DIR",
 		                      options->jwt_audience != NULL ? "audience" : "issuer");
@@ -466,5 +485,6 @@ int options_host_name(const char *host, char name[static CONFIG_NAME_SIZE], stru
 		if (parse_is_name(name, strlen(name), CONFIG_NAME_SIZE))
 			return 0;
 	}
-	return clog_error_set(err, -EINVAL, "the host's name, '%s', is no name for a member: give one by --name", host);
+	return clog_error_set(err, -EINVAL, "the host name '%s' is not a valid member name; choose one with --name",
+	                      host);
 }

@@ -31,6 +31,8 @@ struct options {
 	const char *advertise;    /* NULL: not told */
 	const char *join;         /* addresses with commas between them; NULL: none */
 	bool bootstrap;           /* join has all first members */
+	unsigned level;           /* of a cluster that starts for the first time */
+	bool background;
 	const char *http;         /* NULL: none */
 	const char *tls;          /* a folder; NULL: none */
 	bool tls_1_2;             /* clients may speak TLS 1.2, too */

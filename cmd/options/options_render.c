@@ -79,6 +79,8 @@ char *options_render(const struct options *options)
 	write_text(stream, "trace", options->trace);
 	write_text(stream, "trace-sample", options->trace_sample);
 	fputs(options->bootstrap ? "bootstrap: yes\n" : "", stream);
+	if (options->level > 0 && options->level < SERVICE_LEVEL_MAX)
+		fprintf(stream, "level: %u\n", options->level);
 	fprintf(stream, "guard: %s\n", options->guard ? "yes" : "no");
 	fprintf(stream, "allow-other: %s\n", options->allow_other ? "yes" : "no");
 	write_text(stream, "owner", options->owner);

@@ -31,7 +31,7 @@ static int find_group(const char *name, const char *label, gid_t *group, struct 
 	if (found != NULL)
 		*group = found->gr_gid;
 	else if (!read_id(name, group))
-		return clog_error_set(err, -EINVAL, "%s: there is no group '%s' here", label, name);
+		return clog_error_set(err, -EINVAL, "%s: unknown group '%s'", label, name);
 	return 0;
 }
 
@@ -41,11 +41,11 @@ static int find_user(const char *name, bool group_needed, const char *label, uid
 {
 	const struct passwd *found = getpwnam(name);
 	if (found == NULL && !read_id(name, user))
-		return clog_error_set(err, -EINVAL, "%s: there is no user '%s' here", label, name);
+		return clog_error_set(err, -EINVAL, "%s: unknown user '%s'", label, name);
 	if (found == NULL)
 		found = getpwuid(*user);
 	if (found == NULL && group_needed)
-		return clog_error_set(err, -EINVAL, "%s: no user here has the number %s: say the group too, %s:GROUP",
+		return clog_error_set(err, -EINVAL, "%s: no user has the id %s, so give a group too: %s:GROUP",
 		                      label, name, name);
 	if (found != NULL) {
 		*user = found->pw_uid;
@@ -60,7 +60,7 @@ int owner_parse(const char *text, const char *label, uid_t *user, gid_t *group, 
 	const size_t size = strcspn(text, ":");
 	const char *const group_name = text[size] == ':' ? text + size + 1 : NULL;
 	if (size == 0 || size >= sizeof name || (group_name != NULL && group_name[0] == '\0'))
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no USER and no USER:GROUP", label, text);
+		return clog_error_set(err, -EINVAL, "%s: invalid owner '%s': expected USER or USER:GROUP", label, text);
 	memcpy(name, text, size);
 	name[size] = '\0';
 	const int status = find_user(name, group_name == NULL, label, user, group, err);
@@ -75,7 +75,8 @@ int owner_parse_mode(const char *text, const char *label, mode_t *mode, struct c
 	*mode = (mode_t)strtoul(digits, NULL, 8);
 	if (size == 0 || size > MODE_DIGITS_MAX || strspn(digits, "01234567") != size ||
 	    (*mode & ~(mode_t)MODE_MAX) != 0)
-		return clog_error_set(err, -EINVAL, "%s: '%s' is no mode in octal of at most 666, such as 640", label,
-		                      text);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: invalid mode '%s': expected octal permissions of at most 666, such as 640",
+		                      label, text);
 	return 0;
 }

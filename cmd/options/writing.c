@@ -15,9 +15,9 @@ int writing_parse_timeout(const char *text, const char *label, uint64_t *timeout
 		return 0;
 	}
 	if (service_parse_time(text, strlen(text), &time_ns, &cause) != 0)
-		return clog_error_set(err, -EINVAL, "%s is a time or never: %s", label, cause.text);
+		return clog_error_set(err, -EINVAL, "%s must be a duration or 'never': %s", label, cause.text);
 	if (time_ns / 1000000u < WRITING_TIMEOUT_MIN_MS)
-		return clog_error_set(err, -EINVAL, "%s is at least 1s, or never, not '%s'", label, text);
+		return clog_error_set(err, -EINVAL, "%s must be at least 1s or 'never', not '%s'", label, text);
 	*timeout_ms = time_ns / 1000000u;
 	return 0;
 }
@@ -26,6 +26,6 @@ int writing_parse_long_lines(const char *text, const char *label, bool *split, s
 {
 	*split = strcmp(text, "split") == 0;
 	if (!*split && strcmp(text, "refuse") != 0)
-		return clog_error_set(err, -EINVAL, "%s is refuse or split, not '%s'", label, text);
+		return clog_error_set(err, -EINVAL, "%s must be 'refuse' or 'split', not '%s'", label, text);
 	return 0;
 }
