@@ -1,4 +1,5 @@
-/* parse: the small pieces of text that many modules read: numbers, yes or no, %XX escapes, UTF-8 and names.
+/* parse: the small pieces of text that many modules read: numbers, yes or no, %XX escapes, UTF-8 and names;
+ * and the signatures of data that is not such text.
  *
  * A text is `size` bytes and needs no NUL. Nothing here depends on the locale. */
 #ifndef CLOG_BASE_PARSE_PARSE_H
@@ -86,6 +87,34 @@ static inline size_t parse_utf8(const void *text, size_t size, uint32_t *charact
 		*character = *character << 6 | (at[i] & 0x3fU);
 	}
 	return *character < least[length] || *character > 0x10ffff || *character >> 11 == 0x1b ? 0 : length;
+}
+
+/* Names the compression format whose signature the data begins with, or returns NULL. Static. */
+static inline const char *parse_compression(const void *data, size_t size)
+{
+	/* No text in UTF-8 begins with one of these, short of control characters. */
+	static const struct {
+		const char *magic;
+		const char *name;
+	} formats[] = {
+		{"\x1f\x8b", "gzip"},  {"\x28\xb5\x2f\xfd", "zstd"}, {"\x04\x22\x4d\x18", "lz4"}, {"\xfd\x37zXZ", "xz"},
+		{"PK\x03\x04", "zip"}, {"\xff\x06", "snappy"},       {"\x78\x01", "zlib"},        {"\x78\x9c", "zlib"},
+	};
+	const unsigned char *const bytes = data;
+	for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
+		if (size >= strlen(formats[i].magic) && memcmp(data, formats[i].magic, strlen(formats[i].magic)) == 0)
+			return formats[i].name;
+	if (size >= 3 && bytes[0] == 0x78 && bytes[1] == 0xda && bytes[2] >> 6 != 2)
+		return "zlib";
+	return size >= 10 && memcmp(data, "BZh", 3) == 0 && memcmp(bytes + 4, "1AY&SY", 6) == 0 ? "bzip2" : NULL;
+}
+
+/* Whether the text begins as UTF-16 does: with its byte-order mark, or with two ASCII characters. */
+static inline bool parse_is_utf16(const char *text, size_t size)
+{
+	return size >= 4 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
+	                     ((text[0] == '\0') != (text[1] == '\0') && (text[0] == '\0') == (text[2] == '\0') &&
+	                      (text[1] == '\0') == (text[3] == '\0')));
 }
 
 /* Whether the text can name a member, a cluster, a client or a token: it is not empty, has only PARSE_NAME_BYTES, does

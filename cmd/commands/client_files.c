@@ -15,6 +15,7 @@
 
 #define BROKERS_FILE "kafka"
 #define BROKERS "BROKERS" /* where they go in a new file */
+#define SCRIPT_BROKERS " -b '"
 #define BLANKS " \t\r\n"
 #define PEM_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=- "
 
@@ -31,6 +32,7 @@ static const struct {
 static const struct format {
 	const char *file;
 	const char *text;             /* of a new file, whose parts are empty */
+	const char *brokers_key;      /* NULL: they follow SCRIPT_BROKERS */
 	const char *keys[PART_COUNT]; /* NULL: it is a script, and contains no parts */
 	bool quoted;                  /* a value is in quotes; else it ends with its line */
 } formats[] = {
@@ -38,9 +40,10 @@ static const struct format {
          "#!/bin/sh\n"
          "# Runs kcat with the certificates in this folder, and with your arguments.\n"
          "folder=$(dirname -- \"$(readlink -f -- \"$0\")\")\n"
-         "exec kcat -F - -b '" BROKERS "' -X security.protocol=ssl \\\n"
+         "exec kcat -F -" SCRIPT_BROKERS BROKERS "' -X security.protocol=ssl \\\n"
          "  -X ssl.endpoint.identification.algorithm=https -X \"ssl.ca.location=$folder/ca.pem\" \\\n"
          "  -X \"ssl.certificate.location=$folder/cert.pem\" -X \"ssl.key.location=$folder/key.pem\" \"$@\"\n",
+         NULL,
          {NULL},
          false},
 	{"librdkafka.json",
@@ -52,6 +55,7 @@ static const struct format {
          "  \"ssl.certificate.pem\": \"\",\n"
          "  \"ssl.key.pem\": \"\"\n"
          "}\n",
+         "\"bootstrap.servers\"",
          {"\"ssl.ca.pem\"", "\"ssl.certificate.pem\"", "\"ssl.key.pem\""},
          true},
 	{"java.properties",
@@ -63,6 +67,7 @@ static const struct format {
          "ssl.truststore.certificates=\n"
          "ssl.keystore.certificate.chain=\n"
          "ssl.keystore.key=\n",
+         "\nbootstrap.servers",
          {"\nssl.truststore.certificates", "\nssl.keystore.certificate.chain", "\nssl.keystore.key"},
          false},
 };
@@ -213,6 +218,14 @@ static int new_text(const struct format *format, const char *brokers, struct buf
 	return splice_text(text, place, place + strlen(BROKERS), brokers);
 }
 
+static int save(const struct format *format, const char *folder, const struct buffer *text, struct clog_error *err)
+{
+	const int rc = tls_file_replace(folder, format->file, text->data, text->size - 1, err);
+	if (rc != 0 || format->keys[KEY] != NULL)
+		return rc;
+	return fail(make_executable(folder, format->file), folder, format->file, err);
+}
+
 /* Refreshes a file. With brokers it makes a missing one. */
 static int update(const struct format *format, const char *folder, const char *brokers, struct clog_error *err)
 {
@@ -226,9 +239,7 @@ static int update(const struct format *format, const char *folder, const char *b
 	for (size_t part = 0; part < PART_COUNT && rc == 0; part++)
 		rc = insert_part(format, part, folder, &text, err);
 	if (rc == 0)
-		rc = tls_file_replace(folder, format->file, text.data, text.size - 1, err);
-	if (rc == 0 && format->keys[KEY] == NULL)
-		rc = fail(make_executable(folder, format->file), folder, format->file, err);
+		rc = save(format, folder, &text, err);
 	buffer_finish(&text);
 	return rc;
 }
@@ -238,6 +249,35 @@ static int update_all(const char *folder, const char *brokers, struct clog_error
 	int rc = 0;
 	for (size_t i = 0; i < FORMAT_COUNT && rc == 0; i++)
 		rc = update(&formats[i], folder, brokers, err);
+	return rc;
+}
+
+static bool find_brokers(const struct format *format, const char *text, const char **begin, const char **end)
+{
+	if (format->brokers_key != NULL)
+		return find_value(format, text, format->brokers_key, begin, end);
+	const char *const option = strstr(text, SCRIPT_BROKERS);
+	if (option == NULL)
+		return false;
+	*begin = option + strlen(SCRIPT_BROKERS);
+	*end = strchr(*begin, '\'');
+	return *end != NULL;
+}
+
+/* Does nothing if the file is missing, or if its user has removed the setting. */
+static int replace_brokers(const struct format *format, const char *folder, const char *brokers, struct clog_error *err)
+{
+	struct buffer text = {0};
+	const char *begin, *end;
+	int rc = read_text(folder, format->file, &text);
+	if (rc != 0 || !find_brokers(format, text.data, &begin, &end)) {
+		buffer_finish(&text);
+		return rc == -ENOENT ? 0 : fail(rc, folder, format->file, err);
+	}
+	rc = fail(splice_text(&text, begin, end, brokers), folder, format->file, err);
+	if (rc == 0)
+		rc = save(format, folder, &text, err);
+	buffer_finish(&text);
 	return rc;
 }
 
@@ -305,4 +345,18 @@ int client_files_write(const char *folder, const char *authority, struct clog_er
 int client_files_refresh(const char *folder, struct clog_error *err)
 {
 	return update_all(folder, NULL, err);
+}
+
+int client_files_set_brokers(const char *folder, const char *authority, struct clog_error *err)
+{
+	struct buffer noted = {0};
+	int rc = recall(authority, &noted, err);
+	if (rc == 0 && noted.size == 0)
+		rc = clog_error_set(err, -ENOENT,
+		                    "%s/" BROKERS_FILE ": missing or empty; list the brokers there as HOST:PORT",
+		                    authority);
+	for (size_t i = 0; i < FORMAT_COUNT && rc == 0; i++)
+		rc = replace_brokers(&formats[i], folder, noted.data, err);
+	buffer_finish(&noted);
+	return rc;
 }

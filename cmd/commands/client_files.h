@@ -19,5 +19,8 @@ int client_files_write(const char *folder, const char *authority, struct clog_er
 /* Puts the folder's present certificates and key into the files that it has, if any. Their other settings, their owners
  * and their modes stay. */
 int client_files_refresh(const char *folder, struct clog_error *err);
+/* Replaces the brokers in the files that the folder has with those that the authority's folder notes. Their other
+ * settings stay. -ENOENT if it notes none. */
+int client_files_set_brokers(const char *folder, const char *authority, struct clog_error *err);
 
 #endif

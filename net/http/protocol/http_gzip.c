@@ -53,22 +53,3 @@ int http_gzip_unpack(const void *data, size_t size, size_t size_max, struct buff
 	inflateEnd(&stream);
 	return rc;
 }
-
-const char *http_gzip_detect(const void *data, size_t size)
-{
-	/* No text in UTF-8 begins with one of these, short of control characters. */
-	static const struct {
-		const char *magic;
-		const char *name;
-	} formats[] = {
-		{"\x1f\x8b", "gzip"},  {"\x28\xb5\x2f\xfd", "zstd"}, {"\x04\x22\x4d\x18", "lz4"}, {"\xfd\x37zXZ", "xz"},
-		{"PK\x03\x04", "zip"}, {"\xff\x06", "snappy"},       {"\x78\x01", "zlib"},        {"\x78\x9c", "zlib"},
-	};
-	const unsigned char *const bytes = data;
-	for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
-		if (size >= strlen(formats[i].magic) && memcmp(data, formats[i].magic, strlen(formats[i].magic)) == 0)
-			return formats[i].name;
-	if (size >= 3 && bytes[0] == 0x78 && bytes[1] == 0xda && bytes[2] >> 6 != 2)
-		return "zlib";
-	return size >= 10 && memcmp(data, "BZh", 3) == 0 && memcmp(bytes + 4, "1AY&SY", 6) == 0 ? "bzip2" : NULL;
-}

@@ -12,7 +12,4 @@ struct clog_error;
  * caller finishes the buffer in any case. */
 int http_gzip_unpack(const void *data, size_t size, size_t size_max, struct buffer *plain, struct clog_error *err);
 
-/* The name of the format of compression that the bytes begin like, or NULL. Static. */
-const char *http_gzip_detect(const void *data, size_t size);
-
 #endif

@@ -1,7 +1,7 @@
 #include "net/http/records/http_lines.h"
 
 #include "base/error/error.h"
-#include "net/http/protocol/http_gzip.h"
+#include "base/parse/parse.h"
 #include "service/service.h"
 #include "service/text/printable.h"
 
@@ -23,15 +23,13 @@ struct output {
 /* Cutting these at the byte 0x0a would give records that nobody can read. */
 static int check_text(const char *text, size_t size, struct clog_error *err)
 {
-	const char *const format = http_gzip_detect(text, size);
+	const char *const format = parse_compression(text, size);
 	if (format != NULL)
 		return clog_error_set(err, -EMEDIUMTYPE,
 		                      "the body is compressed with %s; send plain text, or gzip it once and set "
 		                      "Content-Encoding: gzip",
 		                      format);
-	if (size >= 4 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
-	                  ((text[0] == '\0') != (text[1] == '\0') && (text[0] == '\0') == (text[2] == '\0') &&
-	                   (text[1] == '\0') == (text[3] == '\0'))))
+	if (parse_is_utf16(text, size))
 		return clog_error_set(err, -EMEDIUMTYPE, "the body is in UTF-16; send UTF-8");
 	return 0;
 }
