@@ -21,12 +21,12 @@ class Member(member.MemberTest):
     limit_s = 180
 
     def seen(self, script):
-        """The lines that a person at a terminal sees."""
-        return self.shell(f"export CLOG_TERMINAL=1; exec 2>&1\n{script}").decode().splitlines()
+        """The lines that a person at a terminal sees, and one more if the script fails."""
+        return self.shell(f"(export CLOG_TERMINAL=1\n{script}\n) 2>&1 || echo [failed with $?]").decode().splitlines()
 
     def check(self, script, output):
         if output is None:  # it only has to succeed, and not to complain
-            self.shell(f'clog() {{ command clog --quiet "$@"; }}\n{script}')
+            self.shell(f"export CLOG_QUIET=1\n{script}")
             return
         said, deadline = self.seen(script), Deadline(10)
         # Some effects, such as a dead letter, come a moment after their command has returned.

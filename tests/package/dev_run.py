@@ -56,7 +56,7 @@ class Run(member.MemberTest):
         script = "\n".join(re.findall(r"^  (.*)$", self.said(), re.M))
         return self.shell(f"cd {self.checkout}; set -e\n{script}").decode()
 
-    def members(self):
+    def running(self):
         """The processes that run the checkout's clogd."""
         found = []
         for pid in filter(str.isdigit, os.listdir("/proc")):
@@ -67,17 +67,17 @@ class Run(member.MemberTest):
 
     def type_in(self, *scripts):
         """Runs scripts in one shell without a pause, and kills what they leave behind when the test ends."""
-        self.addCleanup(lambda: [os.kill(pid, signal.SIGKILL) for pid in self.members()])
+        self.addCleanup(lambda: [os.kill(pid, signal.SIGKILL) for pid in self.running()])
         return self.shell("\n".join(["set -e", *scripts]), seconds=90).decode()
 
     def test_the_readme_works_in_one_shell_and_umount_stops_it(self):
         commands, outputs = zip(*at_a_member("README.md"))
         said = self.type_in(*shown("README.md"), *commands).replace(socket.gethostname() + "\n", "myhost\n")
         self.assertEqual(said.partition("The records stay in data.\n")[2].strip().splitlines(), sum(outputs, []))
-        self.assertIn(f"run 'umount mnt' or 'kill {min(self.members())}'", said)
+        self.assertIn(f"run 'umount mnt' or 'kill {min(self.running())}'", said)
         self.assertIn(b"event=started", member.read(self.checkout + "/build/clogd.log"))
         self.shell("umount mnt")
-        until(lambda: not self.members(), 60, "clogd has ended")
+        until(lambda: not self.running(), 60, "clogd has ended")
 
     def test_the_guides_shop_grows_to_three_members_and_outlasts_the_first(self):
         grow, fail = shown("docs/guide/three-machines.md")
@@ -87,13 +87,13 @@ class Run(member.MemberTest):
         until(lambda: self.shell("build/cmd/clog member list").count(b"voter") == 3, 60, "all three vote")
         self.assertEqual(self.type_in(fail), "1001 ann tea\n1002 bob coffee\n1017 bob tea\n")
         self.shell("umount mnt2 mnt3")
-        until(lambda: not self.members(), 60, "all members have ended")
+        until(lambda: not self.running(), 60, "all members have ended")
 
     def test_a_start_in_the_background_that_fails_says_why_and_leaves_no_member(self):
         self.write("data2", "a file")
         self.assertRegex(self.type_in("dev/run --background --members 2 2>&1 || echo status $?"),
                          r"(?s)data2.*\nstatus [12]\n$")
-        until(lambda: not self.members(), 60, "the first member has ended")
+        until(lambda: not self.running(), 60, "the first member has ended")
 
     def test_one_member_grows_to_three(self):
         process = self.start("dev/run")
