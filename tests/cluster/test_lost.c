@@ -194,7 +194,7 @@ static void a_lone_member_without_its_end_starts_only_when_told_to(void **state)
 		lose_end(0, loss);
 		for (int i = 0; i < 2; i++) {
 			assert_int_equal(several_try_open(&several, 0, SEVERAL_NONE, &err), -EBADMSG);
-			assert_non_null(strstr(err.text, "put its last store back"));
+			assert_non_null(strstr(err.text, "restore the last segment file"));
 		}
 		recover();
 		several_open(&several, 0);

@@ -176,7 +176,6 @@ class Comparison:
         return "".join(contrast(aspect, found[aspect], expected[aspect]) for aspect in sorted(aspects)) or None
 
     def test_keys_differ_from_ext4_only_as_listed(self):
-        self.shell("echo 5 > mnt/status/level")
         self.make_scratch()
         self.programs = Programs(self.scratch + "/bin", self.renamed)
         cases, listed = [case for case in CASES if self.takes(case) and CHOSEN in str(case)], differences()

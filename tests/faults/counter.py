@@ -177,8 +177,6 @@ class Harness(harness.Harness):
         self.start_members()
         first = self.machines[0]
         log = f"{first.mount}/{LOG}"
-        clog = self.programs[1], "--server", f"{first.address}:{GRPC_PORT}", "--tls", f"{self.folder}/app"
-        until(lambda: ask(*clog, "cluster", "raise") is not None, STUCK_S, "the cluster has locks")
         until(lambda: ask("sh", "-ec", f"mkdir -p {log}; echo 1 > {log}/compact; echo age=30d > {log}/retention")
               is not None, STUCK_S, "there is a compacted log")
         run("tee", f"{log}/keys/n", feed=counter_check.FIRST)

@@ -69,7 +69,6 @@ class Harness(harness.Harness):
         return self.dice.choice(self.members()).ask(path)
 
     def begin(self):
-        """The first due time raises the cluster's level."""
         self.start_members()
         for step in f"mkdir -p {READER}", f"echo {DELIVERY} > {READER}/delivery":
             line = f"cd {self.machines[0].mount}; {step}"

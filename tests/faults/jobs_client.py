@@ -52,8 +52,7 @@ def append(servers, tls, offset, records):
         except OSError as error:
             if error.errno == errno.EEXIST and tries > 0:
                 return None
-            # EPROTONOSUPPORT: a member is away while the level has to rise. ENXIO: this member lags.
-            if error.errno not in (*REFUSED, *UNKNOWN, errno.EPROTONOSUPPORT, errno.ENXIO):
+            if error.errno not in (*REFUSED, *UNKNOWN, errno.ENXIO):  # the last: this member lags
                 raise
             pause()
 

@@ -42,6 +42,8 @@ class Harness(harness.Harness):
         self.results, self.users, self.processes = ["mixed"], [], []
         self.features = set().union(*logs.values())
         self.member_options = ["--long-lines", "split"] if "long_lines" in self.features else []
+        if "top_level" not in self.features:  # the other features then raise it as they need
+            self.member_options += ["--level", "1"]
         options.kafka = "group" in self.features
         os.mkdir(self.home)
         run("ip", "link", "set", "lo", "up")
@@ -62,7 +64,6 @@ class Harness(harness.Harness):
             self.users.append(User(f"{self.home}/{log}", 0, self.options.seed, threading.Event()))
         operator = self.users[0]
         if "top_level" in self.features:
-            operator.clog("cluster", "raise")
             self.tell_logs("used", "top_level")
         for user in self.users:
             user.set_up()

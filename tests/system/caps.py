@@ -74,7 +74,7 @@ class Alone(Capped):
         self.assertEqual((answer.status, answer.code), (507, "EDQUOT"))
         self.assertIn("cap", answer.json["error"]["message"])
         self.clog("--log", "a", "append", feed=b"x", status=1)
-        self.assertEqual(self.complaint.count("has reached its cap"), 1)
+        self.assertEqual(self.complaint.count("has reached its size cap"), 1)
         self.assertIn("clog retain --cap", self.complaint)
         client, raw = stubs.Client(server), Raw(f"{self.net}.1")
         self.addCleanup(client.close)

@@ -67,8 +67,9 @@ class Compressing(AllInterfacesTest):
         self.assert_same(read(member.path("log/stream")), self.text, f"the stream at {member.name}")
 
 
-class Alone(Compressing):
+class Switch(Compressing):
     count = 1
+    level = 1  # which switching it on raises
 
     def test_the_switch_is_the_same_on_all_interfaces(self):
         door, far = Door(f"{self.net}.1:7480"), self.member.folder + "/far"
@@ -96,6 +97,10 @@ class Alone(Compressing):
         self.member.kill()
         self.member.start()
         assert_is(b"zstd\n")
+
+
+class Alone(Compressing):
+    count = 1
 
     def assert_views(self, stamped):
         member, raw = self.member, Raw(f"{self.net}.1")

@@ -80,7 +80,7 @@ class CopiedDisk(ClusterTest):
         for one, other in ((original, self.address(4)), (twin, self.address(2))):
             until(lambda m=one, a=other: f"event=duplicate_member name=n2 address={a}" in m.told(), 30,
                   "an event tells of the other one")
-            until(lambda m=one, a=other: "another clogd runs as this member" in health(m) and a in health(m), 30,
+            until(lambda m=one, a=other: "is running as this member" in health(m) and a in health(m), 30,
                   "health names the other one")
         self.append(original, b"4\n")
         self.assert_told(twin, "event=duplicate_shut_out", 1)
@@ -89,7 +89,7 @@ class CopiedDisk(ClusterTest):
         until(lambda: "n2 cannot be reached" in health(self.members[0]), 30, "the others miss the original")
         original.launch()
         until(lambda: health(original) == "ok\n", 30, "the original is back")
-        self.assertIn("another clogd runs as this member", health(twin))
+        self.assertIn("is running as this member", health(twin))
         self.assertNotIn("event=probation", original.told())
         self.assertEqual(twin.stop(), 0)
         until(lambda: health(original) == "ok\n", 30, "it is over")

@@ -41,8 +41,8 @@ class HungDisk(ClusterTest):
             # Neither may reach its deadline of 10 s.
             self.append(second, b"first\n")
             self.append(third, b"second\n")
-            until(lambda: "disk does not return" in health(hung), what="it says so, from a loop that still runs")
-            until(lambda: "n1 has a disk that hangs" in health(second), what="the others say so")
+            until(lambda: "disk is hanging" in health(hung), what="it says so, from a loop that still runs")
+            until(lambda: "member 'n1' has a hanging disk" in health(second), what="the others say so")
             self.assertEqual(read(hung.path("records/0")), b"before\n")
             self.assert_told(hung, "event=leader_resigns", 1)
         finally:

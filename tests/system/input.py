@@ -97,7 +97,7 @@ class Input(MemberTest):
                     for piece in pieces:
                         file.write(piece.encode())
                 self.assertEqual(read(self.member.path("jobs/" + name)).decode(), shown + "\n")
-        self.assert_told(self.member, "1.000 is ambiguous, and is read as 1 with a decimal point")
+        self.assert_told(self.member, "'1.000' is ambiguous and was read as the decimal number 1;")
         for name, text in ("retention", b"bytes=1,5GB\n"), ("first", b"0,001\n"), ("readers/r/skip", b"0,002\n"):
             with self.assertRaises(OSError) as refusal, open(self.member.path("jobs/" + name), "wb", 0) as file:
                 file.write(text)

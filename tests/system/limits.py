@@ -104,7 +104,7 @@ class Limits(member.MemberTest):
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
         self.assertRegex(self.member.told(),
-                         r"\Aclogd: [^\n]*this process may write files of 1000000 bytes \(ulimit -f\)[^\n]*\n\Z")
+                         r"\Aclogd: [^\n]*the file size limit \(ulimit -f\) is 1000000 bytes[^\n]*\n\Z")
 
 
 if __name__ == "__main__":

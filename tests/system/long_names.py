@@ -18,12 +18,8 @@ LOG, DEAD = "t" * 249 + "@99999", "d" * 255
 READER = "%2Emy%20group" + "r" * 242
 
 
-class Names(member.MemberTest):
-    def new_member(self, name="one", *options):
-        return super().new_member(name, "--grpc", GRPC, "--http", HTTP, *options)
-
-    def clog(self, *words, feed=b""):
-        return self.run_program([cluster.clog(), "--server", GRPC, *words], feed).decode()
+class AtLevel1(member.MemberTest):
+    level = 1
 
     def test_only_such_a_name_raises_the_level(self):
         os.makedirs(self.member.path("x" * 63, "readers", "r" * 63))
@@ -36,6 +32,14 @@ class Names(member.MemberTest):
         os.mkdir(self.member.path("log/readers/a%20b"))
         self.assert_told(self.member, "level_raised to=3")
         os.mkdir(self.member.path("log@1"))
+
+
+class Names(member.MemberTest):
+    def new_member(self, name="one", *options):
+        return super().new_member(name, "--grpc", GRPC, "--http", HTTP, *options)
+
+    def clog(self, *words, feed=b""):
+        return self.run_program([cluster.clog(), "--server", GRPC, *words], feed).decode()
 
     def test_the_longest_names_stay_whole(self):
         path, door = self.member.path, Door(HTTP)

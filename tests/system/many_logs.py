@@ -69,7 +69,7 @@ class Three(cluster.ClusterTest):
             write(there.path("orders/append"), b"last\n")
             self.assertEqual(cat.stdout.readline(), b"last\n")
             self.assertEqual(outcome(os.rmdir, there.path("orders")), errno.ENOTEMPTY)
-            self.assert_told(there, "trim it to its end first")
+            self.assert_told(there, "trim all its records first")
             self.shell("cat orders/next > orders/first && rmdir orders && mkdir orders", cwd=there.mount)
             self.assertIn(b"Identifier removed", cat.stderr.read())
         write(there.path("orders/append"), b"new")
@@ -132,7 +132,7 @@ class One(member.MemberTest):
         for name in names:
             os.mkdir(path(name))
         self.assertEqual(outcome(os.mkdir, path("more")), errno.EMLINK)
-        self.assert_told(self.member, "at most 10,000 logs")
+        self.assert_told(self.member, "too many logs (at most 10,000")
         self.assertEqual(sorted(os.listdir(self.mount)), sorted([*TOP, *names]))
         follows = {name: opened(self, path(name, "follow")) for name in names[::20]}
         with select.epoll() as poll:

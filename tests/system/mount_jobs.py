@@ -90,7 +90,7 @@ class Words(JobsTest):
             take.read()
             self.assertEqual([outcome(take.write, word) for word in (b"retry 5", b"ok", b"retry 0 soon")],
                              [errno.EINVAL, errno.EALREADY, 0])
-        self.assert_told(self.member, "retry takes a time such as 30s")
+        self.assert_told(self.member, "'retry' needs a duration such as 30s")
         with self.open("pending") as pending:
             pending.read()
             self.assertEqual([outcome(pending.write, word) for word in (b"release", b"retry 1s", b"fail")],

@@ -40,6 +40,7 @@ class Locking:
     def new_member(self, name="one", *options):
         self.members.append(KeptMember(name, *options))
         self.members[-1].election_ms = self.election_ms
+        self.members[-1].level = self.level
         return self.members[-1]
 
     def give_up(self):
@@ -47,10 +48,8 @@ class Locking:
         for each in self.members:
             each.keeper.drop()
 
-    def create(self, level=5):
+    def create(self):
         self.keys = Keys(self.member.mount, "cfg").create()
-        if level == 5:
-            write(self.member.path("status/level"), b"5")
         self.keys.put("k", b"old")
         return self.keys.path("k")
 
@@ -186,7 +185,7 @@ class OtherFiles(Locking, member.MemberTest):
         self.assertEqual((self.member.stop(), waiter.outcome()), (0, errno.EHOSTUNREACH))
 
 
-class AtAMember(Locking, member.MemberTest):
+class TwoMounts(Locking, member.MemberTest):
     starts = False
 
     def setUp(self):
@@ -201,6 +200,28 @@ class AtAMember(Locking, member.MemberTest):
         self.compare_with_a_disk([path] * 3)
         self.try_waiting(path)
 
+
+class BelowLevel5(TwoMounts):
+    level = 4
+
+    def test_below_level_5_a_lock_covers_the_mount_and_follows_a_raise(self):
+        path = self.create()
+        self.try_keys(path)
+        self.try_restart(path, self.member.hand_over)
+        self.assertRegex(self.member.told(), "event=lock_local log=cfg key=k uid=0 .*clog cluster raise")
+        self.assertEqual(self.member.told().count("event=lock_local"), 2, "one of each process that has given a lock")
+        holder = Locker(self, path, os.O_RDWR)
+        self.assertEqual((holder.flock(EX), holder.put(b"new")), (0, 0))
+        self.assertEqual((listed(self.mount), read(self.member.path("status/level"))),
+                         ([("k", "exclusive", "held", holder.pid)], b"4\n"))
+        self.assertEqual((listed(self.mount, "log"), listed(self.second)), ([], []))
+        write(self.member.path("status/level"), b"5")
+        self.assert_listed(self.second, ("k", "exclusive", "held", holder.pid))
+        self.run_program(["flock", "-n", self.second + "/cfg/keys/k", "true"], status=1)
+        self.assertEqual(holder.put(b"newer"), 0)
+
+
+class AtAMember(TwoMounts):
     def test_locks_on_keys_are_as_on_a_disk(self):
         self.try_keys(self.create())
         self.assert_listed(self.mount)
@@ -217,22 +238,6 @@ class AtAMember(Locking, member.MemberTest):
                                               ("k", "shared", "waiting", late.pid)])
         self.assertEqual((holder.flock(UN), exclusive.outcome(), late.answered()), (0, 0, False))
         self.assertEqual((exclusive.flock(UN), late.outcome()), (0, 0))
-
-    def test_below_level_5_a_lock_covers_the_mount_and_follows_a_raise(self):
-        path = self.create(level=4)
-        self.try_keys(path)
-        self.try_restart(path, self.member.hand_over)
-        self.assertRegex(self.member.told(), "event=lock_local log=cfg key=k uid=0 .*clog cluster raise")
-        self.assertEqual(self.member.told().count("event=lock_local"), 2, "one of each process that has given a lock")
-        holder = Locker(self, path, os.O_RDWR)
-        self.assertEqual((holder.flock(EX), holder.put(b"new")), (0, 0))
-        self.assertEqual((listed(self.mount), read(self.member.path("status/level"))),
-                         ([("k", "exclusive", "held", holder.pid)], b"4\n"))
-        self.assertEqual((listed(self.mount, "log"), listed(self.second)), ([], []))
-        write(self.member.path("status/level"), b"5")
-        self.assert_listed(self.second, ("k", "exclusive", "held", holder.pid))
-        self.run_program(["flock", "-n", self.second + "/cfg/keys/k", "true"], status=1)
-        self.assertEqual(holder.put(b"newer"), 0)
 
     def test_a_creation_and_a_flock_do_not_exclude_each_other(self):
         self.create()

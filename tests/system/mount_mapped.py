@@ -148,7 +148,6 @@ class Mapped(member.MemberTest):
     def test_it_outlasts_a_retention_and_a_compaction_pass(self):
         self.grow(600)
         mappings = self.touched(0, 279), self.touched(279, 559)
-        self.shell("mkdir mnt/other")  # at level 1 a retention trims only whole segments
         self.shell("echo bytes=16MiB > mnt/log/retention")
         until(lambda: int(read(self.member.path("log/first"))) >= 279, 60, "the retention trims")
         self.assertTrue(mappings[0].reads())

@@ -290,8 +290,8 @@ class Delivery(QueueTest):
         for text, error, reason in (("in_flight=0", errno.EINVAL, "from 1 to 1024"),
                                     ("in_flight=1025", errno.EINVAL, "from 1 to 1024"),
                                     ("timeout=5", errno.EINVAL, "timeout=: "),
-                                    ("inflight=3", errno.EINVAL, "no setting begins at 'inflight"),
-                                    ("attempts=3", errno.EINVAL, "go together"),
+                                    ("inflight=3", errno.EINVAL, "unknown setting or missing '=' at 'inflight"),
+                                    ("attempts=3", errno.EINVAL, "must be set together"),
                                     ("timeout=1s timeout=2s", errno.EINVAL, "there twice"),
                                     ("attempts=3 dead_letter=nowhere", errno.ENOENT, "create it first")):
             self.assertEqual(outcome(self.deliver, text), error, text)

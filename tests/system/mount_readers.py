@@ -198,7 +198,7 @@ class Reading(ReaderTest):
     def test_bad_input_is_refused(self):
         for name in (".hidden", "two words", "a@1", "a%2"):
             self.assertEqual(outcome(os.mkdir, self.member.path("log/readers", name)), errno.EINVAL)
-        self.assert_told(self.member, "a reader's name has")
+        self.assert_told(self.member, "a reader name must be")
         for name, text in (("offset", b"1"), ("offset", b"-1"), ("offset", b"\n"), ("keep", b"2"),
                            ("../../whole_parts", b"x")):
             self.assertEqual(outcome(write, self.path(name), text), errno.EINVAL, text)

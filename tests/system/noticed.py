@@ -65,7 +65,7 @@ class Watched(ApartTest):
             if one is lost:
                 continue
             mark = len(one.told())
-            sentence = f"the voter {lost.name} cannot be reached: appends go on until 1 more is lost\n".encode()
+            sentence = f"the voter {lost.name} cannot be reached; appends will stop if 1 more voter fails\n".encode()
             signs |= {
                 f"{one.name} status/health": lambda o=one, s=sentence: read(o.path("status/health")) == s,
                 f"{one.name} state": lambda o=one: read(o.path("cluster", lost.name, "state")) == b"unreachable\n",
@@ -196,7 +196,7 @@ class Full(Watched):
         full = self.members[2]
         mark = len(full.told())
         full_signs = {
-            "status/health": lambda: read(full.path("status/health")).startswith(b"a disk is full"),
+            "status/health": lambda: read(full.path("status/health")).startswith(b"the disk is full"),
             "/v1/status": lambda: self.health(full) == "full",
             "/readyz": lambda: not self.ready(full),  # it was ready only while it kept up
             "event": lambda: self.told_since(full, mark, "event=health is=full"),
@@ -246,8 +246,8 @@ class Elsewhere(MemberTest):
                 return False
         until(lambda: shows(b"ok\n", b"leader\n"), 30, "the mount is there")
         self.member.kill()
-        until(lambda: read(mount + "/status/health").startswith(b"no server can be reached: "), 30, "it has noticed")
-        self.assertTrue(read(mount + "/status/health").endswith(b"; reads here may be behind\n"))
+        until(lambda: read(mount + "/status/health").startswith(b"cannot reach any server: "), 30, "it has noticed")
+        self.assertTrue(read(mount + "/status/health").endswith(b"; reads may be stale\n"))
         self.assertEqual(read(mount + "/cluster/n1/state"), b"unreachable\n")
         self.assertNotEqual(read(mount + "/cluster/n1/lag"), b"0\n")
         self.member.launch()

@@ -15,6 +15,8 @@ RECORDS = 4 * MARKS_MAX + 100  # three pages of ranges
 
 
 class OpenJobs(JobsTest):
+    level = 4
+
     def skip(self, offsets):
         for start in range(0, len(offsets), 64):
             for call in [self.admin.SkipRecord.future(named(offset=offset)) for offset in offsets[start:start + 64]]:
@@ -31,7 +33,7 @@ class OpenJobs(JobsTest):
         odd = range(1, RECORDS, 2)
         self.skip(odd[:MARKS_MAX - 1])
         until(lambda: self.health()[0] == "queue_stopped", what="health reports the queue")
-        self.assertRegex(self.health()[1], r"^the reader r of the log log .*clog cluster raise would help$")
+        self.assertRegex(self.health()[1], r"^reader 'r' of log 'log' .*run 'clog cluster raise'$")
         self.assertEqual(self.door.get("/v1/status").json["health"], "queue_stopped")
         self.assertEqual((self.door.get("/readyz").status, self.door.get("/readyz").body), (200, b"ready\n"))
         self.clog("cluster", "raise", quiet=False)

@@ -231,7 +231,7 @@ class SeenElsewhere(ClusterTest):
             self.assertFalse(os.path.exists(remote + "/records/1"))
             for mount in left.mount, remote:
                 self.assertEqual(os.listdir(mount + "/records"), ["0"])
-                self.assertIn(b"reads here may be behind", read(mount + "/status/health"))
+                self.assertIn(b"reads may be stale", read(mount + "/status/health"))
                 self.assertGreater(unconfirmed(mount), 0)
             self.assertEqual(Door(self.host(left) + ":7480").get("/v1/records/1").status, 404)
         finally:

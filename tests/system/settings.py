@@ -17,7 +17,7 @@ from stubs import clog_pb2
 SERVER = "127.0.0.1:8400"
 DELIVERY, RETENTION = "jobs/readers/r/delivery", "jobs/retention"
 ALL = "in_flight=16 timeout=5m retry=10s..1h delay=1m attempts=20 dead_letter=failed"
-OVERTAKES = "age=1m would drop records before the delay=1m of reader r is over"
+OVERTAKES = "(age=1m) would delete records before the delay (1m) of reader 'r' ends"
 SECOND_NS = 10 ** 9
 INVALID_CONFIG = 40
 
@@ -150,7 +150,7 @@ class Settings(MemberTest):
                           "--out", "token"])
         self.clog("--token-file token reader delivery r --change timeout=1m")
         self.clog("--token-file token reader delivery r --change attempts=1", status=1)
-        self.assertIn("the dead-letter log is forbidden", self.complaint)
+        self.assertIn("cannot use the dead-letter log", self.complaint)
         self.assert_settings(ALL.replace("5m", "1m"))
 
     def test_each_interface_changes_one_setting_and_says_what_it_lifts(self):

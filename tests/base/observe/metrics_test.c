@@ -153,7 +153,7 @@ static void gauges_are_shown_as_their_caller_gives_them(void **state)
 		{"stream_bytes", INFINITY},          {"first_offset", -INFINITY},
 	};
 	char *const text = render(gauges, sizeof gauges / sizeof gauges[0]);
-	assert_non_null(strstr(text, "\n# HELP clog_next_offset Offset of the next record in the default log.\n"
+	assert_non_null(strstr(text, "\n# HELP clog_next_offset Next offset of the default log.\n"
 	                             "# TYPE clog_next_offset gauge\nclog_next_offset 9007199254740992\n"));
 	assert_non_null(strstr(text, "\nclog_clock_ahead_seconds -0.1\n"));
 	assert_non_null(strstr(text, "\nclog_members NaN\n"));

@@ -385,7 +385,7 @@ static void a_reader_stops_at_its_count_of_marks_until_the_level_rises(void **st
 	assert_false(admits(2, (struct marks_need){0}));
 	expect_stoppage(NULL, NULL); /* it has no new records */
 	assert_int_equal(tables_append(TABLES_LOG, SERVICE_MARKS_MAX, (struct marks_change){0}), 0);
-	expect_stoppage("the reader r2 of the log jobs ", "clog cluster raise");
+	expect_stoppage("reader 'r2' of log 'jobs' ", "clog cluster raise");
 	tables_reader(2)->reader.paused = true;
 	expect_stoppage(NULL, NULL);
 	tables_reader(2)->reader.paused = false;
@@ -396,7 +396,7 @@ static void a_reader_stops_at_its_count_of_marks_until_the_level_rises(void **st
 		mark(2, offset, 1);
 	assert_int_equal(tables_reader(2)->failed_count, SERVICE_MARKS_MAX - 1);
 	assert_true(admits(2, (struct marks_need){1000, 1000, true}));
-	expect_stoppage("r2", "need an agenda");
+	expect_stoppage("r2", "needs an internal log");
 }
 
 static void readers_with_failed_jobs_only_probe_near_the_shared_limit(void **state)
@@ -421,7 +421,7 @@ static void a_reader_may_add_ranges_while_it_has_less_than_is_free(void **state)
 	fill(1, SERVICE_RANGES_SIZE_MAX / 2);
 	assert_true(!admits(1, none) && admits(2, many));
 	assert_true(marks_can_acknowledge(&tables[0].readers, tables_reader(1), 5));
-	expect_stoppage("r1", "acknowledged ranges");
+	expect_stoppage("r1", "acknowledged out of order");
 	fill(2, SERVICE_RANGES_SIZE_MAX / 4 * 3 + 100);
 	assert_true(!admits(2, none) && admits(3, many));
 	assert_int_equal(TABLES(MOVE_READER, .log = TABLES_LOG, .reader = 1), 0);
@@ -442,9 +442,9 @@ static void health_names_a_reader_with_its_share_of_waiting_jobs(void **state)
 	set_waiting(2, SERVICE_WAITING_MAX / 2 - 1);
 	expect_stoppage(NULL, NULL);
 	set_waiting(1, 2);
-	expect_stoppage("r2", "waiting jobs");
+	expect_stoppage("r2", "its limit of waiting jobs");
 	set_waiting(1, SERVICE_WAITING_MAX / 2);
-	expect_stoppage("r1", "waiting jobs");
+	expect_stoppage("r1", "its limit of waiting jobs");
 }
 
 #define TEST(name) cmocka_unit_test_teardown(name, tables_finish)

@@ -144,11 +144,11 @@ static void a_wrong_address_shows_only_where_it_has_to_change(void **state)
 	found(3);
 	for (size_t i = 0; i < 3; i++)
 		serve(i, (struct service_broker){.address = "balancer:9092"});
-	expect_health("kkk", "balancer:9092 for both");
+	expect_health("kkk", "balancer:9092 is advertised by both");
 	serve(0, (struct service_broker){.address = "a:9092"});
-	expect_health("okk", "for both");
+	expect_health("okk", "is advertised by both");
 	serve(1, (struct service_broker){.address = "b:9092", .uncertified = true});
-	expect_health("oko", "certificate does not name");
+	expect_health("oko", "certificate does not cover");
 	serve(1, (struct service_broker){.address = "127.0.0.1:9092", .loopback = true});
 	expect_health("oko", "cannot reach");
 }

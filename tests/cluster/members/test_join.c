@@ -221,7 +221,7 @@ static void a_seventeenth_member_is_refused(void **state)
 	fclose(stream);
 	const char *told = strstr(events, "event=join_refused");
 	assert_non_null(told);
-	assert_non_null(strstr(told, "the cluster has as many members as it can have"));
+	assert_non_null(strstr(told, "the cluster already has the maximum number of members"));
 	assert_null(strstr(told + 1, "event=join_refused"));
 	free(events);
 	assert_int_equal(several.result_status, -ENOSPC);

@@ -55,7 +55,7 @@ static bool says_behind(size_t i)
 	struct service_health health;
 	service_state(service_of(i), &state);
 	service_health(&state, &health);
-	return strstr(health.text, "reads here may be behind") != NULL;
+	return strstr(health.text, "reads may be stale") != NULL;
 }
 
 static uint64_t rounds_at(size_t i)

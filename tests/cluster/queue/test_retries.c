@@ -182,7 +182,7 @@ static void failing_has_a_row_for_each_record_until_it_is_done(void **state)
 		struct cluster_host *host = several_cluster(&several, at)->host;
 		assert_int_equal(jobs_seen(at).failing, 3);
 		assert_int_equal(COMMAND(at, FIND_FAILING, .failing = failing), 3);
-		assert_string_equal(failing[0].reason, "the handler ended without ok");
+		assert_string_equal(failing[0].reason, "the handler ended without acknowledging the job");
 		assert_in_range(failing[0].next_ns - host->time_ns(host), HOUR_NS - 5 * SECOND_NS, HOUR_NS / 10 * 11);
 		assert_string_equal(failing[1].reason, "503 from the shop");
 		assert_int_equal(failing[1].offset, 2);

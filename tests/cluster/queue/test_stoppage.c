@@ -38,12 +38,12 @@ static void a_queue_at_the_limit_of_level_4_shows_once_all_members_could_raise_i
 			assert_int_equal(jobs_ok(0, take), 0);
 	}
 	struct service_take *idle = jobs_ask(1);
-	expect_health("queue_stopped", "clog cluster raise would help");
+	expect_health("queue_stopped", "run 'clog cluster raise'");
 	assert_int_equal(idle->state, SERVICE_TAKE_WAITING);
 	several.filter = as_level_4;
 	expect_health("ok", "ok");
 	several.filter = NULL;
-	expect_health("queue_stopped", "of the log jobs");
+	expect_health("queue_stopped", "of log 'jobs'");
 	assert_int_equal(MANY(0, RAISE, .level = SERVICE_AGENDA_LEVEL), SERVICE_AGENDA_LEVEL);
 	jobs_expect(idle, limit, 1);
 	expect_health("ok", "ok");

@@ -230,7 +230,7 @@ static void new_certificates_are_used_for_new_connections(void **state)
 
 	stop(&rig.ends[1]);
 	start(&rig.ends[1], "127.0.0.1:0");
-	RUN_UNTIL(way() != CLUSTER_WAY_FREE && was_told("it says that it is n1, and its certificate is n3's"));
+	RUN_UNTIL(way() != CLUSTER_WAY_FREE && was_told("claims to be 'n1', but its certificate is for 'n3'"));
 }
 
 /* ---- Ending ---- */

@@ -33,7 +33,7 @@ static void two_that_were_founded_apart_refuse_each_other(void **state)
 {
 	rig.ends[1].self.cluster = 78;
 	expect_refusal("event=peer_refused");
-	RUN_UNTIL(was_told("refused there: n1 and n2 were founded apart"));
+	RUN_UNTIL(was_told("refused by the other member: 'n1' and 'n2' belong to different clusters"));
 }
 
 /* n2's cluster was recovered from a log of n1's. */
@@ -45,8 +45,9 @@ static void set_recovered(void)
 static void an_old_member_of_a_recovered_cluster_is_refused(void **state)
 {
 	set_recovered();
-	expect_refusal("refused there: n1 and n2 were founded apart, or separated by clog recover");
-	assert_true(was_told("needs an empty data folder, and --join"));
+	expect_refusal("refused by the other member: 'n1' and 'n2' belong to different clusters (created separately, "
+	               "or split by 'clog recover')");
+	assert_true(was_told("start with an empty one and --join"));
 }
 
 static void a_new_member_that_has_not_got_to_the_recovery_is_welcome(void **state)
@@ -62,7 +63,7 @@ static void a_recovered_cluster_refuses_versions_that_cannot_read_its_log(void *
 	set_recovered();
 	rig.ends[0].self.cluster = 0;
 	rig.ends[0].self.level = 0;
-	expect_refusal("n1 runs a version of clogd that cannot read the log of a cluster that was recovered");
+	expect_refusal("member 'n1' runs a version of clogd that is too old for a recovered cluster");
 }
 
 static void who_is_in_no_cluster_yet_is_welcome(void **state)
@@ -74,13 +75,13 @@ static void who_is_in_no_cluster_yet_is_welcome(void **state)
 static void another_clusters_name_is_refused(void **state)
 {
 	memcpy(rig.ends[0].self.cluster_name, "prod", 5);
-	expect_refusal("n1 is of the cluster prod, and n2 of test");
+	expect_refusal("member 'n1' belongs to cluster 'prod', but 'n2' belongs to cluster 'test'");
 }
 
 static void another_member_at_the_address_is_refused(void **state)
 {
 	rig.ends[1].self.member = 3;
-	expect_refusal("this is n2, and not the member that is wanted");
+	expect_refusal("this address belongs to member 'n2', but the caller expected a different member");
 }
 
 static void who_has_anothers_id_is_refused(void **state)
@@ -88,7 +89,7 @@ static void who_has_anothers_id_is_refused(void **state)
 	rig.ends[1].member_count = 1;
 	rig.ends[1].members[0].id = 1;
 	memcpy(rig.ends[1].members[0].name, "other", 6);
-	expect_refusal("n1 has the id of other");
+	expect_refusal("'n1' uses the member id that belongs to 'other'");
 }
 
 static void who_is_found_with_anothers_id_is_not_spoken_to(void **state)
@@ -99,7 +100,7 @@ static void who_is_found_with_anothers_id_is_not_spoken_to(void **state)
 	sent = 0;
 	say(0);
 	RUN_UNTIL(was_told("event=peer_unreachable"));
-	assert_true(was_told("n2 has the id of other"));
+	assert_true(was_told("'n2' uses the member id that belongs to 'other'"));
 	assert_int_equal(rig.ends[1].received, 0);
 	assert_int_equal(way(), CLUSTER_WAY_NONE);
 }
@@ -121,7 +122,7 @@ static void a_member_joins_under_its_own_name_alone(void **state)
 	ask_to_join("n1", 1);
 	RUN_UNTIL(rig.ends[1].received == 1);
 	ask_to_join("n7", 1);
-	RUN_UNTIL(was_told("it asks to join as another than it is"));
+	RUN_UNTIL(was_told("asked to join under another member's identity"));
 	assert_int_equal(rig.ends[1].received, 1);
 }
 
@@ -129,20 +130,20 @@ static void a_member_joins_under_its_own_id_alone(void **state)
 {
 	connect_ends();
 	ask_to_join("n1", 7);
-	RUN_UNTIL(was_told("it asks to join as another than it is"));
+	RUN_UNTIL(was_told("asked to join under another member's identity"));
 	assert_int_equal(rig.ends[1].received, 0);
 }
 
 static void a_member_does_not_talk_to_itself(void **state)
 {
 	rig.ends[1].self.member = 1;
-	expect_refusal("refused there: it is n2 itself");
+	expect_refusal("refused by the other member: the connecting member has the same id as 'n2'");
 }
 
 static void a_certificate_for_another_name_is_refused(void **state)
 {
 	memcpy(rig.ends[0].self.name, "n9", 3);
-	expect_refusal("it says that it is n9, and its certificate is n1's");
+	expect_refusal("claims to be 'n9', but its certificate is for 'n1'");
 }
 
 static void another_authority_is_refused(void **state)
@@ -250,10 +251,10 @@ static void so_many_from_one_address_may_be_unknown(void **state)
 	}
 	uv_timer_stop(&rig.alarm);
 	assert_int_equal(ended, 5);
-	assert_true(was_told("too many connections from there"));
+	assert_true(was_told("too many connections from this host"));
 	/* After their time the others go, too. */
 	RUN_UNTIL(is_ended(fds[0]));
-	assert_true(was_told("it has not said who it is in time"));
+	assert_true(was_told("timed out waiting for the peer's handshake"));
 	for (size_t i = 0; i < count; i++)
 		close(fds[i]);
 }
@@ -264,11 +265,11 @@ static void what_is_no_greeting_ends_the_connection(void **state)
 		const char *bytes;
 		size_t size;
 		const char *words;
-	} wrong[] = {{"GET / HTTP/1.1\r\n\r\n", 18, "a message is larger than any may be"},
-	             {"\x02\0\0\0\xff\xff\xff\xff", 8, "a message is larger than any may be"},
-	             {"\xff\xff\xff\xff\0\0\0\0", 8, "a message is larger than any may be"},
-	             {"\x02\0\0\0\0\0\0\0\x09\x09", 10, "it does not keep to the protocol"},
-	             {"\x02\0\0\0\0\0\0\0\x08\x63", 10, "it speaks version 99 of the protocol, and n1 speaks 1"}};
+	} wrong[] = {{"GET / HTTP/1.1\r\n\r\n", 18, "a message that is too large"},
+	             {"\x02\0\0\0\xff\xff\xff\xff", 8, "a message that is too large"},
+	             {"\xff\xff\xff\xff\0\0\0\0", 8, "a message that is too large"},
+	             {"\x02\0\0\0\0\0\0\0\x09\x09", 10, "not valid in the protocol between members"},
+	             {"\x02\0\0\0\0\0\0\0\x08\x63", 10, "uses protocol version 99, but 'n1' uses version 1"}};
 	start(&rig.ends[0], "127.0.0.1:0");
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		int fd = dial_raw();

@@ -35,7 +35,7 @@ static void who_comes_second_as_the_same_member_is_kept_out_and_both_are_told(vo
 	assert_int_equal(way_of(second), CLUSTER_WAY_NONE);
 	RUN_UNTIL(second->twin[0] != '\0');
 	assert_string_equal(second->twin, transport_address(rig.ends[0].transport));
-	assert_true(was_told("two clogd run on copies of one data folder"));
+	assert_true(was_told("two clogd processes are running on copies of one data folder"));
 	assert_string_equal(transport_twin(rig.ends[1].transport, 1), transport_address(second->transport));
 	assert_null(transport_twin(rig.ends[1].transport, 2));
 	assert_int_equal(way(), CLUSTER_WAY_FREE);
