@@ -74,8 +74,10 @@ int open_check_folder(const struct cluster *cluster, struct clog_error *err)
 		return clog_error_set(err, rc, "%s: %s", cluster->data, strerror(-rc));
 	if (contents.member || contents.alien[0] == '\0')
 		return 0;
-	return clog_error_set(err, -ENOTEMPTY, "%s: no member's data folder, and not empty: it holds \"%s\"",
-	                      cluster->data, contents.alien);
+	return clog_error_set(
+		err, -ENOTEMPTY,
+		"%s is not a clog data folder and is not empty (it contains '%s'); choose an empty folder",
+		cluster->data, contents.alien);
 }
 
 static int lock_folder(struct cluster *cluster, struct clog_error *err)
@@ -83,7 +85,7 @@ static int lock_folder(struct cluster *cluster, struct clog_error *err)
 	struct log_disk *disk = cluster->host->disk;
 	int rc = disk->make_folder(disk, cluster->data);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: the data folder cannot be made: %s", cluster->data, strerror(-rc));
+		return clog_error_set(err, rc, "%s: cannot create the data folder: %s", cluster->data, strerror(-rc));
 	rc = open_check_folder(cluster, err);
 	if (rc != 0)
 		return rc;
@@ -97,7 +99,7 @@ static int sync_names(struct cluster *cluster, struct clog_error *err)
 {
 	struct log_disk *disk = cluster->host->disk;
 	int rc = disk->sync_folder(disk, cluster->data);
-	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: fsync of the folder: %s", cluster->data, strerror(-rc));
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: cannot sync the folder: %s", cluster->data, strerror(-rc));
 }
 
 /* Makes the name of a new member's data folder durable. What cannot be synced, a folder that is not ours to read or is
@@ -117,13 +119,13 @@ static int sync_parent(struct cluster *cluster, struct clog_error *err)
 	int rc = disk->sync_folder(disk, parent);
 	if (rc == 0 || rc == -EACCES || rc == -EINVAL)
 		return 0;
-	return clog_error_set(err, rc, "%s: fsync of the folder: %s", parent, strerror(-rc));
+	return clog_error_set(err, rc, "%s: cannot sync the folder: %s", parent, strerror(-rc));
 }
 
 int open_new_identity(struct cluster *cluster, const struct cluster_options *options, struct clog_error *err)
 {
 	if (options->name == NULL)
-		return clog_error_set(err, -ENODATA, "%s: a new member needs a name", cluster->data);
+		return clog_error_set(err, -ENODATA, "%s: a new member needs a name; pass --name NAME", cluster->data);
 	struct identity *identity = &cluster->identity;
 	*identity = (struct identity){0};
 	snprintf(identity->name, sizeof identity->name, "%s", options->name);
@@ -146,10 +148,10 @@ static int check_names(const struct cluster_options *options, struct clog_error 
 	const char *const names[] = {options->name, options->cluster};
 	for (size_t i = 0; i < 2; i++)
 		if (names[i] != NULL && !identity_name_ok(names[i]))
-			return clog_error_set(
-				err, -EINVAL,
-				"\"%s\" is no name: it takes 1 to %d of A-Z a-z 0-9 . _ - and no dot first", names[i],
-				SERVICE_NAME_SIZE - 1);
+			return clog_error_set(err, -EINVAL,
+			                      "invalid name '%s': expected 1 to %d letters, digits, '.', '_' or '-', "
+			                      "not starting with a dot",
+			                      names[i], SERVICE_NAME_SIZE - 1);
 	return 0;
 }
 
@@ -163,8 +165,8 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 		return rc;
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: the data folder is of the member \"%s\", not \"%s\": to keep its records, keep "
-		                      "its name (clog cluster init %s=HOST ...); else move the folder aside",
+		                      "%s: the data folder belongs to member '%s', not '%s'; to keep its records, keep "
+		                      "its name (clog cluster init %s=HOST ...), or else move the folder aside",
 		                      cluster->data, cluster->identity.name, options->name, cluster->identity.name);
 	return 0;
 }
@@ -213,8 +215,8 @@ static int found(struct cluster *cluster, struct clog_error *err)
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
 	if (tail.entry > 1)
-		return clog_error_set(err, -EBADMSG, "%s/vote: missing, and the log has %llu entries", cluster->data,
-		                      (unsigned long long)tail.entry);
+		return clog_error_set(err, -EBADMSG, "%s/vote: the file is missing, although the log has %llu entries",
+		                      cluster->data, (unsigned long long)tail.entry);
 	int rc = 0;
 	if (tail.entry == 0) {
 		prepare(cluster);
@@ -230,15 +232,15 @@ int open_check_log(const struct log *log, const struct vote *vote, const char *d
 	struct log_tail tail;
 	log_tail(log, &tail);
 	if (tail.entry == 0 && vote->has_log)
-		return clog_error_set(err, -EBADMSG,
-		                      "%s/log: empty, but the member has voted in term %llu: its log is lost", data,
-		                      (unsigned long long)vote->term);
-	if (tail.term > vote->term)
 		return clog_error_set(
 			err, -EBADMSG,
-			"%s/vote: of term %llu, and the log has entries of term %llu; if clog recover was interrupted "
-			"here, it must be run again",
-			data, (unsigned long long)vote->term, (unsigned long long)tail.term);
+			"%s/log: the log is lost: it is empty, although this member has voted in Raft term %llu", data,
+			(unsigned long long)vote->term);
+	if (tail.term > vote->term)
+		return clog_error_set(err, -EBADMSG,
+		                      "%s/vote: the file is at Raft term %llu, but the log has entries of term %llu; "
+		                      "if 'clog recover' was interrupted, run it again",
+		                      data, (unsigned long long)vote->term, (unsigned long long)tail.term);
 	return 0;
 }
 
@@ -255,8 +257,7 @@ static int load_time(struct cluster *cluster, struct clog_error *err)
 	log_read_finish(&read);
 	/* Damage there has been told of, and is no reason to keep the rest from being read. */
 	if (rc != 0 && rc != -EBADMSG)
-		return clog_error_set(err, rc, "%s/log: the last record cannot be read: %s", cluster->data,
-		                      strerror(-rc));
+		return clog_error_set(err, rc, "%s/log: cannot read the last record: %s", cluster->data, strerror(-rc));
 	return 0;
 }
 
@@ -269,9 +270,9 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 	if (cluster->members.seed_count > 0 && !cluster->members.bootstrap && machine->cluster == id &&
 	    machine->members.count == 1)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: it holds the only copy of a cluster that was restored or founded here. To "
-		                      "serve its records, remove the setting join until another member has joined. To "
-		                      "join another cluster instead, move the folder aside",
+		                      "%s: cannot join a cluster: this folder holds the only copy of a cluster that "
+		                      "was created or restored here. To serve its records, remove the 'join' setting "
+		                      "until another member has joined; to join another cluster, move the folder aside",
 		                      cluster->data);
 	if (machine->members.count > 0 && !machine_members_has(&machine->members, id))
 		observe_event(OBSERVE_WARNING, "not_in_cluster", OBSERVE_TEXT("name", cluster->identity.name),
@@ -295,7 +296,8 @@ static int open_machine(struct cluster *cluster, struct clog_error *err)
 		groups_rosters_open(cluster);
 	}
 	if (rc == 0 && tail.entry > 0 && cluster->machine.members.count == 0)
-		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: it has no configuration", cluster->data);
+		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: the list of cluster members is missing",
+		                    cluster->data);
 	if (rc == 0)
 		rc = open_check_membership(cluster, err);
 	return rc == 0 ? load_time(cluster, err) : rc;
@@ -326,8 +328,8 @@ static int begin_empty(struct cluster *cluster, struct clog_error *err)
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
 	if (tail.entry > 0)
-		return clog_error_set(err, -EBADMSG, "%s/vote: missing, and the log has %llu entries", cluster->data,
-		                      (unsigned long long)tail.entry);
+		return clog_error_set(err, -EBADMSG, "%s/vote: the file is missing, although the log has %llu entries",
+		                      cluster->data, (unsigned long long)tail.entry);
 	return vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
 }
 
@@ -338,10 +340,10 @@ static int begin_without_vote(struct cluster *cluster, bool known, struct clog_e
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
 	if (tail.entry <= 1 && birth_generation(cluster->host->disk, cluster->data) != 0)
-		return clog_error_set(
-			err, -EBADMSG,
-			"%s/vote: missing, but the member has run here before: to start anew, move the folder aside",
-			cluster->data);
+		return clog_error_set(err, -EBADMSG,
+		                      "%s/vote: the file is missing, although this member has run here before; to "
+		                      "start afresh, move the data folder aside",
+		                      cluster->data);
 	if (known && tail.entry == 0) {
 		cluster->identity.id = 0;
 		const int rc = save_identity(cluster, err);
@@ -398,7 +400,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 		made->data = strdup(options->data);
 	if (made == NULL || made->data == NULL) {
 		free(made);
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	made->service.ops = &service_ops;
 	made->service.marks_logs = true;
@@ -415,7 +417,8 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	/* Mapped, so that only the pages that are used take memory and time, whatever the allocator does. */
 	void *code = mmap(NULL, MACHINE_SIZE_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	made->machine_code = code != MAP_FAILED ? code : NULL;
-	return made->machine_code == NULL ? clog_error_set(err, -ENOMEM, "no memory") : join_init(made, options, err);
+	return made->machine_code == NULL ? clog_error_set(err, -ENOMEM, "out of memory")
+	                                  : join_init(made, options, err);
 }
 
 int cluster_open(struct cluster **cluster, const struct cluster_options *options, struct cluster_host *host,

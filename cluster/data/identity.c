@@ -43,7 +43,7 @@ static int read_identity(struct identity *identity, struct log_disk *disk, const
 	bool ended = value.name[SERVICE_NAME_SIZE - 1] == '\0' && value.cluster[SERVICE_NAME_SIZE - 1] == '\0';
 	if (!ended || !identity_name_ok(value.name) || !identity_name_ok(value.cluster) || identity->id == 0 ||
 	    identity->id >> 48 != 0)
-		return clog_error_set(err, -EBADMSG, "%s: corrupt: it names no member", path);
+		return clog_error_set(err, -EBADMSG, "%s: corrupt: invalid member name or id", path);
 	memcpy(identity->name, value.name, sizeof value.name);
 	memcpy(identity->cluster, value.cluster, sizeof value.cluster);
 	return 0;

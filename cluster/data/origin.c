@@ -59,7 +59,7 @@ static int load_state(struct log *log, struct machine *machine, struct clog_erro
 	} else if (rc == -ENOENT) {
 		rc = -EBADMSG;
 	}
-	return rc == 0 ? 0 : clog_error_set(err, rc, "the log's state cannot be read");
+	return rc == 0 ? 0 : clog_error_set(err, rc, "cannot read the cluster's metadata from the log");
 }
 
 int origin_machine(struct log *log, struct machine *machine, bool *damaged, struct clog_error *err)
@@ -84,7 +84,7 @@ int origin_machine(struct log *log, struct machine *machine, bool *damaged, stru
 			machine->entry = entry;
 			rc = 0;
 		} else if (rc != 0) {
-			clog_error_set(err, rc, "%s", unread.text[0] != '\0' ? unread.text : "no memory");
+			clog_error_set(err, rc, "%s", unread.text[0] != '\0' ? unread.text : "out of memory");
 		}
 	}
 	return rc;
@@ -107,13 +107,13 @@ int origin_append(struct log *log, const struct log_header *header, const void *
 		stamped.time_ns = tail.time_ns;
 	int rc = log_frame_create(&frame);
 	if (rc != 0)
-		return clog_error_set(err, rc, "no memory");
+		return clog_error_set(err, rc, "out of memory");
 	rc = log_frame_add(frame, data, size);
 	if (rc == 0) {
 		log_frame_close(frame, &tail, &stamped);
 		rc = log_append(log, frame, err);
 	} else {
-		clog_error_set(err, rc, "no memory");
+		clog_error_set(err, rc, "out of memory");
 	}
 	log_frame_unref(frame);
 	return rc;
@@ -140,7 +140,7 @@ int cluster_of_log(struct log *log, struct cluster_contents *contents, struct cl
 	if (rc == 0)
 		*contents = (struct cluster_contents){machine.cluster, origin_logs(&machine.logs), machine.logs.count};
 	if (rc == 0 && contents->logs == NULL)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	machine_finish(&machine);
 	return rc;
 }

@@ -50,8 +50,8 @@ static int expect_member(struct cluster_recovery *recovery, struct clog_error *e
 		return rc;
 	const int handle = recovery->disk->open(recovery->disk, path, O_RDONLY);
 	if (handle < 0)
-		return clog_error_set(err, handle, "%s is no member's data folder: %s: %s", recovery->data, path,
-		                      strerror(-handle));
+		return clog_error_set(err, handle, "%s is not a clog data folder: cannot open %s: %s", recovery->data,
+		                      path, strerror(-handle));
 	recovery->disk->close(recovery->disk, handle);
 	return 0;
 }
@@ -70,8 +70,7 @@ static int open_log(struct cluster_recovery *recovery, struct clog_error *err)
 		return rc;
 	log_tail(recovery->log, &tail);
 	if (tail.entry == 0)
-		return clog_error_set(err, -ENODATA,
-		                      "%s: the log of this member is empty: there is nothing to recover here",
+		return clog_error_set(err, -ENODATA, "%s: nothing to recover: this member's log is empty",
 		                      recovery->data);
 	return origin_machine(recovery->log, &recovery->machine, &recovery->machine_damaged, err);
 }
@@ -81,7 +80,7 @@ static int open_parts(struct cluster_recovery *recovery, struct clog_error *err)
 	int rc = expect_member(recovery, err);
 	if (rc == 0)
 		rc = log_disk_lock(recovery->disk, recovery->data, "lock",
-		                   "clogd is running on this data folder: stop it first", &recovery->lock, err);
+		                   "the data folder is in use by clogd; stop it first", &recovery->lock, err);
 	if (rc == 0)
 		rc = identity_load(&recovery->identity, recovery->disk, recovery->data, err);
 	if (rc == 0)
@@ -178,7 +177,7 @@ int cluster_recovery_open(struct cluster_recovery **recovery, struct log_disk *d
 		made->data = strdup(data);
 	if (made == NULL || made->data == NULL) {
 		free(made);
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	made->disk = disk;
 	made->lock = -1;
@@ -299,7 +298,7 @@ int cluster_recovery_finish(struct cluster_recovery *recovery, uint64_t time_ns,
 	struct vote *vote = &recovery->vote;
 	const uint64_t cluster = origin_recovered(remains->cluster_id, random);
 	if (!origin_follows(cluster, remains->cluster_id) || remains->member_count == 0)
-		return clog_error_set(err, -EBADMSG, "%s/log: it cannot be found out which cluster it belongs to",
+		return clog_error_set(err, -EBADMSG, "%s/log: cannot determine which cluster this log belongs to",
 		                      recovery->data);
 	const uint64_t term = vote->term > remains->last_term ? vote->term : remains->last_term;
 	const struct log_header header = {.term = term + TERMS_APART, .commit = remains->commit, .time_ns = time_ns};

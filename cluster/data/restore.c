@@ -50,11 +50,10 @@ static int expect_empty(struct cluster_restore *restore, struct clog_error *err)
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", restore->data, strerror(-rc));
 	if (found[0] != '\0')
-		return clog_error_set(
-			err, -ENOTEMPTY,
-			"%s is not empty: it holds \"%s\". A backup is restored into an empty folder, also after "
-			"a restore that was interrupted",
-			restore->data, found);
+		return clog_error_set(err, -ENOTEMPTY,
+		                      "%s is not empty (it contains '%s'); restore into an empty folder, and empty it "
+		                      "again after an interrupted restore",
+		                      restore->data, found);
 	return 0;
 }
 
@@ -63,7 +62,8 @@ static int take_folder(struct cluster_restore *restore, struct clog_error *err)
 {
 	int rc = expect_empty(restore, err);
 	if (rc == 0)
-		rc = log_disk_lock(restore->disk, restore->data, "lock", "the folder is in use", &restore->lock, err);
+		rc = log_disk_lock(restore->disk, restore->data, "lock", "the folder is in use by another process",
+		                   &restore->lock, err);
 	return rc == 0 ? expect_empty(restore, err) : rc;
 }
 
@@ -73,9 +73,10 @@ static int name_member(struct cluster_restore *restore, const struct cluster_res
 	struct identity *const identity = &restore->identity;
 	const char *const cluster = options->cluster != NULL ? options->cluster : "clog";
 	if (!identity_name_ok(options->name) || !identity_name_ok(cluster))
-		return clog_error_set(err, -EINVAL,
-		                      "\"%s\" is no name: it takes 1 to %d of A-Z a-z 0-9 . _ - and no dot first",
-		                      identity_name_ok(cluster) ? options->name : cluster, SERVICE_NAME_SIZE - 1);
+		return clog_error_set(
+			err, -EINVAL,
+			"invalid name '%s': expected 1 to %d letters, digits, '.', '_' or '-', not starting with a dot",
+			identity_name_ok(cluster) ? options->name : cluster, SERVICE_NAME_SIZE - 1);
 	identity->id = options->random >> 16 != 0 ? options->random >> 16 : 1;
 	snprintf(identity->name, sizeof identity->name, "%s", options->name);
 	snprintf(identity->cluster, sizeof identity->cluster, "%s", cluster);
@@ -125,7 +126,8 @@ int cluster_restore_load(struct cluster_restore *restore, const void *state, siz
 	machine_init(&restore->machine);
 	const int rc = saved_decode(&restore->machine, state, size);
 	if (rc != 0 || !catalog_active(table))
-		return clog_error_set(err, rc != 0 ? rc : -EBADMSG, "the backup's state cannot be read");
+		return clog_error_set(err, rc != 0 ? rc : -EBADMSG,
+		                      "cannot read the cluster's metadata from the backup");
 	if (table->level < level)
 		catalog_raise(table, level);
 	table->next_id += table->next_id < UINT32_MAX / 2 ? READERS_IDS_APART : 0;
@@ -187,7 +189,7 @@ int cluster_restore_begin(struct cluster_restore *restore, const struct log_tail
 	struct log_tail whole = *base;
 	struct log_job *job;
 	if (base->entry == 0)
-		return clog_error_set(err, -EBADMSG, "the backup's state cannot be read");
+		return clog_error_set(err, -EBADMSG, "cannot read the cluster's metadata from the backup");
 	whole.next_offset += restore->slip_count;
 	whole.stream_size += restore->slips_size;
 	found_machine(restore, &whole);
@@ -220,7 +222,7 @@ int cluster_restore_open(struct cluster_restore **restore, const struct cluster_
 		made->data = strdup(options->data);
 	if (made == NULL || made->data == NULL) {
 		free(made);
-		return clog_error_set(err, -ENOMEM, "no memory");
+		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
 	made->disk = options->disk;
 	made->lock = -1;
