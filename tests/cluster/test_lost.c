@@ -242,7 +242,7 @@ static void a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_w
 		if (strstr(files.paths[i], "/log/") != NULL || strstr(files.paths[i], "/vote") != NULL)
 			delete_file(1, files.paths[i]);
 	assert_int_equal(several_try_open(&several, 1, 2, &err), -EBADMSG);
-	assert_non_null(strstr(err.text, "vote: missing, but the member has run here before"));
+	assert_non_null(strstr(err.text, "vote: the file is missing, although this member has run here before"));
 	delete_file(1, MEMBER_DATA "/stamps");
 	several_open_at(&several, 1, 2);
 	assert_int_not_equal(harm_cluster(1)->identity.id, id);

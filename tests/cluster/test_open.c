@@ -413,7 +413,7 @@ static void a_log_without_its_configuration_is_refused(void **state)
 	assert_int_equal(member.host.door.disk->remove(member.host.door.disk, MEMBER_DATA "/log/checkpoint"), 0);
 	/* In the first frame's header, which the durable mark covers. */
 	memory_disk_poke(member.memory, MEMBER_DATA "/log/00000000000000000001.store", 4096 + 20, "~", 1);
-	expect_no_start(&member, -EBADMSG, MEMBER_DATA "/log: corrupt: it has no configuration");
+	expect_no_start(&member, -EBADMSG, MEMBER_DATA "/log: corrupt: the list of cluster members is missing");
 	member_finish(&member);
 }
 

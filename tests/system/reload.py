@@ -203,7 +203,7 @@ class Reload(member.MemberTest):
     def test_a_mount_needs_the_right_to_mount(self):
         self.assertEqual(self.member.stop(), 0)
         command = [word for word in self.member.command() if not word.startswith("--ambient-caps")]
-        self.assert_refused(self.member.ask([*command, "--check"]), "mounting is not permitted")
+        self.assert_refused(self.member.ask([*command, "--check"]), "not permitted to mount")
         self.assertEqual(self.member.ask(command)[0], 1)
 
     def test_only_a_member_of_the_same_user_is_signalled(self):

@@ -89,7 +89,7 @@ class SeveralMounts(member.MemberTest):
         self.member.options = ("--mount", self.places[0] + "/in")
         self.member.launch()
         self.assertEqual(self.member.ended(), 2)
-        self.assert_told(self.member, "two mounts need a folder each")
+        self.assert_told(self.member, "two mounts cannot share a folder")
         self.assertFalse(os.path.lexists(self.places[0]))
 
 

@@ -315,8 +315,8 @@ static void expect_refused(struct memory_disk *disk, const char *data, int statu
 static void a_folder_that_is_in_use_or_has_nothing_is_refused(void **state)
 {
 	several_found(&several, 1);
-	expect_refused(disk_of(0), MEMBER_DATA, -EBUSY, "clogd is running");
-	expect_refused(disk_of(0), "elsewhere", -ENOENT, "no member's data folder");
+	expect_refused(disk_of(0), MEMBER_DATA, -EBUSY, "in use by clogd; stop it first");
+	expect_refused(disk_of(0), "elsewhere", -ENOENT, "is not a clog data folder");
 	/* One that never got to its cluster. */
 	several_isolate(&several, 1, true);
 	several_open_at(&several, 1, 0);

@@ -160,16 +160,16 @@ static void who_speaks_in_clear_is_refused_by_who_has_certificates(void **state)
 {
 	tls_context_unref(rig.ends[0].tls);
 	rig.ends[0].tls = NULL;
-	expect_refusal("it does not speak TLS");
-	RUN_UNTIL(was_told("it speaks TLS: --tls is missing here"));
+	expect_refusal("the peer does not use TLS");
+	RUN_UNTIL(was_told("the peer uses TLS, but --tls is not set on this side"));
 }
 
 static void who_has_certificates_is_told_that_the_other_speaks_in_clear(void **state)
 {
 	tls_context_unref(rig.ends[1].tls);
 	rig.ends[1].tls = NULL;
-	expect_refusal("it does not speak TLS: --tls is set here, and not there");
-	RUN_UNTIL(was_told("it speaks TLS: --tls is missing here"));
+	expect_refusal("the peer does not use TLS, but --tls is set on this side");
+	RUN_UNTIL(was_told("the peer uses TLS, but --tls is not set on this side"));
 }
 
 /* ---- Listening ---- */
@@ -186,9 +186,9 @@ static void expect_no_listening(const char *listen, const char *address, int sta
 
 static void without_certificates_only_this_machine_is_listened_to(void **state)
 {
-	expect_no_listening("0.0.0.0:0", NULL, -EACCES, "can be reached from other machines");
-	expect_no_listening("[::]:0", NULL, -EACCES, "can be reached from other machines");
-	expect_no_listening("192.0.2.1:7400", NULL, -EACCES, "can be reached from other machines");
+	expect_no_listening("0.0.0.0:0", NULL, -EACCES, "is reachable from other machines");
+	expect_no_listening("[::]:0", NULL, -EACCES, "is reachable from other machines");
+	expect_no_listening("192.0.2.1:7400", NULL, -EACCES, "is reachable from other machines");
 	expect_no_listening("nonsense", NULL, -EINVAL, "nonsense");
 }
 
