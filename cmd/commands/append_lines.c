@@ -21,7 +21,7 @@
  * six, and a line says more. */
 #define BUFFER_SIZE (2u << 20)
 #define JSON_BUFFER_SIZE (7u << 20)
-#define JSON_HINT "--json takes what clog read --json prints; to append your own JSON as it is, use --lines"
+#define JSON_HINT "--json expects the output of 'clog read --json'; to append your own JSON unchanged, use --lines"
 /* What a message has for each record besides its bytes, at most: a batch of several has to fit in one. */
 #define RECORD_OVERHEAD_SIZE 10u
 /* A batch from JSON takes no more records once it has so many bytes: the largest record still fits in a message. */
@@ -250,59 +250,55 @@ static void advance(void *arg)
 	lines->over = lines->count == 0 && (stopped(lines) || (lines->at_end && lines->size == 0));
 }
 
-int append_lines_fail(const struct remote *remote, int status, uint64_t expected, const char *before,
+int append_lines_fail(const struct remote *remote, int status, uint64_t expected, const char *what,
                       struct clog_error *err)
 {
-	char what[256];
 	if (status == -EEXIST || status == -ENXIO) {
-		clog_error_set(err, status, "%srefused, and not appended: %s %" PRIu64, before,
-		               status == -EEXIST ? "there is a record already at offset"
-		                                 : "the log does not reach yet to offset",
+		clog_error_set(err, status, "%s: %s %" PRIu64, what,
+		               status == -EEXIST ? "a record already exists at offset" : "the log ends before offset",
 		               expected);
 		return CLOG_FAILED;
 	}
 	if (status == -ENODATA) {
 		clog_error_set(err, status,
-		               "%srefused, and not appended: the log is compacted, so every record needs a key. Use "
-		               "--key KEY, --json with a key in each line, or clog key put",
+		               "%s: the log is compacted, so every record needs a key; use --key KEY, --json with a "
+		               "key in each line, or 'clog key put'",
 		               before);
 		return CLOG_FAILED;
 	}
-	snprintf(what, sizeof what, "%s%s", before,
-	         service_unknown(status) ? "unknown, and perhaps yet to be found in the log"
-	                                 : "refused, and not appended");
 	return remote_fail(remote, status, what, err);
 }
 
 static int conclude(struct lines *lines)
 {
-	char before[192];
+	char what[256];
 	print_run(lines);
 	if (lines->failure == 0 && lines->wrong) {
 		const struct clog_error wrong = *lines->err;
 		clog_error_set(lines->err, wrong.code,
 		               "%s: line %" PRIu64
-		               " is no record: %s. It and what comes after it were not appended. " JSON_HINT,
+		               " is not a valid record: %s. It and the following lines were not appended. " JSON_HINT,
 		               lines->input->name, lines->line_count + lines->blank_count + 1, wrong.text);
 		return CLOG_FAILED;
 	}
 	if (lines->failure == 0 && !lines->too_long)
 		return lines->status;
 	if (lines->unknown_count > 0)
-		snprintf(before, sizeof before,
-		         "%.80s: %" PRIu64 " lines were appended, and none behind line %" PRIu64 "; between: ",
+		snprintf(what, sizeof what,
+		         "%.80s: %" PRIu64 " lines were appended; the outcome is unknown for the lines up to %" PRIu64
+		         ", and later ones were not sent",
 		         lines->input->name, lines->line_count, lines->line_count + lines->unknown_count);
 	else
-		snprintf(before, sizeof before,
-		         "%.80s: %" PRIu64 " lines were appended; the next and what comes after it: ",
+		snprintf(what, sizeof what, "%.80s: %" PRIu64 " lines were appended, but the rest were refused",
 		         lines->input->name, lines->line_count);
 	if (lines->failure != 0)
-		return append_lines_fail(lines->remote, lines->failure, lines->expected, before, lines->err);
-	clog_error_set(lines->err, -EMSGSIZE,
-	               "%s: %" PRIu64 " lines were appended; the next has more than the %u bytes that a record may "
-	               "have, and it and what comes after it are not%s",
-	               lines->input->name, lines->line_count, SERVICE_RECORD_SIZE_MAX,
-	               lines->json || remote_log(lines->remote).compact ? "" : ". --split takes such lines");
+		return append_lines_fail(lines->remote, lines->failure, lines->expected, what, lines->err);
+	clog_error_set(
+		lines->err, -EMSGSIZE,
+		"%s: %" PRIu64
+		" lines were appended, but not the rest: the next line is too long for a record (at most %u bytes)%s",
+		lines->input->name, lines->line_count, SERVICE_RECORD_SIZE_MAX,
+		lines->json || remote_log(lines->remote).compact ? "" : "; use --split to split such lines");
 	return CLOG_FAILED;
 }
 

@@ -41,12 +41,11 @@ const char *cert_notes_cluster(const char *authority, const char *told, char fou
 			continue;
 		memcpy(found, summary.identity.cluster, TLS_NAME_SIZE);
 		if (told == NULL)
-			fprintf(stderr, "clog: the new authority is for the cluster %s, like %s\n", found, folder);
+			fprintf(stderr, "clog: using the cluster name '%s' from %s for the new CA\n", found, folder);
 		else if (strcmp(told, found) != 0)
 			fprintf(stderr,
-			        "clog: %s is for the cluster %s, whose members will refuse certificates for %s. For a "
-			        "new "
-			        "authority of that cluster, leave out --cluster\n",
+			        "clog: %s belongs to the cluster '%s', whose members will reject certificates for "
+			        "'%s'; to create a new CA for the existing cluster, leave out --cluster\n",
 			        folder, found, told);
 		return told != NULL ? told : found;
 	}
@@ -80,7 +79,9 @@ static void take_name(const char **name, const char *found, const char *what, co
 	if (*name == NULL)
 		*name = found;
 	else if (strcmp(*name, found) != 0)
-		fprintf(stderr, "clog: the certificate in %s is for the %s %s, so clogd will refuse it as the %s %s\n",
+		fprintf(stderr,
+		        "clog: the certificate in %s is for the %s '%s', so clogd will refuse to use it for the %s "
+		        "'%s'\n",
 		        folder, what, found, what, *name);
 }
 
@@ -93,8 +94,10 @@ void cert_notes_member(const char *data, const char **name, const char **cluster
 		return;
 	*member = summary.identity;
 	if (*name == NULL || *cluster == NULL)
-		fprintf(stderr, "clog: the certificate in %s names the member %s of the cluster %s\n", folder,
-		        member->name, member->cluster);
+		fprintf(stderr,
+		        "clog: the certificate in %s is for the member '%s' of the cluster '%s'; these names are the "
+		        "defaults\n",
+		        folder, member->name, member->cluster);
 	take_name(name, member->name, "member", folder);
 	take_name(cluster, member->cluster, "cluster", folder);
 }
@@ -159,14 +162,15 @@ void cert_notes_changes(const char *folder, const struct tls_summary *before)
 		return;
 	if (strcmp(old->cluster, now->cluster) != 0)
 		fprintf(stderr,
-		        "clog: %s was for the cluster %s, and is now for %s: the members of %s will refuse it\n",
+		        "clog: the certificate in %s was for the cluster '%s' and is now for '%s', so the members of "
+		        "'%s' will reject it\n",
 		        folder, old->cluster, now->cluster, old->cluster);
 	if (old->name[0] != '\0' && (old->kind != now->kind || strcmp(old->name, now->name) != 0))
-		fprintf(stderr, "clog: %s was for the %s %s, and is now for the %s %s\n", folder, kind_of(old),
-		        old->name, kind_of(now), now->name);
+		fprintf(stderr, "clog: the certificate in %s was for the %s '%s' and is now for the %s '%s'\n", folder,
+		        kind_of(old), old->name, kind_of(now), now->name);
 	for (size_t i = 0; i < before->host_count; i++)
 		if (!has_host(&after, before->hosts[i]))
-			fprintf(stderr, "clog: the certificate in %s no longer has the host %s\n", folder,
+			fprintf(stderr, "clog: the certificate in %s is no longer valid for the host '%s'\n", folder,
 			        before->hosts[i]);
 }
 
@@ -177,10 +181,12 @@ void cert_notes_lifetime(const char *folder, const struct tls_summary *before)
 	if (before->identity.name[0] == '\0' || tls_folder_summary(&after, folder, NULL) != 0)
 		return;
 	if (after.end_s + DAY_S <= before->end_s)
-		fprintf(stderr, "clog: the certificate in %s now ends on %s, and the old one only on %s\n", folder,
-		        date_of(now, after.end_s), date_of(was, before->end_s));
+		fprintf(stderr, "clog: the new certificate in %s expires on %s, earlier than the old one (%s)\n",
+		        folder, date_of(now, after.end_s), date_of(was, before->end_s));
 	else if (after.identity.kind == TLS_CLIENT && lifetime_days(&after) > lifetime_days(before) + 1)
-		fprintf(stderr, "clog: the certificate in %s now lasts %d days instead of %d: --days sets that\n",
+		fprintf(stderr,
+		        "clog: the certificate in %s now lasts %d days instead of %d; use --days to choose the "
+		        "lifetime\n",
 		        folder, (int)lifetime_days(&after), (int)lifetime_days(before));
 }
 
@@ -192,8 +198,8 @@ void cert_notes_authority(const char *authority, const char *folder, unsigned da
 	if (tls_folder_summary(&issuer, authority, NULL) == 0 && tls_folder_summary(&issued, folder, NULL) == 0 &&
 	    issued.end_s == issuer.end_s && issued.end_s < (int64_t)time(NULL) + ((int64_t)days - 1) * DAY_S)
 		fprintf(stderr,
-		        "clog: the certificate in %s ends on %s, with the authority: replace the authority before "
-		        "then\n",
+		        "clog: the certificate in %s expires on %s, because the CA expires then; replace the CA before "
+		        "that date\n",
 		        folder, date_of(date, issued.end_s));
 }
 
@@ -202,8 +208,7 @@ void cert_notes_configuration(const char *folder)
 	char path[PATH_MAX];
 	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) < (int)sizeof path && access(path, F_OK) == 0)
 		fprintf(stderr,
-		        "clog: copy only the .pem files: %s would replace the member's configuration. To renew, use "
-		        "clog "
-		        "cert renew and clog cert install\n",
+		        "clog: copy only the .pem files to the member, because %s would overwrite its configuration; "
+		        "to renew a certificate, use 'clog cert renew' and 'clog cert install'\n",
 		        path);
 }

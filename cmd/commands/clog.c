@@ -46,7 +46,7 @@ static int refuse_verb(const char *name, int count, char *const words[], struct 
 	const char *const typed = suggest_verb(name, count, words, nearest);
 	if (typed == NULL)
 		return CLOG_USAGE;
-	return clog_refuse(err, "there is no command '%s %s' (did you mean %s %s?)", name, typed, name, nearest);
+	return clog_refuse(err, "unknown command '%s %s' (did you mean '%s %s'?)", name, typed, name, nearest);
 }
 
 static int run(int argc, char *argv[], struct clog_error *err)
@@ -72,10 +72,12 @@ static int run(int argc, char *argv[], struct clog_error *err)
 	const bool local = command->local &&
 	                   (command->except == NULL || argc < 3 || strcmp(argv[2], command->except) != 0);
 	if (target.told && local && !about)
-		return clog_refuse(err, "clog %s asks no server: --server, --tls and --token-file are not for it",
-		                   name);
+		return clog_refuse(
+			err,
+			"'clog %s' does not contact a server, so it does not accept --server, --tls or --token-file",
+			name);
 	if (target.log_told && command->logs == COMMAND_NO_LOG && !about)
-		return clog_refuse(err, "clog %s does not take --log", name);
+		return clog_refuse(err, "'clog %s' does not accept --log", name);
 	if (!local && target_complete(&target, look_up, NULL, err) != 0)
 		return CLOG_USAGE;
 	if (command->logs != COMMAND_ONE_LOG)

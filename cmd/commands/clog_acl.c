@@ -18,7 +18,8 @@ static int print(void *arg, const struct service_setting *settings, size_t count
 	(void)arg;
 	const struct service_setting *const list = settings_find(settings, count, AUTH_ACL_KEY);
 	if (list == NULL) {
-		clog_error_set(err, 0, "there is no access list: whoever shows a certificate may do everything");
+		clog_error_set(err, 0,
+		               "no access list is set, so every client with a valid certificate has all rights");
 		return CLOG_OK;
 	}
 	const int status = output_write(list->value, list->size, err);
@@ -71,12 +72,12 @@ static int set(const struct target *target, const char *path, bool force, struct
 	if (size < 0)
 		return CLOG_FAILED;
 	if (size > (ssize_t)sizeof text)
-		clog_error_set(err, -EMSGSIZE, "%s has more than the %u bytes that an access list may have", input.name,
+		clog_error_set(err, -EMSGSIZE, "%s is too large for an access list (at most %u bytes)", input.name,
 		               AUTH_ACL_SIZE_MAX);
 	else if (size == 0)
 		clog_error_set(err, -EINVAL,
-		               "%s is empty: a comment alone (# nobody) permits nothing, and clog acl unset takes the "
-		               "list away",
+		               "%s is empty; to remove the access list, run 'clog acl unset', or to grant no rights, "
+		               "use a file with only a comment",
 		               input.name);
 	else if (auth_acl_check(text, (size_t)size, &wrong) != 0)
 		clog_error_set(err, wrong.code, "%s: %s", input.name, wrong.text);
@@ -102,10 +103,10 @@ int clog_acl(const struct target *target, int argc, char *argv[], struct clog_er
 	if (strcmp(command, "show") == 0 && count == 1)
 		return show(target, json, err);
 	if (json)
-		return clog_refuse(err, "--json is for clog acl show");
+		return clog_refuse(err, "--json works only with 'clog acl show'");
 	if (strcmp(command, "set") == 0 && count == 2)
 		return set(target, argv[optind + 1], force, err);
 	if (strcmp(command, "unset") == 0 && count == 1)
 		return write_list(target, NULL, 0, force, err);
-	return clog_refuse(err, "clog acl takes show, set FILE, or unset, the last two with --force");
+	return clog_refuse(err, "expected 'show', 'set FILE [--force]' or 'unset [--force]'");
 }

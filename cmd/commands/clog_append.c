@@ -48,7 +48,7 @@ static int take_due(struct words *words, const char *text, struct clog_error *er
 	struct service_due due;
 	struct clog_error cause;
 	if (service_due_parse(&due, text, strlen(text), clock_ns(CLOCK_REALTIME), &cause) != 0)
-		return clog_refuse(err, "--due: '%s': %s", text, cause.text);
+		return clog_refuse(err, "invalid --due '%s': %s", text, cause.text);
 	service_due_text(&due, words->due);
 	return CLOG_OK;
 }
@@ -60,7 +60,7 @@ static int finish_due(struct words *words, struct clog_error *err)
 	struct clog_error cause;
 	const int found = service_due_read(&due, &words->attributes, clock_ns(CLOCK_REALTIME), &cause);
 	if (found != 0 && words->due[0] != '\0')
-		return clog_refuse(err, "--due does not go with --header " SERVICE_DUE_HEADER);
+		return clog_refuse(err, "--due cannot be used together with --header " SERVICE_DUE_HEADER);
 	if (found < 0)
 		return clog_refuse(err, "--header " SERVICE_DUE_HEADER ": %s", cause.text);
 	if (words->due[0] != '\0' &&
@@ -83,7 +83,7 @@ static int take_option(struct words *words, int found, char *argv[], struct clog
 	case OPTION_APPEND_AT:
 		return numbers_read(optarg, UINT64_MAX - 1, &words->at)
 		               ? CLOG_OK
-		               : clog_refuse(err, "--at: '%s' is no offset", optarg);
+		               : clog_refuse(err, "invalid offset '%s' for --at", optarg);
 	case OPTION_APPEND_KEY:
 		words->attributes.key = bytes_of(optarg);
 		return CLOG_OK;
@@ -121,12 +121,13 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	if (attributes_size < 0)
 		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
 	if (words->json && attributes_size > 0)
-		return clog_refuse(err,
-		                   "--json takes no --key, --header, --time, --due or --null: each line has its own");
+		return clog_refuse(err, "--json cannot be used with --key, --header, --time, --due or --null: each "
+		                        "JSON line sets these itself");
 	if (words->cuts && (!words->lines || words->json))
-		return clog_refuse(err, "--split needs --lines, and does not go with --json");
+		return clog_refuse(err, "--split needs --lines, and cannot be used with --json");
 	if (words->attributes.null && (words->lines || words->path != NULL))
-		return clog_refuse(err, "--null takes neither --lines nor a file: the record has no value");
+		return clog_refuse(
+			err, "--null cannot be used with --lines or a file: it appends one record without a value");
 	return CLOG_OK;
 }
 
@@ -137,7 +138,11 @@ static int append_one(struct remote *remote, const struct words *words, const vo
 	const int status = remote_append(remote, words->at, (struct service_bytes){data, size}, &words->attributes,
 	                                 &offset);
 	if (status != 0)
-		return append_lines_fail(remote, status, words->at, "", err);
+		return append_lines_fail(remote, status, words->at,
+		                         service_unknown(status)
+		                                 ? "the outcome is unknown (the record may still appear in the log)"
+		                                 : "nothing was appended",
+		                         err);
 	output_print(err, "%" PRIu64 "\n", offset);
 	return output_flush(err);
 }
@@ -154,10 +159,11 @@ static int append_record(const struct target *target, const struct words *words,
 	int status = CLOG_FAILED;
 	struct remote remote;
 	if (size == 0 && !words->attributes.null)
-		clog_error_set(err, -EINVAL, "%s is empty: nothing was appended", input->name);
+		clog_error_set(err, -EINVAL, "nothing was appended: %s is empty", input->name);
 	else if (size > (ssize_t)SERVICE_RECORD_SIZE_MAX)
 		clog_error_set(err, -EMSGSIZE,
-		               "%s has more than the %u bytes that a record may have: nothing was appended",
+		               "nothing was appended: %s is too large for one record (at most %u bytes); to append "
+		               "each line as a record, use --lines",
 		               input->name, SERVICE_RECORD_SIZE_MAX);
 	else if (size >= 0)
 		status = remote_open(&remote, target, 1, err);

@@ -47,16 +47,15 @@ static int begin(struct copy *copy)
 	const int status = settings_read(fetch->remote, save, copy, fetch->err);
 	/* Older members do not say that it is damage. */
 	if (fetch->err->code == -EUCLEAN || (fetch->err->code == -EHOSTUNREACH && copy->unclean)) {
-		backup_gap_report(copy,
-		                  "damage hides the access list and the tokens: the backup has those of an earlier "
-		                  "run, or none. Set them again after a restore");
+		backup_gap_report(copy, "cannot read the access list and the tokens because of damage; the backup has "
+		                        "those of an earlier run, if any, so set them again after a restore");
 		*fetch->err = (struct clog_error){0};
 		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 	}
 	if (fetch->err->code == -EACCES)
 		clog_error_set(fetch->err, -EACCES,
-		               "the access list and the tokens are for those who may admin, and nothing was copied: "
-		               "--records-only copies records alone");
+		               "nothing was copied: backing up the access list and the tokens needs the right 'admin'; "
+		               "use --records-only to copy only the records");
 	return status;
 }
 
@@ -80,7 +79,8 @@ static int tell(const struct copy *copy)
 	const int status = output_flush(copy->fetch.err);
 	if (copy->reports == 0 || status != CLOG_OK)
 		return status;
-	clog_error_set(copy->fetch.err, -ENODATA, "everything else was saved, and the backup can be restored");
+	clog_error_set(copy->fetch.err, -ENODATA,
+	               "the backup has the gaps reported above; everything else was saved, and it can be restored");
 	return CLOG_FAILED;
 }
 
@@ -112,11 +112,10 @@ static int copy_rounds(struct copy *copy)
 		if (!copy->outdated)
 			return CLOG_OK;
 	}
-	clog_error_set(
-		fetch->err, -EAGAIN,
-		"compaction has overtaken this backup %u times, so it was not finished: give the busiest compacted "
-		"logs a retention that keeps more history",
-		ROUNDS_MAX);
+	clog_error_set(fetch->err, -EAGAIN,
+	               "cannot finish the backup: compaction dropped records before they were copied, %u times in a "
+	               "row; increase the retention of the busiest compacted logs",
+	               ROUNDS_MAX);
 	return CLOG_FAILED;
 }
 
@@ -193,14 +192,14 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 		copy.same_cluster = copy.same_cluster || found == OPTION_BACKUP_SAME_CLUSTER;
 	}
 	if (argc - optind != 1)
-		return clog_refuse(err, "clog backup takes a folder, or - for stdout");
+		return clog_refuse(err, "expected one folder to back up to, or - for stdout");
 	int status = open_remote(&copy, target);
 	if (status != CLOG_OK)
 		return status;
 	if (copy.trim && !copy.trim_topic && copy.only != NULL &&
 	    service_topic_partitions(remote.service, copy.only) > 1)
-		fprintf(stderr, "clog: all partitions are copied, but --trim covers only partition 0. For all of them, "
-		                "use --trim-topic\n");
+		fprintf(stderr, "clog: all partitions are copied, but --trim applies only to partition 0; use "
+		                "--trim-topic for all of them\n");
 	status = run_into(&copy, argv[optind]);
 	progress_end();
 	backup_close(&copy.fetch.backup);

@@ -62,11 +62,11 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			continue;
 		struct clog_error reason = {0};
 		if (!read_number(found, optarg, &words->numbers[found], &reason))
-			return clog_refuse(err, "--%s: '%s' is not 1 to %" PRIu64 "%s%s", syntax_name(found),
+			return clog_refuse(err, "invalid --%s '%s': expected 1 to %" PRIu64 "%s%s", syntax_name(found),
 			                   optarg, most[found], reason.text[0] != '\0' ? ": " : "", reason.text);
 	}
 	if (words->read && words->numbers[OPTION_BENCH_SIZE] != 0)
-		return clog_refuse(err, "--size is of records to append, and --read appends none");
+		return clog_refuse(err, "--size and --read cannot be used together");
 	return CLOG_OK;
 }
 

@@ -59,7 +59,7 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		return CLOG_OK;
 	case OPTION_CERT_HOST:
 		if (words->host_count == TLS_HOSTS_MAX)
-			return clog_refuse(err, "too many --host");
+			return clog_refuse(err, "too many --host options");
 		words->hosts[words->host_count++] = optarg;
 		return CLOG_OK;
 	default:
@@ -84,7 +84,7 @@ static int take_words(struct words *words, int argc, char *argv[], int least, in
 	if (words->other_count > most)
 		return clog_refuse_extra(words->others[most], err);
 	if (words->new_key && strcmp(argv[0], "renew") != 0)
-		return clog_refuse(err, "--new-key is for clog cert renew");
+		return clog_refuse(err, "--new-key works only with 'clog cert renew'");
 	return CLOG_OK;
 }
 
@@ -107,15 +107,15 @@ static int status_of(int rc)
 static int init(int argc, char *argv[], struct clog_error *err)
 {
 	struct words words = {0};
-	const int status = take_words(&words, argc, argv, 1, 1, "the authority's folder is missing", err);
+	const int status = take_words(&words, argc, argv, 1, 1, "missing CADIR, the folder for the new CA", err);
 	if (status != CLOG_OK)
 		return status;
 	char cluster[TLS_NAME_SIZE];
 	words.cluster = cert_notes_cluster(words.others[0], words.cluster, cluster);
 	if (words.cluster == NULL)
-		return clog_refuse(err, "--cluster NAME is missing: the cluster's name goes into its certificates");
+		return clog_refuse(err, "missing --cluster NAME: the cluster's name is stored in its certificates");
 	if (words.out != NULL || words.host_count > 0)
-		return clog_refuse(err, "clog cert init takes neither --out nor --host");
+		return clog_refuse(err, "'clog cert init' does not accept --out or --host");
 	const int rc = tls_authority_create(words.others[0], words.cluster,
 	                                    words.days != 0 ? words.days : TLS_ROOT_DAYS, err);
 	if (rc == 0)
@@ -126,17 +126,20 @@ static int init(int argc, char *argv[], struct clog_error *err)
 static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *err)
 {
 	struct words words = {0};
-	const int status = take_words(&words, argc, argv, 2, 2, "the authority's folder and a name are needed", err);
+	const int status = take_words(&words, argc, argv, 2, 2,
+	                              "expected the CA's folder and a name for the certificate", err);
 	if (status != CLOG_OK)
 		return status;
 	if (words.out == NULL)
-		return clog_refuse(err, "--out DIR is missing: the folder for the certificate and its key");
+		return clog_refuse(err, "missing --out DIR, the folder for the certificate and its key");
 	if (words.cluster != NULL)
-		return clog_refuse(err, "the cluster's name is the authority's: --cluster is for clog cert init");
+		return clog_refuse(
+			err,
+			"--cluster works only with 'clog cert init': certificates get the cluster's name from the CA");
 	if (kind == TLS_MEMBER && words.host_count == 0)
-		return clog_refuse(err, "--host HOST is missing: the name or address by which others reach the member");
+		return clog_refuse(err, "missing --host HOST, the name or address at which others reach the member");
 	if (kind == TLS_CLIENT && words.host_count > 0)
-		return clog_refuse(err, "a client has no --host");
+		return clog_refuse(err, "--host works only with 'clog cert member'");
 	const struct tls_issue wanted = {.kind = kind,
 	                                 .name = words.others[1],
 	                                 .hosts = words.hosts,
@@ -166,13 +169,13 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 static int renew(int argc, char *argv[], struct clog_error *err)
 {
 	struct words words = {0};
-	int status = take_words(&words, argc, argv, 2, argc, "the authority's folder and a folder to renew are needed",
-	                        err);
+	int status = take_words(&words, argc, argv, 2, argc,
+	                        "expected the CA's folder and at least one folder to renew", err);
 	if (status != CLOG_OK)
 		return status;
 	if (words.cluster != NULL || words.out != NULL || words.host_count > 0)
-		return clog_refuse(err, "clog cert renew keeps each folder's cluster and hosts: it takes no --cluster, "
-		                        "--host or --out");
+		return clog_refuse(err, "'clog cert renew' does not accept --cluster, --host or --out: it keeps each "
+		                        "certificate's cluster and hosts");
 	const int count = words.other_count - 1;
 	int failed = 0;
 	hold_signals();
@@ -204,14 +207,15 @@ static int install(int argc, char *argv[], struct clog_error *err)
 {
 	static char text[TLS_FILE_SIZE_MAX + 1];
 	struct words words = {0};
-	const int status = take_words(&words, argc, argv, 1, 1, "the folder to install into is missing", err);
+	const int status = take_words(&words, argc, argv, 1, 1,
+	                              "missing DIR, the folder to install the certificate into", err);
 	if (status != CLOG_OK)
 		return status;
 	if (words.cluster != NULL || words.out != NULL || words.host_count > 0 || words.days != 0)
-		return clog_refuse(err, "clog cert install takes no options");
+		return clog_refuse(err, "'clog cert install' does not accept options");
 	const char *const folder = words.others[0];
 	if (isatty(STDIN_FILENO))
-		return clog_refuse(err, "clog cert install reads stdin, as in: clog cert install %s < cert.pem",
+		return clog_refuse(err, "pass the certificate on stdin, as in 'clog cert install %s < cert.pem'",
 		                   folder);
 	const size_t size = fread(text, 1, sizeof text, stdin);
 	int rc = ferror(stdin) ? clog_error_set(err, -errno, "stdin: %s", strerror(errno)) : 0;
@@ -242,5 +246,5 @@ int clog_cert(const struct target *target, int argc, char *argv[], struct clog_e
 		return renew(argc - 1, argv + 1, err);
 	if (strcmp(command, "install") == 0)
 		return install(argc - 1, argv + 1, err);
-	return clog_refuse(err, "clog cert takes init, member, client, renew or install");
+	return clog_refuse(err, "expected a subcommand: init, member, client, renew or install");
 }

@@ -59,41 +59,47 @@ static int parse_member(struct member *member, const char *word, struct clog_err
 		return CLOG_USAGE;
 	const unsigned number = (unsigned)strtoul(port, NULL, 10);
 	if (number == 0 || number > UINT16_MAX - GRPC_ABOVE)
-		return clog_refuse(err, "%s: the port must be 1 to %u, because gRPC's is %u higher", word,
-		                   UINT16_MAX - GRPC_ABOVE, GRPC_ABOVE);
+		return clog_refuse(err, "invalid port in '%s': expected 1 to %u, because the gRPC port is %u higher",
+		                   word, UINT16_MAX - GRPC_ABOVE, GRPC_ABOVE);
 	if (member->host[strspn(member->host, "0.:")] == '\0')
-		return clog_refuse(err, "%s: the others need an address that they can connect to", word);
+		return clog_refuse(err, "invalid address '%s': the other members cannot connect to a wildcard address",
+		                   word);
 	const int size = (int)(strrchr(address, ':') - address);
 	snprintf(member->place, sizeof member->place, "%.*s", size, address);
 	member->ports[PEER] = number;
 	member->ports[GRPC] = number + GRPC_ABOVE;
 	if (equals == NULL && (place[0] == '[' || member->host[strspn(member->host, "0123456789.")] == '\0'))
-		return clog_refuse(err, "%s: an address needs a member's name, as in n1=%s", word, word);
+		return clog_refuse(err, "the IP address '%s' needs a member name, as in n1=%s", word, word);
 	const size_t length = strcspn(word, equals != NULL ? "=" : ".:");
 	snprintf(member->name, sizeof member->name, "%.*s", (int)length, word);
 	if (length >= sizeof member->name || !tls_name_ok(member->name))
-		return clog_refuse(err, "%s: a member's name has 1 to %d of A-Z a-z 0-9 . _ - and no dot first", word,
-		                   TLS_NAME_SIZE - 1);
+		return clog_refuse(err,
+		                   "invalid member name in '%s': use 1 to %d of the characters A-Z a-z 0-9 . _ - and "
+		                   "do not start with a dot",
+		                   word, TLS_NAME_SIZE - 1);
 	if (strcmp(member->name, AUTHORITY) == 0 || strcmp(member->name, ADMIN) == 0)
-		return clog_refuse(err, "the folder %s is for something else: name that member with NAME=%s",
-		                   member->name, place);
+		return clog_refuse(
+			err,
+			"the name '%s' is reserved for another folder; give this member a different name with NAME=%s",
+			member->name, place);
 	return CLOG_OK;
 }
 
 static int add_member(struct plan *plan, const char *word, struct clog_error *err)
 {
 	if (plan->count == OPTIONS_JOIN_MAX)
-		return clog_refuse(err, "a cluster has at most %u members", OPTIONS_JOIN_MAX);
+		return clog_refuse(err, "too many members (at most %u)", OPTIONS_JOIN_MAX);
 	struct member *const member = &plan->members[plan->count++];
 	const int status = parse_member(member, word, err);
 	for (const struct member *other = plan->members; status == CLOG_OK && other < member; other++) {
 		if (strcmp(other->name, member->name) == 0)
-			return clog_refuse(err, "two members are named %s: name them with NAME=HOST", member->name);
+			return clog_refuse(err, "two members are named '%s'; give them different names with NAME=HOST",
+			                   member->name);
 		if (strcmp(other->place, member->place) == 0 &&
 		    (other->ports[PEER] == member->ports[PEER] || other->ports[PEER] == member->ports[GRPC] ||
 		     other->ports[GRPC] == member->ports[PEER]))
-			return clog_refuse(err, "%s and %s would listen at the same address", other->name,
-			                   member->name);
+			return clog_refuse(err, "the members '%s' and '%s' would listen on the same address",
+			                   other->name, member->name);
 	}
 	return status;
 }
@@ -139,8 +145,7 @@ static int take_words(struct plan *plan, int argc, char *argv[], struct clog_err
 	}
 	if (argc - optind < 2 || strcmp(argv[optind], "init") != 0)
 		return clog_refuse(err,
-		                   "clog cluster takes init and the members' hosts, as in: clog cluster init n1 n2 "
-		                   "n3; or raise [LEVEL]");
+		                   "expected 'init HOST...' (such as 'clog cluster init n1 n2 n3') or 'raise [LEVEL]'");
 	int status = CLOG_OK;
 	for (int i = optind + 1; i < argc && status == CLOG_OK; i++)
 		status = add_member(plan, argv[i], err);
@@ -170,9 +175,11 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 {
 	const char *const name = member->name;
 	char addresses[CLIENT_FILES_BROKERS_SIZE];
-	fprintf(file, "# The member %s of the cluster %s. Each key is an option of clogd(8).\n", name, plan->cluster);
+	fprintf(file, "# Configuration of member %s in cluster %s. Each key is an option of clogd(8).\n", name,
+	        plan->cluster);
 	if (plan->portable)
-		fprintf(file, "# Start it in the folder above this one.\ndata: %s/data\nmount: %s/mnt\ntls: \"%s\"\n",
+		fprintf(file,
+		        "# Start clogd in the parent folder of this one.\ndata: %s/data\nmount: %s/mnt\ntls: \"%s\"\n",
 		        name, name, name);
 	else
 		fputs("data: /var/lib/clog\nmount: /mnt/clog\nallow-other: yes\nmode: 660\ntls: /etc/clog\n", file);
@@ -180,8 +187,8 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 	print_address(file, "grpc", member, GRPC);
 	print_address(file, plan->dashboard ? "http" : "#http", member, HTTP);
 	print_address(file, plan->kafka ? "kafka" : "#kafka", member, KAFKA);
-	fputs("\n# The first members, the same on each. They found the cluster once all are there and new.\n"
-	      "bootstrap: yes\n",
+	fputs("\n# The initial members; keep this list the same on each. They create the cluster once all of them are "
+	      "running.\nbootstrap: yes\n",
 	      file);
 	fprintf(file, "join: \"%s\"\n", list_addresses(plan, PEER, addresses));
 	if (plan->level != 0)
@@ -208,7 +215,7 @@ static int write_folder(const struct plan *plan, const struct member *member, st
 	if (member != NULL) {
 		print_member(file, plan, member);
 	} else {
-		fputs("# For clog(1), with this folder as ~/.config/clog.\ntls: .\n", file);
+		fputs("# Settings for clog(1). Copy this folder to ~/.config/clog.\ntls: .\n", file);
 		fprintf(file, "server: \"%s\"\n", list_addresses(plan, GRPC, addresses));
 	}
 	const int error = fflush(file) != 0 || fsync(fileno(file)) != 0 ? errno : 0;
@@ -221,7 +228,8 @@ static int check_absent(const char *folder, struct clog_error *err)
 	struct stat found;
 	if (lstat(folder, &found) != 0)
 		return 0;
-	return clog_error_set(err, -EEXIST, "./%s exists, and nothing is replaced: run this in an empty folder",
+	return clog_error_set(err, -EEXIST,
+	                      "./%s already exists, and will not be overwritten; run this command in an empty folder",
 	                      folder);
 }
 
@@ -252,8 +260,8 @@ static int write_all(const struct plan *plan, struct clog_error *err)
 /* A browser does not know the authority, so its user compares the certificate. */
 static int print_dashboards(const struct plan *plan, struct clog_error *err)
 {
-	int status = output_print(err, "Each member has a dashboard. Your browser warns of its certificate: go on if "
-	                               "that has this SHA-256 fingerprint.\n");
+	int status = output_print(err, "Each member has a dashboard. Your browser will warn about the certificate; "
+	                               "continue if its SHA-256 fingerprint matches:\n");
 	for (size_t i = 0; i < plan->count && status == CLOG_OK; i++) {
 		const struct member *const member = &plan->members[i];
 		char fingerprint[TLS_FINGERPRINT_SIZE];
@@ -266,7 +274,8 @@ static int print_dashboards(const struct plan *plan, struct clog_error *err)
 	}
 	if (status != CLOG_OK)
 		return status;
-	return output_print(err, "It asks for a token: clog token create browser --grant observe,read --ttl 30d\n");
+	return output_print(err,
+	                    "To sign in, create a token: clog token create browser --grant observe,read --ttl 30d\n");
 }
 
 static int print_steps(const struct plan *plan, struct clog_error *err)
@@ -285,15 +294,16 @@ static int print_steps(const struct plan *plan, struct clog_error *err)
 	if (status == CLOG_OK && plan->dashboard)
 		status = print_dashboards(plan, err);
 	if (status == CLOG_OK && plan->kafka)
-		status = output_print(err, "For Kafka's clients, " ADMIN "/ has librdkafka.json, java.properties and a "
-		                           "script. Try: " ADMIN "/kcat.sh -L\n");
+		status = output_print(err, "For Kafka clients, " ADMIN
+		                           "/ has librdkafka.json, java.properties and a script. Try: " ADMIN
+		                           "/kcat.sh -L\n");
 	if (status == CLOG_OK)
-		status = output_print(
-			err,
-			"To use the cluster from another machine, copy " ADMIN "/ to ~/.config/clog there.\n"
-			"Keep " AUTHORITY
-			"/ safe: it renews the certificates, which last %u days, and can admit anybody.\n",
-			TLS_LEAF_DAYS);
+		status = output_print(err,
+		                      "To use the cluster from another machine, copy " ADMIN
+		                      "/ to ~/.config/clog there.\nKeep " AUTHORITY
+		                      "/ safe: you need it to renew the certificates, which last %u days, and anyone "
+		                      "who has it can get access.\n",
+		                      TLS_LEAF_DAYS);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 

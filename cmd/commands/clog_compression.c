@@ -26,7 +26,7 @@ int clog_compression(const struct target *target, int argc, char *argv[], struct
 		return clog_refuse_extra(argv[optind + 1], err);
 	const bool sets = optind < argc;
 	if (sets && !service_compression_parse(argv[optind], &command.on))
-		return clog_refuse(err, "there is no compression '%s': give " SERVICE_COMPRESSION_WORDS, argv[optind]);
+		return clog_refuse(err, "unknown compression '%s': expected " SERVICE_COMPRESSION_WORDS, argv[optind]);
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;

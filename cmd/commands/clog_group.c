@@ -7,7 +7,9 @@
 
 #include <string.h>
 
-#define USAGE "clog group takes list [TOPIC], or show, move, keep, pause, resume or remove with a topic and a group"
+#define USAGE                                                                                                          \
+	"expected 'list [TOPIC]', 'keep TOPIC GROUP yes|no', or show, move, pause, resume or remove followed by "      \
+	"TOPIC GROUP"
 
 /* The forms after `list`. */
 static const struct form {
@@ -58,13 +60,13 @@ int clog_group(const struct target *target, int argc, char *argv[], struct clog_
 	const int count = argc - optind;
 	const struct form *const form = find_form(count, words, since);
 	if (form == NULL && count > 0 && strcmp(words[0], "move") == 0)
-		return clog_refuse(err, "clog group takes move TOPIC GROUP first | end | --since WHEN");
+		return clog_refuse(err, "usage: clog group move TOPIC GROUP first | end | --since WHEN");
 	if (form == NULL && (count < 1 || count > 2 || since || strcmp(words[0], "list") != 0))
 		return clog_refuse(err, USAGE);
 	if (form != NULL)
 		request = form->request;
 	if (json && service_topic_changes(&request))
-		return clog_refuse(err, "only list and show take --json");
+		return clog_refuse(err, "--json works only with 'list' and 'show'");
 	const char *flaw = count > 1 ? service_topic_flaw(words[1]) : NULL;
 	if (flaw == NULL && count > 2)
 		flaw = service_reader_name_flaw(words[2], strlen(words[2]));

@@ -42,7 +42,7 @@ static int explain(struct remote *remote, int status, const char *what, struct c
 {
 	if (status == -EMEDIUMTYPE)
 		clog_error_set(err, status,
-		               "%s: the log is not compacted; clog --log %s retain --compact yes turns that on", what,
+		               "%s: the log is not compacted; turn compaction on with 'clog retain %s --compact'", what,
 		               remote_log(remote).name);
 	else if (status == -E2BIG || status == -EMSGSIZE || status == -ENOBUFS)
 		clog_error_set(err, status, "%s: %s", what, service_error(status)->message);
@@ -53,7 +53,7 @@ static int explain(struct remote *remote, int status, const char *what, struct c
 
 static int explain_absence(const struct words *words, struct clog_error *err)
 {
-	clog_error_set(err, -ENOENT, "there is no key '%.200s'", (const char *)words->key.data);
+	clog_error_set(err, -ENOENT, "no such key '%.200s'", (const char *)words->key.data);
 	return CLOG_ABSENT;
 }
 
@@ -63,7 +63,7 @@ static int explain_change(struct remote *remote, const struct words *words, cons
 	if (status == -ENOENT)
 		return explain_absence(words, err);
 	if (service_unknown(status)) {
-		remote_fail(remote, status, "unknown, and the change may yet happen", err);
+		remote_fail(remote, status, "the outcome is unknown (the change may still take effect)", err);
 		return CLOG_UNKNOWN;
 	}
 	if (status != -EEXIST)
@@ -72,7 +72,7 @@ static int explain_change(struct remote *remote, const struct words *words, cons
 	if (change->offset == SERVICE_VERSION_NONE)
 		clog_error_set(err, status, "nothing was changed: the key '%.200s' does not exist", key);
 	else
-		clog_error_set(err, status, "nothing was changed: the key '%.200s' exists, with version %" PRIu64, key,
+		clog_error_set(err, status, "nothing was changed: the key '%.200s' is at version %" PRIu64, key,
 		               change->offset);
 	return CLOG_MISMATCH;
 }
@@ -88,8 +88,7 @@ static int get(struct remote *remote, const struct words *words, struct clog_err
 	const int rc = remote_await(remote, &question);
 	int status = CLOG_OK;
 	if (rc != 0)
-		status = rc == -ENOENT ? explain_absence(words, err)
-		                       : explain(remote, rc, "the key cannot be read", err);
+		status = rc == -ENOENT ? explain_absence(words, err) : explain(remote, rc, "cannot read the key", err);
 	else if (has(words, BIT(JSON)))
 		status = record_text_write(has(words, BIT(TEXT)) ? RECORD_TEXT_JSON_TEXT : RECORD_TEXT_JSON, read, err);
 	else if (has(words, BIT(WITH_VERSION)))
@@ -124,7 +123,7 @@ static int list(struct remote *remote, const struct words *words, struct clog_er
 		remote_begin(remote, &question);
 		const int rc = remote_await(remote, &question);
 		if (rc != 0)
-			status = explain(remote, rc, "the keys cannot be listed", err);
+			status = explain(remote, rc, "cannot list the keys", err);
 		else if (key.name.data == NULL)
 			status = key_text_begin(shape_of(words), err);
 		for (uint32_t position = 0; status == CLOG_OK && service_keys_next(&question.read, &position, &key);)
@@ -144,7 +143,7 @@ static int list_locks(struct remote *remote, const struct words *words, struct c
 	char text[SERVICE_LOCK_TEXT_SIZE];
 	const int rc = remote_command(remote, &command);
 	if (rc != 0)
-		return remote_fail(remote, rc, "the locks cannot be listed", err);
+		return remote_fail(remote, rc, "cannot list the locks", err);
 	int status = CLOG_OK;
 	const size_t count = service_lock_rows(&command);
 	for (size_t i = 0; status == CLOG_OK && i < count; i++) {
@@ -152,7 +151,7 @@ static int list_locks(struct remote *remote, const struct words *words, struct c
 		status = output_print(err, "%s\n", text);
 	}
 	if (status == CLOG_OK && count < command.lock_count)
-		fprintf(stderr, "clog: these are the first %zu of %" PRIu64 " locks\n", count, command.lock_count);
+		fprintf(stderr, "clog: showing only the first %zu of %" PRIu64 " locks\n", count, command.lock_count);
 	return status;
 }
 
@@ -179,7 +178,9 @@ static int change_key(struct remote *remote, const struct words *words, struct s
 		return explain_change(remote, words, &change, rc, err);
 	const struct service_log log = remote_log(remote);
 	if (!service_key_change_reads(&change) && !log.compact)
-		fprintf(stderr, "clog: the log '%s' is not compacted: it has the record, but cannot look keys up\n",
+		fprintf(stderr,
+		        "clog: the record was appended, but the log '%s' is not compacted, so you cannot look up its "
+		        "keys\n",
 		        log.name);
 	if (change.action != SERVICE_KEY_REMOVE)
 		return output_print(err, "%" PRIu64 "\n", change.offset);
@@ -240,10 +241,11 @@ static int take_options(struct words *words, int argc, char *argv[], struct clog
 		                                        : (bit & SHAPES) != 0   ? SHAPES & ~bit
 		                                                                : 0);
 		if (rivals != 0)
-			return clog_refuse(err, "--%s cannot follow --%s", first_option(bit), first_option(rivals));
+			return clog_refuse(err, "--%s cannot be used together with --%s", first_option(bit),
+			                   first_option(rivals));
 		words->given |= bit;
 		if (found == OPTION_KEY_IF_VERSION && !numbers_read(optarg, SERVICE_VERSION_SOME - 1, &words->version))
-			return clog_refuse(err, "--if-version: '%s' is not a version", optarg);
+			return clog_refuse(err, "invalid --if-version '%s': expected a version or tag number", optarg);
 		if (found == OPTION_KEY_IF_ABSENT || found == OPTION_KEY_IF_PRESENT)
 			words->version = found == OPTION_KEY_IF_ABSENT ? SERVICE_VERSION_NONE : SERVICE_VERSION_SOME;
 	}
@@ -267,7 +269,7 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	if (count > 2)
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
-		clog_refuse(err, "clog key takes get, list, locks, put, remove or rename");
+		clog_refuse(err, "expected a subcommand: get, list, locks, put, remove or rename");
 	else if (count - 1 == verb->most + 1 && verb->run != put && !log_told)
 		clog_refuse_log(rest[1], err);
 	else if (count - 1 > verb->most)
@@ -275,10 +277,10 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	else if (count - 1 < verb->least)
 		clog_refuse(err, "usage: clog key %s %s", verb->name, verb->operands);
 	else if (has(words, ~verb->options))
-		clog_refuse(err, "clog key %s does not take --%s", verb->name,
+		clog_refuse(err, "'clog key %s' does not accept --%s", verb->name,
 		            first_option(words->given & ~verb->options));
 	else if (verb->run == rename_key && count > 2 && strcmp(rest[1], rest[2]) == 0)
-		clog_refuse(err, "the key and the new key are the same");
+		clog_refuse(err, "the old and the new key are the same");
 	else
 		return verb;
 	return NULL;
@@ -295,9 +297,10 @@ static int read_value(struct words *words, struct clog_error *err)
 	words->second = (struct service_bytes){value, (uint32_t)size};
 	if (size == 0)
 		clog_error_set(err, -EINVAL,
-		               "stdin is empty: nothing was changed. For an empty value, give '' as VALUE");
+		               "nothing was changed: stdin is empty; to store an empty value, pass '' as VALUE");
 	else if (size > (ssize_t)sizeof value)
-		clog_error_set(err, -EMSGSIZE, "stdin has more than the %u bytes of a value: nothing was changed",
+		clog_error_set(err, -EMSGSIZE,
+		               "nothing was changed: the value on stdin is too large (at most %u bytes)",
 		               SERVICE_RECORD_SIZE_MAX);
 	return size > 0 && size <= (ssize_t)sizeof value ? CLOG_OK : CLOG_FAILED;
 }

@@ -48,8 +48,8 @@ static int take_limit(struct words *words, bool bytes, struct clog_error *err)
 	if (strcasecmp(optarg, "none") == 0)
 		return CLOG_OK;
 	if ((bytes ? service_parse_bytes : service_parse_time)(optarg, strlen(optarg), limit, &reason) != 0)
-		return clog_refuse(err, "%s: %s", option, reason.text);
-	return *limit != 0 ? CLOG_OK : clog_refuse(err, "%s 0 would keep nothing: leave it out, or give none", option);
+		return clog_refuse(err, "invalid %s '%.64s': %s", option, optarg, reason.text);
+	return *limit != 0 ? CLOG_OK : clog_refuse(err, "%s 0 would keep no records; for no limit, use 'none'", option);
 }
 
 static int take_cap(struct words *words, struct clog_error *err)
@@ -57,8 +57,9 @@ static int take_cap(struct words *words, struct clog_error *err)
 	struct clog_error reason = {0};
 	words->cap = SERVICE_CAP_NONE;
 	if (strcasecmp(optarg, "none") != 0 && service_parse_bytes(optarg, strlen(optarg), &words->cap, &reason) != 0)
-		return clog_refuse(err, "--cap: %s", reason.text);
-	return words->cap != 0 ? CLOG_OK : clog_refuse(err, "--cap 0 would take nothing: leave it out, or give none");
+		return clog_refuse(err, "invalid --cap '%.64s': %s", optarg, reason.text);
+	return words->cap != 0 ? CLOG_OK
+	                       : clog_refuse(err, "--cap 0 would refuse every append; for no cap, use 'none'");
 }
 
 static unsigned flag_bit(enum service_command_kind kind)
@@ -100,7 +101,8 @@ static int take_words(struct words *words, int argc, char *argv[], enum syntax_c
 			return CLOG_USAGE;
 		if (found == OPTION_TOPIC_PARTITIONS &&
 		    (!numbers_read(optarg, SERVICE_PARTITIONS_MAX, &words->partitions) || words->partitions == 0))
-			return clog_refuse(err, "--partitions takes a number from 1 to %u", SERVICE_PARTITIONS_MAX);
+			return clog_refuse(err, "invalid --partitions: expected a number from 1 to %u",
+			                   SERVICE_PARTITIONS_MAX);
 		words->json = words->json || found == OPTION_LOG_JSON || found == OPTION_TOPIC_JSON;
 		words->all = words->all || found == OPTION_TRIM_ALL || found == OPTION_RETAIN_ALL ||
 		             found == OPTION_TOPIC_ALL;
@@ -161,7 +163,7 @@ static int trim(struct remote *remote, struct service_command *command)
 		const size_t slot = reader.id % SERVICE_READER_SLOTS;
 		const uint64_t known = ids[slot] == reader.id ? before[slot] : 0;
 		if (reader.skipped > known)
-			fprintf(stderr, "clog: reader %s lost %" PRIu64 " record%s that it had not handled\n",
+			fprintf(stderr, "clog: the reader '%s' lost %" PRIu64 " record%s that it had not handled yet\n",
 			        reader.name, reader.skipped - known, reader.skipped - known == 1 ? "" : "s");
 	}
 	return 0;
@@ -173,7 +175,7 @@ static void warn_of_lifting(const struct service_log *before, const struct servi
 	const int lifted = service_retention_merge(
 		&merged, command->kept, &(struct service_retention){before->retain_bytes, before->retain_ns});
 	const bool by_omission = command->kept == 0 && (merged.bytes != 0 || merged.time_ns != 0);
-	const char *const advice = by_omission ? "; with --change, a limit that you leave out stays" : "";
+	const char *const advice = by_omission ? "; use --change to keep a limit that you leave out" : "";
 	char size[SERVICE_SIZE_TEXT_SIZE], age[SERVICE_DURATION_TEXT_SIZE];
 	if ((lifted & SERVICE_RETAIN_BYTES) != 0)
 		fprintf(stderr, "clog: removed the size limit of %s%s\n",
@@ -185,11 +187,11 @@ static void warn_of_lifting(const struct service_log *before, const struct servi
 
 static int explain_spared_keys(const char *name, struct clog_error *err)
 {
-	clog_error_set(
-		err, -EPERM,
-		"nothing was trimmed: the log is compacted, and a trim would drop current values. clog log compact %s "
-		"drops only its history. To drop values, first run clog retain with --expire-keys yes or --compact no",
-		name);
+	clog_error_set(err, -EPERM,
+	               "nothing was trimmed: the log is compacted, and a trim would drop the current values of keys; "
+	               "'clog log compact %s' drops only old values. To trim anyway, first run 'clog retain' with "
+	               "--expire-keys yes or --compact no",
+	               name);
 	return CLOG_FAILED;
 }
 
@@ -221,7 +223,7 @@ static int change(const struct target *target, struct service_command command, b
 	else if (rc != 0)
 		status = remote_explain(&remote, &command, rc, err);
 	else if (command.kind == SERVICE_EXPIRE_KEYS && command.on && !before.compact)
-		fprintf(stderr, "clog: this has no effect until the log is compacted\n");
+		fprintf(stderr, "clog: --expire-keys has no effect until you turn on --compact\n");
 	else if (command.kind == SERVICE_TRIM)
 		status = check_trim(&remote, &command, &before, err);
 	else if (command.kind == SERVICE_RETAIN)
@@ -258,14 +260,16 @@ static int remove_with_records(struct remote *remote, struct clog_error *err)
 		rc = remote_command(remote, &command);
 	}
 	if (rc != 0 && uncompacted && !remote_log(remote).compact)
-		fprintf(stderr, "clog: the log is no longer compacted, and its retention may be lifted\n");
+		fprintf(stderr,
+		        "clog: compaction is now off for this log, and its retention limits may have been removed\n");
 	if (rc == 0 && uncompacted && isatty(STDERR_FILENO))
-		fprintf(stderr, "clog: in a new log of this name, " SERVICE_VERSIONS_RECUR "\n");
+		fprintf(stderr, "clog: if you create a log with this name again, " SERVICE_VERSIONS_RECUR "\n");
 	if (rc == 0 || !trimmed)
 		return rc == 0 ? CLOG_OK : remote_explain(remote, &command, rc, err);
 	if (rc != -ENOTEMPTY)
 		return remote_fail(remote, rc, "the records were dropped, but the log may still exist", err);
-	clog_error_set(err, rc, "the records were dropped, but new ones keep coming: stop the log's writers first");
+	clog_error_set(err, rc,
+	               "the records were dropped, but new ones keep arriving; stop the log's writers, and try again");
 	return CLOG_FAILED;
 }
 
@@ -301,8 +305,8 @@ int clog_log(const struct target *target, int argc, char *argv[], struct clog_er
 	if (words.count == 2 && !words.json && !words.force && !flagged && strcmp(verb, "compact") == 0)
 		return compaction_run(target, words.rest[1], err);
 	if (words.count != 2 || words.json || words.force || strcmp(verb, "create") != 0)
-		return clog_refuse(err, "clog log takes list [--json], create NAME [--compact], compact NAME or "
-		                        "remove NAME [--force]");
+		return clog_refuse(err, "expected 'list [--json]', 'create NAME [--compact]', 'compact NAME' or "
+		                        "'remove NAME [--force]'");
 	const char *const flaw = service_log_name_flaw(words.rest[1], strlen(words.rest[1]));
 	if (flaw != NULL)
 		return clog_refuse(err, "%s", flaw);
@@ -346,8 +350,8 @@ static int take_retention(const struct words *words, struct service_command *com
 	                                    .retain = {words->bytes, words->age_ns, words->cap},
 	                                    .kept = words->change || only_cap ? SERVICE_RETAIN_ALL & ~words->given : 0};
 	if ((words->all == (words->given != 0) && !only_cap) || (words->all && words->change))
-		return clog_refuse(err, "clog retain takes --bytes SIZE, --age TIME or both, or else --all; "
-		                        "or --cap SIZE");
+		return clog_refuse(err, "expected limits (--bytes SIZE, --age TIME, --cap SIZE), or --all to keep all "
+		                        "records, or a flag such as --compact");
 	return CLOG_OK;
 }
 
@@ -409,8 +413,8 @@ int clog_topic(const struct target *target, int argc, char *argv[], struct clog_
 		return CLOG_USAGE;
 	const enum service_topic_kind kind = find_topic_form(&words);
 	if (kind == SERVICE_TOPIC_KINDS)
-		return clog_refuse(err, "clog topic takes list [PREFIX], show NAME, create NAME [--partitions N], "
-		                        "retain NAME OPTION..., trim NAME --all or remove NAME [--force]");
+		return clog_refuse(err, "expected 'list [PREFIX]', 'show NAME', 'create NAME [--partitions N]', "
+		                        "'retain NAME OPTION...', 'trim NAME --all' or 'remove NAME [--force]'");
 	const char *const name = words.count == 2 ? words.rest[1] : "";
 	const bool shows_log = kind == SERVICE_TOPIC_SHOW && service_log_name_flaw(name, strlen(name)) == NULL;
 	if (kind != SERVICE_TOPICS_LIST && !shows_log && service_topic_flaw(name) != NULL)

@@ -43,11 +43,11 @@ static int take_words(struct words *words, const struct target *target, int argc
 			return clog_refuse_option(found, argv, err);
 	}
 	if (words->json && (command != COMMAND_MEMBER || argc - optind != 1))
-		return clog_refuse(err, "--json is for clog member list");
+		return clog_refuse(err, "--json works only with 'clog member list'");
 	if (argc - optind > OTHERS_MAX)
 		return clog_refuse_extra(argv[optind + OTHERS_MAX], err);
 	if (words->mount != NULL && target->told)
-		return clog_refuse(err, "it is either by --mount or by a server");
+		return clog_refuse(err, "--mount cannot be used with --server, --tls or --token-file");
 	if (words->mount == NULL && !target->told && !target->servers_told &&
 	    (access(MOUNT "/cluster", F_OK) == 0 || errno == EACCES))
 		words->mount = MOUNT;
@@ -59,7 +59,7 @@ static int take_words(struct words *words, const struct target *target, int argc
 static int check_name(const char *member, struct clog_error *err)
 {
 	if (member[0] == '\0' || member[0] == '.' || strchr(member, '/') != NULL)
-		return clog_error_set(err, -EINVAL, "'%s' is no member's name", member);
+		return clog_error_set(err, -EINVAL, "invalid member name '%s'", member);
 	return 0;
 }
 
@@ -114,7 +114,7 @@ static int write_member(FILE *out, int folder, const char *member, bool json, st
 		(const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5], texts[6]});
 	const bool written = json_dumpf(object, out, JSON_COMPACT) == 0 && fputc('\n', out) != EOF;
 	json_decref(object);
-	return written ? 0 : clog_error_set(err, -ENOMEM, "no memory");
+	return written ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
 static int write_members(FILE *out, const char *path, bool json, struct clog_error *err)
@@ -124,8 +124,8 @@ static int write_members(FILE *out, const char *path, bool json, struct clog_err
 	const int count = folder < 0 ? -1 : scandirat(folder, ".", &members, is_member, alphasort);
 	int rc = 0;
 	if (count < 0)
-		rc = clog_error_set(err, -errno, "%s: %s: is the log mounted there (--mount DIR)?", path,
-		                    strerror(errno));
+		rc = clog_error_set(err, -errno, "%s: %s (is clog mounted there? Name the mount with --mount DIR)",
+		                    path, strerror(errno));
 	if (!json)
 		fprintf(out, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
 	for (int i = 0; i < count; i++) {
@@ -151,11 +151,12 @@ static int list(const struct words *words, struct clog_error *err)
 		return CLOG_FAILED;
 	}
 	FILE *out = open_memstream(&text, &size);
-	int rc = out == NULL ? clog_error_set(err, -ENOMEM, "no memory") : write_members(out, path, words->json, err);
+	int rc = out == NULL ? clog_error_set(err, -ENOMEM, "out of memory")
+	                     : write_members(out, path, words->json, err);
 	if (out != NULL && fclose(out) != 0 && rc == 0)
-		rc = clog_error_set(err, -ENOMEM, "no memory");
+		rc = clog_error_set(err, -ENOMEM, "out of memory");
 	if (rc == 0 && (fwrite(text, 1, size, stdout) != size || fflush(stdout) != 0))
-		rc = clog_error_set(err, -errno, "the list cannot be written: %s", strerror(errno));
+		rc = clog_error_set(err, -errno, "cannot write to stdout: %s", strerror(errno));
 	free(text);
 	return rc == 0 ? CLOG_OK : CLOG_FAILED;
 }
@@ -169,13 +170,15 @@ static int explain(int code, const char *member, const char *path, enum service_
 	char role[TEXT_SIZE];
 	const bool known = kind == SERVICE_TRANSFER && read_text(AT_FDCWD, path, role, NULL) == 0 && role[0] != '-';
 	if (code == ENOENT && !known)
-		clog_error_set(err, -code,
-		               "%s (%s): there is no such member, or the log is not mounted there (--mount DIR)",
+		clog_error_set(err, -code, "no such member '%s' (%s); if clog is mounted elsewhere, pass --mount DIR",
 		               member, path);
 	else if (code == ENOTCONN || code == ECONNABORTED)
-		clog_error_set(err, -code, "%s (%s): the clogd that was mounted there is gone", member, path);
+		clog_error_set(
+			err, -code,
+			"cannot change the member '%s' (%s): the clogd that served this mount is no longer running",
+			member, path);
 	else if (!members_text_explain(member, known ? role : NULL, kind, -code, err))
-		clog_error_set(err, -code, "%s (%s): %s", member, path, strerror(code));
+		clog_error_set(err, -code, "cannot change the member '%s' (%s): %s", member, path, strerror(code));
 	return CLOG_FAILED;
 }
 
@@ -233,10 +236,10 @@ int clog_member(const struct target *target, int argc, char *argv[], struct clog
 		return change(&words, words.others[1], NULL, err);
 	if (strcmp(command, "role") == 0 && words.count == 3) {
 		if (!is_role(words.others[2]))
-			return clog_refuse(err, "a role is voter, standby or spare");
+			return clog_refuse(err, "invalid role: expected voter, standby or spare");
 		return change(&words, words.others[1], words.others[2], err);
 	}
-	return clog_refuse(err, "clog member takes list, remove NAME, or role NAME ROLE");
+	return clog_refuse(err, "expected 'list', 'remove NAME' or 'role NAME ROLE'");
 }
 
 int clog_transfer(const struct target *target, int argc, char *argv[], struct clog_error *err)
@@ -246,6 +249,6 @@ int clog_transfer(const struct target *target, int argc, char *argv[], struct cl
 	if (status != CLOG_OK)
 		return status;
 	if (words.count != 1)
-		return clog_refuse(err, "clog transfer takes the name of a member");
+		return clog_refuse(err, "expected the name of one member");
 	return change(&words, words.others[0], "leader", err);
 }

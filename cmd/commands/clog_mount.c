@@ -124,7 +124,9 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 		                   argv[optind + 1]);
 	mounted->options.folder = argv[optind];
 	if (mounted->auth.owner != geteuid() && !mounted->options.allow_other)
-		return clog_refuse(err, "--owner needs --allow-other: without it the mount is for who runs clog alone");
+		return clog_refuse(
+			err,
+			"--owner needs --allow-other: without it, only the user who runs clog can access the mount");
 	return CLOG_OK;
 }
 
@@ -356,7 +358,7 @@ static int serve(struct mounted *mounted, const struct target *target, char **ar
 		fs_left_requeue(left_of(mounted)); /* it may be long until a server answers */
 	mounted->cluster = handover_applied(&mounted->handover);
 	if (mounted->cluster == NULL) {
-		clog_error_set(err, -errno, "no memory to share with the next process: %s", strerror(errno));
+		clog_error_set(err, -errno, "cannot allocate shared memory: %s", strerror(errno));
 		status = CLOG_FAILED;
 	}
 	while (status == CLOG_OK && mounted->sequel == SEQUEL_NEW_MOUNT)

@@ -15,8 +15,8 @@ static int print(uint64_t level, struct clog_error *err)
 	const struct service_level *const row = service_level(level), *const below = service_level(level - 1);
 	int status = output_print(err, "level %" PRIu64 "%s", level, row != NULL && below != NULL ? ": " : "\n");
 	if (status == CLOG_OK && row != NULL && below != NULL)
-		status = output_print(err, "members need clog %s or later, so there is no way back to %s\n", row->since,
-		                      below->since);
+		status = output_print(err, "members need clog %s or later, so you can no longer downgrade to %s\n",
+		                      row->since, below->since);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
@@ -31,8 +31,8 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	if (argc - optind > 1)
 		return clog_refuse_extra(argv[optind + 1], err);
 	if (optind < argc && (!numbers_read(argv[optind], SERVICE_LEVEL_MAX, &command.level) || command.level == 0))
-		return clog_refuse(err, "there is no level '%s': clog " CLOG_VERSION " has 1 to %u", argv[optind],
-		                   SERVICE_LEVEL_MAX);
+		return clog_refuse(err, "invalid level '%s': clog " CLOG_VERSION " supports levels 1 to %u",
+		                   argv[optind], SERVICE_LEVEL_MAX);
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;

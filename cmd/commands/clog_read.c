@@ -80,13 +80,13 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		words->from_told = true;
 		return numbers_read(optarg, UINT64_MAX - 1, &words->from)
 		               ? CLOG_OK
-		               : clog_refuse(err, "--from: '%s' is no offset", optarg);
+		               : clog_refuse(err, "invalid offset '%s' for --from", optarg);
 	case OPTION_READ_COUNT:
 	case OPTION_TAIL_COUNT:
 		words->count_told = true;
 		return numbers_read(optarg, UINT64_MAX - 1, &words->count)
 		               ? CLOG_OK
-		               : clog_refuse(err, "-n: '%s' is no number of records", optarg);
+		               : clog_refuse(err, "invalid count '%s' for -n: expected a number of records", optarg);
 	case OPTION_READ_SINCE:
 		words->since_told = true;
 		return numbers_read_when("--since", optarg, &words->since_ns, err) ? CLOG_OK : CLOG_USAGE;
@@ -98,19 +98,19 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		return CLOG_OK;
 	case OPTION_READ_EXEC:
 		words->consume.command = optarg;
-		return optarg[0] != '\0' ? CLOG_OK : clog_refuse(err, "--exec: the command is empty");
+		return optarg[0] != '\0' ? CLOG_OK : clog_refuse(err, "the command for --exec is empty");
 	case OPTION_READ_DEAD_LETTER:
 		words->consume.dead_letter = optarg;
 		return CLOG_OK;
 	case OPTION_READ_JOBS:
 		return numbers_read(optarg, SERVICE_IN_FLIGHT_MAX, &words->consume.jobs) && words->consume.jobs > 0
 		               ? CLOG_OK
-		               : clog_refuse(err, "--jobs: '%s' is not a number from 1 to %u", optarg,
+		               : clog_refuse(err, "invalid --jobs '%s': expected a number from 1 to %u", optarg,
 		                             SERVICE_IN_FLIGHT_MAX);
 	case OPTION_READ_ATTEMPTS:
 		return numbers_read(optarg, UINT32_MAX, &words->consume.attempts) && words->consume.attempts > 0
 		               ? CLOG_OK
-		               : clog_refuse(err, "--attempts: '%s' is not a number from 1 up", optarg);
+		               : clog_refuse(err, "invalid --attempts '%s': expected a number of at least 1", optarg);
 	default:
 		return clog_refuse_option(found, argv, err);
 	}
@@ -195,17 +195,19 @@ static int check_read(const struct words *words, struct clog_error *err)
 {
 	const struct consume_options *const consume = &words->consume;
 	if (consume->command != NULL && (consume->reader == NULL || words->text != RECORD_TEXT_BYTES))
-		return clog_refuse(err, "--exec needs --reader, and takes neither --offsets nor --json");
+		return clog_refuse(err, "--exec needs --reader, and cannot be used with --offsets or --json");
 	if (consume->command == NULL && (consume->jobs != 0 || consume->attempts != 0 || consume->dead_letter != NULL))
 		return clog_refuse(err, "--jobs, --attempts and --dead-letter need --exec");
 	if (consume->command != NULL && words->count_told)
-		return clog_refuse(err, "--exec does not take -n");
+		return clog_refuse(err, "--exec and -n cannot be used together");
 	if (words->until_told && (words->follow || consume->reader != NULL))
-		return clog_refuse(err, "--until takes neither --follow nor --reader");
+		return clog_refuse(err, "--until cannot be used with --follow or --reader");
 	if (words->kept && consume->reader != NULL)
-		return clog_refuse(err, "--reader does not take --kept: a named reader gets only the history");
+		return clog_refuse(
+			err,
+			"--reader and --kept cannot be used together: readers do not see the compacted part of a log");
 	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
-		return clog_refuse(err, "--until is before --since");
+		return clog_refuse(err, "the --until time is earlier than the --since time");
 	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
 	if (beginnings > 1)
 		return clog_refuse(err, "give only one of an offset, --since and --reader");
@@ -247,9 +249,10 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	if (words.consume.reader != NULL)
 		return read_by_reader(target, &words, err);
 	if (words.range != NULL && !read_range(words.range, &first, &end))
-		return clog_refuse(err, "'%s' is no offset, and no range of them such as 5..10", words.range);
+		return clog_refuse(err, "invalid offset or range '%s': expected a form like 5, 5..10 or 5..",
+		                   words.range);
 	if (words.follow && end != READER_END)
-		return clog_refuse(err, "--follow needs a range without an end, such as 5..");
+		return clog_refuse(err, "--follow needs an open-ended range, such as 5..");
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
@@ -271,7 +274,7 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 	if (status == CLOG_OK && (first < end || words.follow) && (!words.limited || words.count > 0))
 		status = print_range(&remote, &words, first, words.follow ? READER_END : end, err);
 	if (status == CLOG_OK && remote.kept && single && first < end && !words.printed && words.count > 0) {
-		clog_error_set(err, -ESTALE, "compaction has dropped record %" PRIu64, first);
+		clog_error_set(err, -ESTALE, "record %" PRIu64 " was dropped by compaction", first);
 		status = CLOG_FAILED;
 	}
 	remote_close(&remote);
@@ -285,7 +288,7 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 	int status = take_words(&words, target, argc, argv, COMMAND_TAIL, err);
 	target = &words.target;
 	if (status == CLOG_OK && words.from_told && words.count_told)
-		return clog_refuse(err, "--from and -n say both where to begin");
+		return clog_refuse(err, "--from and -n cannot be used together");
 	if (status == CLOG_OK)
 		status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
@@ -298,7 +301,9 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 	const struct service_log log = remote_log(&remote);
 	if (first < log.first_offset) {
 		if (words.from_told)
-			fprintf(stderr, "clog: --from %" PRIu64 ": the records before %" PRIu64 " were trimmed\n",
+			fprintf(stderr,
+			        "clog: --from %" PRIu64 ": the records before offset %" PRIu64
+			        " were trimmed, so the output starts there\n",
 			        first, log.first_offset);
 		first = log.first_offset;
 	}

@@ -89,7 +89,7 @@ static int check_offsets(struct words *words, struct clog_error *err)
 {
 	for (int i = 0; i < words->count; i++)
 		if (!numbers_read(words->arguments[i], UINT64_MAX - 1, &words->command.offset))
-			return clog_refuse(err, "'%.32s' is no offset", words->arguments[i]);
+			return clog_refuse(err, "invalid offset '%.32s'", words->arguments[i]);
 	return CLOG_OK;
 }
 
@@ -118,12 +118,12 @@ static int take_delivery(struct words *words, struct clog_error *err)
 		size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", i > 0 ? " " : "",
 		                         words->arguments[i]);
 	if (size >= sizeof text)
-		return clog_refuse(err, "the settings are too long");
+		return clog_refuse(err, "the list of settings is too long");
 	clog_warn_of_amounts(text);
 	unsigned *const kept = words->change ? &words->command.kept : NULL;
 	return service_delivery_parse(&words->command.delivery, words->dead_letter, kept, text, &reason) == 0
 	               ? CLOG_OK
-	               : clog_refuse(err, "%s; the settings are " SERVICE_DELIVERY_SYNTAX, reason.text);
+	               : clog_refuse(err, "%s; valid settings are " SERVICE_DELIVERY_SYNTAX, reason.text);
 }
 
 /* ---- Showing ---- */
@@ -151,7 +151,7 @@ static int list_holders(struct remote *remote, struct words *words, const struct
 	char text[SERVICE_READER_TEXT_SIZE];
 	command->holders = holders;
 	const int rc = remote_command(remote, command);
-	int status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, "the holders cannot be listed", err);
+	int status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, "cannot list the jobs in progress", err);
 	for (size_t i = 0; status == CLOG_OK && i < command->holder_count && i < SERVICE_HOLDERS_MAX; i++) {
 		(words->json ? service_holder_json : service_holder_print)(remote->service, &holders[i], text);
 		status = output_print(err, "%s\n", text);
@@ -174,8 +174,8 @@ static int list_jobs(struct remote *remote, struct words *words, const struct se
 {
 	static struct service_failing page[SERVICE_FAILING_MAX]; /* large */
 	struct service_command *command = &words->command;
-	const char *const what = command->kind == SERVICE_FIND_WAITING ? "the waiting records cannot be listed"
-	                                                               : "the failing records cannot be listed";
+	const char *const what = command->kind == SERVICE_FIND_WAITING ? "cannot list the waiting jobs"
+	                                                               : "cannot list the failing jobs";
 	int status;
 	command->failing = page;
 	do {
@@ -221,8 +221,8 @@ static int set_delivery(struct remote *remote, struct words *words, const struct
 	const bool by_omission = !words->change && strcasecmp(words->arguments[0], "default") != 0;
 	const int status = change(remote, words, reader, err);
 	if (status == CLOG_OK && lifted > 0)
-		fprintf(stderr, "clog: lifted %s%s\n", text,
-		        by_omission ? "; with --change, the settings that you leave out stay" : "");
+		fprintf(stderr, "clog: removed the settings %s%s\n", text,
+		        by_omission ? "; use --change to keep the settings that you leave out" : "");
 	return status;
 }
 
@@ -241,9 +241,9 @@ static int place(struct remote *remote, struct words *words, const struct servic
 	if (status == CLOG_OK && words->place == AT_TIME && command->kind == SERVICE_MOVE_READER &&
 	    command->offset > was)
 		fprintf(stderr,
-		        "clog: reader %s skips the records %" PRIu64 " to %" PRIu64 "; clog reader move %s %" PRIu64
-		        " takes it back\n",
-		        reader->name, was, command->offset - 1, reader->name, was);
+		        "clog: the reader skips records %" PRIu64 " to %" PRIu64
+		        "; to undo this, run 'clog reader move %s/%s %" PRIu64 "'\n",
+		        was, command->offset - 1, remote_log(remote).name, reader->name, was);
 	return status;
 }
 
@@ -263,7 +263,7 @@ static int skip(struct remote *remote, struct words *words, const struct service
 {
 	int status = CLOG_OK;
 	for (int i = 0; status == CLOG_OK && i < words->count; i++)
-		status = change_at(remote, words, i, "the offsets before it were skipped, but ", err);
+		status = change_at(remote, words, i, "the earlier offsets were skipped, but ", err);
 	if (status == CLOG_OK)
 		report_change("the reader '%s/%s' now counts %d job%s as done", remote_log(remote).name, reader->name,
 		              words->count, words->count == 1 ? "" : "s");
@@ -277,7 +277,7 @@ static int wake(struct remote *remote, struct words *words, const struct service
 	uint64_t woken = 0;
 	for (int i = 0; i < words->count; i++) {
 		const int status = all ? give_command(remote, words, err)
-		                       : change_at(remote, words, i, "the offsets before it were woken, but ", err);
+		                       : change_at(remote, words, i, "the earlier offsets were woken, but ", err);
 		if (status != CLOG_OK)
 			return status;
 		if (!all && command->woken_count == 0)

@@ -63,44 +63,46 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 	*doubts = (struct doubts){0};
 	if (remains->damaged_packs > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "%" PRIu32 " packs of old records are damaged: no member will be left to repair them from",
+		         "%" PRIu32
+		         " files of old records are damaged, and after recovery no other member can repair them",
 		         remains->damaged_packs);
 	if (remains->lacking > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "records are missing from %" PRIu32
-		         " logs, first from %s%s: no member will be left to fetch them from",
-		         remains->lacking, remains->lacks_kept ? "the kept records of " : "", remains->lacking_name);
+		         " logs (the first is %s%s), and after recovery no other member can supply them",
+		         remains->lacking, remains->lacks_kept ? "the compacted part of " : "", remains->lacking_name);
 	if (remains->lacking_agendas > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "times and attempts of waiting jobs are missing for %" PRIu32
-		         " readers: no member will be left to fetch them from, so these jobs may come early",
+		         "the retry times and attempt counts of waiting jobs are missing for %" PRIu32
+		         " readers, so after recovery these jobs may run early",
 		         remains->lacking_agendas);
 	if (remains->damage > 0 && remains->log_count > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the logs are damaged between entries %" PRIu64 " and %" PRIu64
-		         ": no member will be left to repair them from, and the counts above may be too low",
+		         ", and after recovery no other member can repair them; the counts above may be too low",
 		         remains->damage_first_entry, remains->damage_last_entry);
 	else if (remains->damage > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the log is damaged between offsets %" PRIu64 " and %" PRIu64
-		         ": no member will be left to repair it from",
+		         ", and after recovery no other member can repair it",
 		         remains->damage_first_offset, remains->damage_next_offset);
 	if (remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "the data folder was put back from a copy, or has lost its end: records that %s acknowledged "
-		         "later may be missing",
+		         "the data folder was restored from a copy, or its log was truncated: records that %s "
+		         "acknowledged later may be missing",
 		         remains->name);
 	if (remains->self == remains->member_count)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "by its own log %s is not a member: it was removed, or had not yet received the whole log",
+		         "according to its own log, %s is not a member: it was removed, or had not yet received the "
+		         "whole log",
 		         remains->name);
 	else if (remains->members[remains->self].role != SERVICE_VOTER)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "%s is a %s, not a voter: records that were acknowledged may never have reached it",
-		         remains->name, service_role_name(remains->members[remains->self].role));
+		         "%s is a %s, not a voter: it may be missing acknowledged records", remains->name,
+		         service_role_name(remains->members[remains->self].role));
 	else if (remains->member_count == 1 && !remains->unfinished && !remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "%s is the only member of its cluster already: clogd starts without a recovery",
+		         "%s is already the only member of its cluster: just start clogd, no recovery is needed",
 		         remains->name);
 }
 
@@ -158,7 +160,7 @@ static int finish(struct cluster_recovery *recovery, struct clog_error *err)
 	const struct cluster_remains *remains = cluster_recovery_remains(recovery);
 	uint64_t random;
 	if (getrandom(&random, sizeof random, 0) != (ssize_t)sizeof random) {
-		clog_error_set(err, -EIO, "the kernel gives no random numbers");
+		clog_error_set(err, -EIO, "cannot get random numbers from the kernel");
 		return CLOG_FAILED;
 	}
 	const uint64_t time_ns = clock_ns(CLOCK_REALTIME);
@@ -168,8 +170,8 @@ static int finish(struct cluster_recovery *recovery, struct clog_error *err)
 		fprintf(stderr, "clog: " SERVICE_VERSIONS_RECUR "\n");
 	const int status = output_print(
 		err,
-		"\n%s is the only member of a new cluster now, which has all of the above. Start its "
-		"clogd;\nthe others join it with an empty data folder and --join.\n",
+		"\n%s is now the only member of a new cluster, with the data shown above. Start its clogd,\nthen start "
+	        "the others with an empty data folder and --join.\n",
 		remains->name);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
@@ -180,16 +182,16 @@ static int recover(struct cluster_recovery *recovery, bool yes, bool force, stru
 	struct doubts doubts = {0};
 	int status = print_remains(remains, err);
 	if (status == CLOG_OK && remains->unfinished)
-		status = output_print(err,
-		                      "A recovery of this member was interrupted: until it is run again, with --yes, "
-		                      "clogd does not start.\n");
+		status = output_print(err, "A recovery of this member was interrupted. clogd will not start until you "
+		                           "run it again with --yes.\n");
 	if (status == CLOG_OK && !force)
 		status = check(recovery, &doubts, err);
 	if (status != CLOG_OK || !yes)
 		return status;
 	if (doubts.count == 0)
 		return finish(recovery, err);
-	clog_error_set(err, -EINVAL, "nothing was changed, because of the warnings: --yes --force disregards them");
+	clog_error_set(err, -EINVAL,
+	               "nothing was changed because of the warnings above; to recover anyway, use --yes --force");
 	return CLOG_FAILED;
 }
 
@@ -207,11 +209,11 @@ int clog_recover(const struct target *target, int argc, char *argv[], struct clo
 		json = json || found == OPTION_RECOVER_JSON;
 	}
 	if (argc - optind != 1)
-		return clog_refuse(err, "clog recover takes one data folder");
+		return clog_refuse(err, "expected one data folder");
 	if (json && yes)
-		return clog_refuse(err, "--json only shows: it does not go with --yes");
+		return clog_refuse(err, "--json and --yes cannot be used together");
 	if (force && !yes)
-		return clog_refuse(err, "--force is for --yes");
+		return clog_refuse(err, "--force needs --yes");
 	if (cluster_recovery_open(&recovery, log_disk_posix(), argv[optind], err) != 0)
 		return CLOG_FAILED;
 	const int status = json ? show_json(recovery, err) : recover(recovery, yes, force, err);

@@ -45,8 +45,7 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	case OPTION_TOKEN_TTL:
 		if (numbers_read_span(optarg, &words->ttl_s, &reason))
 			return CLOG_OK;
-		return clog_refuse(err, "--ttl: '%s' is no span of time such as 30d, 12h or 90s: %s", optarg,
-		                   reason.text);
+		return clog_refuse(err, "invalid --ttl '%s' (try 30d, 12h or 90s): %s", optarg, reason.text);
 	default:
 		return clog_refuse_option(found, argv, err);
 	}
@@ -68,15 +67,14 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	const bool creates = strcmp(words->command, "create") == 0;
 	if (!(lists && count == 1) && !(creates && count == 2) &&
 	    !(strcmp(words->command, "revoke") == 0 && count == 2))
-		return clog_refuse(err, "clog token takes create NAME, list, or revoke NAME");
+		return clog_refuse(err, "expected 'create NAME', 'list' or 'revoke NAME'");
 	if (words->json && !lists)
-		return clog_refuse(err, "--json is for clog token list");
+		return clog_refuse(err, "--json works only with 'clog token list'");
 	if (creates && words->grant == NULL)
-		return clog_refuse(err,
-		                   "--grant is missing: produce, read, consume, observe or admin, with commas between "
-		                   "them");
+		return clog_refuse(err, "missing --grant: give one or more of produce, read, consume, observe and "
+		                        "admin, separated by commas");
 	if (!creates && (words->grant != NULL || words->out != NULL || words->ttl_s != 0))
-		return clog_refuse(err, "--grant, --ttl and --out are for clog token create");
+		return clog_refuse(err, "--grant, --ttl and --out work only with 'clog token create'");
 	return CLOG_OK;
 }
 
@@ -89,8 +87,10 @@ static int check_name(const char *name, struct clog_error *err)
 {
 	if (parse_is_name(name, strlen(name), 64))
 		return CLOG_OK;
-	return clog_refuse(err, "'%s' is no name for a token: 1 to 63 of A-Z a-z 0-9 . _ -, not beginning with a dot",
-	                   name);
+	return clog_refuse(
+		err,
+		"invalid token name '%s': use 1 to 63 of the characters A-Z a-z 0-9 . _ - and do not start with a dot",
+		name);
 }
 
 /* ---- Create ---- */
@@ -102,7 +102,7 @@ static int open_out(const char *path, int *file, struct clog_error *err)
 	if (*file >= 0)
 		return CLOG_OK;
 	clog_error_set(err, -errno, "%s: %s", path,
-	               errno == EEXIST ? "it is there, and is not replaced" : strerror(errno));
+	               errno == EEXIST ? "the file already exists, and will not be overwritten" : strerror(errno));
 	return CLOG_FAILED;
 }
 
@@ -124,8 +124,8 @@ static int refuse_taken(void *arg, const struct service_setting *settings, size_
 	set_key(key, words->name);
 	if (settings_find(settings, count, key) == NULL)
 		return CLOG_OK;
-	clog_error_set(err, -EEXIST, "there is a token %s already: clog token revoke %s takes it away", words->name,
-	               words->name);
+	clog_error_set(err, -EEXIST, "the token '%s' already exists; to replace it, first run 'clog token revoke %s'",
+	               words->name, words->name);
 	return CLOG_FAILED;
 }
 
@@ -144,7 +144,7 @@ static int register_token(const struct target *target, struct words *words, cons
 	if (status != CLOG_OK && err->code == -EINVAL &&
 	    auth_setting_level(&(struct auth_setting){key, value, strlen(value)}) > 0)
 		clog_error_set(err, -EPROTONOSUPPORT,
-		               "the server runs a version of clog that has no read-only right: upgrade it");
+		               "the server's version of clog does not support the right 'read'; upgrade the server");
 	remote_close(&remote);
 	return status;
 }
@@ -195,11 +195,12 @@ static int create(const struct target *target, struct words *words, struct clog_
 	if (file >= 0 || (output_print(NULL, "%s\n", text) == CLOG_OK && output_flush(NULL) == CLOG_OK))
 		return CLOG_OK;
 	if (take_back(target, words->name))
-		clog_error_set(err, -EIO, "the token cannot be printed, so it was revoked");
+		clog_error_set(err, -EIO, "cannot write the token to stdout, so it was revoked");
 	else
-		clog_error_set(err, -EIO,
-		               "the token was made, and cannot be printed: clog token revoke %s takes it away",
-		               words->name);
+		clog_error_set(
+			err, -EIO,
+			"the token was created, but cannot be written to stdout; remove it with 'clog token revoke %s'",
+			words->name);
 	return CLOG_FAILED;
 }
 
@@ -266,7 +267,7 @@ static int refuse_missing(void *arg, const struct service_setting *settings, siz
 	set_key(key, words->name);
 	if (settings_find(settings, count, key) != NULL)
 		return CLOG_OK;
-	clog_error_set(err, -ENOENT, "there is no token %s", words->name);
+	clog_error_set(err, -ENOENT, "no such token '%s'", words->name);
 	return CLOG_FAILED;
 }
 

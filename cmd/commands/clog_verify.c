@@ -41,7 +41,7 @@ static bool tell_damage(const struct source *source)
 {
 	const struct digest *const digest = &source->digest;
 	if (digest->damage > 0)
-		fprintf(report, "%s: %" PRIu64 " stretches are damaged\n", source->name, digest->damage);
+		fprintf(report, "%s: damage found in %" PRIu64 " places\n", source->name, digest->damage);
 	for (const struct digest_log *log = digest->logs; log < digest->logs + digest->count; log++)
 		for (size_t i = 0; i < log->count; i++)
 			if (log->ranges[i].damaged > 0)
@@ -82,7 +82,8 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 	const bool folders = a->digest.log != NULL && b->digest.log != NULL;
 	if (!whole && !folders) {
 		fprintf(report,
-		        "%s and %s: records %" PRIu64 " to %" PRIu64 "%s were not compared: the range is not whole\n",
+		        "%s and %s: records %" PRIu64 " to %" PRIu64
+		        "%s were not compared: a digest can only be compared in complete ranges\n",
 		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}
@@ -129,7 +130,9 @@ static bool compare(const struct source *a, const struct source *b, bool any_clu
 	uint64_t compared = 0;
 	if (!any_cluster && a->digest.cluster != b->digest.cluster && a->digest.cluster != 0 &&
 	    b->digest.cluster != 0) {
-		fprintf(report, "%s and %s are of two clusters, %" PRIu64 " and %" PRIu64 ": they were not compared\n",
+		fprintf(report,
+		        "%s and %s belong to different clusters (%" PRIu64 " and %" PRIu64
+		        "), so they were not compared; see --any-cluster\n",
 		        a->name, b->name, a->digest.cluster, b->digest.cluster);
 		return false;
 	}
@@ -275,14 +278,16 @@ int clog_verify(const struct target *target, int argc, char *argv[], struct clog
 	}
 	const int count = argc - optind;
 	if (digest ? count != 1 || any_cluster || json : count < 1 || count > SOURCES_MAX)
-		return clog_refuse(err, "clog verify takes 1 to %d sources, or --digest and one", SOURCES_MAX);
+		return clog_refuse(
+			err, "expected 1 to %d sources to verify, or --digest with one folder and no other option",
+			SOURCES_MAX);
 	for (int i = 0; i < count; i++)
 		sources[i].name = argv[optind + i];
 	report = stdout;
 	int status = digest ? print_digest(&sources[0], err)
 	                    : (json ? compare_in_json : compare_all)(sources, count, any_cluster, err);
 	if ((fflush(stdout) != 0 || ferror(stdout)) && err->text[0] == '\0') {
-		clog_error_set(err, -errno, "it cannot be printed: %s", strerror(errno));
+		clog_error_set(err, -errno, "cannot write to stdout: %s", strerror(errno));
 		status = CLOG_FAILED;
 	}
 	for (int i = 0; i < count; i++)

@@ -20,12 +20,12 @@ static int set_flag(struct remote *remote, uint32_t log, const char *name, enum 
 	const int rc = remote_command(remote, &(struct service_command){.kind = kind, .log = log, .on = true});
 	if (rc == 0)
 		return CLOG_OK;
-	snprintf(what, sizeof what, "the log was created, but still needs clog --log %s retain --%s yes", name,
+	snprintf(what, sizeof what, "the log was created, but you still need to run 'clog retain %s --%s'", name,
 	         service_command_row(kind)->word);
 	remote_fail(remote, rc, what, err);
 	/* The removal replaces the server's sentence. It fails if somebody has appended meanwhile. */
 	struct clog_error undone = {0};
-	remote_fail(remote, rc, "the log was not created, because it cannot be compacted", &undone);
+	remote_fail(remote, rc, "the log was not created, because compaction could not be turned on", &undone);
 	if (!service_unknown(rc) &&
 	    remote_command(remote, &(struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log}) == 0)
 		*err = undone;
@@ -64,18 +64,20 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		/* A Kafka group reads kept records. Its reader is in the way only if something else uses it. */
 		if (reader.offset >= last || (reader.of_group && !reader.keep && reader.offset != log.first_offset))
 			continue;
-		fprintf(stderr, "clog: reader %s %s, and holds compaction up at offset %" PRIu64 "\n", reader.name,
-		        reader.keep ? "has keep" : "has records to handle", MAX(reader.offset, log.first_offset));
+		fprintf(stderr, "clog: the reader '%s' %s, so compaction stops at offset %" PRIu64 "\n", reader.name,
+		        reader.keep ? "has keep=yes" : "has unhandled records", MAX(reader.offset, log.first_offset));
 		any = true;
 	}
 	if (log.whole_parts)
 		fprintf(stderr,
-		        "clog: the log drops only whole parts; clog --log %s retain --whole-parts no lifts that\n",
+		        "clog: compaction stops early because the log drops only whole parts; to change that, run "
+		        "'clog retain %s --whole-parts no'\n",
 		        log.name);
 	else if (!any)
-		fprintf(stderr, "clog: a reader has held compaction up at offset %" PRIu64 "\n", log.first_offset);
-	fprintf(stderr, "clog: values that were replaced or removed from there on can still be read%s\n",
-	        any ? ". Let the readers catch up, or move or remove them, and run this again" : "");
+		fprintf(stderr, "clog: compaction stopped at offset %" PRIu64 " because a reader was behind\n",
+		        log.first_offset);
+	fprintf(stderr, "clog: from that offset on, replaced and removed values can still be read%s\n",
+	        any ? "; let the readers catch up, or move or remove them, and run this again" : "");
 }
 
 static int explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
@@ -83,17 +85,18 @@ static int explain(struct remote *remote, const struct service_command *command,
 	const struct service_log log = remote_log(remote);
 	if (status == -EMEDIUMTYPE)
 		clog_error_set(err, status,
-		               "the log is not compacted; clog --log %s retain --compact yes turns that on", log.name);
+		               "the log is not compacted; turn compaction on with 'clog retain %s --compact'",
+		               log.name);
 	else if (status == -EIO)
 		clog_error_set(err, status,
-		               "a damaged record stops compaction at offset %" PRIu64
-		               ", and no value was dropped. It goes "
-		               "on once the record is repaired; clog verify on the leader's data folder names it",
+		               "compaction stopped at offset %" PRIu64
+		               " because a record is damaged; no value was dropped, and it will continue after the "
+		               "repair. To find the record, run 'clog verify' on the leader's data folder",
 		               log.first_offset);
 	else if (status == -EACCES || status == -EPROTONOSUPPORT)
 		remote_explain(remote, command, status, err);
 	else
-		remote_fail(remote, status, "the pass is not known to be over", err);
+		remote_fail(remote, status, "compaction may not have finished", err);
 	return CLOG_FAILED;
 }
 

@@ -148,16 +148,20 @@ int fstab_translate(int *argc, char ***argv, struct clog_error *err)
 	for (size_t used = 0; list != NULL;) {
 		const char *const option = fstab_origin_next_option(&list);
 		if (strcmp(option, "remount") == 0)
-			return clog_error_set(err, -EINVAL, "%s: a mount's options cannot change: unmount it first",
-			                      to.folder);
+			return clog_error_set(
+				err, -EINVAL,
+				"%s: remounting is not supported; unmount it, then mount it with the new options",
+				to.folder);
 		if (is_ignored(option) || keep(&to, option))
 			continue;
 		words[count++] = flags + used;
 		used += write_flag(flags + used, flags_size - used, option);
 	}
 	if (device >= 0 && !to.limits_reads && getpagesize() > SMALL_PAGE_SIZE)
-		return clog_error_set(err, -EINVAL,
-		                      "%s: with this kernel's large pages, drop_privileges needs " MAX_READ, to.folder);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: this kernel has pages larger than 4 KiB, so drop_privileges needs the option " MAX_READ,
+			to.folder);
 	words[count] = owner_flag(&to, given[SERVERS]);
 	*argc = (int)count + (words[count] != NULL);
 	*argv = words;

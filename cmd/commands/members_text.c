@@ -127,7 +127,8 @@ bool members_text_explain(const char *name, const char *has, enum service_comman
 	/* To members of earlier versions a standby is no such member. */
 	if (kind == SERVICE_TRANSFER && (status == -EINVAL || status == -ENOENT) && has != NULL &&
 	    strcmp(has, service_role_name(SERVICE_VOTER)) != 0)
-		clog_error_set(err, status, "%s is a %s, and only a voter can lead: nothing was changed", name, has);
+		clog_error_set(err, status, "nothing was changed: '%s' is a %s, and only a voter can become the leader",
+		               name, has);
 	else if (reason != NULL)
 		clog_error_set(err, status, "%s: %s", name, reason);
 	else
@@ -143,7 +144,8 @@ static void explain(const struct remote *remote, int status, const struct servic
 	if (members_text_explain(name, role, command->kind, status, err))
 		return;
 	snprintf(what, sizeof what, "%s: %s", name,
-	         service_unknown(status) ? "it may yet come about" : "nothing was changed");
+	         service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
+	                                 : "nothing was changed");
 	remote_fail(remote, status, what, err);
 }
 

@@ -191,8 +191,7 @@ int reader_list(struct remote *remote, bool all, bool json, struct clog_error *e
 	int rc = find_logs(&listing);
 	if (rc == 0)
 		rc = survey_logs(&listing);
-	const int status = rc == 0 ? print(&listing, err)
-	                           : remote_fail(remote, rc, "the readers cannot be listed", err);
+	const int status = rc == 0 ? print(&listing, err) : remote_fail(remote, rc, "cannot list the readers", err);
 	buffer_finish(&listing.logs);
 	return status;
 }

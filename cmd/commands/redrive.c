@@ -30,7 +30,7 @@ int redrive_check(const struct redrive_words *words, struct clog_error *err)
 	uint64_t first, last;
 	for (int i = 0; i < words->count; i++)
 		if (!read_range(words->ranges[i], &first, &last))
-			return clog_refuse(err, "'%.48s' is neither an offset nor a range such as 10..19",
+			return clog_refuse(err, "invalid offset or range '%.48s': expected a form like 10 or 10..19",
 			                   words->ranges[i]);
 	return CLOG_OK;
 }
@@ -85,16 +85,17 @@ static int report(const struct remote *remote, const struct service_redrive *red
 	if (status != CLOG_OK || output_flush(err) != CLOG_OK)
 		return CLOG_FAILED;
 	if (redrive->foreign > 0)
-		fprintf(stderr, "clog: left %" PRIu64 " dead letter%s of other readers\n", redrive->foreign,
+		fprintf(stderr, "clog: skipped %" PRIu64 " dead letter%s from other readers\n", redrive->foreign,
 		        plural(redrive->foreign));
 	if (redrive->outdated > 0)
 		fprintf(stderr,
-		        "clog: left %" PRIu64 " outdated dead letter%s, whose key was changed or removed since\n",
+		        "clog: skipped %" PRIu64
+		        " outdated dead letter%s whose key has since been changed or removed\n",
 		        redrive->outdated, plural(redrive->outdated));
 	if (redrive->unlabelled > 0)
 		fprintf(stderr,
-		        "clog: left %" PRIu64 " record%s without the headers clog.log and clog.reader; --unlabelled "
-		        "sends such records to %s, too\n",
+		        "clog: skipped %" PRIu64 " record%s without the headers clog.log and clog.reader; use "
+		                                 "--unlabelled to send such records to '%s', too\n",
 		        redrive->unlabelled, plural(redrive->unlabelled), log.name);
 	return CLOG_OK;
 }
@@ -115,7 +116,7 @@ static int explain(struct remote *remote, const struct service_command *command,
 	if (reason == NULL)
 		return remote_fail(remote, status, what, err);
 	const bool unnamed = status == -ENOENT && service_redrive_source(remote->service, command, &source) == -ENOENT;
-	clog_error_set(err, status, "%s: %s%s", what, reason, unnamed ? " (--dead-letter LOG)" : "");
+	clog_error_set(err, status, "%s: %s%s", what, reason, unnamed ? "; pass --dead-letter LOG" : "");
 	return CLOG_FAILED;
 }
 
@@ -135,10 +136,14 @@ int redrive_run(struct remote *remote, const struct redrive_words *words, uint32
 	if (report(remote, &redrive, words->json, err) != CLOG_OK)
 		return CLOG_FAILED;
 	if (redrive.damaged > 0)
-		clog_error_set(err, -EIO, "left %" PRIu64 " damaged dead letter%s: run this again after the repair",
+		clog_error_set(err, -EIO,
+		               "skipped %" PRIu64
+		               " damaged dead letter%s; run this command again once the damage is repaired",
 		               redrive.damaged, plural(redrive.damaged));
 	else if (missing != NULL)
-		clog_error_set(err, -ENOENT, "the dead-letter log does not reach to %s; offsets are those of that log",
-		               missing);
+		clog_error_set(
+			err, -ENOENT,
+			"%s is past the end of the dead-letter log; give offsets in that log, not in the reader's log",
+			missing);
 	return redrive.damaged > 0 || missing != NULL ? CLOG_FAILED : CLOG_OK;
 }

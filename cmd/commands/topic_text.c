@@ -52,16 +52,28 @@ static const char *retention_text(const json_t *row, char cell[CELL_SIZE])
 	return size > 0 ? cell + 1 : "all";
 }
 
+/* The state and the members of a group are about Kafka's consumers, so a plain reader would always look empty. Scripts
+ * still get the released cells for one that has no workers. */
+static bool is_plain_reader(const json_t *row)
+{
+	return json_is_false(json_object_get(row, "kafka")) &&
+	       (output_is_for_people() || topics_number(row, "workers") > 0);
+}
+
 /* An array's numbers are printed by print_cell. */
 static const char *cell_text(const json_t *row, const struct column *column, char cell[CELL_SIZE])
 {
-	const json_t *const value = json_object_get(row, column->key);
+	const char *const key = strcmp(column->key, "member_count") == 0 && is_plain_reader(row) ? "workers"
+	                                                                                         : column->key;
+	const json_t *const value = json_object_get(row, key);
 	if (row == NULL)
 		return column->heading;
+	if (strcmp(key, "state") == 0 && is_plain_reader(row))
+		return "reader";
 	if (json_is_object(value))
 		return retention_text(row, cell);
 	if (json_is_integer(value)) {
-		snprintf(cell, CELL_SIZE, "%" PRIu64, topics_number(row, column->key));
+		snprintf(cell, CELL_SIZE, "%" PRIu64, topics_number(row, key));
 		return cell;
 	}
 	return json_string_length(value) > 0 ? json_string_value(value) : json_array_size(value) > 0 ? "" : "-";
@@ -147,7 +159,7 @@ static void warn_of_lifting(const json_t *before, const struct service_topic_req
 	const json_t *const limits = json_object_get(before, "retention");
 	const bool by_age = request->retention.time_ns != 0;
 	if (topics_number(limits, by_age ? "bytes" : "seconds") != 0)
-		fprintf(stderr, "clog: the %s limit is lifted; with --change, a limit that you leave out stays\n",
+		fprintf(stderr, "clog: removed the %s limit; use --change to keep a limit that you leave out\n",
 		        by_age ? "size" : "age");
 }
 

@@ -22,7 +22,7 @@ int main(int argc, char **argv)
 {
 	char self[PATH_MAX], libraries[PATH_MAX + 16], loader[2 * PATH_MAX + 16], program[2 * PATH_MAX + 32];
 	if (argc < 1 || realpath("/proc/self/exe", self) == NULL)
-		return fail("/proc/self/exe", "clog needs /proc");
+		return fail("/proc/self/exe", "clog needs /proc to be mounted");
 	const char *name = strrchr(self, '/') + 1;
 	snprintf(libraries, sizeof libraries, "%.*s../lib/clog", (int)(name - self), self);
 	snprintf(loader, sizeof loader, "%s/%s", libraries, name);
@@ -37,7 +37,8 @@ int main(int argc, char **argv)
 	memcpy(words, first, sizeof first);
 	memcpy(words + count, argv + 1, (size_t)(argc - 1) * sizeof *words);
 	execv(loader, words);
-	const int status = fail(loader, "keep bin/ and lib/ of the tarball together, and link to the programs");
+	const int status = fail(
+		loader, "keep the tarball's bin/ and lib/ together, and symlink the programs instead of copying them");
 	free(words);
 	return status;
 }

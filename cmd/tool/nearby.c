@@ -134,11 +134,12 @@ void nearby_explain(struct clog_error *err)
 		clog_error_set(err, -ECONNREFUSED, "the member on this machine is still starting");
 	else if (local_list(NULL, others) > 0 && !local_trusts(&trusted, others[0].uid))
 		clog_error_set(err, -ECONNREFUSED,
-		               "nothing listens at " TARGET_SERVERS ", and the member on this machine is another "
-		               "user's: if you trust that user, say --server %u@local/%s",
+		               "nothing is listening on " TARGET_SERVERS
+		               ", and the member on this machine belongs to another user; if you trust that user, pass "
+		               "--server %u@local/%s",
 		               (unsigned)others[0].uid, others[0].name);
 	else
 		clog_error_set(err, -ECONNREFUSED,
-		               "no member runs on this machine, and nothing listens at " TARGET_SERVERS
-		               ": start clogd, or name a server with --server, CLOG_SERVER or ~/.config/" TARGET_FILE);
+		               "no member is running on this machine, and nothing is listening on " TARGET_SERVERS
+		               "; start clogd, or name a server with --server, CLOG_SERVER or ~/.config/" TARGET_FILE);
 }

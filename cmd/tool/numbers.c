@@ -35,7 +35,7 @@ bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *e
 	*seconds = time_ns / SECOND_NS;
 	if (*seconds > 0 && *seconds <= SPAN_MAX_S)
 		return true;
-	clog_error_set(err, -EINVAL, "1 second to 36500 days are allowed");
+	clog_error_set(err, -EINVAL, "expected between 1 second and 36500 days");
 	return false;
 }
 
@@ -62,17 +62,17 @@ static void warn(const char *option, const char *text, uint64_t time_ns, uint64_
 		return;
 	if (text[digits] == '\0' && digits < DATE_DIGITS && time_ns > 0)
 		fprintf(stderr,
-		        "clog: %s %s is read as seconds since 1970, which is %s. Write a date as 2026-12-18, and an "
-		        "age "
-		        "with a unit, as 90s\n",
+		        "clog: %s %s is read as seconds since 1970 (%s); write a date like 2026-12-18, or an age with "
+		        "a unit like 90s\n",
 		        option, text, local);
 	if (parts.tm_gmtoff != 0 && lacks_zone(text))
 		fprintf(stderr,
-		        "clog: %s %s has no zone and is read as UTC, which is %s here. Add %s for local time, or Z\n",
+		        "clog: %s %s has no time zone and is read as UTC (%s here); append %s for local time, or Z for "
+		        "UTC\n",
 		        option, text, local, zone);
 	/* A second's grace for the time of a record from a clock that is a little ahead. An end in the future hides nothing. */
 	if (time_ns > now_ns + SECOND_NS && strcmp(option, "--since") == 0)
-		fprintf(stderr, "clog: %s %s is in the future (%s), so it stands for the log's current end\n", option,
+		fprintf(stderr, "clog: %s %s is in the future (%s), so the current end of the log is used\n", option,
 		        text, local);
 }
 
@@ -82,7 +82,7 @@ bool numbers_read_when(const char *option, const char *text, uint64_t *time_ns, 
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
 	const int rc = service_parse_when(text, strlen(text), now_ns, time_ns, &reason);
 	if (rc != 0)
-		clog_error_set(err, rc, "%s: %s", option, reason.text);
+		clog_error_set(err, rc, "invalid %s '%.64s': %s", option, text, reason.text);
 	else
 		warn(option, text, *time_ns, now_ns);
 	return rc == 0;

@@ -53,7 +53,7 @@ static int write_all(const char *data, size_t size, struct clog_error *err)
 		} else if (errno != EINTR) {
 			if (errno == EPIPE)
 				end_as_by_sigpipe();
-			clog_error_set(err, -errno, "stdout cannot be written to: %s", strerror(errno));
+			clog_error_set(err, -errno, "cannot write to stdout: %s", strerror(errno));
 			return CLOG_FAILED;
 		}
 	}
@@ -167,6 +167,6 @@ int output_check(struct clog_error *err)
 	struct pollfd output = {.fd = STDOUT_FILENO};
 	if (poll(&output, 1, 0) != 1 || (output.revents & POLLERR) == 0)
 		return CLOG_OK;
-	clog_error_set(err, -EPIPE, "stdout cannot be written to: %s", strerror(EPIPE));
+	clog_error_set(err, -EPIPE, "cannot write to stdout: %s", strerror(EPIPE));
 	return CLOG_FAILED;
 }

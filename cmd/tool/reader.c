@@ -40,18 +40,20 @@ static void explain(const struct reader *reader, int status)
 	const struct service_log log = remote_log(reader->remote);
 	if (status == -ESTALE && reader->offset >= service_log_start(&log) && reader->offset < log.first_offset) {
 		clog_error_set(reader->err, status,
-		               "record %" PRIu64 " was compacted: the history begins at %" PRIu64
-		               ", and clog read --kept also prints the older records that remain",
+		               "record %" PRIu64
+		               " is in the compacted part of the log, which ends before offset %" PRIu64
+		               "; use 'clog read --kept' to read the records that remain there",
 		               reader->offset, log.first_offset);
 	} else if (status == -ESTALE) {
 		clog_error_set(reader->err, status,
-		               "record %" PRIu64 " was trimmed: the first that is kept is %" PRIu64, reader->offset,
+		               "record %" PRIu64 " was trimmed: the log now starts at offset %" PRIu64, reader->offset,
 		               reader->remote->kept ? service_log_start(&log) : log.first_offset);
 	} else if (status == -ENOENT) {
-		clog_error_set(reader->err, status, "there is no record %" PRIu64 " yet: the next one will be %" PRIu64,
-		               reader->offset, log.next_offset);
+		clog_error_set(reader->err, status,
+		               "record %" PRIu64 " does not exist yet: the next offset is %" PRIu64, reader->offset,
+		               log.next_offset);
 	} else {
-		snprintf(what, sizeof what, "record %" PRIu64 " cannot be read", reader->offset);
+		snprintf(what, sizeof what, "cannot read record %" PRIu64, reader->offset);
 		remote_fail(reader->remote, status, what, reader->err);
 	}
 }
@@ -122,7 +124,7 @@ static void take_time(uv_timer_t *timer)
 	struct reader *const reader = timer->data;
 	const uint64_t trimmed = service_cursor_skip(cursor_at(reader, reader->offset));
 	if (trimmed > 0)
-		fprintf(stderr, "clog: records %" PRIu64 " to %" PRIu64 " were trimmed before they were read\n",
+		fprintf(stderr, "clog: records %" PRIu64 " to %" PRIu64 " were trimmed before they could be read\n",
 		        reader->offset, reader->offset + trimmed - 1);
 	reader->offset += trimmed;
 	reader->asked = reader->offset;

@@ -21,7 +21,7 @@ static int write_json(const struct service_read *read, bool as_text, struct clog
 	record.size = read->data_size;
 	const int rc = record_json_write(form, &record, read->data, "", "\n", &line);
 	if (rc == -EBADMSG)
-		clog_error_set(err, rc, "the attributes of record %" PRIu64 " are malformed", record.offset);
+		clog_error_set(err, rc, "record %" PRIu64 " has a malformed key or headers", record.offset);
 	else if (rc != 0)
 		clog_error_set(err, rc, "out of memory");
 	if (rc != 0)
@@ -30,7 +30,7 @@ static int write_json(const struct service_read *read, bool as_text, struct clog
 	if (line.base64 && as_text && !warned) {
 		fprintf(stderr,
 		        "clog: record %" PRIu64
-		        " is not UTF-8: such records have \"value\", in base64, instead of \"text\"\n",
+		        " is not valid UTF-8; such records are printed in base64 as \"value\" instead of \"text\"\n",
 		        record.offset);
 		warned = true;
 	}

@@ -45,8 +45,8 @@ int clog_refuse_command(const char *word, struct clog_error *err)
 {
 	char nearest[SUGGEST_SIZE];
 	if (suggest_command(word, nearest))
-		return clog_refuse(err, "there is no command '%s' (did you mean %s?)", word, nearest);
-	return clog_refuse(err, "there is no command '%s'", word);
+		return clog_refuse(err, "unknown command '%s' (did you mean '%s'?)", word, nearest);
+	return clog_refuse(err, "unknown command '%s'", word);
 }
 
 void clog_warn_of_amounts(const char *text)
@@ -61,15 +61,15 @@ int clog_refuse_option(int found, char *const argv[], struct clog_error *err)
 	const char *const word = argv[optind - 1];
 	char nearest[SUGGEST_SIZE];
 	if (found == ':')
-		clog_error_set(err, -EINVAL, "%s needs a value", word);
+		clog_error_set(err, -EINVAL, "option %s needs a value", word);
 	else if (found == SYNTAX_BAD_SWITCH)
 		clog_refuse(err, "invalid option '%s': " PARSE_SWITCH_EXPECTED, word);
 	else if (optopt > OPTION_NONE)
 		clog_refuse(err, "--%s does not take a value", syntax_name(optopt));
 	else if (optopt == 0 && suggest_option(clog_command, word, nearest))
-		clog_refuse(err, "'%s' is not an option here (did you mean %s?)", word, nearest);
+		clog_refuse(err, "unknown option '%s' (did you mean %s?)", word, nearest);
 	else
-		clog_refuse(err, "'%s' is not an option here", word);
+		clog_refuse(err, "unknown option '%s'", word);
 	return CLOG_USAGE;
 }
 

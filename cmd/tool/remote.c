@@ -75,9 +75,9 @@ static int find_log(struct remote *remote, struct client *client, const char *na
 	const int status = remote_command(remote, &command);
 	*id = (uint32_t)command.id;
 	if (status == -ENOENT)
-		return clog_error_set(err, status, "there is no log '%s'; clog log list shows all", name);
+		return clog_error_set(err, status, "no such log '%s'; see 'clog log list'", name);
 	if (status != 0)
-		clog_error_set(err, status, "the log '%s' cannot be looked up: %s: %s", name, remote_meaning(status),
+		clog_error_set(err, status, "cannot look up the log '%s': %s: %s", name, remote_meaning(status),
 		               client_sentence(client));
 	return status;
 }
@@ -92,7 +92,7 @@ static int open_once(struct remote *remote, const struct target *target, size_t 
 	*remote = (struct remote){.err = err};
 	int status = uv_loop_init(&remote->loop);
 	if (status != 0) {
-		clog_error_set(err, status, "the event loop cannot be made: %s", uv_strerror(status));
+		clog_error_set(err, status, "cannot create the event loop: %s", uv_strerror(status));
 		return CLOG_FAILED;
 	}
 	output_ignore_sigpipe();
@@ -119,9 +119,10 @@ static int check_one_cluster(struct remote *remote, const char *servers, struct 
 		service_state(remote->service, &state);
 		remote_close(remote);
 		if (cluster != 0 && state.cluster != 0 && state.cluster != cluster) {
-			clog_error_set(err, -ENOTUNIQ,
-			               "members of several clusters run on this machine: give --server one of %s",
-			               servers);
+			clog_error_set(
+				err, -ENOTUNIQ,
+				"members of several clusters are running on this machine; choose one with --server: %s",
+				servers);
 			return CLOG_FAILED;
 		}
 		cluster = state.cluster != 0 ? state.cluster : cluster;
@@ -153,7 +154,7 @@ static void explain_absence(const struct target *target, struct clog_error *err)
 		nearby_explain(err);
 	} else if (strchr(target->servers, ',') != NULL) {
 		*err = (struct clog_error){0};
-		clog_error_set(err, -ECONNREFUSED, "%s: connection refused by each", target->servers);
+		clog_error_set(err, -ECONNREFUSED, "%s: every server refused the connection", target->servers);
 	}
 }
 
@@ -175,8 +176,8 @@ int remote_open(struct remote *remote, const struct target *target, size_t count
 			quiet = true;
 			explain_absence(target, err);
 			struct clog_error notice;
-			clog_error_set(&notice, 0, "waiting up to %u s for a server: %s", CLIENT_DEADLINE_MS / 1000,
-			               err->text);
+			clog_error_set(&notice, 0, "waiting up to %u seconds for a server: %s",
+			               CLIENT_DEADLINE_MS / 1000, err->text);
 			clog_say(&notice);
 		}
 		*err = (struct clog_error){0};
@@ -269,7 +270,7 @@ int remote_list(struct remote *remote, struct clog_error *err)
 		if (listing.status == 0)
 			remote_wait(remote, &listing.done);
 	} while (listing.status == 0 && listing.page != 0);
-	return listing.status == 0 ? CLOG_OK : remote_fail(remote, listing.status, "the logs cannot be listed", err);
+	return listing.status == 0 ? CLOG_OK : remote_fail(remote, listing.status, "cannot list the logs", err);
 }
 
 int remote_reader(struct remote *remote, const char *name, struct service_reader *reader, struct clog_error *err)
@@ -277,10 +278,11 @@ int remote_reader(struct remote *remote, const char *name, struct service_reader
 	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = remote->log};
 	const int status = remote_command(remote, &command);
 	if (status != 0)
-		return remote_fail(remote, status, "the readers cannot be listed", err);
+		return remote_fail(remote, status, "cannot list the readers", err);
 	if (name == NULL || service_reader_find(remote->service, remote->log, name, reader) == 0)
 		return CLOG_OK;
-	clog_error_set(err, -ENOENT, "the log has no reader '%s'; clog reader create makes one", name);
+	clog_error_set(err, -ENOENT, "the log '%s' has no reader '%s'; create it with 'clog reader create'",
+	               remote_log(remote).name, name);
 	return CLOG_FAILED;
 }
 
@@ -302,7 +304,7 @@ int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struc
 		*offset = read.record.offset;
 		service_read_end(remote->service, &read);
 	}
-	return status == 0 ? CLOG_OK : remote_fail(remote, status, "the time cannot be looked up", err);
+	return status == 0 ? CLOG_OK : remote_fail(remote, status, "cannot find the offset for that time", err);
 }
 
 int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
@@ -314,7 +316,9 @@ int remote_explain(struct remote *remote, const struct service_command *command,
 	                                   : service_log_reason(remote->service, command, status, text);
 	if (reason == NULL)
 		return remote_fail(remote, status,
-		                   service_unknown(status) ? "it may yet come about" : "nothing was changed", err);
+		                   service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
+		                                           : "nothing was changed",
+		                   err);
 	clog_error_set(err, status, "nothing was changed: %s", reason);
 	return CLOG_FAILED;
 }
@@ -386,31 +390,31 @@ const char *remote_meaning(int status)
 {
 	switch (status) {
 	case -EACCES:
-		return "it is not permitted";
+		return "permission denied";
 	case -EHOSTUNREACH:
-		return "no server, or no leader, could be reached in time";
+		return "timed out waiting for a server or a leader";
 	case -ETIMEDOUT:
-		return "there was no answer in time";
+		return "the request timed out";
 	case -ECONNABORTED:
-		return "the connection ended before there was an answer";
+		return "the connection was lost before the server answered";
 	case -ESHUTDOWN:
-		return "the server is stopping, or its disk has failed";
+		return "the server is shutting down, or its disk has failed";
 	case -EAGAIN:
-		return "too much is under way";
+		return "too many requests in progress; try again";
 	case -EPROTONOSUPPORT:
-		return "it needs a newer version";
+		return "this needs a newer version of clog";
 	case -EKEYEXPIRED:
-		return "the session has ended";
+		return "the session has expired";
 	case -EIDRM:
 		return "the log was removed";
 	case -EREMCHG:
 		return CLIENT_REPLACED_SENTENCE;
 	case -EIO:
-		return "its bytes fail their checksum there";
+		return "the data on the server is corrupt (checksum mismatch)";
 	case -EDQUOT:
-		return "the log has reached its cap. Trim it, or raise the cap with clog retain --cap";
+		return "the log has reached its size cap; trim it, or raise the cap with 'clog retain --cap'";
 	case -ENODATA:
-		return "a record has no key";
+		return "the log is compacted, so every record needs a key";
 	case -EDOM:
 	case -ERANGE:
 		return service_error(status)->message;

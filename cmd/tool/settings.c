@@ -38,7 +38,7 @@ int settings_read(struct remote *remote,
 		remote_wait(remote, &question.done);
 	if (question.rc == 0)
 		return question.status;
-	return remote_fail(remote, question.rc, "the cluster's settings cannot be read", err);
+	return remote_fail(remote, question.rc, "cannot read the cluster's settings", err);
 }
 
 int settings_write(struct remote *remote, const char *key, const void *value, size_t size, struct clog_error *err)
@@ -57,7 +57,9 @@ int settings_command(struct remote *remote, struct service_command *command, str
 		clog_error_set(err, status, "nothing was changed: %s", client_sentence(remote->clients[0]));
 		return CLOG_FAILED;
 	}
-	return remote_fail(remote, status, service_unknown(status) ? "it may yet come about" : "nothing was changed",
+	return remote_fail(remote, status,
+	                   service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
+	                                           : "nothing was changed",
 	                   err);
 }
 

@@ -54,10 +54,10 @@ static int take_words(const char *texts[KEY_COUNT], int *argc, char *argv[], str
 		if (key == QUIET && value == NULL)
 			value = "yes";
 		if (value == NULL && ++at == *argc)
-			return clog_error_set(err, -EINVAL, "%s needs a value", names[key]);
+			return clog_error_set(err, -EINVAL, "option %s needs a value", names[key]);
 		texts[key] = value != NULL ? value : argv[at];
 		if (texts[key][0] == '\0')
-			return clog_error_set(err, -EINVAL, "%s is empty", names[key]);
+			return clog_error_set(err, -EINVAL, "the value of %s is empty", names[key]);
 	}
 	while (at < *argc)
 		argv[kept++] = argv[at++];

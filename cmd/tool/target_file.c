@@ -40,14 +40,14 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 	while (found < KEY_COUNT && strcmp(name, keys[found]) != 0)
 		found++;
 	if (found == KEY_COUNT)
-		return refuse(file, key->start_mark, name, "is an unknown key: there are server, tls and token-file",
+		return refuse(file, key->start_mark, name, "is not a known key: expected server, tls or token-file",
 		              err);
 	char *const kept = file->values[found];
 	if (kept[0] != '\0')
 		return refuse(file, key->start_mark, name, "is given twice", err);
 	if (text == NULL)
 		return refuse(file, key->start_mark, name,
-		              found == SERVER ? "needs HOST:PORT, or several with commas between" : "needs a path",
+		              found == SERVER ? "needs HOST:PORT, or a comma-separated list of them" : "needs a path",
 		              err);
 	if (found == SERVER || text[0] == '/')
 		size = snprintf(kept, PATH_MAX, "%s", text);
@@ -65,7 +65,7 @@ static int take_document(struct file *file, yaml_parser_t *parser, struct clog_e
 	yaml_document_t document;
 	if (!yaml_parser_load(parser, &document))
 		return refuse(file, parser->problem_mark,
-		              "not YAML:", parser->problem != NULL ? parser->problem : "out of memory", err);
+		              "invalid YAML:", parser->problem != NULL ? parser->problem : "out of memory", err);
 	const yaml_node_t *const root = yaml_document_get_root_node(&document);
 	int rc = root == NULL;
 	if (root != NULL && root->type != YAML_MAPPING_NODE)

@@ -58,10 +58,11 @@ static int explain(struct remote *remote, const struct service_topic_request *re
 	if (service_unknown(status) || status == -EHOSTUNREACH || status == -EPROTO || sentence[0] == '\0')
 		return remote_fail(remote, status,
 		                   service_topic_changes(request)
-		                           ? "the change may be incomplete, and is safe to repeat"
-		                           : "there is no answer",
+		                           ? "the change may be incomplete (it is safe to run the command again)"
+		                           : "the request failed",
 		                   err);
-	clog_error_set(err, status, "%s%s", sentence, status == -ENOTEMPTY && !request->force ? " (--force)" : "");
+	clog_error_set(err, status, "%s%s", sentence,
+	               status == -ENOTEMPTY && !request->force ? "; use --force to drop its records, too" : "");
 	return CLOG_FAILED;
 }
 
@@ -122,15 +123,17 @@ void topics_hint(struct remote *remote, const struct target *target, enum topics
 	const uint64_t count = ask_number(remote, topics_request(SERVICE_TOPIC_COUNT, topic, NULL), "partitions");
 	if (count > 1 && use == TOPICS_KEYED)
 		fprintf(stderr,
-		        "clog: this covers only partition 0 of the topic %s. The others are %s@1 to %s@%" PRIu64 "\n",
+		        "clog: this applies only to partition 0 of the topic '%s'; the other partitions are the logs "
+		        "%s@1 to %s@%" PRIu64 "\n",
 		        topic, topic, topic, count - 1);
 	else if (count > 1 && (uint64_t)partition < count)
 		fprintf(stderr,
-		        "clog: this covers only partition %" PRId32 " of the topic %s, which has %" PRIu64
-		        "%s. For all of them, use %s%s%s\n",
+		        "clog: this applies only to partition %" PRId32 " of the topic '%s', which has %" PRIu64
+		        " partitions%s; for all of them, use '%s%s%s'\n",
 		        partition, topic, count,
-		        use == TOPICS_REMOVE && (uint64_t)partition + 1 < count ? "; Kafka will not see those after it"
-		                                                                : "",
+		        use == TOPICS_REMOVE && (uint64_t)partition + 1 < count
+		                ? " (Kafka clients will no longer see the later ones)"
+		                : "",
 		        wholes[use], use == TOPICS_CHANGE_READER ? "" : " ", use == TOPICS_CHANGE_READER ? "" : topic);
 }
 
@@ -141,6 +144,7 @@ void topics_warn_of_members(struct remote *remote, const struct service_reader *
 	if (reader->of_group &&
 	    ask_number(remote, topics_request(SERVICE_GROUP_SHOW, topic, reader->name), "member_count") > 0)
 		fprintf(stderr,
-		        "clog: the Kafka group %s is running, and its next commit undoes this: stop its consumers\n",
+		        "clog: the Kafka group '%s' is running, and its next commit will undo this change; stop its "
+		        "consumers first\n",
 		        reader->name);
 }
