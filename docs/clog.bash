@@ -40,7 +40,7 @@ _clog_words() {
     cert/) words='init member client renew install' ;;
     cert/*) words='--cluster --days --host --out --new-key' ;;
     backup/*) words='--log --records-only --permitted-only --trim --trim-topic --same-cluster --server --tls --token-file --quiet' ;;
-    restore/*) words='--log --name --cluster --level' ;;
+    restore/*) words='--log --name --cluster' ;;
     verify/*) words='--any-cluster --json --digest' ;;
     recover/*) words='--json --yes --force' ;;
     help/*) words='' ;;

@@ -263,7 +263,7 @@ int append_lines_fail(const struct remote *remote, int status, uint64_t expected
 		clog_error_set(err, status,
 		               "%s: the log is compacted, so every record needs a key; use --key KEY, --json with a "
 		               "key in each line, or 'clog key put'",
-		               before);
+		               what);
 		return CLOG_FAILED;
 	}
 	return remote_fail(remote, status, what, err);

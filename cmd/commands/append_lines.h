@@ -23,9 +23,9 @@ struct service_attributes;
 int append_lines(struct remote *remote, struct input *input, bool json, bool cuts,
                  const struct service_attributes *attributes, uint64_t at, struct clog_error *err);
 
-/* Sets the sentence for an append that failed; expected is the offset that it was to get, or SERVICE_ANYWHERE, and before
- * comes first. Returns CLOG_FAILED. */
-int append_lines_fail(const struct remote *remote, int status, uint64_t expected, const char *before,
+/* Sets the sentence for an append that failed; expected is the offset that it was to get, or SERVICE_ANYWHERE, and `what`
+ * says what became of it. Returns CLOG_FAILED. */
+int append_lines_fail(const struct remote *remote, int status, uint64_t expected, const char *what,
                       struct clog_error *err);
 
 #endif

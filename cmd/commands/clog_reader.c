@@ -123,7 +123,7 @@ static int take_delivery(struct words *words, struct clog_error *err)
 	unsigned *const kept = words->change ? &words->command.kept : NULL;
 	return service_delivery_parse(&words->command.delivery, words->dead_letter, kept, text, &reason) == 0
 	               ? CLOG_OK
-	               : clog_refuse(err, "%s; valid settings are " SERVICE_DELIVERY_SYNTAX, reason.text);
+	               : clog_refuse(err, "%s; expected " SERVICE_DELIVERY_SYNTAX, reason.text);
 }
 
 /* ---- Showing ---- */

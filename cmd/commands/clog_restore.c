@@ -111,14 +111,14 @@ static int fill_agendas(struct restoring *to, struct clog_error *err)
 	const int rc = backup_slips_each(&to->state->slips, take_slip, to);
 	to->err = NULL;
 	if (rc != 0)
-		return clog_error_set(err, rc, "the waiting jobs cannot be restored: %s",
+		return clog_error_set(err, rc, "cannot restore the waiting jobs: %s",
 		                      unwritten.code != 0 ? unwritten.text : strerror(-rc));
 	progress_erase();
 	if (to->lost_slips > 0)
 		(void)fprintf(stderr,
-		              "clog: %" PRIu64 " waiting jobs lose their times and attempts, and may come early: the "
-		              "backup has more logs or waiting jobs than a cluster has room for. "
-		              "--log restores one log\n",
+		              "clog: %" PRIu64 " waiting jobs lose their retry times and attempt counts, and may run "
+		                               "early, because the backup has more logs or waiting jobs than a cluster "
+		                               "can hold; use --log to restore a single log\n",
 		              to->lost_slips);
 	return fill_finish(&to->fill, err);
 }
@@ -207,7 +207,7 @@ static int select_log(struct backup_reader *reader, const char *only, bool narro
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		found = found || strcmp(reader->state.logs[i].name, only) == 0;
 	if (!found)
-		return clog_error_set(err, -ENOENT, "%s has no log %s", reader->path, only);
+		return clog_error_set(err, -ENOENT, "the backup %s has no log '%s'", reader->path, only);
 	const int rc = narrow ? backup_narrow(&reader->state, only) : 0;
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", reader->path, strerror(-rc));
 }
@@ -248,7 +248,7 @@ static int sync_parent(const char *data, struct clog_error *err)
 	const int rc = log_disk_posix()->sync_folder(log_disk_posix(), path);
 	return rc == 0 || rc == -EACCES || rc == -EINVAL
 	               ? 0
-	               : clog_error_set(err, rc, "%s: fsync of the folder: %s", path, strerror(-rc));
+	               : clog_error_set(err, rc, "%s: cannot sync the folder: %s", path, strerror(-rc));
 }
 
 /* What root restores belongs to root. The folder's owner, or else the unit's user, is who probably runs clogd. */
@@ -264,9 +264,8 @@ static void warn_of_owner(const char *data)
 	snprintf(number, sizeof number, "%u", (unsigned)folder.st_uid);
 	const char *const name = user != NULL ? user->pw_name : number;
 	fprintf(stderr,
-	        "clog: the restored files belong to root, so a clogd that runs as %s cannot open them. Before you "
-	        "start "
-	        "it: chown -R %s%s %s\n",
+	        "clog: the restored files belong to root, so a clogd that runs as %s cannot open them; before you "
+	        "start it, run: chown -R %s%s %s\n",
 	        name, name, user != NULL ? ":" : "", data);
 }
 
@@ -293,9 +292,10 @@ static int tell(const struct backup_state *state, const struct words *words, str
 	warn_of_owner(words->data);
 	const int status = output_print(
 		err,
-		"%" PRIu64 " records restored, %s. %s is the data folder of %s, the only member of a "
-		"new cluster.\nStart its clogd; the others join it with an empty data folder and --join.\n"
-		"If its own configuration has join but not bootstrap, remove join until they have joined.\n",
+		"%" PRIu64
+		" records restored, %s. %s is the data folder of %s, the only member of a new cluster.\nStart its "
+	        "clogd, then start the others with an empty data folder and --join.\nIf this member's configuration "
+	        "has 'join' but not 'bootstrap', remove 'join' until the others have joined.\n",
 		records, where, words->data, words->name);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
@@ -329,7 +329,7 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 	disk.write = write_early;
 	disk.sync = sync_and_forget;
 	if (getrandom(&options.random, sizeof options.random, 0) != (ssize_t)sizeof options.random) {
-		clog_error_set(err, -EIO, "the kernel gives no random numbers");
+		clog_error_set(err, -EIO, "cannot get random numbers from the kernel");
 		return CLOG_FAILED;
 	}
 	options.random = backup_new_id(&reader->state, options.random) << 16; /* the upper 48 bits are the id */
@@ -360,7 +360,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			return clog_refuse_option(found, argv, err);
 	}
 	if (argc - optind != 2)
-		return clog_refuse(err, "clog restore takes a backup, or - for stdin, and the data folder to make");
+		return clog_refuse(err, "expected a backup folder (or - for stdin) and the data folder to create");
 	words->backup = argv[optind];
 	words->data = argv[optind + 1];
 	cert_notes_member(words->data, &words->name, &words->cluster, &words->certified);

@@ -29,9 +29,9 @@ struct source {
 /* What follows offsets in a sentence: nothing for the default log. Valid until the next call. */
 static const char *of(const struct digest_log *log)
 {
-	static char text[sizeof " that compaction has kept of " + SERVICE_LOG_NAME_SIZE];
-	const char *const hidden = cluster_is_agenda(log->name)      ? " about the waiting jobs"
-	                           : cluster_is_companion(log->name) ? " that compaction has kept"
+	static char text[sizeof " in the waiting-job data of " + SERVICE_LOG_NAME_SIZE];
+	const char *const hidden = cluster_is_agenda(log->name)      ? " in the waiting-job data"
+	                           : cluster_is_companion(log->name) ? " in the compacted part"
 	                                                             : "";
 	snprintf(text, sizeof text, "%s of %.*s", hidden, (int)strcspn(log->name, "/"), log->name);
 	return log->id == SERVICE_DEFAULT_LOG ? "" : text;

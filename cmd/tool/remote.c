@@ -428,7 +428,15 @@ int remote_fail(const struct remote *remote, int status, const char *what, struc
 	const bool says_all = status == -EIDRM || status == -EREMCHG || status == -EDQUOT || status == -EDOM ||
 	                      status == -ERANGE;
 	const char *const sentence = says_all ? "" : client_sentence(remote->clients[0]);
-	clog_error_set(err, status, "%s: %s%s%s", what, remote_meaning(status), sentence[0] != '\0' ? ": " : "",
-	               sentence);
+	/* Only a server gives these, so the sentence is about this call, and is more exact than the meaning. */
+	const bool from_server = status == -EPROTONOSUPPORT || status == -ESHUTDOWN || status == -EIO ||
+	                         status == -EUCLEAN || status == -ENOSPC;
+	const char *const meaning = remote_meaning(status);
+	if (sentence[0] == '\0')
+		clog_error_set(err, status, "%s: %s", what, meaning);
+	else if (from_server || strcasestr(sentence, meaning) != NULL)
+		clog_error_set(err, status, "%s: %s", what, sentence);
+	else
+		clog_error_set(err, status, "%s: %s: %s", what, meaning, sentence);
 	return CLOG_FAILED;
 }

@@ -81,7 +81,7 @@ int remote_reader(struct remote *remote, const char *name, struct service_reader
 /* Likewise gives the offset of the log's first record at or after a time, or its end. */
 int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struct clog_error *err);
 
-/* Sets a sentence for a call that failed: what became of it ("refused: nothing was appended"), why, and what the server said.
+/* Sets a sentence for a call that failed: what became of it ("nothing was appended"), why, and what the server said.
  * Returns CLOG_FAILED. */
 int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err);
 /* The same for a change to a log or a reader. */

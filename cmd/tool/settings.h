@@ -15,7 +15,7 @@ int settings_read(struct remote *remote,
                   int (*cb)(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err),
                   void *arg, struct clog_error *err);
 /* Sets one, or with size 0 takes it away. Returns CLOG_OK, or CLOG_FAILED with a sentence that says that nothing was changed,
- * or that it may yet come about. */
+ * or that the outcome is unknown. */
 int settings_write(struct remote *remote, const char *key, const void *value, size_t size, struct clog_error *err);
 /* The same by a command of the kind SERVICE_SET. */
 int settings_command(struct remote *remote, struct service_command *command, struct clog_error *err);
