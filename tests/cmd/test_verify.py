@@ -121,7 +121,7 @@ class Verify(member.MemberTest):
         for name in "identity", "vote":
             path = f"{self.copy}/{name}"
             whole = member.read(path)
-            for text, sentence in ((b"X" + whole[1:], f"{path} is damaged; a member's scrub repairs that"),
+            for text, sentence in ((b"X" + whole[1:], f"{path} is damaged; clogd's background check (scrub) will repair it"),
                                    (bytes(len(whole)), f"clogd would not start: {path}: corrupt"),
                                    (None, f"clogd would not start: {path}: No such file")):
                 os.remove(path)

@@ -63,6 +63,18 @@ static void an_error_is_found_by_its_number_and_by_its_whole_name(void **state)
 	assert_int_equal(service_error_named("ETIMEDOUT", 6)->code, 0);
 }
 
+static void compression_is_switched_by_its_codec_or_by_yes_and_no(void **state)
+{
+	static const char *const words[] = {"none", "ZSTD", "no", "yes", "off", "On", "false", "true", "0", "1"};
+	bool on;
+	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+		assert_true(service_compression_parse(words[i], &on));
+		assert_int_equal(on, i % 2);
+	}
+	assert_false(service_compression_parse("gzip", &on));
+	assert_false(service_compression_parse("", &on));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -70,6 +82,7 @@ int main(void)
 		cmocka_unit_test(a_command_request_carries_only_the_seven_released_kinds),
 		cmocka_unit_test(a_flag_is_found_by_its_name_and_has_a_bit_of_its_own),
 		cmocka_unit_test(an_error_is_found_by_its_number_and_by_its_whole_name),
+		cmocka_unit_test(compression_is_switched_by_its_codec_or_by_yes_and_no),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

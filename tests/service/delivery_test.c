@@ -47,21 +47,21 @@ static void settings_are_printed_in_one_form(void **state)
 static void mistakes_are_named(void **state)
 {
 	static const char *const cases[][2] = {
-		{"retry=1h..10s", "MOST no shorter"},
-		{"retry=none..10s", "FIRST above 0"},
-		{"retry=10s..none", "MOST no shorter"},
-		{"retry=10s..", "retry=: an amount"},
-		{"retry=..10s", "retry=: an amount"},
-		{"retry=1s..2s..3s", "retry=: "},
-		{"retry=1..5s", "a unit is missing"},
-		{"retry=999us", "below 1ms"},
-		{"retry=1s..3650d 1ns", "1ms to 10y"},
-		{"delay=3650d 1ns", "1ms to 10y"},
-		{"delay=1s..2s", "delay=: "},
+		{"retry=1h..10s", "no longer than the maximum"},
+		{"retry=none..10s", "first pause must be above 0"},
+		{"retry=10s..none", "no longer than the maximum"},
+		{"retry=10s..", "'retry': expected a number"},
+		{"retry=..10s", "'retry': expected a number"},
+		{"retry=1s..2s..3s", "invalid value for 'retry': "},
+		{"retry=1..5s", "missing unit"},
+		{"retry=999us", "at least 1ms"},
+		{"retry=1s..3650d 1ns", "between 1ms and 10y"},
+		{"delay=3650d 1ns", "between 1ms and 10y"},
+		{"delay=1s..2s", "invalid value for 'delay': "},
 		{"delay=1s delay=2s", "twice"},
 		{"in_flight=none", "from 1 to 1024"},
-		{"attempts=none dead_letter=failed", "go together"},
-		{"retries=3", "no setting begins at 'retries"},
+		{"attempts=none dead_letter=failed", "must be set together"},
+		{"retries=3", "unknown setting or missing '=' at 'retries"},
 	};
 	for (size_t i = 0; i < 2 * (sizeof cases / sizeof cases[0]); i++) {
 		struct service_delivery delivery;

@@ -124,15 +124,15 @@ static void a_refusal_names_its_cause(void **state)
 	refuse("600", "needs a unit");
 	refuse("1.5", "needs a unit");
 	refuse("604800000", "needs a unit");
-	refuse("+600", "a unit is missing");
-	refuse("10 parsecs", "'parsecs' is not a unit");
+	refuse("+600", "missing unit");
+	refuse("10 parsecs", "unknown unit 'parsecs'");
 	refuse("1M", "minutes or months");
 	refuse("101y", "at most 100y");
 	refuse("9999y", "too large");
-	refuse("25:00", "no such time of day");
-	refuse("2026-02-30", "no such day");
-	refuse("2555-01-01", "too far ahead");
-	refuse("09:00 Mars", "a zone is");
+	refuse("25:00", "time of day is out of range");
+	refuse("2026-02-30", "date does not exist");
+	refuse("2555-01-01", "too far in the future");
+	refuse("09:00 Mars", "invalid time zone");
 	refuse("1s                                                                   1ms", "a duration such as 10m");
 }
 

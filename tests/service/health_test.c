@@ -33,7 +33,7 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	state.uncompacted = "cfg";
 	state.compaction_status = -EIO;
 	judge(&state, "compaction", true);
-	assert_string_equal(health.text, "the log cfg cannot be compacted: one of its records is damaged");
+	assert_string_equal(health.text, "cannot compact the log 'cfg': one of its records is damaged");
 	state.clock_ahead_s = 61;
 	judge(&state, "clock_far", true);
 	state.certificate_refusal = "key.pem is no key";
@@ -65,7 +65,7 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	judge(&state, "removed", false);
 	state.failure = -EIO;
 	judge(&state, "failed", false);
-	assert_string_equal(health.text, "appends are refused here since a failure: Input/output error");
+	assert_string_equal(health.text, "this member refuses appends after a fatal error: Input/output error");
 }
 
 static void every_condition_has_a_name_and_keeps_health_from_ok(void **unused)
@@ -77,7 +77,7 @@ static void every_condition_has_a_name_and_keeps_health_from_ok(void **unused)
 		service_health(&own, &health);
 		assert_string_not_equal(health.name, "ok");
 		judge(&other, "voter_behind", true);
-		assert_non_null(strstr(health.text, "the member n3 "));
+		assert_non_null(strstr(health.text, "member 'n3' "));
 	}
 	judge(&(struct service_state){.leader = 1, .condition = SERVICE_DAMAGED}, "damaged", true);
 	judge(&(struct service_state){.leader = 1, .condition = SERVICE_DISABLED}, "damaged", false);
@@ -91,14 +91,14 @@ static void a_certificate_is_told_with_its_day(void **unused)
 	struct service_state state = {.leader = 1, .certificate_until_s = 951782400};
 	judge(&state, "certificate", true);
 	assert_string_equal(health.text,
-	                    "a certificate of this member expired on 2000-02-29 00:00 UTC: "
-	                    "renew it with clog cert renew");
+	                    "a certificate of this member expired on 2000-02-29 00:00 UTC; "
+	                    "renew it with 'clog cert renew'");
 	state.certificate_until_s = 32503680000;
 	state.certificate_of_mount = true;
 	judge(&state, "certificate", true);
 	assert_string_equal(health.text,
-	                    "a certificate of this mount expires on 3000-01-01 00:00 UTC: "
-	                    "renew it with clog cert renew");
+	                    "a certificate of this mount expires on 3000-01-01 00:00 UTC; "
+	                    "renew it with 'clog cert renew'");
 }
 
 /* A service with members alone. */
@@ -146,10 +146,10 @@ static void voters_that_cannot_be_reached_are_told_with_what_may_yet_be_lost(voi
 	set_member(6, SERVICE_SPARE, SERVICE_UNREACHABLE);
 	expect(&service, "ok", "ok");
 	members[1].state = SERVICE_UNREACHABLE;
-	expect(&service, "voter_unreachable", "the voter n2 cannot be reached: appends go on until 2 more are lost");
+	expect(&service, "voter_unreachable", "the voter n2 cannot be reached; appends will stop if 2 more voters fail");
 	members[3].state = SERVICE_UNREACHABLE;
 	expect(&service, "voter_unreachable",
-	       "the voters n2, n4 cannot be reached: appends go on until 1 more is lost");
+	       "the voters n2, n4 cannot be reached; appends will stop if 1 more voter fails");
 	/* The leader can reach others, or it would not lead. */
 	members[4].state = SERVICE_UNREACHABLE;
 	expect(&service, "voter_unreachable", "the voters n2, n4, n5 cannot be reached from this member");

@@ -173,14 +173,14 @@ static void the_modes_differ_where_a_part_would_be_lost_or_has_two_meanings(void
 	static const char *const bare = "{'value':'','offset':7}", *const keyed =
 									   "{'value':'','offset':7,'key':'aw=='}";
 	const char *const cases[][3] = {
-		{"{'offset':3,'value':'','key':'aw==','more':1}", "the fields of a record", keyed},
-		{"{'value':'','key':'aw==','more':1}", "the fields of a record", bare},
-		{"{'value':'','key':'?'}", "its key is not in base64", bare},
-		{"{'value':'','key':'aw==','key_text':'x'}", "both key and key_text", keyed},
-		{"{'value':'','offset':true}", "its offset", bare},
-		{"{'value':'','key':'aw==','time':1}", "its time would be dropped", keyed},
-		{"{'value':'','producer_time':0}", "later than the start of 1970", bare},
-		{"{'value':'high','sensor':'a'}", "the fields of a record", "looks like a word"},
+		{"{'offset':3,'value':'','key':'aw==','more':1}", "unknown field", keyed},
+		{"{'value':'','key':'aw==','more':1}", "unknown field", bare},
+		{"{'value':'','key':'?'}", "'key' is not valid base64", bare},
+		{"{'value':'','key':'aw==','key_text':'x'}", "'key' and 'key_text' cannot be", keyed},
+		{"{'value':'','offset':true}", "'offset' must be", bare},
+		{"{'value':'','key':'aw==','time':1}", "'time' is set by the server", keyed},
+		{"{'value':'','producer_time':0}", "must be after 1970", bare},
+		{"{'value':'high','sensor':'a'}", "unknown field", "but must be base64"},
 		{"{'value':'','key':'aw==','headers':null}", keyed, bare},
 		{"{'value':'','producer_time':20261218}",
 	         "{'value':'','offset':7,'producer_time':'1970-08-23T12:06:58.000000000Z'}",
@@ -196,17 +196,17 @@ static void the_modes_differ_where_a_part_would_be_lost_or_has_two_meanings(void
 static void a_refusal_names_its_cause(void **state)
 {
 	static const char *const cases[][2] = {
-		{"{'value':'", "no JSON"},
-		{"[]", "has no \"value\""},
-		{"{'text':'a'}", "has no \"value\""},
-		{"'YQ=\\u0000'", "its value is not in base64"},
-		{"' YQ= '", "its value is not in base64"},
-		{"{'offset':0,'value':'','key_text':1}", "its key_text is not a string"},
-		{"{'offset':0,'value':'','headers':{}}", "its headers are not a list"},
-		{"{'offset':0,'value':'','headers':[{'name':''},{'value':''}]}", "header 2: it is not an object"},
-		{"{'offset':0,'value':'','headers':[{'name':'','value':'?'}]}", "header 1: its value is not in base64"},
-		{"{'offset':0,'value':'','producer_time':1.5}", "its producer_time"},
-		{"{'value':null,'newline':true}", "its newline"},
+		{"{'value':'", "invalid JSON"},
+		{"[]", "missing field 'value'"},
+		{"{'text':'a'}", "missing field 'value'"},
+		{"'YQ=\\u0000'", "'value' is not valid base64"},
+		{"' YQ= '", "'value' is not valid base64"},
+		{"{'offset':0,'value':'','key_text':1}", "'key_text' must be a string"},
+		{"{'offset':0,'value':'','headers':{}}", "'headers' must be an array"},
+		{"{'offset':0,'value':'','headers':[{'name':''},{'value':''}]}", "header 2: expected an object"},
+		{"{'offset':0,'value':'','headers':[{'name':'','value':'?'}]}", "header 1: 'value' is not valid base64"},
+		{"{'offset':0,'value':'','producer_time':1.5}", "'producer_time' must be a string"},
+		{"{'value':null,'newline':true}", "'newline' must be"},
 	};
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		assert_read(RECORD_JSON_STRICT, cases[i][0], cases[i][1]);
@@ -217,17 +217,17 @@ static void a_refusal_names_its_cause(void **state)
 static void a_record_that_may_have_lost_or_misread_a_part_has_a_warning(void **state)
 {
 	static const char *const cases[][2] = {
-		{"{'offset':3,'value':'YQ==','level':'info'}", "\"level\" is dropped"},
-		{"{'offset':3,'text':'hi'}", "\"offset\" is dropped"},
-		{"{'offset':3,'value':'YQ==','text':'hi'}", "\"text\" is dropped"},
-		{"{'value':'YQ==','time':'2026-01-31T12:00:00.000000000Z'}", "\"time\" is dropped"},
-		{"{'offset':3,'value':'YQ==','time':'noon'}", "\"time\" is dropped"},
-		{"{'value':'','key':'aw==','key_text':'x'}", "\"key_text\" is dropped"},
-		{"{'value':'','headers':[{'name':'a','size':1}]}", "\"size\" is dropped"},
-		{"{'value':'1234'}", "value \"1234\" looks like plain text"},
+		{"{'offset':3,'value':'YQ==','level':'info'}", "ignoring the field 'level'"},
+		{"{'offset':3,'text':'hi'}", "ignoring the field 'offset'"},
+		{"{'offset':3,'value':'YQ==','text':'hi'}", "ignoring the field 'text'"},
+		{"{'value':'YQ==','time':'2026-01-31T12:00:00.000000000Z'}", "ignoring the field 'time'"},
+		{"{'offset':3,'value':'YQ==','time':'noon'}", "ignoring the field 'time'"},
+		{"{'value':'','key':'aw==','key_text':'x'}", "ignoring the field 'key_text'"},
+		{"{'value':'','headers':[{'name':'a','size':1}]}", "ignoring the field 'size'"},
+		{"{'value':'1234'}", "value '1234' looks like plain text"},
 		{"'deadbeef'", "looks like plain text"},
 		{"{'value':'WARN'}", "looks like plain text"},
-		{"{'key':'user','value':null}", "key \"user\" looks like plain text"},
+		{"{'key':'user','value':null}", "key 'user' looks like plain text"},
 		{"{'offset':3,'value':'high','time':'2026-01-31T12:00:00.000000000Z'}", NULL},
 		{"{'value':'dGVh','key':'/w==','offset':0}", NULL},
 		{"'3q2+7wAB'", NULL},

@@ -43,10 +43,10 @@ static void words_are_read_with_their_arguments(void **state)
 
 static void other_texts_are_refused_with_the_cause(void **state)
 {
-	static const char *const cases[][2] = {{"", "a worker writes"},
-	                                       {"okay", "a worker writes"},
-	                                       {"failed", "a worker writes"},
-	                                       {"ok 1", "follow the word ok"},
+	static const char *const cases[][2] = {{"", "unknown reply"},
+	                                       {"okay", "unknown reply"},
+	                                       {"failed", "unknown reply"},
+	                                       {"ok 1", "unexpected text after 'ok'"},
 	                                       {"release now", "such as 10m"},
 	                                       {"retry tomorrow", "such as 30s"},
 	                                       {"retry 503 from the shop", "such as 30s"}};

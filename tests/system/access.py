@@ -88,7 +88,7 @@ class Listed(member.MemberTest):
         self.assertEqual(outcome(users.write, self.acl, b"p, *, *, *\n", os.O_APPEND), errno.EINVAL)
         os.truncate(self.acl, 0)
         self.assertEqual(member.read(self.acl), LIST)
-        self.assert_told(self.member, 'event=admin_refused file=acl size=23 uid=0 reason="line 2: a rule is p, ')
+        self.assert_told(self.member, 'event=admin_refused file=acl size=23 uid=0 reason="line 2: invalid rule')
 
     def test_a_reader_in_follow_gets_nothing_once_it_is_denied(self):
         reader = self.spawn(["setpriv", f"--reuid={STRANGER}", "--regid=65534", "--clear-groups", "cat", "mnt/log/follow"],
@@ -169,12 +169,12 @@ class Keys(member.MemberTest):
         issuer.publish(self.keys)
         self.member.process.send_signal(signal.SIGHUP)
         until(lambda: "event=jwt_keys_loaded" in self.member.told(), what="the keys are loaded")
-        self.assertEqual(self.produce(bob), ("PERMISSION_DENIED", "jwt:bob may not produce"))
+        self.assertEqual(self.produce(bob), ("PERMISSION_DENIED", "the JWT subject 'bob' lacks the right 'produce'"))
         users.write(self.member.path("acl"), LIST)
         self.assertEqual(self.produce(bob), ("OK", ""))
-        self.assertEqual(self.produce(eve), ("PERMISSION_DENIED", "jwt:eve may not produce"))
+        self.assertEqual(self.produce(eve), ("PERMISSION_DENIED", "the JWT subject 'eve' lacks the right 'produce'"))
         self.assertEqual(self.produce(issuer.token("bob", "there")),
-                         ("UNAUTHENTICATED", "the token is for another audience (aud)"))
+                         ("UNAUTHENTICATED", "the token is for a different audience (aud)"))
         with open(self.keys + "/two.pem", "w", encoding="utf-8") as file:
             file.write("no key")
         self.member.process.send_signal(signal.SIGHUP)

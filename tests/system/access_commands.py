@@ -243,7 +243,7 @@ class Rights(member.MemberTest):
     def by_clog(self, grants, call):
         ended = subprocess.run([clog(), "--server", SERVER, "--token-file", grants + ".token", *call.split()],
                                cwd=self.member.folder, input=self.rules.encode(), capture_output=True, check=False)
-        return "done" if ended.returncode == 0 else "denied" if b" may not " in ended.stderr else ended.stderr
+        return "done" if ended.returncode == 0 else "denied" if b" lacks the right " in ended.stderr else ended.stderr
 
     # ---- Trying ----
 
@@ -296,7 +296,7 @@ class Rights(member.MemberTest):
         if allowed and row.events and call[0] not in (commit_at(0)[0], "delete_offset"):
             self.check_events(row, grants, words, events)
         elif (self.interface, grants) == ("mount", "consume") and DEAD_LETTER in call:  # its errno cannot say why
-            self.assertIn("dead-letter log is forbidden", events[0]["reason"])
+            self.assertIn("cannot use the dead-letter log", events[0]["reason"])
         else:
             self.assertEqual(events, [])
         if row.given == "paused" and "admin" not in grants:

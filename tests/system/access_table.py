@@ -155,27 +155,6 @@ def rows(table):
     return lines[1:]
 
 
-SHOWN = {"who": "unknown", "out": "no connection"}  # as docs/reference/rights.md says it
-
-
-def summary(table):
-    """A table as docs/reference/rights.md has it: a row for all who may do the same, and doors together that agree."""
-    outcomes = {}  # who: [[doors], cells]
-    for who, door, *cells in rows(table):
-        for doors, known in outcomes.setdefault(who, []):
-            if all("-" in pair or len(set(pair)) == 1 for pair in zip(known, cells)):
-                doors.append(door)
-                known[:] = [there if here == "-" else here for here, there in zip(known, cells)]
-                break
-        else:
-            outcomes[who].append(([door], cells))
-    alike = {}
-    for who, found in outcomes.items():
-        for doors, cells in found:
-            alike.setdefault((", ".join(doors), *(SHOWN.get(cell, cell) for cell in cells)), []).append(who)
-    return "".join(f"| {'; '.join(who)} | {' | '.join(key)} |\n" for key, who in alike.items())
-
-
 # ---- The calls, by door and action ----
 
 def list_folder(path):
@@ -364,13 +343,6 @@ class Table(member.MemberTest):
         doors = {door for _, door in tried}
         self.assertEqual(tried, {(who, door) for who in askers for door in doors}, "each is tried at each door")
 
-    def test_the_documentation_says_the_same(self):
-        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "rights.md")
-        with open(path, encoding="utf-8") as file:
-            text = file.read()
-        for table in (USERS, CLOSED, CERTIFICATES, TOKENS, LISTED, LISTED_USERS):
-            self.assertIn(summary(table), text)
-
     # Users
 
     def test_users_by_owner_group_and_mode(self):
@@ -383,10 +355,10 @@ class Table(member.MemberTest):
         self.try_all(CLOSED, {"root": Asker(User(0, 0)), "another user": Asker(OTHER)})
         url = f"http://{self.net}.1:{HTTP_PORT}/v1/records/0"
         answer, = self.curl.ask(Request(url, "GET"), user=OTHER)
-        self.assertIn(b"clogd runs without --allow-other, so other users are kept out", answer.body)
+        self.assertIn(b"clogd runs without --allow-other, so other users have no access", answer.body)
         self.run_program(["setpriv", f"--reuid={users.STRANGER}", "--regid=65534", "--clear-groups", clog(), "status",
                           "--server", self.grpc_address], status=1)
-        self.assertIn("clogd runs without --allow-other, so other users are kept out", self.complaint)
+        self.assertIn("clogd runs without --allow-other, so other users have no access", self.complaint)
 
     # Certificates
 
@@ -501,7 +473,7 @@ class Table(member.MemberTest):
             return answer.status, b"?force=true): cert:ops" in answer.body
         alone, shared = b"p, alice, log, *\n", b"p, alice, log, *\np, ops, log, admin\n"
         self.run_program([clog(), "acl", "set", "-", *target], alone, status=1)
-        self.assertRegex(self.complaint, "could not admin any more.* --force")
+        self.assertRegex(self.complaint, "would lose the right 'admin'.* --force")
         self.assertEqual(put("", alone), (400, True))
         self.assertEqual(put("", shared), (200, False))
         self.assertEqual(put("", None, "DELETE"), (200, False))

@@ -57,7 +57,7 @@ class BackupTest(ClusterTest):
         self.clog("restore", backup, self.members[0].data, "--name", "n1")
         self.members[0].start()
         old[2].launch()
-        until(lambda: "were founded apart" in old[2].told(), what="an old member is refused, and says why")
+        until(lambda: "belong to different clusters" in old[2].told(), what="an old member is refused, and says why")
         old[2].kill()
         for member in self.members[1:]:
             member.launch()

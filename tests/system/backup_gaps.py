@@ -61,18 +61,18 @@ class History(GapTest):
                    "echo 5 > debug/first && echo age=30d > debug/retention && "
                    "echo 3 > again/first && rmdir again && mkdir again && echo new > again/lines")
         self.assertRegex(self.backup(status=1), b"^3 records copied")
-        self.assertIn("trimmed records 3 to 4 of debug", self.complaint)
-        self.assertIn("again was removed, and a new log has taken its place", self.complaint)
+        self.assertIn("records 3 to 4 of the log 'debug' were trimmed", self.complaint)
+        self.assertIn("'again' was removed and replaced by a new log", self.complaint)
         self.shell("cd mnt && seq 7 8 > debug/lines && echo 7 > debug/first")
         self.backup(status=1)
         self.backup()
         self.assertIn(b"13 records in 7 logs, all whole", self.clog("verify", self.folder))
-        self.assertRegex(self.complaint, r"debug.old-\d+ has the records 5 to 5 of debug, from before a gap")
+        self.assertRegex(self.complaint, r"debug.old-\d+' holds records 5 to 5 of debug, from before a gap")
         expected = [("again", 0, b"new\n"), ("again.old", 0, b"1\n2\n3\n"), ("audit", 0, b"1\n2\n3\n4\n"),
                     ("debug", 7, b"8\n"), ("debug.old", 0, b"1\n2\n3\n"), ("debug.old", 5, b"6\n"), ("log", 0, b"")]
         for _ in range(2):  # the fragments of a restored cluster are not saved twice
             self.replace(self.folder)
-            self.assertRegex(self.complaint, r"again.old-\d+ has the records 0 to 2 of a log that was removed")
+            self.assertRegex(self.complaint, r"again.old-\d+' holds records 0 to 2 of a removed log")
             self.assertEqual(self.logs(), expected)
             self.assertEqual(self.shell("cat mnt/debug*/retention").count(b"age"), 1)
             self.assertRegex(self.backup(), b"^0 records copied; the backup has 13 records in 7 logs")
@@ -111,7 +111,7 @@ class Crowded(GapTest):
                    f"'{self.net}.1:8080/v1/logs/[1-10000]' > /dev/null && "
                    "echo b > 1/lines && seq 2 > log/lines && echo 2 > log/first")
         self.assertRegex(self.backup(status=1), b"^2 records copied; the backup has 4 records in 10001 logs")
-        self.assertEqual(self.complaint.count("no room for more logs"), 2)
+        self.assertEqual(self.complaint.count("the backup holds too many logs"), 2)
         self.shell("cd mnt && echo c > 1/lines && seq 2 > log/lines && echo 4 > log/first")
         self.assertRegex(self.backup(status=1), b"^1 records copied; the backup has 5 records in 10001 logs")
         self.assertIn("log was not copied past a gap", self.complaint)
@@ -132,7 +132,7 @@ class Damage(GapTest):
         self.damage("orders", 0, 3, 4, 7)
         for copied in b"5 records", b"0 records":
             self.assertRegex(self.backup(status=1), b"^" + copied + b" copied; the backup has 5 records in 4 logs")
-            gaps = re.findall(r"record (\d) of orders cannot be read(?:, nor those up to (\d))?", self.complaint)
+            gaps = re.findall(r"cannot read record (\d) of the log 'orders'(?:, or the records up to (\d))?", self.complaint)
             self.assertEqual(gaps, [("0", ""), ("3", "4"), ("7", "")])
         shutil.copytree(self.folder, self.folder + "-damaged")
         for number in 0, 3, 4, 7:
@@ -154,7 +154,7 @@ class Damage(GapTest):
         self.damage("log", 2, 5)
         stream = self.clog("backup", "-", status=1)
         self.assertIn(b"6 records in 3 logs, all whole", self.clog("verify", "-", feed=stream))
-        self.assertIn("has the records 3 to 4 of log", self.complaint)
+        self.assertIn("holds records 3 to 4 of log", self.complaint)
         self.replace("-", stream)
         self.assertEqual(self.logs(), [("log", 6, large(6) + large(7)), ("log.old", 0, large(0) + large(1)),
                                        ("log.old", 3, large(3) + large(4))])
@@ -171,7 +171,7 @@ class Damage(GapTest):
         self.member.start()
         self.clog("--log", "a", "append", feed=b"refused", status=1)
         self.backup("--trim", status=1)
-        self.assertIn("hides where its logs end", self.complaint)
+        self.assertIn("may be missing records, logs and readers", self.complaint)
         self.replace(self.folder)
         self.assertEqual(self.logs(), [("a", 0, b"1\n2\n3\n4\n"), ("hidden-by-damage", 0, b"old\n"), ("log", 0, b"")])
         self.assertIn(b"billing", self.clog("--log", "a", "reader", "list"))
@@ -194,7 +194,7 @@ class Clusters(GapTest):
             self.clog("--log", "orders", "trim", str(first))
             for more in [], ["--trim"]:
                 self.backup(*more, status=1)
-                self.assertIn("the backup of another cluster", self.complaint)
+                self.assertIn("a backup of a different cluster", self.complaint)
                 self.assertEqual(read(self.folder + "/state"), before)
         self.assertRegex(self.backup("--same-cluster", status=1), b"^4 records copied; the backup has 7 records")
 

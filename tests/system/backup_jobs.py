@@ -161,7 +161,7 @@ class Waiting(JobsBackupTest):
         self.assertEqual(self.answer("ok", "log"), (1, 1))
 
     def assert_refused_as_put_off(self):
-        with self.assertRaisesRegex(grpc.RpcError, "jobs were put off, and this client's backup would run them early"):
+        with self.assertRaisesRegex(grpc.RpcError, "too old to back up postponed jobs"):
             self.ask_as_040()
 
     def test_an_older_client_is_warned_of_failed_jobs_and_refused_once_one_is_put_off(self):
@@ -169,7 +169,7 @@ class Waiting(JobsBackupTest):
         self.append(1)
         self.answer("retry")
         self.assertEqual(len(self.ask_as_040().readers), 1)
-        self.assert_told(self.member, "does not back up the attempts and pauses of failed jobs")
+        self.assert_told(self.member, "too old to back up the attempt counts and retry times of failed jobs")
         self.admin.WakeRecords(named(offset=0))
         self.answer("release 1d")
         self.assert_refused_as_put_off()
@@ -194,7 +194,7 @@ class Waiting(JobsBackupTest):
 
     def test_an_older_client_gets_no_backup_of_due_times(self):
         self.append(1, attributes=DUE)
-        with self.assertRaisesRegex(grpc.RpcError, "the log has due times"):
+        with self.assertRaisesRegex(grpc.RpcError, "too old to back up due times"):
             self.ask_as_040()
 
     def test_a_folder_keeps_the_slips_of_other_logs_and_does_not_grow(self):
@@ -287,7 +287,7 @@ class Marks(JobsBackupTest):
         self.skip(range(1, count, 2))
         places, marks = before = self.marks()
         self.assertEqual((places, len(marks)), ({"r": 0, "after": 0}, MARKS_PAGE + 11))
-        with self.assertRaisesRegex(grpc.RpcError, "this client would lose acknowledgements"):
+        with self.assertRaisesRegex(grpc.RpcError, "and would lose acknowledgements"):
             self.ask_as_040()
         self.assertEqual(len(self.ask_as_040("other").marks), 4)
         self.clog("backup", self.folder)
@@ -314,7 +314,7 @@ class Marks(JobsBackupTest):
             self.shell(f"mkdir -p mnt/{log}/readers/r; seq 6200 > mnt/{log}/lines")
             self.ask_as_040("a")
             self.skip(range(1, 6200, 2), log=log)
-        with self.assertRaisesRegex(grpc.RpcError, "this client would lose acknowledgements"):
+        with self.assertRaisesRegex(grpc.RpcError, "and would lose acknowledgements"):
             self.ask_as_040("a")
         self.ask_as_040("jobs")
 

@@ -183,8 +183,8 @@ class Logs(BackupTest):
         self.clog("backup", self.folder)
         self.shell("echo 20 > mnt/empty/first && rmdir mnt/empty")
         self.assertIn(b"5014 records in 4 logs", self.clog("backup", self.folder))
-        for script, sentence in (("echo > mnt/log/lines && echo 4 > mnt/log/first", "trimmed records 3 to 3 of log"),
-                                 ("mkdir mnt/empty", "empty was removed, and a new log has taken its place")):
+        for script, sentence in (("echo > mnt/log/lines && echo 4 > mnt/log/first", "records 3 to 3 of the log 'log' were trimmed"),
+                                 ("mkdir mnt/empty", "'empty' was removed and replaced by a new log")):
             self.shell(script)
             self.clog("backup", self.folder, status=1)
             self.assertIn(sentence, self.complaint)
@@ -209,7 +209,7 @@ class Logs(BackupTest):
         shutil.rmtree(self.member.data)
         self.member.start()
         self.clog("backup", "--trim", self.folder, status=1)
-        self.assertIn("the backup of another cluster", self.complaint)
+        self.assertIn("it is a different cluster", self.complaint)
 
     def test_digests_compare_each_log(self):
         self.assertEqual(self.member.stop(), 0)
@@ -286,7 +286,7 @@ class Rights(BackupTest):
         backup = "--tls", tls, "backup", self.member.folder + "/backup"
         self.shell("mkdir mnt/hidden && echo a > mnt/hidden/lines && echo 'p, ops, log, *' > mnt/acl")
         self.clog(*backup, status=1)
-        self.assertIn("logs may be hidden", self.complaint)
+        self.assertIn("may not see every log", self.complaint)
         self.assertRegex(self.clog(*backup, "--permitted-only"), b"^0 records")
         self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, *\np, ops, *, observe\n")
         self.clog(*backup, status=1)

@@ -114,7 +114,7 @@ class Grpc(AttributesTest):
         self.assertEqual([list(entry.values) for entry in entries], [[b"plain\n"]])
         status, sentence = refusal(self.client.clog.Read, clog_pb2.ReadRequest(kind=3, size=1000, offset=1))
         self.assertEqual(status, StatusCode.FAILED_PRECONDITION)
-        self.assertIn("upgrade it", sentence)
+        self.assertIn("upgrade the client", sentence)
 
     def test_wrong_ones_are_refused_after_the_requests_before_them(self):
         wrong = [(b"x", Attributes(null_value=True), "null_value"),

@@ -111,7 +111,7 @@ class Keys(LogsTest):
         self.assertEqual(listed(limit=2, prefix=b"b", stale=True), ([(b"b\0", 3, 2), (b"b1", 5, 0)], False, 4))
         self.assertEqual(self.ask("DeleteKey", key=b"", condition={"version": 1}).version, 7)
         self.assertEqual(listed(prefix=b"d"), ([], False, 3))
-        with self.assertRaisesRegex(grpc.RpcError, "would lose its kept records"):  # as a backup of 0.3.0 asks
+        with self.assertRaisesRegex(grpc.RpcError, "too old to back up a compacted log"):  # as a backup of 0.3.0 asks
             self.client.clog.ListReaders(clog_pb2.ReaderRequest(log="cfg", with_marks=True), timeout=60)
 
     def test_clog_key(self):
@@ -125,7 +125,7 @@ class Keys(LogsTest):
                 ("key put a x --if-absent --if-version 1", "cannot follow --if-absent", 2),
                 ("key get a --append", "does not take --append", 2), ("key rename a a", "the same", 2),
                 ("key put", "takes KEY [VALUE]", 2), ("append", "every record needs a key", 1),
-                ("append --lines", "every record needs a key", 1), ("trim --all", "would drop current values", 1)):
+                ("append --lines", "every record needs a key", 1), ("trim --all", "would delete current values", 1)):
             self.fails("--log cfg " + words, sentence, status)
         self.fails("key get a", "retain --compact yes")
         self.cfg("key put a", status=1)

@@ -120,7 +120,7 @@ class Exec(ExecTest):
                 printed = self.work(command, "--token-file", token.name, prefix=prefix, preexec_fn=open_device,
                                     program=f"/dev/fd/{program.fileno()}", pass_fds=[program.fileno()])
                 self.assertTrue(printed.endswith(2 * record + b"%d\n1\n" % len(record)), printed)
-                self.assertRegex(self.said, b"^$" if at_once else b"^clog: record 0 runs again[^\n]*\n$")
+                self.assertRegex(self.said, b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
 
     @root_only
     def test_a_run_whose_plain_stdin_may_be_spoiled_is_never_acknowledged(self):
@@ -139,7 +139,7 @@ class Exec(ExecTest):
                         "head -c 15; printf ok >&0; false"):
             self.queue(b"0123456789abcdeo and more\n")
             self.work(command, "--attempts=1", prefix=PLAIN)
-            self.assertEqual((self.lag(), b"is no word" in self.said), (0, "hello" in command), command)
+            self.assertEqual((self.lag(), b"unknown reply" in self.said), (0, "hello" in command), command)
 
     def test_a_handler_outlives_clog_with_its_record_and_its_stderr(self):
         self.queue(b"x" * 300000)
@@ -177,7 +177,7 @@ class Exec(ExecTest):
         for worker in workers:
             printed, said = worker.communicate()
             self.assertEqual((worker.returncode, printed), (0, b"0.1\n1.2\n"), said)
-            self.assertIn(b"record 1: the command has outlasted the reader's timeout, and is killed", said)
+            self.assertIn(b"record 1: killing the command, because it exceeded the reader's timeout", said)
 
     def test_a_failure_has_its_status_and_last_line_as_reason(self):
         self.queue(b"a", b"b", b"c", b"d", delivery="in_flight=4 attempts=1 dead_letter=dead")
@@ -216,13 +216,13 @@ class Exec(ExecTest):
                   preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_STACK, (1 << 19, 1 << 19)))
         self.assertEqual([(offset, reason.split(":")[0]) for offset, _, reason in self.letters()],
                          [(0, "status 127"), (2, "status 126"),
-                          (4, "the record's key does not fit into the command's environment")])
+                          (4, "the record's key cannot be passed in an environment variable")])
 
     def test_a_missing_command_does_not_empty_the_queue(self):
         self.queue(*4 * [b"a"], delivery="attempts=1 dead_letter=dead")
         for command, letters in ("./nowhere x", 0), ("exec nowhere", 0), ("/dev/null", 0), ("true; nowhere", 1):
             self.work(command, "-f", status=1)
-            self.assertIn(b"the command cannot be run", self.said)
+            self.assertIn(b"cannot run the command", self.said)
             self.assertEqual(len(self.letters()), letters, command)
 
     def test_an_orderly_stop_costs_no_attempt(self):

@@ -24,7 +24,7 @@ from stubs import clog_pb2, log_pb2
 
 POLICY_VIOLATION, INVALID_RECORD = 44, 87
 HOUR_NS = 3600 * 10**9
-MALFORMED, OVERTAKEN = "clog.due needs a duration", "before it is due"
+MALFORMED, OVERTAKEN = "'clog.due': expected a duration", "before it is due"
 
 
 def as_json(value, due):
@@ -178,7 +178,7 @@ class Alone(DueTest):
         self.assertEqual([self.header(0), self.header(1)], ["90m"] * 2)
         self.assertRegex(self.header(2), "T06:00:00Z$")
         for words, cause in ((["--due", "600"], "needs a unit"), (["--due", ""], "a duration such as"),
-                             (["--header", "clog.due=2026-02-30"], "no such day"),
+                             (["--header", "clog.due=2026-02-30"], "date does not exist"),
                              (["--due", "1h", "--header", "clog.due=1h"], "does not go with"),
                              (["--due", "1h", "--json"], "each line has its own")):
             self.clog("--log", "cfg", "append", *words, feed=b"x\n", status=2)

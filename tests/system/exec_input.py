@@ -139,7 +139,7 @@ class Input(ExecTest):
             for _ in range(4):
                 write(self.member.path(self.log, "append"), LINES)
                 until(lambda: self.lag() == 0)
-            self.assertTrue(any(b"is killed" in line for line in worker.stderr))
+            self.assertTrue(any(b"killing the command" in line for line in worker.stderr))
             until(lambda: len(read(f"/proc/{worker.pid}/task/{worker.pid}/children").split()) == 2)
         self.assertEqual([offset for offset, *_ in self.letters()], [3])
         stdin = r"\d+<(//|/#\d+)>\(deleted\)"  # closing it sends no request that anybody waits for

@@ -64,8 +64,8 @@ class Alone(MemberTest):
         with open(self.member.path("log/first"), "w", encoding="ascii") as file:
             file.write("1")
         refused = {"outcome": "refused"}
-        self.assert_fails(StatusCode.OUT_OF_RANGE, "does not reach", self.client.consume, 3)
-        self.assert_fails(StatusCode.OUT_OF_RANGE, "does not reach", self.client.consume, 2**64 - 1)
+        self.assert_fails(StatusCode.OUT_OF_RANGE, "no record at that offset", self.client.consume, 3)
+        self.assert_fails(StatusCode.OUT_OF_RANGE, "no record at that offset", self.client.consume, 2**64 - 1)
         self.assert_fails(StatusCode.NOT_FOUND, "trimmed", self.client.consume, 0)
         self.assert_fails(StatusCode.NOT_FOUND, "trimmed", self.client.follow, 0)
         self.assert_fails(StatusCode.INVALID_ARGUMENT, str(RECORD_SIZE_MAX), self.client.produce,
@@ -74,7 +74,7 @@ class Alone(MemberTest):
                           bytes(MESSAGE_SIZE_MAX), **refused)
         self.assert_fails(StatusCode.ALREADY_EXISTS, "another record", self.client.produce, b"x", expected_offset=2,
                           **refused)
-        self.assert_fails(StatusCode.OUT_OF_RANGE, "does not reach", self.client.produce, b"x", expected_offset=4,
+        self.assert_fails(StatusCode.OUT_OF_RANGE, "past the end", self.client.produce, b"x", expected_offset=4,
                           **refused)
         self.assertEqual(self.client.produce(b"d", expected_offset=3), 3)
         self.assert_fails(StatusCode.INVALID_ARGUMENT, "malformed", self.client.log.Produce,
@@ -88,7 +88,7 @@ class Alone(MemberTest):
     def test_what_is_no_call_of_ours_is_refused(self):
         self.client.produce(b"a")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "/log.v1.Log/Nothing", self.call, "/log.v1.Log/Nothing")
-        self.assert_fails(StatusCode.UNIMPLEMENTED, "there is no method /" + "x" * 90, self.call, "/" + "x" * 1000)
+        self.assert_fails(StatusCode.UNIMPLEMENTED, "unknown method '/" + "x" * 90, self.call, "/" + "x" * 1000)
         self.assert_fails(StatusCode.INVALID_ARGUMENT, "malformed", self.call, "/log.v1.Log/Produce", b"\xff" * 9,
                           outcome="refused")
         self.assert_fails(StatusCode.INVALID_ARGUMENT, "ConsumeRequest", self.call, "/log.v1.Log/Consume", b"\x08")
@@ -115,7 +115,7 @@ class Alone(MemberTest):
         answers = self.client.produce_all(iter(requests))
         for offset in range(3):
             self.assertEqual(next(answers).offset, offset)
-        self.assert_fails(StatusCode.OUT_OF_RANGE, "does not reach", lambda: answers, outcome="refused")
+        self.assert_fails(StatusCode.OUT_OF_RANGE, "past the end", lambda: answers, outcome="refused")
 
     def test_records_are_acknowledged_while_the_client_goes_on(self):
         sent = queue.Queue()
@@ -204,7 +204,7 @@ class Alone(MemberTest):
     def test_health_and_members_are_told(self):
         self.assertEqual(self.client.check(), stubs.SERVING)
         self.assertEqual(self.client.check("log.v1.Log"), stubs.SERVING)
-        self.assert_fails(StatusCode.NOT_FOUND, "no such service", self.client.check, "other")
+        self.assert_fails(StatusCode.NOT_FOUND, "unknown service", self.client.check, "other")
         self.assertEqual(next(self.client.watch("other")).status,
                          stubs.health_pb2.HealthCheckResponse.SERVICE_UNKNOWN)
         servers = [(server.id, server.rpc_addr, server.is_leader) for server in self.client.servers()]
@@ -229,7 +229,7 @@ class Alone(MemberTest):
         self.member.options = ("--grpc", "0.0.0.0:8400")
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
-        self.assert_told(self.member, "without certificates (--tls DIR) gRPC is served on 127.0.0.1")
+        self.assert_told(self.member, "(--tls DIR); without them, gRPC can listen only on 127.0.0.1")
         self.member.options = ("--grpc", ADDRESS)
         self.member.start()
         until(lambda: self.client.check() == stubs.SERVING)
@@ -245,10 +245,10 @@ class Alone(MemberTest):
             for number in range(512):
                 token(str(number))
         self.assertEqual(caught.exception.code(), StatusCode.RESOURCE_EXHAUSTED)
-        self.assertIn("the settings are full", caught.exception.details())
+        self.assertIn("too many cluster settings", caught.exception.details())
         create = [clog(), "--server", ADDRESS, "token", "create", "ci", "--grant", "produce"]
         self.run_program(create, status=1)
-        self.assertRegex(self.complaint, "nothing was changed: .* revoke tokens that are not needed")
+        self.assertRegex(self.complaint, "nothing was changed: .* revoke tokens that you no longer need")
         self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "0"])
         self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "1"])
         self.run_program(create)

@@ -103,7 +103,7 @@ class Logs(ServedTest):
         for place, name in enumerate(order):
             self.assertEqual(next(answers).offset, 1 + order[:place].count(name))
         self.assertEqual(self.refused(StatusCode.NOT_FOUND, next, answers),
-                         {"said": "there is no log none", "clog-outcome": "refused", "clog-errno": "EIDRM"})
+                         {"said": "the log 'none' does not exist", "clog-outcome": "refused", "clog-errno": "EIDRM"})
         for name in names:
             self.assertEqual(self.clients[1].clog.Command(clog_pb2.CommandRequest(kind=END, log=name)).value, 21)
             found = self.clients[1].log.Consume(log_pb2.ConsumeRequest(log=name, offset=20))
@@ -154,7 +154,7 @@ class Logs(ServedTest):
         shop.clog.RemoveLog(named("own"))
         answers = shop.produce_all(request(b"x", log=name) for name in ("orders", "secret"))
         self.assertEqual(next(answers).offset, 0)
-        self.assertEqual(self.refused(denied, next, answers)["said"], "cert:shop may not produce on the log secret")
+        self.assertEqual(self.refused(denied, next, answers)["said"], "the certificate 'shop' lacks the right 'produce' on the log 'secret'")
         # Streams end with the right on their own log, though one on another log is left.
         requests = queue.Queue()
         self.addCleanup(requests.put, None)

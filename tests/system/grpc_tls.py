@@ -70,7 +70,7 @@ class Alone(MemberTest):
         self.issue("two")
         self.member.process.send_signal(signal.SIGHUP)
         until(lambda: "event=certificates_kept" in self.member.told(), 20, "it is told")
-        self.assert_told(self.member, "the certificate is for two of test now, and not for one of test")
+        self.assert_told(self.member, "is for 'two' in the cluster 'test', but it must be for 'one' in 'test'")
         self.assertEqual(self.shown(), after)
         self.assertEqual(self.client().produce(b"still"), 3)
 
@@ -93,7 +93,7 @@ class Alone(MemberTest):
                 result = call()
                 list(result if hasattr(result, "cancel") else [])
             self.assertEqual(caught.exception.code(), grpc.StatusCode.UNAUTHENTICATED)
-            self.assertEqual(caught.exception.details(), "a certificate or a token is needed")
+            self.assertEqual(caught.exception.details(), "authentication required: present a token or a client certificate")
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ from wait import until
 
 END, TRIM = 0, 1
 RECORD = 1
-ON_LOG = "" if stubs.LOG == "log" else " on the log " + stubs.LOG
+ON_LOG = "" if stubs.LOG == "log" else f" on the log '{stubs.LOG}'"
 
 
 def watched_log(state):
@@ -48,7 +48,7 @@ class Tokens(ServedTest):
             self.assertEqual(user.check(), stubs.SERVING)
             self.assertEqual(len(user.servers()), 3)
             said = self.assert_code(StatusCode.PERMISSION_DENIED, user.clog.Command, clog_pb2.CommandRequest(kind=TRIM))
-            self.assertEqual((said["said"], said["clog-errno"]), ("token:ci may not admin" + ON_LOG, "EACCES"))
+            self.assertEqual((said["said"], said["clog-errno"]), ("the token 'ci' lacks the right 'admin'" + ON_LOG, "EACCES"))
             self.assert_code(StatusCode.PERMISSION_DENIED, user.clog.GetSettings, clog_pb2.GetSettingsRequest())
             self.assert_code(StatusCode.OK, user.clog.Command, clog_pb2.CommandRequest(kind=END))
         # Nobody, and who has a token that is none, whatever certificate he shows.

@@ -3,6 +3,7 @@
 import concurrent.futures
 import ctypes
 import errno
+import json
 import os
 import queue
 import signal
@@ -109,6 +110,24 @@ class Work(ServedTest):
         self.assertEqual(worker.close(), ["ACKNOWLEDGED"] * 2)
         self.assertEqual((self.reader().offset, self.reader().handled), (0, 3))
 
+    def test_the_leader_counts_the_workers_of_a_group(self):
+        def counts():
+            request = clog_pb2.TopicRequest(kind="LIST_GROUPS")
+            groups = [json.loads(client.clog.Topics(request).json)["groups"][0] for client in self.clients]
+            self.assertEqual({(one["kafka"], one["state"], one["member_count"]) for one in groups},
+                             {(False, "empty", 0)})
+            return [one["workers"] for one in groups if "workers" in one]
+
+        self.deliver(in_flight=8)
+        until(lambda: counts() == [0], what="only the leader knows that there is no worker")
+        workers = [Worker(client, take=1) for client in self.clients[:2]]
+        jobs = [worker.next() for worker in workers]
+        until(lambda: counts() == [2], what="it counts both")
+        for worker, job in zip(workers, jobs):
+            worker.send(ok=job.receipt)
+            self.assertEqual(worker.close(), ["ACKNOWLEDGED"])
+        until(lambda: counts() == [0], what="they are gone")
+
     def test_a_stock_client(self):
         self.share()
         holder = Subscription(self.clients[2], window=3)
@@ -157,16 +176,16 @@ class Work(ServedTest):
         def deliver(**delivery):
             return refusal(client.clog.SetDelivery, named(delivery=delivery))
         self.assertEqual((code(client.clog.ListReaders, named()), deliver()[0]), (StatusCode.OK, denied))
-        self.assertIn("raises its format", refusal(Worker(client, take=1).next)[1])
+        self.assertIn("upgrades the cluster's data format", refusal(Worker(client, take=1).next)[1])
         self.deliver(attempts=9, dead_letter="secret")
         self.assertEqual(client.clog.ListReaders(named()).readers[0].delivery.dead_letter, "")
         status, sentence = deliver(attempts=1, dead_letter="secret")
-        self.assertEqual((status, sentence.split(":")[0]), (denied, "the dead-letter log is forbidden"))
+        self.assertEqual((status, sentence.split(":")[0]), (denied, "cannot use the dead-letter log"))
         self.assertEqual(deliver(attempts=1, dead_letter="absent"), (denied, sentence.replace("secret", "absent")))
         self.assertEqual(deliver(attempts=1, dead_letter_id=secret), deliver(attempts=1, dead_letter_id=999))
         self.assertEqual(deliver(attempts=1, dead_letter="failed")[0], denied)
         self.assertEqual(deliver(attempts=1, dead_letter="later"),
-                         (StatusCode.NOT_FOUND, "the dead-letter log later does not exist: create it first"))
+                         (StatusCode.NOT_FOUND, "the dead-letter log 'later' does not exist; create it first"))
         self.admin.CreateLog(clog_pb2.LogRequest(log="later"))
         for wrong in ({"attempts": 1}, {"dead_letter": "later"}, {"attempts": 1, "dead_letter": "later\0x"},
                       {"attempts": 1, "dead_letter": "a/b"}, {"in_flight": 1025}):
@@ -264,7 +283,7 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
     def test_a_server_without_work_queues(self):
         error, sentence, _ = self.outcome()
         self.assertEqual((error, sentence.split(": ", 1)[1]),
-                         (errno.EPROTONOSUPPORT, "it runs a version of clog that has no work queues: upgrade it"))
+                         (errno.EPROTONOSUPPORT, "the server runs an old version of clog that does not support work queues; upgrade it"))
 
     def test_what_was_not_answered_is_repeated(self):
         record = {"record": {"value": b"x"}}
@@ -288,7 +307,7 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
             self.assertEqual(self.outcome([record, resumed], word=word)[0], error, word)
             until(lambda wanted=["take", action]: self.heard == wanted, what="the server hears it")
         error, sentence, _ = self.outcome([{**record, "confirms": True}, None], [resumed], word=("fail", None))
-        self.assertEqual((error, sentence.split(": ")[-1]), (errno.EPROTONOSUPPORT, "upgrade it"))
+        self.assertEqual((error, sentence.split("; ")[-1]), (errno.EPROTONOSUPPORT, "upgrade it"))
 
     def test_only_a_server_that_knows_it_hears_of_a_pause_in_release(self):
         record, handed_back, resumed = {"record": {"value": b"x"}}, {"event": "HANDED_BACK"}, {"event": "RESUMED"}
@@ -303,7 +322,7 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
                  ["unseen later", "resume", "unseen"])):
             error, sentence, _ = self.outcome(*scripts, word=("release_for", ctypes.c_uint64(1), b"why"))
             until(lambda wanted=["take", *heard]: self.heard == wanted, what="the server hears it")
-            self.assertEqual((error, "without `release TIME`" in sentence),
+            self.assertEqual((error, "without 'release TIME'" in sentence),
                              (0, False) if heard[-1] == "unseen later" else (errno.EPROTONOSUPPORT, True), heard)
 
     def test_refusals_and_malformed_answers(self):

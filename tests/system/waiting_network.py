@@ -214,7 +214,7 @@ class Follower(ClientTest, ClusterTest):
         self.assertEqual(hand_back("retry").status, 204)
         self.assertEqual([row["why"] for row in door.get(READER + "/waiting").json["waiting"]], ["retry"])
         self.clog("reader", "wake", "r", "all", status=1)
-        self.assertIn(f"member {other.name} cannot be reached, and the first wake needs every member", self.complaint)
+        self.assertIn(f"'{other.name}' is unreachable, but all members must be online for the cluster's first use of 'wake'", self.complaint)
         refusal = hand_back("release")
         self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "the pause is not stored"))
         self.assertEqual(door.get("/v1/level").json, 4)
@@ -260,7 +260,7 @@ class OlderServer(LogsTest, clog_pb2_grpc.ClogServicer):
                          [b"%d" % (2 * i) for i in range(PAGE)])
         self.assertEqual(json.loads(self.clog("reader", "list", "--json"))["waiting"], PAGE)
         for words in ("reader waiting r", "reader wake r 0", "reader wake r all"):
-            self.fails(words, "cannot list or wake waiting jobs: upgrade it")
+            self.fails(words, "does not support listing or waking waiting jobs; upgrade it")
 
 
 if __name__ == "__main__":

@@ -221,7 +221,7 @@ static void folders_of_other_things_are_left_alone(void **state)
 	expect_refused("no/where", -ENOENT, "No such file");
 	make("b");
 	assert_int_equal(backup_open(&backup, "b", &err), 0);
-	expect_refused("b", -EBUSY, "another clog backup");
+	expect_refused("b", -EBUSY, "another 'clog backup'");
 	backup_close(&backup);
 }
 
@@ -308,7 +308,7 @@ static void a_damaged_record_is_an_error(void **state)
 	assert_non_null(strstr(err.text, "record 100 of log: it is damaged"));
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(read_all("b", &err), -EBADMSG);
-	expect_refused("b", -EBADMSG, "has lost record 100 of log");
+	expect_refused("b", -EBADMSG, "record 100 of the log 'log' is missing");
 }
 
 static void one_of_a_newer_version_is_refused_as_such(void **state)

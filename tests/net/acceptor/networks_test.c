@@ -70,16 +70,16 @@ static void bad_input_is_named(void **state)
 		"web",   "10.0.0", "010.0.0.1",    "10.0.0.1:9092", "10.0.0.*",
 		"[::1]", "/8",     "fe80::1%eth0", "yes",           "10.0.0.1-10.0.0.9"};
 	for (size_t i = 0; i < sizeof malformed / sizeof malformed[0]; i++)
-		assert_refused(malformed[i], "is not an address or a network");
+		assert_refused(malformed[i], "is not an IP address or network");
 	assert_refused("10.0.0.0/8,web", "'web'");
-	assert_refused("10.0.0.0/", "at most 32");
-	assert_refused("10.0.0.0/33", "at most 32");
-	assert_refused("10.0.0.0/4294967304", "at most 32");
-	assert_refused("10.0.0.0/255.0.0.0", "at most 32");
-	assert_refused("fd00::/129", "at most 128");
+	assert_refused("10.0.0.0/", "from 0 to 32");
+	assert_refused("10.0.0.0/33", "from 0 to 32");
+	assert_refused("10.0.0.0/4294967304", "from 0 to 32");
+	assert_refused("10.0.0.0/255.0.0.0", "from 0 to 32");
+	assert_refused("fd00::/129", "from 0 to 128");
 	assert_refused("10.88.0.1/16", "write 10.88.0.0/16");
 	assert_refused("fd00::1/64", "write fd00::/64");
-	assert_refused(" , ", "names no network");
+	assert_refused(" , ", "expected at least one network");
 }
 
 static void the_whole_internet_is_too_wide(void **state)
@@ -87,7 +87,7 @@ static void the_whole_internet_is_too_wide(void **state)
 	static const char *const wide[] = {"0.0.0.0/0", "128.0.0.0/1", "10.0.0.0/7",        "0.0.0.0", "::/0",
 	                                   "::",        "2000::/3",    "::ffff:0.0.0.0/96", "::/64",   "2001:db8::/31"};
 	for (size_t i = 0; i < sizeof wide / sizeof wide[0]; i++)
-		assert_refused(wide[i], "too wide");
+		assert_refused(wide[i], "too broad");
 }
 
 static void their_number_is_limited(void **state)
@@ -98,7 +98,7 @@ static void their_number_is_limited(void **state)
 		size += (size_t)snprintf(list + size, sizeof list - size, "10.0.0.%u,", i);
 	assert_true(includes(list, "10.0.0.32"));
 	snprintf(list + size, sizeof list - size, "10.0.1.1");
-	assert_refused(list, "more than 32 networks");
+	assert_refused(list, "too many networks (at most 32)");
 }
 
 int main(void)

@@ -82,7 +82,7 @@ static void the_largest_batch_is_taken_and_no_larger_one(void **state)
 	assert_non_null(found);
 	assert_null(batch_check(found));
 	int32_t stream = client_ask(client, PRODUCE, &request_of(BATCH_VALUES_MAX + 1, 1)->base);
-	assert_ended(client, stream, "3", "at most 65536 values");
+	assert_ended(client, stream, "3", "too many records in one request (at most 65536)");
 	stream = client_ask(client, PRODUCE, &request_of(1, SERVICE_RECORD_SIZE_MAX + 1)->base);
 	assert_ended(client, stream, "3", "1044480");
 	/* More than there is memory for. */
@@ -100,12 +100,12 @@ static void requests_that_say_two_things_are_refused(void **state)
 	assert_ended(client, client_ask(client, PRODUCE, &request->base), "3", "no record");
 	request = request_of(1, 1);
 	request->record = &record;
-	assert_ended(client, client_ask(client, PRODUCE, &request->base), "3", "values besides");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(0, 1, 0)->base), "3", "no session");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(0, 0, 1)->base), "3", "no session");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 0, 1)->base), "3", "needs its key");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, 0)->base), "3", "needs its key");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, UINT64_MAX)->base), "3", "malformed");
+	assert_ended(client, client_ask(client, PRODUCE, &request->base), "3", "'record' and 'values'");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(0, 1, 0)->base), "3", "require 'session'");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(0, 0, 1)->base), "3", "require 'session'");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 0, 1)->base), "3", "'session' requires");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, 0)->base), "3", "'session' requires");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, UINT64_MAX)->base), "3", "invalid request");
 	assert_int_equal(client->door.append_count, 0);
 }
 
@@ -132,7 +132,7 @@ static void what_a_session_refuses_is_told(void **state)
 	static const struct {
 		int failure;
 		const char *status, *error, *words;
-	} all[] = {{-EKEYEXPIRED, "10", "EKEYEXPIRED", "session has ended"}, {-EINVAL, "3", "EINVAL", "another key"}};
+	} all[] = {{-EKEYEXPIRED, "10", "EKEYEXPIRED", "session has expired"}, {-EINVAL, "3", "EINVAL", "wrong session key"}};
 	struct client *client = *state;
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		client->door.failure = all[i].failure;

@@ -83,14 +83,14 @@ static void who_is_nobody_may_ask_for_the_health_alone(void **state)
 {
 	struct client *client = *state;
 	assert_status(client, client_ask(client, CHECK, &health.base), "0", "");
-	assert_status(client, client_ask(client, CONSUME, &consume.base), "16", "a certificate or a token is needed");
-	assert_status(client, client_ask(client, SERVERS, &servers.base), "16", "a certificate or a token is needed");
+	assert_status(client, client_ask(client, CONSUME, &consume.base), "16", "authentication required");
+	assert_status(client, client_ask(client, SERVERS, &servers.base), "16", "authentication required");
 	/* gRPC's clients watch it without their calls' credentials (A17). */
 	int32_t watched = client_ask(client, HEALTH, &health.base);
 	assert_int_equal(client->calls[watched].size, FRAMING_HEAD_SIZE + 2);
 	assert_false(client->calls[watched].closed);
-	assert_status(client, client_ask(client, WATCH, &watch.base), "16", "a certificate or a token is needed");
-	assert_status(client, client_ask(client, COMMAND, &command.base), "16", "a certificate or a token is needed");
+	assert_status(client, client_ask(client, WATCH, &watch.base), "16", "authentication required");
+	assert_status(client, client_ask(client, COMMAND, &command.base), "16", "authentication required");
 	assert_int_equal(client->door.served, 0);
 }
 
@@ -103,12 +103,12 @@ static void a_token_may_what_it_was_granted(void **state)
 	struct body body = client_message(bytes, 10);
 	int32_t stream = client_call(client, PRODUCE, &body, "authorization", bearer);
 	client_exchange(client);
-	assert_status(client, stream, "7", "token:ci may not produce");
+	assert_status(client, stream, "7", "the token 'ci' lacks the right 'produce'");
 	assert_string_equal(client->calls[stream].error, "EACCES");
 	assert_string_equal(client->calls[stream].outcome, "refused");
 	command.kind = SERVICE_TRIM;
 	assert_status(client, client_ask_as(client, COMMAND, &command.base, "authorization", bearer, NULL), "7",
-	              "token:ci may not admin");
+	              "the token 'ci' lacks the right 'admin'");
 	command.kind = SERVICE_END;
 	client_ask_as(client, COMMAND, &command.base, "authorization", bearer, NULL);
 	assert_int_equal(client->door.command_count, 1);
@@ -124,7 +124,7 @@ static void a_token_is_who_asks_whoever_the_connection_is(void **state)
 	client->door.rpc.connections->client.principal = root;
 	command.kind = SERVICE_TRIM;
 	assert_status(client, client_ask_as(client, COMMAND, &command.base, "authorization", bearer, NULL), "7",
-	              "token:ci may not admin");
+	              "the token 'ci' lacks the right 'admin'");
 	assert_int_equal(client->door.command_count, 0);
 	client_ask(client, COMMAND, &command.base);
 	assert_int_equal(client->door.command_count, 1);
@@ -163,7 +163,7 @@ static void without_tokens_here_none_is_good(void **state)
 	struct auth_access *access = client->door.rules.access;
 	client->door.rules.access = NULL;
 	assert_status(client, client_ask_as(client, CONSUME, &consume.base, "authorization", bearer, NULL), "16",
-	              "no tokens");
+	              "does not accept tokens");
 	client->door.rules.access = access;
 	auth_access_forget(access);
 	int32_t stream = client_ask_as(client, CONSUME, &consume.base, "authorization", bearer, NULL);
@@ -211,7 +211,7 @@ static void what_goes_on_ends_when_its_token_is_revoked(void **state)
 	assert_int_equal(auth_access_load(client->door.rules.access, NULL, 0, NULL), 0);
 	look_again(client);
 	for (size_t i = 0; i < ENDING; i++)
-		assert_status(client, streams[i], "7", "token:ci may");
+		assert_status(client, streams[i], "7", "the token 'ci' lacks the right");
 	assert_string_equal(client->calls[streams[2]].outcome, "refused");
 	assert_false(client->calls[streams[ENDING]].closed);
 	/* One of the same name is another. */
@@ -230,7 +230,7 @@ static void what_goes_on_ends_with_the_time_of_its_token(void **state)
 		call->caller.principal.until_s = (uint64_t)time(NULL);
 	look_again(client);
 	for (size_t i = 0; i < ENDING; i++)
-		assert_status(client, streams[i], "16", "time is over");
+		assert_status(client, streams[i], "16", "token has expired");
 }
 
 static void what_is_sent_when_leave_ends_is_unknown(void **state)
@@ -245,7 +245,7 @@ static void what_is_sent_when_leave_ends_is_unknown(void **state)
 	assert_int_equal(client->door.append_count, 1);
 	assert_int_equal(auth_access_load(client->door.rules.access, NULL, 0, NULL), 0);
 	look_again(client);
-	assert_status(client, stream, "7", "token:ci may not produce");
+	assert_status(client, stream, "7", "the token 'ci' lacks the right 'produce'");
 	assert_string_equal(client->calls[stream].outcome, "unknown");
 }
 
