@@ -9,10 +9,10 @@ import unittest
 from pages import PAGES, ROOT, headings, text
 
 sys.path.append(os.path.join(ROOT, "docs"))
+import commands  # noqa: E402  # it reads the table of clog's commands
 import events  # noqa: E402  # it makes docs/reference/events.md
 
 CLOGD = os.path.abspath(sys.argv[1])
-CLOG = os.path.join(os.path.dirname(CLOGD), "clog")
 SOURCES = (".c", ".h", ".py", ".proto", ".build", ".html", "")  # the last one: the scripts of dev/ and bench/
 EVENT = re.compile(r"(?:observe_event(?:_fields)?|event_format)\(([^;]*?),\s*"
                    r"((?:&?OBSERVE_(?:TEXT|NUMBER)|fields)[^;]*);", re.S)
@@ -41,7 +41,7 @@ FOREIGN = {"sys_admin", "linux_immutable",
            "--wait", "--replicas", "--for", "--timeout", "--strip-components",
            "--no-overwrite-dir", "--force-confold", "--branch", "--enable-static", "--disable-shared", "--disable-uv",
            "--subnet", "--network", "--rm", "--now", "--only-values", "SASL_PLAINTEXT",
-           "POD_NAME"}  # names of others' programs
+           "POD_NAME", "YOUR_IMAGE"}  # names of others' programs
 
 
 def spans(page):
@@ -58,6 +58,13 @@ def options(words):
 def listed(program):
     """The options that --help lists."""
     return options(subprocess.run([program, "--help"], capture_output=True, check=True, timeout=30, text=True).stdout)
+
+
+def declared():
+    """The options of all commands of clog. Its parser and its help are made from the same table."""
+    table = commands.Table(commands.read(commands.TABLE))
+    rows = [*table.common.values(), *(option for command in table.commands for option in command.options)]
+    return {spelling for option in rows for spelling in option.spellings} | set(commands.BUILT_IN)
 
 
 def value(name):
@@ -94,7 +101,7 @@ class Names(unittest.TestCase):
         self.assertEqual(set(PAGES) - linked, {"README.md"})
 
     def test_options_are_those_of_the_programs(self):
-        known = {"clogd": listed(CLOGD), "clog": listed(CLOG)}
+        known = {"clogd": listed(CLOGD), "clog": declared()}
         others = options("\n".join(CODE.values())) | known["clogd"] | known["clog"] | FOREIGN
         for page in PAGES:
             for span in spans(page):
