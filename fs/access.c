@@ -109,7 +109,9 @@ int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t no
 		return -EIDRM;
 	if (!change && type->common && access_any(fs, principal, log.name))
 		return 0;
-	if (!change && node_kind(node) == NODE_ROOT && uses_another_log(fs, principal))
+	const bool of_all_logs = node_kind(node) == NODE_ROOT || node_kind(node) == NODE_STATUS ||
+	                         type->folder == NODE_STATUS;
+	if (!change && type->common && of_all_logs && uses_another_log(fs, principal))
 		return 0;
 	return access_named(fs, principal, change ? type->change : type->action, log.name);
 }

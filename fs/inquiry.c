@@ -190,8 +190,8 @@ static void answered(void *arg, int status, const struct buffer *answer)
 	} else {
 		process_guess(inquiry->question.caller, &inquiry->facts);
 		report(inquiry->fs, inquiry->question.caller, inquiry->user,
-		       status == -ETIMEDOUT ? "/proc has not answered in time"
-		                            : "no process can be started to read /proc");
+		       status == -ETIMEDOUT ? "reading /proc timed out"
+		                            : "cannot start a process to read /proc");
 	}
 	inquiry->state = ANSWERED;
 	advance(inquiry);
@@ -220,7 +220,7 @@ static bool await_facts(struct fs *fs, const struct fuse_buf *request, uid_t use
 		return true;
 	}
 	if (!fs->draining)
-		report(fs, question->caller, user, "too many requests wait for /proc");
+		report(fs, question->caller, user, "too many requests are waiting for /proc");
 	process_guess(question->caller, &facts);
 	process_learn(&facts);
 	return false;
@@ -265,7 +265,7 @@ static void look_at_name(struct inquiry *inquiry, uint64_t now_ms)
 	const pid_t caller = (pid_t)((const struct fuse_in_header *)inquiry->request)->pid;
 	const uint64_t limit_ms = fs->patience_ms != 0 ? MIN(fs->patience_ms, FS_DEADLINE_MS) : FS_DEADLINE_MS;
 	if (now_ms - inquiry->since_ms >= limit_ms)
-		report(fs, caller, inquiry->user, "the user directory has not answered in time");
+		report(fs, caller, inquiry->user, "the user name lookup timed out");
 	else if (!fs->draining)
 		return;
 	auth_wait_stop(&inquiry->wait);

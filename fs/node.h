@@ -93,9 +93,13 @@ enum node_kind {
 	NODE_DUE_FILE, /* number: as of append */
 	NODE_READER_WAITING,
 	NODE_READER_WAKE,
+	NODE_ERRORS,
+	NODE_HELP,
+	NODE_LOG_HELP, /* links to it */
+	NODE_READER_HELP,
 	NODE_KIND_LIMIT,
 };
-_Static_assert(NODE_COMPRESSION == 56 && NODE_READER_WAKE == 67,
+_Static_assert(NODE_COMPRESSION == 56 && NODE_READER_HELP == 71,
                "other versions use these numbers: add new ones at the end");
 
 #define NODE_KIND_BITS 6

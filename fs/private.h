@@ -15,6 +15,7 @@
 #include "fs/mount/session.h"
 #include "fs/node.h"
 #include "fs/quota.h"
+#include "fs/refusals.h"
 #include "service/service.h"
 
 #include <stdbool.h>
@@ -167,6 +168,7 @@ struct fs {
 	uint32_t *sizes; /* of the lines of a write; likewise */
 	size_t sizes_capacity;
 	char listing[FS_LISTING_SIZE];
+	struct refusals refusals;
 };
 
 /* ---- operations.c ---- */
@@ -357,6 +359,8 @@ void submit_hurry(struct fs *fs);
 bool submit_refused(int status);
 /* Whether an event may explain a refused append now. It then bars the next one for a moment. */
 bool submit_may_explain(struct fs *fs);
+/* A sentence for any error of the service. */
+const char *submit_reason(int status);
 
 /* ---- write.c: what writes and the ends of lines go by ---- */
 

@@ -40,6 +40,7 @@ bool process_status(pid_t caller, struct process_status *status);
 bool process_is_shell(pid_t caller);
 /* Whether /proc hides the caller (hidepid), so that the functions below know nothing of it. */
 bool process_is_hidden(pid_t caller);
+#define PROCESS_HIDDEN "clogd cannot see the writing process, because /proc is mounted with hidepid"
 /* The id of the caller's process, which outlives the thread; the caller's own if that is not known. */
 pid_t process_of(pid_t caller);
 bool process_is_running(pid_t pid);

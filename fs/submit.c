@@ -10,7 +10,8 @@
 /* Appends wait, and none was acknowledged for so long: it may be an outage. */
 #define OUTAGE_MS 250u
 #define EXPLAIN_MS 1000u /* between two events about refused appends */
-#define TOO_OLD "a member is unreachable, or runs a version of clog that has no due times: upgrade it"
+#define TOO_OLD "a member is unreachable, or runs a version without due times; start or upgrade it"
+#define KEYLESS "a compacted log accepts only records with a key; write to a file in keys/"
 
 void submit_set_timeout(struct fs *fs, uint64_t timeout_ms)
 {
@@ -44,28 +45,35 @@ bool submit_may_explain(struct fs *fs)
 	return true;
 }
 
+const char *submit_reason(int status)
+{
+	const char *const message = service_error(status)->message;
+	return message != NULL ? message : strerror(-status);
+}
+
 /* "No data available", "Disk quota exceeded" and "out of range" do not tell the writer what is wrong. */
 static void explain(struct fs *fs, const struct handle *handle, int status)
 {
 	struct service_log log;
-	const bool of_time = status == -ERANGE ||
-	                     (status == -EPROTONOSUPPORT && node_kind(handle->kept->node) == NODE_DUE_FILE);
-	if ((status != -ENODATA && status != -EDQUOT && !of_time) || logs_of(fs, handle->kept->node, &log) != 0 ||
-	    !submit_may_explain(fs))
+	char path[FS_PATH_SIZE];
+	if (status == 0 || status == -EAGAIN || logs_of(fs, handle->kept->node, &log) != 0)
 		return;
-	if (of_time)
-		observe_event(OBSERVE_WARNING, "due_refused", OBSERVE_TEXT("log", log.name),
-		              OBSERVE_NUMBER("uid", handle->opener.uid),
-		              OBSERVE_TEXT("reason", status == -ERANGE ? SERVICE_DUE_OVERTAKEN : TOO_OLD));
-	else if (status == -EDQUOT)
+	const bool too_old = status == -EPROTONOSUPPORT && node_kind(handle->kept->node) == NODE_DUE_FILE;
+	const char *const reason = too_old ? TOO_OLD : status == -ENODATA ? KEYLESS : submit_reason(status);
+	logs_path(fs, handle->kept->node, path);
+	refusals_note(&fs->refusals, handle->opener.uid, path, "%s", reason);
+	if ((status != -ENODATA && status != -EDQUOT && status != -ERANGE && !too_old) || !submit_may_explain(fs))
+		return;
+	if (status == -EDQUOT)
 		observe_event(OBSERVE_WARNING, "append_capped", OBSERVE_TEXT("log", log.name),
 		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_NUMBER("cap", log.cap),
 		              OBSERVE_TEXT("advice", service_error(status)->advice));
-	else
+	else if (status == -ENODATA)
 		observe_event(OBSERVE_WARNING, "append_keyless", OBSERVE_TEXT("log", log.name),
-		              OBSERVE_NUMBER("uid", handle->opener.uid),
-		              OBSERVE_TEXT("reason",
-		                           "a compacted log takes only records with a key: write to a file in keys/"));
+		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_TEXT("reason", reason));
+	else
+		observe_event(OBSERVE_WARNING, "due_refused", OBSERVE_TEXT("log", log.name),
+		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_TEXT("reason", reason));
 }
 
 static void append_answered(struct service_append *append, void *arg)

@@ -67,6 +67,10 @@ static int link_target(struct fs *fs, uint64_t node, struct target *target)
 	case NODE_RECORDS_LINK:
 		snprintf(target->path, sizeof target->path, "log/records");
 		return 0;
+	case NODE_LOG_HELP:
+	case NODE_READER_HELP:
+		snprintf(target->path, sizeof target->path, "%s../status/help", node_is_of_reader(node) ? "../../" : "");
+		return 0;
 	case NODE_READER_TAKE:
 	case NODE_READER_PENDING:
 		return job_link(fs, node, false, target->path);
@@ -300,7 +304,7 @@ void tree_link(struct fs *fs, fuse_req_t req, uint64_t node)
 	int rc = S_ISLNK(node_type(node_kind(node))->mode) ? link_target(fs, node, &target) : -EINVAL;
 	if (node_kind(node) == NODE_APPEND_LINK)
 		alias_choose(&fs->aliases, uv_now(fs->poll.loop), target.path);
-	else if (rc == 0 && node_is_of_reader(node))
+	else if (rc == 0 && (node_kind(node) == NODE_READER_TAKE || node_kind(node) == NODE_READER_PENDING))
 		rc = job_link(fs, node, true, target.path);
 	if (rc == 0)
 		reply_link(req, target.path);

@@ -28,7 +28,7 @@ bool write_is_cut(const struct write *write)
 		if (!fs->told_hidden && process_is_running(pid)) {
 			fs->told_hidden = true;
 			observe_event(OBSERVE_WARNING, "process_hidden", OBSERVE_NUMBER("pid", (uint64_t)pid),
-			              OBSERVE_TEXT("effect", "a write that ulimit -f has cut goes unnoticed"));
+			              OBSERVE_TEXT("effect", "clogd cannot tell when ulimit -f cuts a write short"));
 		}
 		limit = RLIM_INFINITY;
 	}

@@ -4,6 +4,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "base/parse/parse.h"
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
 #include "fs/files/stand_in.h"
@@ -20,8 +21,11 @@
 #include <string.h>
 #include <strings.h>
 
+#define NOT_A_TEXT "the text is too long, or contains NUL bytes as UTF-16 does"
+
 struct admin_command {
 	struct command command;
+	struct fs *fs;
 	struct gate_caller caller;
 	size_t size;                       /* of the write; 0 where it is none */
 	char file[FS_PATH_SIZE];           /* for the events */
@@ -44,9 +48,17 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 	const struct service_command *command = &admin->command.command;
 	/* What is wrong with a list itself is found before it is given to the service. */
 	if (command->kind == SERVICE_SET && status == -EINVAL)
-		return "who sets this could not admin any more: clog acl set --force";
+		return "this access list would take away your own right 'admin'; use 'clog acl set --force' to set it "
+		       "anyway";
 	const char *const reason = service_member_reason(command->kind, status);
+	if (status == -EINVAL && (command->kind == SERVICE_TRIM || command->kind == SERVICE_MOVE_READER))
+		return "the offset is past the end of the log; the log's file 'next' shows the highest valid one";
 	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);
+}
+
+static void note_refusal(const struct admin_command *admin, const char *reason)
+{
+	refusals_note(&admin->fs->refusals, admin->caller.principal.uid, admin->file, "%s", reason);
 }
 
 static void answered(struct command *command, fuse_req_t req, int status)
@@ -56,6 +68,8 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	const struct gate_file file = {admin->file, admin->text, reply_errno(status),
 	                               reason_for(admin, status, sentence)};
 	gate_record(&admin->caller, &command->command, status, &file);
+	if (status != 0)
+		note_refusal(admin, file.reason != NULL ? file.reason : submit_reason(status));
 	const bool creates = command->command.kind == SERVICE_CREATE_LOG;
 	if (status == 0 && req != NULL && (creates || command->command.kind == SERVICE_REMOVE_LOG))
 		inotify_note_log(fuse_req_userdata(req), admin->file, (uint32_t)command->command.id, creates);
@@ -87,12 +101,13 @@ static void name_node(struct fs *fs, uint64_t node, char name[static FS_PATH_SIZ
 		snprintf(name, FS_PATH_SIZE, "cluster/?/%s", kind);
 }
 
-static struct admin_command *admin_create(const struct fs *fs, struct auth_principal principal, size_t list_size)
+static struct admin_command *admin_create(struct fs *fs, struct auth_principal principal, size_t list_size)
 {
 	struct admin_command *admin = calloc(1, sizeof *admin + list_size);
 	if (admin == NULL)
 		return NULL;
 	gate_init(&admin->caller, "mount", fs->service, fs->auth, &principal, NULL);
+	admin->fs = fs;
 	admin->command.answered = answered;
 	return admin;
 }
@@ -104,6 +119,8 @@ static int judge(struct admin_command *admin)
 		observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", admin->file),
 		              OBSERVE_TEXT("text", admin->text), OBSERVE_NUMBER("uid", admin->caller.principal.uid),
 		              OBSERVE_TEXT("reason", admin->caller.refusal));
+	if (rc != 0)
+		note_refusal(admin, admin->caller.refusal);
 	return rc == -EAGAIN ? -EACCES : rc;
 }
 
@@ -204,21 +221,20 @@ static bool parse(const struct write *write, const char *text, struct service_co
 	const uint64_t node = write->node;
 	command->kind = node_type(node_kind(node))->flag;
 	if (command->kind != 0) {
-		*allowed = "1 or 0";
-		command->on = strcmp(text, "1") == 0;
-		return command->on || strcmp(text, "0") == 0;
+		*allowed = "yes or no (or true/false, on/off, 1/0)";
+		return parse_switch(text, strlen(text), &command->on);
 	}
 	switch (node_kind(node)) {
 	case NODE_FIRST:
-		*allowed = "the lowest offset to keep, in decimal, up to what log/next says";
+		*allowed = "the lowest offset to keep, as a decimal number no higher than the log's 'next'";
 		command->kind = SERVICE_TRIM;
 		return records_offset(text, &command->offset);
 	case NODE_READER_OFFSET:
-		*allowed = "the offset of the next record to read, in decimal, up to what the log's next says";
+		*allowed = "the offset of the next record to read, as a decimal number no higher than the log's 'next'";
 		command->kind = SERVICE_MOVE_READER;
 		return records_offset(text, &command->offset);
 	case NODE_LEVEL:
-		*allowed = "the level to raise the cluster to, in decimal";
+		*allowed = "the number of the level to raise the cluster to";
 		command->kind = SERVICE_RAISE;
 		return records_offset(text, &command->level);
 	case NODE_COMPRESSION:
@@ -233,7 +249,7 @@ static bool parse(const struct write *write, const char *text, struct service_co
 		command->kind = SERVICE_DELIVERY;
 		return parse_delivery(text, adds(write), command, (char[SERVICE_LOG_NAME_SIZE]){0}, err);
 	default:
-		*allowed = "voter, standby, spare, or leader";
+		*allowed = "voter, standby, spare or leader";
 		command->member = node_number(node);
 		return parse_role(text, command);
 	}
@@ -295,6 +311,21 @@ void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const c
 	start(admin, fs, req);
 }
 
+/* Says why a write makes no command. `flaw` may be empty. */
+static void refuse_text(const struct admin_command *admin, bool is_text, const char *allowed, const char *flaw)
+{
+	const uid_t user = admin->caller.principal.uid;
+	const struct observe_field fields[] = {
+		OBSERVE_TEXT("file", admin->file), OBSERVE_TEXT("text", is_text ? admin->text : "(" NOT_A_TEXT ")"),
+		OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("allowed", allowed), OBSERVE_TEXT("reason", flaw)};
+	observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, is_text && flaw[0] != '\0' ? 5 : 4);
+	if (is_text && flaw[0] == '\0')
+		refusals_note(&admin->fs->refusals, user, admin->file, "invalid value '%s': expected %s", admin->text,
+		              allowed);
+	else
+		note_refusal(admin, is_text ? flaw : NOT_A_TEXT);
+}
+
 /* Makes the command of a text. *made stays NULL after an error, and for a comment. */
 static int compose(struct fs *fs, const struct write *write, const char *data, size_t size, struct admin_command **made)
 {
@@ -317,12 +348,7 @@ static int compose(struct fs *fs, const struct write *write, const char *data, s
 	if (rc == 0 && admin->command.command.kind == SERVICE_DELIVERY)
 		rc = resolve_delivery(admin, words, adds(write), &err);
 	if (rc != 0) {
-		const struct observe_field fields[] = {
-			OBSERVE_TEXT("file", admin->file),
-			OBSERVE_TEXT("text", text ? admin->text : "(too long, or with NUL bytes, as UTF-16 has)"),
-			OBSERVE_NUMBER("uid", admin->caller.principal.uid), OBSERVE_TEXT("allowed", allowed),
-			OBSERVE_TEXT("reason", err.text)};
-		observe_event_fields(OBSERVE_WARNING, "admin_refused", fields, text && err.text[0] != '\0' ? 5 : 4);
+		refuse_text(admin, text, allowed, err.text);
 		free(admin);
 		return rc;
 	}

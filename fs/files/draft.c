@@ -22,7 +22,7 @@
 
 #define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
 #define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
-#define NOT_RECREATED "the program that deleted it has written no new one, so it stays"
+#define NOT_RECREATED "a program deleted the file without writing a new one, so the old content stays in effect"
 
 /* ---- Processes ---- */
 
@@ -41,14 +41,15 @@ static const char *name_of(const struct fs *fs, uint64_t node, char path[static 
 
 /* Refuses a caller that /proc hides: nothing would show that it was killed halfway, or that it deletes the file only to
  * create it again. */
-static bool refuses_hidden(const struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
+static bool refuses_hidden(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
 	char path[FS_PATH_SIZE];
 	if (!process_is_hidden(caller(req)))
 		return false;
 	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name_of(fs, node, path)),
 	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", fuse_req_ctx(req)->uid),
-	              OBSERVE_TEXT("reason", "/proc hides the program from clogd (hidepid)"));
+	              OBSERVE_TEXT("reason", PROCESS_HIDDEN));
+	refusals_note(&fs->refusals, fuse_req_ctx(req)->uid, name_of(fs, node, path), PROCESS_HIDDEN);
 	reply_error(req, -EPERM);
 	return true;
 }
@@ -265,6 +266,8 @@ void draft_refuse(const struct draft *draft, size_t size, const char *reason)
 	              OBSERVE_TEXT("file", name_of(draft->handle.fs, draft->handle.kept->node, path)),
 	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", draft->handle.opener.uid),
 	              OBSERVE_TEXT("reason", reason));
+	refusals_note(&draft->handle.fs->refusals, draft->handle.opener.uid,
+	              name_of(draft->handle.fs, draft->handle.kept->node, path), "%s", reason);
 }
 
 static int add_to_list(struct draft *draft, const struct write *write)
@@ -272,10 +275,10 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	struct clog_error err = {0};
 	int rc;
 	if (draft->spoiled)
-		rc = clog_error_set(&err, -EINVAL, "an earlier piece of the list was refused");
+		rc = clog_error_set(&err, -EINVAL, "an earlier write to this access list was refused");
 	else if (write->position != 0 && (uint64_t)write->position != draft->text.size)
 		rc = clog_error_set(&err, -EINVAL,
-		                    "a list is written whole, from its beginning, and nothing is added to one");
+		                    "cannot append to the access list; write the whole list with >");
 	else
 		rc = draft_add(draft, write, AUTH_ACL_SIZE_MAX);
 	if (rc == -EMSGSIZE)
@@ -392,7 +395,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	struct draft *const draft = draft_of(fs, file);
 	if (draft != NULL && draft->lost) {
 		draft->lost = false;
-		draft_refuse(draft, 0, "clogd crashed while it was written");
+		draft_refuse(draft, 0, "clogd crashed while the file was being written");
 		reply_error(req, -EIO);
 		return;
 	}

@@ -90,6 +90,11 @@ void due_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 /* Encodes the attributes of a record that is written to it. */
 struct service_bytes due_attributes(const struct handle *handle, char room[static DUE_ATTRIBUTES_SIZE]);
 
+/* ---- help.c ---- */
+
+/* What status/help says. Logs and readers have links to it, which grep -r does not follow. */
+extern const char help_of_mount[];
+
 /* ---- lines.c ---- */
 
 void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ALLOWED "up to 4096 offsets, in decimal, with white space between them"
+#define ALLOWED "up to 4096 decimal offsets, separated by white space"
 #define REFUSED UINT64_MAX /* as keep_file.value, which is otherwise the cut of skip_text_parse */
 
 /* A write, while its offsets are skipped or woken. */
@@ -44,9 +44,12 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	logs_path(fs, skipping->node, path);
 	if (command->command.offset != SERVICE_WAKE_ALL)
 		snprintf(text, sizeof text, "%" PRIu64, command->command.offset);
-	gate_record(&skipping->caller, &command->command, status,
-	            &(struct gate_file){path, text, reply_errno(status),
-	                                service_log_reason(fs->service, &command->command, status, reason)});
+	const struct gate_file file = {path, text, reply_errno(status),
+	                               service_log_reason(fs->service, &command->command, status, reason)};
+	gate_record(&skipping->caller, &command->command, status, &file);
+	if (status != 0)
+		refusals_note(&fs->refusals, skipping->caller.principal.uid, path, "%s",
+		              file.reason != NULL ? file.reason : submit_reason(status));
 	if (status == 0 && req != NULL) {
 		skip_next(fs, req, skipping);
 		return;
@@ -109,7 +112,9 @@ void skip_write(struct fs *fs, const struct write *write)
 	logs_path(fs, write->node, path);
 	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", path), OBSERVE_NUMBER("size", write->size),
 	              OBSERVE_NUMBER("uid", handle->opener.uid),
-	              OBSERVE_TEXT("allowed", wakes ? ALLOWED "; or all" : ALLOWED), OBSERVE_TEXT("reason", flaw));
+	              OBSERVE_TEXT("allowed", wakes ? ALLOWED ", or 'all'" : ALLOWED), OBSERVE_TEXT("reason", flaw));
+	refusals_note(&fs->refusals, handle->opener.uid, path, "%s; expected %s", flaw,
+	              wakes ? ALLOWED ", or 'all'" : ALLOWED);
 	handle->kept->value = REFUSED;
 	free(skipping);
 	reply_error(write->req, -EINVAL);

@@ -37,7 +37,7 @@ const char *skip_text_parse(struct skip_list *list, uint64_t *cut, const char *t
 			*cut = offset + 1;
 		} else if (in_number) {
 			if (list->count == SKIP_OFFSETS_MAX)
-				return "one write has too many offsets";
+				return "too many offsets in one write";
 			list->offsets[list->count++] = offset;
 			offset = 0;
 			in_number = false;

@@ -66,6 +66,14 @@ static int render_delivery(struct fs *fs, const struct service_reader *reader, c
 	return print(text, size, "%s\n", line);
 }
 
+/* Each user has a text of their own. The kernel shares attributes among users, so the file's size is 0. */
+static int render_errors(const struct fs *fs, const struct auth_principal *principal, char **text, size_t *size)
+{
+	if (principal == NULL)
+		return print(text, size, "%s", "");
+	return refusals_render(&fs->refusals, principal->uid, text, size);
+}
+
 static int render_health(const struct service_state *state, char **text, size_t *size)
 {
 	struct service_health health;
@@ -159,6 +167,10 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 	case NODE_READER_WAKE:
 	case NODE_DUE_FILE:
 		return print(text, size, "%s", "");
+	case NODE_ERRORS:
+		return render_errors(fs, principal, text, size);
+	case NODE_HELP:
+		return print(text, size, "%s", help_of_mount);
 	case NODE_HEALTH:
 		return render_health(&state, text, size);
 	case NODE_METRICS:

@@ -15,7 +15,7 @@
 #include <sys/types.h>
 
 #define WRITERS_STARTERS_MAX 8U /* of more, those nearest to the writer are noted, and the one nearest to the opener */
-#define WRITERS_KILLED "the program that wrote it was killed before it had closed the file"
+#define WRITERS_KILLED "the writing program was killed before it closed the file"
 
 struct fs;
 

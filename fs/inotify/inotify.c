@@ -181,7 +181,8 @@ static void stop_toucher(struct inotify *inotify)
 static void fail(struct inotify *inotify, int error)
 {
 	if (++inotify->failures == FAILURES_QUICK)
-		inotify_warn(inotify->fs, error == -EXDEV ? "the mount is not at that path" : strerror(-error));
+		inotify_warn(inotify->fs,
+		             error == -EXDEV ? "the mount has been moved or covered by another one" : strerror(-error));
 	if (inotify->log != NULL)
 		inotify_queue(inotify->log);
 	else
@@ -308,7 +309,8 @@ void inotify_start(struct fs *fs, bool wanted)
 	struct inotify *const inotify = possible ? calloc(1, sizeof *inotify) : NULL;
 	if (wanted && inotify == NULL)
 		inotify_warn(fs, possible ? "out of memory"
-		                          : "the mount's owner is another user, and must be in a group that may read");
+		                          : "--owner is not the user running clogd, so the owner must be in a group "
+		                            "that --mode allows to read");
 	fs->inotify = inotify;
 	if (inotify != NULL) {
 		inotify->fs = fs;

@@ -227,7 +227,7 @@ static bool make_room(struct watched_log *log)
 			return true;
 		}
 	if (!inotify->told_full)
-		inotify_warn(inotify->fs, "too many streams of one log are in use");
+		inotify_warn(inotify->fs, "too many stream files of one log are open or watched");
 	inotify->told_full = true;
 	return false;
 }

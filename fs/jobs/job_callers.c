@@ -248,11 +248,11 @@ static bool look_at_handler(struct job *job)
 	if (!opener_has_moved_on(job) || is_in_use(job))
 		return true;
 	if (failed) {
-		tell_of_child(job, "the handler has failed, so the record comes again");
+		tell_of_child(job, "the handler failed, so the job will be delivered again");
 		job_take_give_up(job, SERVICE_TAKE_FAILED);
 	} else {
-		tell_of_child(job,
-		              "its exit status is hidden, so the child keeps the record: write retry after a failure");
+		tell_of_child(job, "clogd cannot see the handler's exit status, so the child process keeps the job; "
+		                   "reply 'retry' after a failure");
 		fs->told_of_child = true;
 	}
 	return false;
@@ -301,10 +301,11 @@ static void tell_of_starvation(const struct job *job)
 		return;
 	job->handle.fs->told_starved = opener_of(job);
 	job_path(job, path);
-	observe_event(OBSERVE_WARNING, "worker_starved", OBSERVE_TEXT("file", path),
-	              OBSERVE_NUMBER("pid", (uint64_t)opener_of(job)),
-	              OBSERVE_TEXT("advice", "its threads wait in take, and none is left to read a record that it has "
-	                                     "got: open take with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
+	observe_event(
+		OBSERVE_WARNING, "worker_starved", OBSERVE_TEXT("file", path),
+		OBSERVE_NUMBER("pid", (uint64_t)opener_of(job)),
+		OBSERVE_TEXT("advice", "all of the worker's threads are blocked on 'take', so none can read the job it "
+	                               "was given; open 'take' with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
 }
 
 static bool look_at_pool(struct job *job, uint64_t now_ms)

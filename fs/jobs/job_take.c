@@ -217,13 +217,13 @@ static int decline(struct job *job)
 	const int rc = tell(job);
 	const bool puts_off = job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0;
 	if (puts_off && (rc == -ENOSPC || rc == -EPROTONOSUPPORT))
-		return job_words_refuse(job, rc,
-		                        rc == -ENOSPC
-		                                ? "there is no room to store the time, so the record may come early"
-		                                : "a member runs an older version, so the record may come early");
+		return job_words_refuse(
+			job, rc,
+			rc == -ENOSPC ? "the disk is too full to store the time, so the job may be delivered early"
+				      : "a member runs an older version, so the job may be delivered early");
 	if (rc != -EPROTONOSUPPORT)
 		return rc;
-	return job_words_refuse(job, rc, "a member runs an older version, which knows no such word");
+	return job_words_refuse(job, rc, "a member runs an older version that does not support this reply");
 }
 
 bool job_take_is_unanswered(const struct job *any)

@@ -62,10 +62,11 @@ static bool declines(struct rest rest)
 int job_words_refuse(struct job *job, int error, const char *reason)
 {
 	char path[FS_PATH_SIZE];
+	job_path(job, path);
+	refusals_note(&job->handle.fs->refusals, job->handle.opener.uid, path, "%s", reason);
 	if (job->refusal_logged)
 		return error;
 	job->refusal_logged = true;
-	job_path(job, path);
 	observe_event(OBSERVE_WARNING, "word_refused", OBSERVE_TEXT("file", path),
 	              OBSERVE_NUMBER("pid", job->handle.kept->pid), OBSERVE_TEXT("reason", reason));
 	return error;
@@ -94,10 +95,13 @@ static int refuse_decline(struct job *job, const struct write *write)
 	struct service_word word;
 	if (service_word_parse(&word, write->data, write->size, NULL) != 0 || word.kind != SERVICE_WORD_RELEASE ||
 	    word.pause_ns == 0)
-		return job_words_refuse(job, -EINVAL,
-		                        "release, retry and fail are for take: close pending to hand its records back");
+		return job_words_refuse(
+			job, -EINVAL,
+			"'release', 'retry' and 'fail' work only on 'take'; close 'pending' to return its records");
 	job_kept(job)->flags |= JOB_DECLINED;
-	return job_words_refuse(job, -EINVAL, "only take can put a record off: pending now refuses ok, so close it");
+	return job_words_refuse(
+		job, -EINVAL,
+		"only 'take' can postpone a record; this open 'pending' no longer accepts 'ok', so close it");
 }
 
 static int read_decline(struct job *job, const struct write *write, uint64_t position, enum job_saying *saying)
@@ -116,11 +120,11 @@ static int read_decline(struct job *job, const struct write *write, uint64_t pos
 	if (service_word_parse(&job->word, write->data, write->size, &err) != 0)
 		return job_words_refuse(job, -EINVAL, err.text);
 	if (job->word.kind == SERVICE_WORD_RETRY && !(kept->flags & JOB_SHOWN))
-		return job_words_refuse(job, -ENODATA, "retry came before the handler had a record");
+		return job_words_refuse(job, -ENODATA, "cannot reply 'retry' before reading a job");
 	if (job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0 && !(kept->flags & JOB_SHOWN))
-		return job_words_refuse(job, -ENODATA, "release with a time came before the handler had a record");
+		return job_words_refuse(job, -ENODATA, "cannot reply 'release TIME' before reading a job");
 	if (job->word.kind == SERVICE_WORD_FAIL && find_progress(job, write, &position) != 0)
-		return job_words_refuse(job, -ENODATA, "fail came before the handler had read its record");
+		return job_words_refuse(job, -ENODATA, "cannot reply 'fail' before reading the job");
 	*saying = kept->flags & JOB_SHOWN ? JOB_SAYS_DECLINE : JOB_SAYS_NOTHING;
 	return 0;
 }
@@ -145,7 +149,9 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 		return flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
 	}
 	if (service_word_parse(&job->word, write->data, write->size, &err) != 0) {
-		const char *reason = job->source->count != NULL ? "pending takes ok, ok N or working" : err.text;
+		const char *reason = job->source->count != NULL
+		                             ? "invalid reply: 'pending' accepts 'ok', 'ok N' or 'working'"
+		                             : err.text;
 		return handed_back ? 0 : job_words_refuse(job, -EINVAL, reason);
 	}
 	if (job->word.kind == SERVICE_WORD_WORKING) {
@@ -154,5 +160,5 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 	}
 	*saying = JOB_SAYS_OK;
 	const int rc = flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
-	return rc == -ENODATA ? job_words_refuse(job, rc, "ok came before the handler had read anything") : rc;
+	return rc == -ENODATA ? job_words_refuse(job, rc, "cannot reply 'ok' before reading anything") : rc;
 }

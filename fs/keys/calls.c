@@ -9,21 +9,24 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-void calls_report(const struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error, const char *reason)
+void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error, const char *reason)
 {
 	struct service_log known;
 	char name[SERVICE_KEY_NAME_MAX + 1];
 	service_key_name_print(key, name); /* or its beginning */
 	reason = reason != NULL ? reason : service_key_reason(error);
-	reason = reason != NULL ? reason : service_error(error)->message;
-	observe_event(OBSERVE_WARNING, "key_failed",
-	              OBSERVE_TEXT("log", service_log(fs->service, log, &known) == 0 ? known.name : "?"),
-	              OBSERVE_TEXT("key", name), OBSERVE_NUMBER("uid", uid),
-	              OBSERVE_TEXT("error", strerror(reply_errno(error))),
-	              OBSERVE_TEXT("reason", reason != NULL ? reason : strerror(-error)));
+	reason = reason != NULL ? reason : submit_reason(error);
+	const char *const folder = service_log(fs->service, log, &known) == 0 ? known.name : "?";
+	observe_event(OBSERVE_WARNING, "key_failed", OBSERVE_TEXT("log", folder), OBSERVE_TEXT("key", name),
+	              OBSERVE_NUMBER("uid", uid), OBSERVE_TEXT("error", strerror(reply_errno(error))),
+	              OBSERVE_TEXT("reason", reason));
+	char path[FS_PATH_SIZE];
+	snprintf(path, sizeof path, "%s/keys/%s", folder, name);
+	refusals_note(&fs->refusals, uid, path, "%s", reason);
 }
 
 /* ---- Reads ---- */

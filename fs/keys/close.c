@@ -245,7 +245,7 @@ static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file)
 	const bool lost = file->state.lost;
 	if (lost)
 		calls_report(fs, node_log(&fs->keep, file->handle.kept->node), (struct service_bytes){"?", 1},
-		             file->handle.opener.uid, -EIO, "clogd crashed while it was written");
+		             file->handle.opener.uid, -EIO, "clogd crashed while the file was being written");
 	file->state.lost = false;
 	file->handle.kept->dirty = false;
 	reply_error(req, lost ? -EIO : 0);

@@ -171,7 +171,7 @@ int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct 
 	const int rc = hidden ? -EPERM : calls_check_lock(fs, log, keys_key(name));
 	if (rc != 0)
 		calls_report(fs, log, keys_key(name), fuse_req_ctx(req)->uid, rc,
-		             hidden ? "/proc hides the program from clogd (hidepid)" : NULL);
+		             hidden ? PROCESS_HIDDEN : NULL);
 	return rc;
 }
 

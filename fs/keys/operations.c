@@ -61,7 +61,7 @@ static bool parses(fuse_req_t req, fuse_ino_t folder, const char *text, struct s
 	if (rc == -EINVAL)
 		calls_report(fs_of(req), log_of(req, folder), (struct service_bytes){text, (uint32_t)strlen(text)},
 		             fuse_req_ctx(req)->uid, rc,
-		             "a key must precede the @ of a condition, and a version or none must follow it");
+		             "invalid condition in the file name: expected KEY@VERSION or KEY@none");
 	return passes(req, rc);
 }
 

@@ -274,7 +274,7 @@ void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change);
 /* -ENOLCK if the mount has lost a lock on the key, and so cannot change it; else 0. */
 int calls_check_lock(struct fs *fs, uint32_t log, struct service_bytes key);
 /* Raises the event key_failed. reason may be NULL for that of the error. */
-void calls_report(const struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error,
+void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error,
                   const char *reason);
 
 /* ---- names.c ---- */

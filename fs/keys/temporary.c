@@ -115,7 +115,7 @@ struct key_node *temporary_find(struct fs *fs, fuse_req_t req, uint32_t log, con
 
 /* ---- Files that nobody has renamed ---- */
 
-static void report(const struct fs *fs, const struct key_node *node, int error, const char *reason)
+static void report(struct fs *fs, const struct key_node *node, int error, const char *reason)
 {
 	calls_report(fs, node->state.log, (struct service_bytes){node->key, node->key_size},
 	             access_unpack(node->state.creator).uid, error, reason);

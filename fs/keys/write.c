@@ -13,7 +13,8 @@ int write_resize(struct fs *fs, struct key_file *file, uint64_t size)
 	struct quota_charge *const charge = file->state.shared ? &file->node->charge : &file->charge;
 	const int rc = file->state.error != 0 ? keys_error(file) : nodes_resize(fs, keys_content(file), charge, size);
 	if (rc != 0) {
-		close_spoil(file, rc, rc == -ENOMEM ? QUOTA_REASON : "a value has at most 1,044,480 bytes");
+		close_spoil(file, rc,
+		            rc == -ENOMEM ? QUOTA_REASON : "the value is too large (at most 1,044,480 bytes)");
 		return rc;
 	}
 	file->handle.kept->dirty = true;
@@ -36,7 +37,7 @@ void write_key(struct fs *fs, struct key_file *file, const struct write *write)
 	const uint64_t position = at_end ? content->size : (uint64_t)write->position;
 	const uint64_t end = position + write->size;
 	if (write_is_cut(write))
-		close_spoil(file, -EFBIG, "the program's limit on the size of files (ulimit -f) has cut a write");
+		close_spoil(file, -EFBIG, "a write was cut short by the program's file size limit (ulimit -f)");
 	const int rc = write_resize(fs, file, end > content->size ? end : content->size);
 	if (rc != 0) {
 		reply_error(write->req, rc);

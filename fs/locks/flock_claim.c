@@ -38,7 +38,7 @@ static void tell_local(const struct lock *lock)
 	name_lock(lock, &words);
 	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", words.log.name),
 	              OBSERVE_TEXT("key", words.key), OBSERVE_NUMBER("uid", lock->user.uid),
-	              OBSERVE_TEXT("advice", "upgrade all members, and run clog cluster raise"));
+	              OBSERVE_TEXT("advice", "upgrade all members, then run 'clog cluster raise'"));
 }
 
 static void tell_lost(const struct lock *lock, int status)
@@ -47,7 +47,7 @@ static void tell_lost(const struct lock *lock, int status)
 	name_lock(lock, &words);
 	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", words.log.name), OBSERVE_TEXT("key", words.key),
 	              OBSERVE_NUMBER("uid", lock->user.uid), OBSERVE_NUMBER("pid", lock->claim.holder.pid),
-	              OBSERVE_TEXT("reason", status == -ENOLCK ? "its lease has run out" : strerror(-status)));
+	              OBSERVE_TEXT("reason", status == -ENOLCK ? "the lock's lease expired" : strerror(-status)));
 }
 
 /* Without a leader, those behind the lock would only wait for the same answer, one after another. */

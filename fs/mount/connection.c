@@ -110,12 +110,12 @@ static int use_descriptor(struct fs *fs, int fd)
 static int mount_session(struct fs *fs, const struct fs_options *options, struct clog_error *err)
 {
 	if (new_session(fs, options) != 0)
-		return clog_error_set(err, -ENOMEM, "no session of libfuse can be made: %s", complaint);
+		return clog_error_set(err, -ENOMEM, "cannot create a FUSE session: %s", complaint);
 	errno = 0;
 	if (options->device == 0 && fuse_session_mount(fs->session, fs->folder.path) != 0) {
 		const int rc = errno != 0 ? -errno : -EPERM;
 		if (geteuid() != 0 && complaint[0] == '\0')
-			return clog_error_set(err, rc, "%s: fusermount3 does not mount there, and has said why",
+			return clog_error_set(err, rc, "%s: fusermount3 failed to mount; see its message above",
 			                      fs->folder.path);
 		return clog_error_set(err, rc, "%s: mounting failed: %s", fs->folder.path,
 		                      complaint[0] != '\0' ? complaint : strerror(-rc));
@@ -278,8 +278,8 @@ void connection_resume(struct fs *fs)
 	job_resume(fs);
 	if (!head->sends_flock)
 		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
-		              OBSERVE_TEXT("advice",
-		                           "flock protects no key until you stop this program and start it again"));
+		              OBSERVE_TEXT("advice", "flock does not lock keys in this mount; stop this program and "
+		                                     "start it again to remount"));
 	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
 		process_saved(fs, requests, head->waiting_size);
 	free(requests);

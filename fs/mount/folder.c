@@ -39,7 +39,7 @@ static bool is_trigger(const struct mount *mount)
 
 static int refuse_mounted(const char *path, const struct mount *mount, struct clog_error *err)
 {
-	return clog_error_set(err, -EBUSY, "%s: %s (%s) is mounted there", path, mount->source, mount->type);
+	return clog_error_set(err, -EBUSY, "%s: already a mount point of %s (%s)", path, mount->source, mount->type);
 }
 
 /* Takes off the dead mounts that an earlier clogd left. Anything else that is mounted there stays: -EBUSY. */
@@ -57,11 +57,12 @@ static int clear(const char *path, struct clog_error *err)
 			return refuse_mounted(path, &mount, err);
 		rc = mounts_take_off(path);
 		if (rc != 0)
-			return clog_error_set(err, rc, "%s: the dead mount of an earlier clogd cannot be taken off: %s",
+			return clog_error_set(err, rc, "%s: cannot unmount the stale mount of an earlier clogd: %s",
 			                      path, strerror(-rc));
 		observe_event(OBSERVE_WARNING, "stale_mount_removed", OBSERVE_TEXT("folder", path));
 	}
-	return clog_error_set(err, -EBUSY, "%s: more than %d dead mounts are there", path, DEAD_MOUNTS_MAX);
+	return clog_error_set(err, -EBUSY, "%s: too many stale mounts (more than %d); unmount them first", path,
+	                      DEAD_MOUNTS_MAX);
 }
 
 /* Adds a name to a sentence, in quotes; what would disturb a terminal becomes a question mark. */
@@ -109,11 +110,11 @@ static int check_empty(const char *path, DIR *directory, struct clog_error *err)
 	    !placeholder_is(folder, "append"))
 		return clog_error_set(
 			err, -ENOTEMPTY,
-			"%s: the file \"append\" was written there while the log was not mounted, and is not in "
-			"the log: move it away, and append what it holds (the folder has %s in it)",
+			"%s: a file 'append' was written here while nothing was mounted, so its content is not in the "
+		        "log; move it away, and append it after mounting (the folder contains %s)",
 			path, names);
 	if (count > 0)
-		return clog_error_set(err, -ENOTEMPTY, "%s: the folder is not empty, it has %s in it", path, names);
+		return clog_error_set(err, -ENOTEMPTY, "%s: the mount point is not empty: it contains %s", path, names);
 	return 0;
 }
 
@@ -196,7 +197,7 @@ int folder_prepare(struct folder *folder, const char *path, enum fs_guard guard,
 	if (rc == 0)
 		folder->made = true;
 	else if (rc != -EEXIST)
-		return clog_error_set(err, rc, "%s: the folder cannot be made: %s", path, strerror(-rc));
+		return clog_error_set(err, rc, "%s: cannot create the folder: %s", path, strerror(-rc));
 	folder->path = realpath(path, NULL);
 	if (folder->path == NULL)
 		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
@@ -232,8 +233,8 @@ static int check_parent(const char *path, bool makes, struct clog_error *err)
 	char copy[PATH_MAX], parent[PATH_MAX];
 	snprintf(copy, sizeof copy, "%s", path);
 	if (realpath(dirname(copy), parent) == NULL || (makes && eaccess(parent, W_OK | X_OK) != 0))
-		return clog_error_set(err, -errno, "%s: the folder cannot be made: %s", path, strerror(errno));
-	return is_in_ours(parent) ? clog_error_set(err, -EBUSY, "%s: the folder is in a mount of clog", path) : 0;
+		return clog_error_set(err, -errno, "%s: cannot create the folder: %s", path, strerror(errno));
+	return is_in_ours(parent) ? clog_error_set(err, -EBUSY, "%s: cannot mount inside another clog mount", path) : 0;
 }
 
 int folder_check(const char *path, bool served, struct clog_error *err)

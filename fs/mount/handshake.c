@@ -69,16 +69,18 @@ int handshake_begin(struct fs *fs, struct clog_error *err)
 		size = fuse_session_receive_buf(fs->session, &fs->request);
 	while (size == -EINTR);
 	if (size <= 0 || (size_t)size > sizeof head->init)
-		return clog_error_set(err, -EPROTO, "/dev/fuse: the kernel has not begun the mount as it should");
+		return clog_error_set(err, -EPROTO, "/dev/fuse: the kernel did not send a valid FUSE_INIT request");
 	memcpy(head->init, fs->request.mem, (size_t)size);
 	head->init_size = (uint32_t)size;
 	head->answer_size = answer_first(fs, &(struct fuse_buf){.mem = fs->request.mem, .size = (size_t)size},
 	                                 head->answer);
 	if (head->answer_size == 0)
-		return clog_error_set(err, -EINVAL, "/dev/fuse: this kernel would cut writes below 1 MiB");
+		return clog_error_set(
+			err, -EINVAL,
+			"/dev/fuse: this kernel cannot pass a write of 1 MiB in one piece, so records could be split");
 	if (!send_first(fs))
 		return clog_error_set(err, -EPROTO,
-		                      "/dev/fuse: the kernel does not take the answer to its first request");
+		                      "/dev/fuse: the kernel rejected the reply to FUSE_INIT");
 	return 0;
 }
 

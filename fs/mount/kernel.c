@@ -18,9 +18,9 @@ int kernel_check_device(struct clog_error *err)
 		return 0;
 	}
 	if (errno == ENOENT || errno == ENODEV || errno == ENXIO)
-		return clog_error_set(err, -ENOENT,
-		                      "/dev/fuse is not there: the kernel's module fuse is not loaded, or "
-		                      "the container was not given the device");
+		return clog_error_set(
+			err, -ENOENT,
+			"/dev/fuse does not exist; run 'modprobe fuse', or pass the device to the container");
 	return clog_error_set(err, -errno, "/dev/fuse: %s", strerror(errno));
 }
 
@@ -41,7 +41,7 @@ int kernel_check_limit(struct clog_error *err)
 	static const char path[] = "/proc/sys/fs/fuse/max_pages_limit";
 	unsigned pages = setting(path);
 	if (pages != 0 && pages < KERNEL_PIECE_PAGES)
-		return clog_error_set(err, -EINVAL, "%s is %u, so that writes would be cut: at least %u is needed",
+		return clog_error_set(err, -EINVAL, "%s is %u, which would split large records; set it to at least %u",
 		                      path, pages, KERNEL_PIECE_PAGES);
 	return 0;
 }
@@ -55,10 +55,9 @@ uint32_t kernel_patience_ms(void)
 	const unsigned timeout_s = by_most ? most_s : usual_s;
 	if (timeout_s == 0)
 		return 0;
-	observe_event(
-		OBSERVE_WARNING, "requests_time_out", OBSERVE_TEXT("setting", by_most ? longest : of_all),
-		OBSERVE_NUMBER("seconds", timeout_s),
-		OBSERVE_TEXT("effect", "reads of log/follow that wait for half of that end with EINTR, "
-		                       "and flock with ENOLCK; set it to 0"));
+	observe_event(OBSERVE_WARNING, "requests_time_out", OBSERVE_TEXT("setting", by_most ? longest : of_all),
+	              OBSERVE_NUMBER("seconds", timeout_s),
+	              OBSERVE_TEXT("effect", "after half of this timeout, a waiting read of 'follow' fails with EINTR "
+	                                     "and a waiting flock with ENOLCK; set it to 0"));
 	return timeout_s * 1000 / 2;
 }

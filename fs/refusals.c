@@ -1,0 +1,98 @@
+#include "fs/refusals.h"
+
+#include "base/parse/parse.h"
+#include "service/text/printable.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define ESCAPE_SIZE 4U /* bytes of \xNN, and of the longest character */
+
+/* The slot that a user's next refusal replaces. */
+static size_t choose_slot(const struct refusals *refusals, uid_t user)
+{
+	size_t oldest = 0;
+	size_t own_oldest = 0;
+	size_t own_count = 0;
+	for (size_t i = 0; i < REFUSALS_MAX; i++) {
+		const uint64_t number = refusals->heads[i].number;
+		if (number < refusals->heads[oldest].number)
+			oldest = i;
+		if (number == 0 || refusals->heads[i].user != user)
+			continue;
+		if (own_count++ == 0 || number < refusals->heads[own_oldest].number)
+			own_oldest = i;
+	}
+	return own_count >= REFUSALS_USER_MAX ? own_oldest : oldest;
+}
+
+/* Continues a line of `size` bytes, leaves room for its end, and returns the new size. */
+static size_t add_escaped(char line[static REFUSALS_LINE_SIZE], size_t size, const char *text)
+{
+	for (size_t left = strlen(text); left > 0 && size + ESCAPE_SIZE + sizeof "\n" <= REFUSALS_LINE_SIZE;) {
+		uint32_t character = 0;
+		size_t length = parse_utf8(text, left, &character);
+		if (length > 0 && service_character_is_printable(character)) {
+			memcpy(line + size, text, length);
+			size += length;
+		} else {
+			size += (size_t)snprintf(line + size, ESCAPE_SIZE + 1, "\\x%02x", (unsigned char)*text);
+			length = 1;
+		}
+		text += length;
+		left -= length;
+	}
+	return size;
+}
+
+void refusals_note(struct refusals *refusals, uid_t user, const char *path, const char *format, ...)
+{
+	char reason[REFUSALS_LINE_SIZE];
+	va_list args;
+	va_start(args, format);
+	(void)vsnprintf(reason, sizeof reason, format, args);
+	va_end(args);
+
+	const size_t slot = choose_slot(refusals, user);
+	refusals->heads[slot].number = ++refusals->count;
+	refusals->heads[slot].user = user;
+	char *const line = refusals->lines[slot];
+	const time_t now = time(NULL);
+	struct tm utc;
+	size_t size = strftime(line, REFUSALS_LINE_SIZE, "%Y-%m-%dT%H:%M:%SZ ", gmtime_r(&now, &utc));
+	size = add_escaped(line, size, path);
+	size = add_escaped(line, size, ": ");
+	size = add_escaped(line, size, reason);
+	memcpy(line + size, "\n", sizeof "\n");
+}
+
+/* The slot of a user's first refusal after a number; REFUSALS_MAX if there is none. */
+static size_t find_next(const struct refusals *refusals, uid_t user, uint64_t after)
+{
+	size_t next = REFUSALS_MAX;
+	for (size_t i = 0; i < REFUSALS_MAX; i++)
+		if (refusals->heads[i].user == user && refusals->heads[i].number > after &&
+		    (next == REFUSALS_MAX || refusals->heads[i].number < refusals->heads[next].number))
+			next = i;
+	return next;
+}
+
+int refusals_render(const struct refusals *refusals, uid_t user, char **text, size_t *size)
+{
+	*text = malloc((size_t)REFUSALS_USER_MAX * REFUSALS_LINE_SIZE);
+	if (*text == NULL)
+		return -ENOMEM;
+	char *end = *text;
+	for (size_t i = find_next(refusals, user, 0); i < REFUSALS_MAX;
+	     i = find_next(refusals, user, refusals->heads[i].number))
+		end = stpcpy(end, refusals->lines[i]);
+	*size = (size_t)(end - *text);
+	/* An open file is charged for its text alone. */
+	char *const smaller = realloc(*text, *size + 1);
+	*text = smaller != NULL ? smaller : *text;
+	return 0;
+}

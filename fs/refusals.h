@@ -1,0 +1,30 @@
+/* refusals: why the mount has refused a user's recent requests, for status/errors. The kernel passes on only an errno,
+ * and users usually cannot read the server's events. The reasons live in this process's memory alone. */
+#ifndef CLOG_FS_REFUSALS_H
+#define CLOG_FS_REFUSALS_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#define REFUSALS_MAX 128U        /* of all users; past it the oldest is forgotten */
+#define REFUSALS_USER_MAX 16U    /* of one user; past it that user's oldest is forgotten */
+#define REFUSALS_LINE_SIZE 2048U /* bytes of a line, its NUL included; a longer one is cut */
+
+/* All zero is empty. */
+struct refusals {
+	uint64_t count; /* so far */
+	struct {
+		uint64_t number; /* the count after it was noted; 0: unused */
+		uid_t user;
+	} heads[REFUSALS_MAX];
+	char lines[REFUSALS_MAX][REFUSALS_LINE_SIZE];
+};
+
+/* Notes a refusal for a path below the mount. Control characters and invalid UTF-8 in either text become \xNN. */
+__attribute__((format(printf, 4, 5))) void refusals_note(struct refusals *refusals, uid_t user, const char *path,
+                                                         const char *format, ...);
+/* Gives a user's lines, "TIME PATH: REASON", the newest last. The caller frees *text. -ENOMEM. */
+int refusals_render(const struct refusals *refusals, uid_t user, char **text, size_t *size);
+
+#endif
