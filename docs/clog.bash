@@ -38,7 +38,7 @@ _clog_words() {
     acl/) words='show set unset --server --tls --token-file' ;;
     acl/*) words='--json --force --server --tls --token-file --quiet' ;;
     cert/) words='init member client renew install' ;;
-    cert/*) words='--cluster --days --host --out --new-key' ;;
+    cert/*) words='--cluster --days --host --out --new-key --kafka' ;;
     backup/*) words='--log --records-only --permitted-only --trim --trim-topic --same-cluster --server --tls --token-file --quiet' ;;
     restore/*) words='--log --name --cluster' ;;
     verify/*) words='--any-cluster --json --digest' ;;

@@ -1,6 +1,7 @@
 #include "cmd/commands/append_lines.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
 #include "cmd/tool/output.h"
@@ -50,6 +51,7 @@ struct lines {
 	uint64_t blank_count; /* lines without anything, which JSON may have between records */
 	bool waiting_room;    /* for room in the service's queue */
 	bool warned;          /* of a line in JSON */
+	bool sniffed;         /* the first bytes of the input were checked */
 	bool over;
 	size_t size; /* bytes in data */
 	size_t capacity; /* of it, that is used */
@@ -215,6 +217,24 @@ static bool send_batch(struct lines *lines)
 	return true;
 }
 
+/* Compressed data and UTF-16 fall apart when they are cut at newline bytes. */
+static void warn_of_format(const struct lines *lines)
+{
+	const char *const format = parse_compression(lines->data, lines->size);
+	struct clog_error warning;
+	if (format != NULL)
+		clog_error_set(&warning, 0,
+		               "%.200s looks like %s data, so its lines will be unreadable; decompress it first",
+		               lines->input->name, format);
+	else if (parse_is_utf16(lines->data, lines->size))
+		clog_error_set(&warning, 0,
+		               "%.200s looks like UTF-16, so its lines will be unreadable; convert it to UTF-8 first",
+		               lines->input->name);
+	else
+		return;
+	clog_say(&warning);
+}
+
 /* Reads what there is. False when there is nothing yet, or nothing more. */
 static bool read_more(struct lines *lines)
 {
@@ -228,6 +248,9 @@ static bool read_more(struct lines *lines)
 		lines->status = CLOG_FAILED;
 	lines->at_end = got <= 0;
 	lines->size += got > 0 ? (size_t)got : 0;
+	if (!lines->sniffed)
+		warn_of_format(lines);
+	lines->sniffed = true;
 	return true;
 }
 

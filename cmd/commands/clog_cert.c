@@ -24,7 +24,7 @@ struct words {
 	const char *hosts[TLS_HOSTS_MAX];
 	size_t host_count;
 	unsigned days; /* 0: not said */
-	bool new_key;
+	bool new_key, kafka;
 	char **others; /* the words that are no options */
 	int other_count;
 };
@@ -57,6 +57,9 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	case OPTION_CERT_NEW_KEY:
 		words->new_key = true;
 		return CLOG_OK;
+	case OPTION_CERT_KAFKA:
+		words->kafka = true;
+		return CLOG_OK;
 	case OPTION_CERT_HOST:
 		if (words->host_count == TLS_HOSTS_MAX)
 			return clog_refuse(err, "too many --host options");
@@ -83,8 +86,8 @@ static int take_words(struct words *words, int argc, char *argv[], int least, in
 		return clog_refuse(err, "%s", missing);
 	if (words->other_count > most)
 		return clog_refuse_extra(words->others[most], err);
-	if (words->new_key && strcmp(argv[0], "renew") != 0)
-		return clog_refuse(err, "--new-key works only with 'clog cert renew'");
+	if ((words->new_key || words->kafka) && strcmp(argv[0], "renew") != 0)
+		return clog_refuse(err, "%s works only with 'clog cert renew'", words->kafka ? "--kafka" : "--new-key");
 	return CLOG_OK;
 }
 
@@ -185,7 +188,8 @@ static int renew(int argc, char *argv[], struct clog_error *err)
 		(void)tls_folder_summary(&before, folder, NULL); /* tls_renew reports an unreadable one */
 		const struct tls_renewal renewal = {.days = words.days != 0 ? words.days : cert_notes_days(&before),
 		                                    .new_key = words.new_key};
-		if (tls_renew(words.others[0], &renewal, folder, err) == 0 && client_files_refresh(folder, err) == 0) {
+		if (tls_renew(words.others[0], &renewal, folder, err) == 0 && client_files_refresh(folder, err) == 0 &&
+		    (!words.kafka || client_files_set_brokers(folder, words.others[0], err) == 0)) {
 			status = cert_notes_print(folder, err);
 			cert_notes_authority(words.others[0], folder, renewal.days);
 			if (words.days == 0)

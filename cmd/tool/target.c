@@ -46,8 +46,8 @@ static int take_words(const char *texts[KEY_COUNT], int *argc, char *argv[], str
 	for (; at < *argc && strcmp(argv[at], "--") != 0; at++) {
 		const char *value;
 		const int key = key_of(argv[at], &value);
-		/* After the command, --quiet may be the value of an option, so syntax_next looks for it there. */
-		if (key == KEY_COUNT || (key == QUIET && kept > 1)) {
+		/* Further back, --quiet may be the value of an option, so syntax_next looks for it there. */
+		if (key == KEY_COUNT || (key == QUIET && kept > 2)) {
 			argv[kept++] = argv[at];
 			continue;
 		}

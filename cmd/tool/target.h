@@ -21,7 +21,7 @@ struct target {
 	const char *log;        /* NULL: the default log */
 	bool all_logs;          /* set by a command that has to follow the changes of all */
 	enum client_pace pace;  /* set by a command that need not hear of every append */
-	bool quiet;             /* --quiet stood before the command, or CLOG_QUIET is on */
+	bool quiet;             /* --quiet stood next to the command, or CLOG_QUIET is on */
 	bool log_told;          /* by the command line */
 	bool told;              /* by the command line, one of the first three */
 	bool servers_told;      /* by the command line, the environment or the file */

@@ -165,15 +165,15 @@ class Renew(CertTest):
         self.done("cert", "renew", "ca", "n1", "--days", "1825")
         self.done("cert", "renew", "ca", "app", "--days", "7")
         self.assertEqual(self.warned("cert", "renew", "ca", "n1", "app"),
-                         "clog: the certificate in app now lasts 365 days instead of 7: --days sets that\n")
+                         "clog: the certificate in app now lasts 365 days instead of 7; use --days to choose the lifetime\n")
         self.done("cert", "renew", "ca", "n1", "app", "--new-key")
         self.assertEqual((days("n1"), days("app")), (1825, 365))
-        self.assertIn("and the old one only on", self.warned(*"cert member ca n1 --host n1 --out n1".split()))
+        self.assertIn("earlier than the old one", self.warned(*"cert member ca n1 --host n1 --out n1".split()))
 
     def test_an_authority_that_ends_sooner_is_named(self):
         self.warned("cert", "init", "short", "--days", "30")
         self.done("cert", "client", "short", "c", "--out", "c", "--days", "7")
-        self.assertIn("with the authority: replace the authority", self.warned("cert", "renew", "short", "c"))
+        self.assertIn("because the CA expires then; replace the CA", self.warned("cert", "renew", "short", "c"))
         self.assertEqual(self.openssl("x509 -in c/cert.pem -noout -enddate"),
                          self.openssl("x509 -in short/ca.pem -noout -enddate"))
         self.refused(1, "already lasts as long as the authority", "cert", "renew", "short", "c")
@@ -219,7 +219,7 @@ class Install(CertTest):
     def test_each_part_finds_its_file_and_a_lost_host_is_named(self):
         self.warned(*"cert member ca n1 --host n1.example --host ::1 --out n1".split())
         self.assertEqual(self.install(self.text("n1/key.pem", "n1/ca.pem", "n1/cert.pem")),
-                         (0, "clog: the certificate in etc no longer has the host 10.0.0.1\n"))
+                         (0, "clog: the certificate in etc is no longer valid for the host '10.0.0.1'\n"))
         self.assert_replaced("etc", self.before, "ca.pem", "cert.pem", "key.pem")
         for name in ("ca.pem", "cert.pem", "key.pem"):
             self.assertEqual(self.text("etc/" + name), self.text("n1/" + name))
@@ -267,22 +267,22 @@ class Names(CertTest):
         self.assertIn("for the cluster prod, like ./ca", self.warned("cert", "init", "new"))
         self.assertIn("URI:clog://prod\n", self.openssl("x509 -in new/ca.pem -noout -ext subjectAltName"))
         self.done("cert", "init", "same", "--cluster", "prod")
-        self.assertIn("will refuse certificates for clog", self.warned("cert", "init", "other", "--cluster", "clog"))
+        self.assertIn("will reject certificates for 'clog'", self.warned("cert", "init", "other", "--cluster", "clog"))
 
     def test_issuing_over_a_folder_says_what_changes(self):
         self.warned("cert", "init", "other", "--cluster", "test")
         said = self.warned(*"cert member other n2 --host N1.example --host ::1 --out n1".split()).splitlines()
         self.assertEqual(len(said), 4, said)
         for line, words in zip(said, ("was for the cluster prod, and is now for test", "now for the member n2",
-                                      "no longer has the host 10.0.0.1", "n1/clogd.yaml would replace")):
+                                      "is no longer valid for the host '10.0.0.1'", "n1/clogd.yaml would replace")):
             self.assertIn(words, line)
 
     def test_a_restore_takes_the_names_of_the_member_whose_folder_it_fills(self):
         """The backup is missing, which restore finds out later. The manual's recipe is tested with a real one."""
         def said(*words):
             return self.run_clog("restore", "nothing", *words)[2]
-        self.assertIn("names the member n1 of the cluster prod", said("n1/data"))
-        self.assertIn("will refuse it as the cluster clog", said("n1/data", "--cluster", "clog"))
+        self.assertIn("is for the member 'n1' of the cluster 'prod'", said("n1/data"))
+        self.assertIn("will refuse to use it for the cluster 'clog'", said("n1/data", "--cluster", "clog"))
         self.assertNotIn("certificate", said("n1/data", "--cluster", "prod", "--name", "n1") + said("app/data"))
 
 

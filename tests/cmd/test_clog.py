@@ -8,7 +8,6 @@ import tempfile
 import unittest
 
 CLOG = os.path.join(os.path.dirname(os.path.abspath(sys.argv[1])), "clog")
-HELP = "clog: a replicated commit log that is used as files"
 
 
 class ClogTest(unittest.TestCase):
@@ -22,10 +21,10 @@ class ClogTest(unittest.TestCase):
                               cwd=self.folder, text=True, **more)
         return done.returncode, done.stdout, done.stderr
 
-    def done(self, *words):
-        """It does it, and says nothing on stderr: stdout."""
+    def done(self, *words, said=None):
+        """It succeeds, and stderr has only the line that says what it has changed. Returns stdout."""
         status, output, sentence = self.run_clog(*words)
-        self.assertEqual((status, sentence), (0, ""), words)
+        self.assertEqual((status, sentence), (0, f"clog: {said}\n" if said else ""), words)
         return output
 
     def refused(self, status, sentence, *words):
@@ -43,7 +42,8 @@ class Words(ClogTest):
     def test_help_is_printed_wherever_it_is_asked_for(self):
         for words in ((), ("cert",), ("cert", "init"), ("cert", "member", "ca", "n1"), ("member",), ("member", "list"),
                       ("transfer",), ("transfer", "n1")):
-            self.assertTrue(self.done(*words, "--help").startswith(HELP), words)
+            self.assertRegex(self.done(*words, "--help"), rf"\A{' '.join(['clog', *words[:1]])}: ")
+        self.assertEqual(self.run_clog(), (2, self.done("--help"), ""))
         self.assertRegex(self.done("--version"), r"\Aclog \d+\.\d+\.\d+\n\Z")
 
     def test_what_cannot_be_printed_is_a_failure_and_said(self):
@@ -56,39 +56,67 @@ class Words(ClogTest):
 
     def test_wrong_words_are_named(self):
         for sentence, *words in (
-                ("a command is missing",), ("there is no command 'sing'", "sing"),
-                ("clog cert takes init, member, client, renew or install", "cert"), ("takes init, ", "cert", "sing"),
-                ("a folder to renew are needed", "cert", "renew", "ca"), ("folder to install into", "cert", "install"),
-                ("it takes no --cluster, --host", "cert", "renew", "ca", "n1", "--host", "h"),
-                ("--new-key is for clog cert renew", "cert", "install", "n1", "--new-key"),
-                ("the authority's folder is missing", "cert", "init"), ("--cluster NAME is missing", "cert", "init", "ca"),
-                ("'--sing' is not an option", "cert", "init", "--sing"), ("--cluster needs a value", "cert", "init",
-                                                                         "ca", "--cluster"),
-                ("'x' is one word too many", "cert", "init", "ca", "x", "--cluster", "prod"),
+                ("unknown command 'sing'", "sing"),
+                ("expected a subcommand: init, member, client, renew or install", "cert"),
+                ("subcommand: init, ", "cert", "sing"),
+                ("at least one folder to renew", "cert", "renew", "ca"), ("missing DIR", "cert", "install"),
+                ("does not accept --cluster, --host", "cert", "renew", "ca", "n1", "--host", "h"),
+                ("--new-key works only with 'clog cert renew'", "cert", "install", "n1", "--new-key"),
+                ("--kafka works only with 'clog cert renew'", "cert", "install", "n1", "--kafka"),
+                ("missing CADIR", "cert", "init"), ("missing --cluster NAME", "cert", "init", "ca"),
+                ("unknown option '--sing'", "cert", "init", "--sing"),
+                ("--cluster needs a value", "cert", "init", "ca", "--cluster"),
+                ("unexpected argument 'x'", "cert", "init", "ca", "x", "--cluster", "prod"),
                 ("'.' is no name for a cluster", "cert", "init", "ca", "--cluster", "."),
-                ("--days: '0' is not 1 to 36500", "cert", "init", "ca", "--cluster", "prod", "--days", "0"),
-                ("--days: '1d' is not", "cert", "init", "ca", "--cluster", "prod", "--days", "1d"),
-                ("neither --out nor --host", "cert", "init", "ca", "--cluster", "prod", "--out", "x"),
-                ("a name are needed", "cert", "member", "ca"), ("--out DIR is missing", "cert", "member", "ca", "n1"),
-                ("--host HOST is missing", "cert", "member", "ca", "n1", "--out", "n1"),
-                ("a client has no --host", "cert", "client", "ca", "c1", "--out", "c1", "--host", "h"),
-                ("--cluster is for clog cert init", "cert", "client", "ca", "c1", "--out", "c1", "--cluster", "x"),
-                ("clog member takes list", "member"), ("clog member takes list", "member", "list", "n1"),
-                ("a role is voter, standby or spare", "member", "role", "n1", "king"),
-                ("'../n1' is no member's name", "member", "remove", "../n1"),
-                ("clog transfer takes the name of a member", "transfer")):
+                ("invalid --days '0': expected 1 to 36500", "cert", "init", "ca", "--cluster", "prod", "--days", "0"),
+                ("invalid --days '36h'", "cert", "init", "ca", "--cluster", "prod", "--days", "36h"),
+                ("does not accept --out or --host", "cert", "init", "ca", "--cluster", "prod", "--out", "x"),
+                ("a name for the certificate", "cert", "member", "ca"),
+                ("missing --out DIR", "cert", "member", "ca", "n1"),
+                ("missing --host HOST", "cert", "member", "ca", "n1", "--out", "n1"),
+                ("--host works only with 'clog cert member'", "cert", "client", "ca", "c1", "--out=c1", "--host=h"),
+                ("--cluster works only with 'clog cert init'", "cert", "client", "ca", "c1", "--out=c1", "--cluster=x"),
+                ("expected 'list', ", "member"), ("expected 'list', ", "member", "list", "n1"),
+                ("expected voter, standby or spare", "member", "role", "n1", "king"),
+                ("invalid member name '../n1'", "member", "remove", "../n1"),
+                ("expected the name of one member", "transfer"),
+                ("invalid level '99': expected 1 to", "cluster", "init", "n1", "--level", "99"),
+                ("unexpected argument 'orders' (did you mean --log orders?)", "append", "orders", "file"),
+                ("unexpected argument 'cfg' (did you mean --log cfg?)", "key", "get", "cfg", "colour"),
+                ("unexpected argument '6'", "read", "5", "6"), ("try 'clog read orders 0..'", "read", "orders"),
+                ("two different logs are named: 'a' and 'b'", "--log", "a", "tail", "b"),
+                ("two different logs are named: 'a' and 'b'", "read", "a", "--reader", "b/r"),
+                ("two different logs are named: 'a' and 'b'", "reader", "pause", "b/r", "--log=a"),
+                ("the log name is empty", "trim", "", "--all"), ("the log name is empty", "reader", "remove", "/r"),
+                ("either the first offset to keep or --all", "trim", "5", "--all"),
+                ("'--compact=maybe': expected yes or no", "log", "create", "x", "--compact=maybe"),
+                ("--expire-keys needs --compact", "topic", "create", "x", "--expire-keys"),
+                ("cannot be combined with other settings", "retain", "--compact", "--expire-keys"),
+                ("--json does not take a value", "tail", "--json=1")):
             self.refused(2, sentence, *words)
         self.assertEqual(os.listdir(self.folder), [])
+
+    def test_a_new_cluster_has_a_level_only_if_it_is_asked_for(self):
+        for folder, words, lines in (("a", (), []), ("b", ("--level", "3"), ["level: 3\n"])):
+            os.mkdir(self.path(folder))
+            subprocess.run([CLOG, "cluster", "init", "n1", *words], cwd=self.path(folder), stdout=subprocess.DEVNULL,
+                           timeout=60, check=True)
+            with open(self.path(folder, "n1", "clogd.yaml"), encoding="utf-8") as file:
+                self.assertEqual([line for line in file if "level" in line], lines)
 
 
 class Certificates(ClogTest):
     def setUp(self):
         super().setUp()
-        self.done("cert", "init", "ca", "--cluster", "prod")
+        self.done("cert", "init", "ca", "--cluster", "prod", said="created a CA for the cluster 'prod' in ca")
 
     def test_certificates_are_made(self):
-        self.done("cert", "member", "ca", "n1", "--host", "n1", "--host", "127.0.0.1", "--out", "n1", "--days", "7")
-        self.done("cert", "client", "ca", "c1", "--out", "c1")
+        self.done("cert", "member", "ca", "n1", "--host", "n1", "--host", "127.0.0.1", "--out", "n1", "--days", "1w",
+                  said="wrote a certificate for the member 'n1' to n1")
+        ends = [subprocess.run(["openssl", "x509", "-in", self.path("n1", "cert.pem"), "-checkend", str(days * 86400)],
+                               stdout=subprocess.DEVNULL, timeout=30, check=False).returncode for days in (6, 8)]
+        self.assertEqual(ends, [0, 1])
+        self.done("cert", "--quiet", "client", "ca", "c1", "--out", "c1")
         for folder in ("n1", "c1"):
             self.assertEqual(sorted(os.listdir(self.path(folder))), ["ca.pem", "cert.pem", "key.pem"])
             self.assertEqual(os.stat(self.path(folder, "key.pem")).st_mode & 0o777, 0o600)
@@ -99,7 +127,7 @@ class Certificates(ClogTest):
 
     def test_an_authority_that_a_crash_left_unfinished_is_made(self):
         os.unlink(self.path("ca", "ca.pem"))
-        self.done("cert", "init", "ca", "--cluster", "prod")
+        self.done("cert", "init", "ca", "--cluster", "prod", said="created a CA for the cluster 'prod' in ca")
 
     def test_a_host_with_a_port_is_refused(self):
         self.refused(2, "'n1:7400': a host is given without a port", "cert", "member", "ca", "n1", "--host", "n1:7400",
@@ -147,14 +175,15 @@ class Members(ClogTest):
         self.refused(1, "n2/match: Too many levels", "member", "list", "--mount", "mount")
 
     def test_roles_are_written(self):
-        for words, role in ((("member", "role", "n1", "standby"), "standby"), (("transfer", "n1"), "leader")):
+        for words, role, said in ((("member", "role", "n1", "standby"), "standby", "a standby"),
+                                  (("transfer", "n1"), "leader", "the leader")):
             with open(self.path("mount", "cluster", "n1", "role"), "w", encoding="utf-8"):
                 pass
-            self.done(*words, "--mount", "mount")
+            self.done(*words, "--mount", "mount", said=f"the member 'n1' is now {said}")
             with open(self.path("mount", "cluster", "n1", "role"), encoding="utf-8") as file:
                 self.assertEqual(file.read(), role)
-        self.refused(1, "there is no such member", "transfer", "n3", "--mount", "mount")
-        self.refused(1, "there is no such member", "member", "remove", "n3", "--mount", "mount")
+        self.refused(1, "no such member 'n3'", "transfer", "n3", "--mount", "mount")
+        self.refused(1, "no such member 'n3'", "member", "remove", "n3", "--mount", "mount")
 
 
 if __name__ == "__main__":

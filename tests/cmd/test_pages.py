@@ -15,7 +15,10 @@ DOCS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "doc
 sys.path.append(DOCS)
 import commands  # noqa: E402  # it reads the table of clog's commands
 
-COMMANDS = [command.name for command in commands.Table(commands.read(commands.TABLE)).commands]
+TABLE = commands.Table(commands.read(commands.TABLE))
+COMMANDS = [command.name for command in TABLE.commands]
+# The words for each page of the help.
+PAGES = [[command.name, *verb] for command in TABLE.commands for verb in [[], *([each.word] for each in command.verbs)]]
 
 
 def text(name):
@@ -30,6 +33,10 @@ def options(words):
 def listed(program):
     """The options that --help lists."""
     return options(subprocess.run([program, "--help"], stdout=subprocess.PIPE, check=True, timeout=30, text=True).stdout)
+
+
+def printed(*words):
+    return subprocess.run([CLOG, *words], stdout=subprocess.PIPE, check=True, timeout=30, text=True).stdout
 
 
 def described(page):
@@ -75,14 +82,24 @@ class Pages(unittest.TestCase):
         self.assertEqual(listed(CLOGD) - described("clogd.8"), set())
 
     def test_each_command_has_its_own_help_with_an_example(self):
-        for command in COMMANDS:
-            said = {subprocess.run([CLOG, *words], stdout=subprocess.PIPE, check=True, timeout=30, text=True).stdout
-                    for words in (("help", command), ("--server", "x:1", command, "--help"))}
+        for page in PAGES:
+            said = {printed("help", *page), printed("--server", "x:1", *page, "--help")}
             self.assertEqual(len(said), 1)
             own, example = said.pop().split("\nExample:\n")
-            self.assertRegex(example, rf"clog .*\b{command}\b")
+            self.assertRegex(own, rf"\Aclog {' '.join(page)}: ")
+            self.assertRegex(example, rf"clog .*\b{' '.join(page)}\b")
             self.assertLessEqual(options(example), options(own))
-            self.assertEqual(set(re.findall(r"^  clog (\w+)", own, re.M)), {command})
+            self.assertEqual(set(re.findall(r"^(?:Usage:| ) clog (\w+)", own, re.M)), {page[0]})
+
+    def test_each_help_fits_a_screen(self):
+        for page, height, width in [([], 36, 80), *((page, 40, 100) for page in [["options"], *PAGES])]:
+            lines = printed("help", *page).splitlines()
+            self.assertLessEqual(len(lines), height, page)
+            self.assertLessEqual(max(map(len, lines)), width, page)
+            self.assertNotIn("clog", [line.strip() for line in lines], page)
+
+    def test_the_overview_has_a_line_for_each_command(self):
+        self.assertEqual([*re.findall(r"^.{8} ([a-z]+)  ", printed("--help"), re.M), "help", "version"], COMMANDS)
 
     def test_the_pages_have_no_others(self):
         self.assertEqual(described("clogd.8") - listed(CLOGD), set())
@@ -116,7 +133,8 @@ class Pages(unittest.TestCase):
         self.assertEqual(offered - options(" ".join(offered)), set(COMMANDS))
         for command in COMMANDS:
             offered |= set(completed("clog", command, "")) | set(completed("clog", command, "x", ""))
-        self.assertEqual({word for word in offered if word.startswith("--")}, listed(CLOG))
+        self.assertEqual({word for word in offered if word.startswith("--")},
+                         options("".join(printed("help", *page) for page in PAGES)))
         self.assertEqual(set(completed("clogd", "-")), listed(CLOGD))
 
     def test_the_completion_knows_what_comes_before(self):
@@ -125,6 +143,7 @@ class Pages(unittest.TestCase):
         self.assertEqual(completed("clog", "token", "create", "x", "--grant", "pro"), ["produce"])
         self.assertEqual(completed("clog", "append", "--l"), ["--lines"])
         self.assertEqual(completed("clog", "tail", "-n"), ["-n"])
+        self.assertEqual(completed("clog", "log", "--compact", "yes", "cr"), ["create"])
 
 
 if __name__ == "__main__":

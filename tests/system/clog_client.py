@@ -35,7 +35,8 @@ class ClientTest:
 
     @staticmethod
     def environment():
-        log = {} if LOG == "log" else {"CLOG_LOG": LOG}
+        """With CLOG_QUIET, stderr has only warnings and errors. clog_usage.py tests the reports of changes."""
+        log = {"CLOG_QUIET": "1"} | ({} if LOG == "log" else {"CLOG_LOG": LOG})
         return log | {key: value for key, value in os.environ.items() if not key.startswith("CLOG_")}
 
 
@@ -62,9 +63,9 @@ class Alone(ClientTest, MemberTest):
         line = json.loads(self.clog("read", "1", "--json"))
         self.assertEqual((line["offset"], line["value"]), (1, "b25lCg=="))
         self.clog("append", "--at", "3", feed=b"x", status=1)
-        self.assertIn("refused, and not appended: there is a record already at offset 3", self.complaint)
+        self.assertIn("nothing was appended: a record already exists at offset 3", self.complaint)
         self.clog("read", "6", status=1)
-        self.assertIn("there is no record 6 yet", self.complaint)
+        self.assertIn("record 6 does not exist yet", self.complaint)
 
     def post(self, kind, body):
         """Appends by HTTP, and gives the status."""
@@ -94,7 +95,7 @@ class Alone(ClientTest, MemberTest):
                 self.assertEqual(file.write(b""), 0)
         self.shell(f"set -C; : > mnt/records/{len(records)}; echo >> mnt/log/lines")
         self.clog("append", status=1)
-        self.assertIn("stdin is empty: nothing was appended", self.complaint)
+        self.assertIn("nothing was appended: stdin is empty", self.complaint)
         self.assertEqual(self.clog("append", "--lines"), b"")
         self.assertEqual(self.clog("append", "--lines", feed=b"\n"), b"%d 1\n" % (len(records) + 1))
         self.assert_log([*records, b"\n", b"\n"])
@@ -154,7 +155,7 @@ class Alone(ClientTest, MemberTest):
         self.assertIn(b"\nci ", self.clog("token", "list"))
         for words in (("read", "0"), ("token", "list"), ("acl", "show")):
             self.clog(*words, target=known, status=1)
-            self.assertIn("not permitted", self.complaint)
+            self.assertIn("permission denied", self.complaint)
         self.clog("token", "revoke", "ci")
         self.clog("append", feed=b"too late", target=known, status=1)
         self.assertEqual(self.clog("read", "0.."), b"by token")
@@ -256,9 +257,9 @@ class Many(ClientTest, cluster.ClusterTest):
         self.assertRegex(self.clog("member", "list"), rb"n3 .* standby ")
         by_mount = ("--mount", self.members[0].mount)
         self.clog("transfer", "n3", status=1)
-        self.assertIn("n3 is a standby, and only a voter can lead: nothing was changed", self.complaint)
+        self.assertIn("nothing was changed: 'n3' is a standby, and only a voter can", self.complaint)
         self.clog("transfer", "n3", *by_mount, target=(), status=1)
-        self.assertIn("n3 is a standby, and only a voter can lead: nothing was changed", self.complaint)
+        self.assertIn("nothing was changed: 'n3' is a standby, and only a voter can", self.complaint)
         self.clog("transfer", "n4", *by_mount, target=(), status=1)
         self.assertIn("there is no such member", self.complaint)
         self.clog("transfer", "n4", status=1)

@@ -82,14 +82,14 @@ class Current(LogsTest):
     def test_mistakes_are_named(self):
         self.fails("log create orders", "there is a log of that name already")
         self.fails("log remove log", "cannot be removed")
-        self.fails("log remove none", "there is no log 'none'")
-        self.fails("--log none append", "there is no log 'none'")
+        self.fails("log remove none", "no such log 'none'")
+        self.fails("--log none append", "no such log 'none'")
         self.fails("--log orders trim 5", "past the end")
-        for words, sentence in (("log create a/b", "1 to 255"), ("--log .a tail", "1 to 255"), ("log", "takes list"),
-                                ("log create status", "taken"), ("--log orders acl show", "does not take --log"),
-                                ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x", "not an offset"),
-                                ("retain", "or else --all"), ("retain --bytes 0", "keep nothing"),
-                                ("retain --age 5", "--age: "), ("retain --all --age 1d", "or else --all")):
+        for words, sentence in (("log create a/b", "1 to 255"), ("--log .a tail", "1 to 255"), ("log", "expected 'list"),
+                                ("log create status", "taken"), ("--log orders acl show", "does not accept --log"),
+                                ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x y", "invalid offset"),
+                                ("retain", "or --all to keep"), ("retain --bytes 0", "keep no records"),
+                                ("retain --age 5", "invalid --age '5': "), ("retain --all --age 1d", "or --all to keep")):
             self.fails(words, sentence, 2)
         self.assertEqual(self.logs(), {"log": [0] * 5, "orders": [0] * 5})
 
@@ -214,9 +214,9 @@ class Old(LogsTest):
         self.addCleanup(lambda: server.stop(0).wait())
         for words in ("read 0", "trim 0", "trim --all", "retain --age 1s", "append"):
             self.fails("--log orders " + words, "has only one log: upgrade it")
-        self.assertIn("refused", self.complaint)
+        self.assertIn("nothing was appended", self.complaint)
         self.fails("log create other", "upgrade it")
-        self.fails("--log other append", "there is no log 'other'")
+        self.fails("--log other append", "no such log 'other'")
         self.assertEqual(list(self.logs()), ["log"])
         self.assertEqual(old.mistaken, [])
 

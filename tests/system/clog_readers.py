@@ -45,7 +45,7 @@ class Readers(LogsTest):
         self.assertEqual(self.clog("read", "--reader", "r"), many)
         self.assertEqual(self.clog("read", "3..30001"), many[:-6])
         self.clog("reader", "move", "r", "first")
-        self.assertIn(b"reader r lost 30002 records", self.merged("trim", "30002"))
+        self.assertIn(b"reader 'r' lost 30002 records", self.merged("trim", "30002"))
         self.assertEqual(json.loads(self.clog("reader", "list", "--json"))["skipped"], 30002)
         self.assertEqual(self.merged("read", "--reader", "r", "--offsets"),
                          b"clog: the records before 30002 were trimmed before they were read\n30002\t29999\n")
@@ -73,13 +73,13 @@ class Readers(LogsTest):
                                 ("reader remove x", "no reader 'x'"), ("read --reader x", "no reader 'x'"),
                                 (run + "true --dead-letter x", "no log 'x'"), (run + "/nowhere", "cannot be run")):
             self.fails(words, sentence)
-        for words, sentence in (("reader", "takes list"), ("reader move r", "first"), ("reader keep r 1", "yes|no"),
-                                ("reader create a/b", "1 to 255"), ("read --since soon", "--since: "),
-                                ("read 0 --reader r", "or else"), ("read 0 --exec true", "needs --reader"),
-                                ("read 0 -f", "without an end"), ("read --reader r --attempts 1", "need --exec"),
-                                (run + "true --attempts 0", "from 1"), (run + "true --dead-letter log", "being read"),
+        for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"), ("reader keep r 2", "yes|no"),
+                                ("reader create a/b/c", "1 to 255"), ("read --since soon", "--since 'soon': "),
+                                ("read 0 --reader r", "only one of"), ("read 0 --exec true", "needs --reader"),
+                                ("read 0 -f", "open-ended range"), ("read --reader r --attempts 1", "need --exec"),
+                                (run + "true --attempts 0", "at least 1"), (run + "true --dead-letter log", "being read"),
                                 (run + "true --jobs 1025", "1 to 1024"), ("read --reader r --jobs 1", "need --exec"),
-                                ("retain --whole-parts 1", "yes or no")):
+                                ("retain --whole-parts=2", "yes or no")):
             self.fails(words, sentence, 2)
         self.assertEqual(self.readers(), {"r": [0, 3, False]})
 
@@ -126,7 +126,7 @@ class Readers(LogsTest):
         self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
         for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "no setting"),
-                                   ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "takes"),
+                                   ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "usage:"),
                                    ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 255")):
             self.fails("reader delivery r " + settings, sentence, 2)
         self.fails("reader delivery r attempts=1 dead_letter=x", "no log 'x'")
@@ -134,7 +134,8 @@ class Readers(LogsTest):
         self.assertEqual(self.clog("reader", "delivery", "r"),
                          b"in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
         self.clog("reader", "delivery", "r", "default", quiet=False)
-        self.assertEqual(self.complaint, "clog: lifted in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
+        self.assertEqual(self.complaint,
+                         "clog: removed the settings in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
         self.assertEqual(json.loads(self.clog("reader", "delivery", "r", "--json")),
                          {"in_flight": 1, "timeout_ms": 0, "attempts": 0, "dead_letter": ""})
 

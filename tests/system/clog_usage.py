@@ -8,6 +8,7 @@ import subprocess
 from backup import BackupTest
 from cluster import clog
 from member import main
+from wait import until
 
 
 class Usage(BackupTest):
@@ -37,14 +38,14 @@ class Usage(BackupTest):
             self.assertEqual((self.clog("read", *words.split()), self.complaint), (printed, ""), words)
         for words in ("--since 1h --until 2h", "0.. --until now -f", "--reader r --exec true -n 1", "1 --text"):
             self.clog("read", *words.split(), status=2)
-            self.assertIn("see clog help read", self.complaint)
+            self.assertIn("see 'clog help read'", self.complaint)
 
     def test_text_in_json_loses_nothing(self):
         records = ['"ä"\n'.encode(), b"\0a", b"\xff", b"\xed\xa0\x80", b"\xc0\xaf", b"\1" * 1_044_480]
         for record in records:
             self.clog("append", feed=record)
         printed = self.clog("read", "0..", "--json", "--text")
-        self.assertRegex(self.complaint, r"\Aclog: record 2 is not UTF-8[^\n]*\n\Z")
+        self.assertRegex(self.complaint, r"\Aclog: record 2 is not valid UTF-8[^\n]*\n\Z")
         self.assertEqual([(line.get("text"), line.get("value")) for line in map(json.loads, printed.splitlines())][:4],
                          [('"ä"\n', None), ("\0a", None), (None, "/w=="), (None, "7aCA")])
         self.assertEqual((self.clog("append", "--json", feed=printed), self.complaint), (b"6 6\n", ""))
@@ -58,7 +59,7 @@ class Usage(BackupTest):
     def test_surprises_are_said(self):
         self.clog("append", "--lines", feed=b"a\nb\n")
         for zone, when, said in (("UTC0", "2027", "seconds since 1970"), ("UTC0", "2400-01-01", "in the future"),
-                                 ("CET-1", "2020-01-01 09:00", "2020-01-01 10:00:00 CET here. Add +0100"),
+                                 ("CET-1", "2020-01-01 09:00", "2020-01-01 10:00:00 CET here); append +0100"),
                                  ("CET-1", "20200101", "read as UTC"), ("UTC0", "2020-01-01", ""), ("CET-1", "0", ""),
                                  ("CET-1", "2020-01-01T09:00-05:00", ""), ("CET-1", "2020-01-01Z", ""),
                                  ("CET-1", "-1h", ""), ("CET-1", "yesterday 09:00", ""), ("CET-1", "1577869200", "")):
@@ -67,12 +68,98 @@ class Usage(BackupTest):
             self.assertIn(said, complaint)
         self.clog("reader", "create", "r")
         self.clog("reader", "move", "r", "--since", "2400-01-01")
-        self.assertIn("skips the records 0 to 1; clog reader move r 0 takes it back", self.complaint)
-        for words, said in (("--bytes 1MB", r"\A\Z"), ("--age 1h", "1000000 bytes is lifted"),
-                            ("--bytes 1MB", "3600s is lifted"), ("--bytes 2MB --age 1h", r"\A\Z"),
-                            ("--all", "bytes is lifted\n.*3600s is lifted\n")):
-            self.clog("retain", *words.split())
+        self.assertIn("skips records 0 to 1; to undo this, run 'clog reader move log/r 0'", self.complaint)
+        for words, said in (("--bytes 1MB", r"\A\Z"), ("--age 1h", "removed the size limit of 1MB"),
+                            ("--bytes 1MB", "removed the age limit of 1h"), ("--bytes 2MB --age 1h", r"\A\Z"),
+                            ("--all", "size limit of 2MB\n.*age limit of 1h\n")):
+            self.clog("retain", "--quiet", *words.split())
             self.assertRegex(self.complaint, said)
+
+    def test_a_log_is_named_as_an_argument(self):
+        self.shell("cd mnt && mkdir orders 1 && seq 5 > orders/lines && echo plain > log/lines && echo one > 1/lines")
+        self.clog("reader", "create", "orders/r", "3")
+        for words, printed in (("tail orders -n 1", b"5\n"), ("read orders 1..2", b"2\n3\n"), ("read 0", b"plain\n"),
+                               ("read -n 1 orders", b"1\n"), ("read orders 0 --log orders", b"1\n"),
+                               ("read 1 -n 0", b""), ("tail 1", b"one\n"), ("read --reader orders/r -n 1", b"4\n"),
+                               ("read orders --reader r", b"5\n")):
+            self.assertEqual(self.run_with({"CLOG_LOG": "log"}, *words.split()).stdout, printed, words)
+        self.clog("trim", "1")
+        self.clog("trim", "orders", "2")
+        self.clog("bench", "orders", "--records", "3")
+        self.assertEqual(self.ends(), {"log": (1, 1), "1": (0, 1), "orders": (2, 8)})
+        self.assertEqual(self.objects("status", "orders")[0]["next"], 8)
+        self.assertEqual([(row["name"], row["offset"]) for row in self.objects("reader", "list", "orders")], [("r", 5)])
+
+    def test_each_change_is_reported_unless_clog_is_quiet(self):
+        self.shell("cd mnt && seq 3 > log/lines")
+        folder, reader, group = self.member.folder, "the reader 'log/r'", "the group 'r' of the topic 'log'"
+        for words, said in (
+                ("trim 2", "trimmed 2 records from the log 'log', which now starts at offset 2"),
+                ("trim 1", "nothing to trim: the log 'log' starts at offset 2"),
+                ("retain --age 7d", "set the retention of the log 'log' to age=7d"),
+                ("retain --bytes 50MiB --change", "set the retention of the log 'log' to bytes=50MiB age=7d"),
+                ("retain --append-time", "set append-time=yes for the log 'log'"),
+                ("log create a", "created the log 'a'"), ("log remove a", "removed the log 'a'"),
+                ("log create c --compact", "created the compacted log 'c'"),
+                ("--log c key remove k", "removed the key 'k' from the log 'c'"),
+                ("log remove c --force", "removed the log 'c' and its records"),
+                ("reader create r", f"created {reader} at offset 2"),
+                ("reader skip r 2", f"{reader} now counts 1 job as done"),
+                ("reader move r first", f"moved {reader} to offset 2"),
+                ("reader keep r on", f"set keep=yes for {reader}"),
+                ("reader delivery r --change timeout=5m", f"set the delivery of {reader} to in_flight=1 timeout=5m"),
+                ("reader pause r", f"paused {reader}"), ("group resume log r", f"resumed {group}"),
+                ("group keep log r false", f"set keep=no for {group}"),
+                ("group move log r end", f"moved {group} to the end"), ("reader remove r", f"removed {reader}"),
+                ("topic create t --partitions 2", "the topic 't' now has 2 partitions"),
+                ("topic retain t --age 1h", "set the retention of the topic 't' to age=1h"),
+                ("topic trim t --all", "trimmed all records from the topic 't'"),
+                ("topic remove t", "removed the topic 't'"), ("compression zstd", "turned compression on for all logs"),
+                (f"token create k --grant read --out {folder}/k", f"created the token 'k' and wrote it to {folder}/k"),
+                ("token revoke k", "revoked the token 'k'"), ("acl unset", "removed the access list"),
+                ("--quiet log create q", ""), ("log --quiet remove q", ""), ("trim --all --quiet", "")):
+            self.clog(*words.split())
+            self.assertEqual(self.complaint, said and f"clog: {said}\n", words)
+        self.assertEqual(self.run_with({"CLOG_QUIET": "yes"}, "log", "create", "q").stderr, b"")
+        self.clog("log", "create", "q", "--quiet", status=1)
+        self.assertRegex(self.complaint, r"\Aclog: nothing was changed[^\n]*\n\Z")
+        self.clog("append", "--key", "--quiet", feed=b"x")
+        self.assertEqual(self.objects("tail", "--text")[0]["key_text"], "--quiet")
+
+    def test_a_switch_takes_a_value_or_none(self):
+        for words in ("log create a --compact", "log create --compact off b", "log create c --compact=TRUE",
+                      "log create --compact no", "log create d", "retain --compact d", "log create e --compact 1",
+                      "retain e --compact no", "topic create f --partitions 2 --compact",
+                      "topic create --compact no g"):
+            self.clog(*words.split())
+        self.assertEqual({log["name"]: "compact" in log for log in self.objects("log", "list")},
+                         {name: name in ("a", "c", "no", "d", "f", "f@1")
+                          for name in ("log", "a", "b", "c", "no", "d", "e", "f", "f@1", "g")})
+
+    def test_people_see_settings_as_they_typed_them_and_scripts_as_before(self):
+        self.clog("retain", "--bytes", "50MiB", "--age", "7d", "--cap", "1GB")
+        typed, plain = b" bytes=50MiB age=7d cap=1GB", b" bytes=52428800 age=604800s cap=1000000000"
+        for words in "log list", "topic list", "topic show log":
+            for variables, shown in ({}, plain), ({"CLOG_TERMINAL": "1"}, typed):
+                self.assertIn(shown + b"\n", self.run_with(variables, *words.split()).stdout)
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        subprocess.run([clog(), "--server", f"{self.net}.1:8400", "log", "list"], stdout=terminal, timeout=60,
+                       check=True)
+        os.write(terminal, b"$")
+        os.close(terminal)
+        seen = b""
+        while not seen.endswith(b"$"):
+            seen += os.read(screen, 4096)
+        self.assertIn(typed, seen)
+
+    def test_a_work_queue_is_not_an_empty_group(self):
+        def cells(variables):
+            return self.run_with(variables, "group", "list").stdout.split()[-2:]
+        self.clog("reader", "create", "r")
+        self.assertEqual((cells({}), cells({"CLOG_TERMINAL": "1"})), ([b"0", b"empty"], [b"0", b"reader"]))
+        self.spawn([clog(), "--server", f"{self.net}.1:8400", "read", "--reader=r", "-f", "--jobs=1", "--exec=true"])
+        until(lambda: cells({}) == [b"1", b"reader"])
 
     def test_force_drops_no_records_of_a_log_that_stays(self):
         self.shell("cd mnt && mkdir failed && seq 3 > failed/lines && seq 2 > log/lines")

@@ -41,7 +41,7 @@ class Local(member.MemberTest):
     def notice(self, *words, **variables):
         child, line = self.waiting(*words, **variables)
         child.kill()
-        self.assertRegex(line, "^clog: waiting up to 10 s for a server: ")
+        self.assertRegex(line, "^clog: waiting up to 10 seconds for a server: ")
         return line
 
     def clogd(self, *options, user=()):
@@ -68,7 +68,7 @@ class Local(member.MemberTest):
         self.assertIn("user:65534 may do nothing", self.clog("read", "0", status=1, user=NOBODY + ["--clear-groups"]))
         grouped = NOBODY + ["--groups", "4242"]
         self.assertEqual(self.clog("read", "0", user=grouped), "one\n")
-        self.assertIn("not permitted", self.clog("acl", "show", status=1, user=grouped))
+        self.assertIn("permission denied", self.clog("acl", "show", status=1, user=grouped))
         tail = self.spawn(["clog", "tail", "-f"], env=self.environment, stdout=subprocess.PIPE)
         self.assertEqual(tail.stdout.readline(), b"one\n")
         self.run_program(["clogd", "--reload", str(daemon.pid)], env=self.environment)
@@ -76,7 +76,7 @@ class Local(member.MemberTest):
         self.assertEqual(tail.stdout.readline(), b"two\n")
 
     def test_only_a_trusted_users_member_is_used_unasked(self):
-        self.assertIn("no member runs on this machine, and nothing listens at 127.0.0.1:8400",
+        self.assertIn("no member is running on this machine, and nothing is listening on 127.0.0.1:8400",
                       self.clog("status", status=1).splitlines()[-1])
         self.assertIn("127.0.0.1:1: connection refused", self.notice("status", "--server", "127.0.0.1:1"))
         os.mkdir(self.folder + "/theirs")
@@ -125,7 +125,7 @@ class Local(member.MemberTest):
                  ((), ("--server", "127.0.0.1:8400"), ("--server", "local/n1"), ("--server", "127.0.0.1:1,local"))]
         self.clogd("--data", "d", "--name", "n1", "--grpc", "127.0.0.1:8400")
         for child, notice in early:
-            self.assertIn("waiting up to 10 s for a server", notice)
+            self.assertIn("waiting up to 10 seconds for a server", notice)
             self.assertEqual((child.wait(60), child.stderr.read()), (0, ""))
 
     def test_of_two_clusters_none_is_guessed_but_the_default_port_decides(self):
@@ -143,7 +143,7 @@ class Local(member.MemberTest):
         self.configure("server: 127.0.0.1:1\n")
         self.assertIn("127.0.0.1:1:", self.notice("status"))
         self.assertIn("127.0.0.1:2:", self.notice("status", CLOG_SERVER="127.0.0.1:2"))
-        for text, fault in (("# a\n\nsever: x\n", "line 3: sever is an unknown key"), ("tls: [a]", "line 1: tls needs"),
+        for text, fault in (("# a\n\nsever: x\n", "line 3: sever is not a known key"), ("tls: [a]", "line 1: tls needs"),
                             ("tls: a\ntls: b\n", "line 2: tls is given twice"), ("tls: a\n\tb: c", "line 2: not YAML"),
                             ("n1", "line 1: expected KEY: VALUE"), ("#" * 16385, "File too large")):
             self.configure(text)

@@ -82,7 +82,7 @@ class Fstab(Served):
         self.shell(f"mount -T fstab {self.far}", status=32)
         self.assertIn("(fuse.clog) is mounted there", self.complaint)
         self.shell(f"mount -T fstab -o remount,ro {self.far}", status=32)
-        self.assertIn("unmount it first", self.complaint)
+        self.assertIn("remounting is not supported", self.complaint)
         with open(self.far + "/append", "wb", buffering=0) as file:
             os.kill(self.daemon, signal.SIGUSR2)
             self.assertTrue(any(b"event=mount_continued" in line for line in events))
@@ -149,9 +149,9 @@ class Fstab(Served):
         os.mkdir(self.far)
         with open(self.far + "/file", "wb"):
             pass
-        for words, cause in ((f"-o colour=red {ADDRESS}", "'--colour=red' is not an option"),
+        for words, cause in ((f"-o colour=red {ADDRESS}", "unknown option '--colour=red'"),
                              ("-o wait=yes 127.0.0.1:1", "the folder is not empty"),
-                             (f"-o guard=maybe {ADDRESS}", "--guard is yes or no"),
+                             (f"-o guard=maybe {ADDRESS}", "': expected yes or no"),
                              (f"""-o 'tls="/no,where"' {ADDRESS}""", "/no,where"),
                              ("nonsense", "nonsense"), (ADDRESS, "the folder is not empty")):
             self.shell(f"mount -t fuse.clog {words} far", status=32)

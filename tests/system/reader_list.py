@@ -80,7 +80,7 @@ class Listings(LogsTest):
     def test_all_logs_are_listed_as_far_as_the_caller_may_see_them(self):
         self.assertEqual([(row["log"], row["name"], row["dead"]) for row in self.listed("--all")],
                          [("audit", "archive", 0), ("log", "z", 0), ("mail", "send", 1)])
-        self.fails("reader list --all --log mail", "either --all or --log", 2)
+        self.fails("reader list --all --log mail", "--all cannot be used together with a log name", 2)
         self.fails("reader holders z --all", "takes holders", 2)
         rules = f"p, user:{os.getuid()}, *, *\np, user:{STRANGER}, mail, consume\np, user:{STRANGER}, audit, produce\n"
         self.assertEqual(self.door.ask("PUT", "/v1/acl", rules).status, 200)

@@ -75,8 +75,8 @@ class Alone(Queue, LogsTest):
         self.clog("--log", "failed", "append", feed=b"old\n")
         command = f"{clog()} --server {ADDRESS} --log jobs reader redrive r"
         self.assertRegex(self.shell(command + " 2>&1"),
-                         b"^sent 1 dead letter back to the log jobs\nclog: left 1 dead letter of other readers\n"
-                         b"clog: left 1 record without .* --unlabelled")
+                         b"^sent 1 dead letter back to the log jobs\nclog: skipped 1 dead letter from other readers\n"
+                         b"clog: skipped 1 record without .* --unlabelled")
         self.assert_told(self.member, "command=redrive key=r log=jobs dead_letter=failed offset=3 sent=1")
         self.assertEqual(json.loads(self.shell(command + " 0..1 2 --unlabelled --json 2> /dev/null")),
                          {"sent": 1, "foreign": 1, "unlabelled": 0, "damaged": 0, "outdated": 0})
@@ -84,10 +84,10 @@ class Alone(Queue, LogsTest):
         self.assertEqual(self.shell("cat mnt/failed/readers/clog.redrive/lag"), b"1\n")
 
         self.clog("--log", "jobs", "reader", "create", "other")
-        for words, sentence, status in (("r 3", "does not reach to 3", 1), ("other", "--dead-letter LOG", 1),
+        for words, sentence, status in (("r 3", "3 is past the end", 1), ("other", "--dead-letter LOG", 1),
                                         ("r --dead-letter jobs", "another than the reader's own", 1),
-                                        ("r --dead-letter none", "there is no log 'none'", 1),
-                                        ("r 2..1", "neither an offset nor a range", 2)):
+                                        ("r --dead-letter none", "no such log 'none'", 1),
+                                        ("r 2..1", "invalid offset or range", 2)):
             self.fails("--log jobs reader redrive " + words, sentence, status)
         self.fails("--log jobs reader remove r --unlabelled", "takes remove NAME", 2)
         self.assertIn(b"sent 1 ", self.redrive("other", "--dead-letter", "failed"))
@@ -129,7 +129,7 @@ class Alone(Queue, LogsTest):
         for value in "old", "new":
             self.clog("--log", "jobs", "key", "put", "price", value)
         self.clog("log", "compact", "jobs", quiet=False)
-        self.assertIn("reader r has records to handle, and holds compaction up at offset 0", self.complaint)
+        self.assertIn("reader 'r' has unhandled records, so compaction stops at offset 0", self.complaint)
         self.shell("{ cat > /dev/null; echo fail >&0; } <> mnt/jobs/readers/r/take")
         self.assert_told(self.member, "offset=0 attempts=1 dead_letter=failed")
         self.assertIn(b"sent 0 ", self.redrive("r", quiet=False))

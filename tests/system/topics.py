@@ -56,21 +56,21 @@ class Alone(MemberTest, Steps):
         self.assertEqual(self.door.ask("PATCH", "/v1/topics/t/retention", '{"seconds":86400}').json,
                          {"partitions": 3, "changed": 2})
         self.assertEqual(self.kafka_retention(), {"retention.ms": "86400000"})
-        self.assertIn("age limit is lifted", self.clog("topic retain t --bytes 1MB").stderr)
+        self.assertIn("removed the age limit", self.clog("topic retain t --bytes 1MB").stderr)
         self.clog("topic retain t --whole-parts yes")
         self.assertEqual(read(self.member.path("t@2/whole_parts")), b"1\n")
         self.clog("topic create t --partitions 5")
         self.assertEqual(self.rows("topic show t")[1], ["t", "5", "9", "36", "bytes=1000000"])
         self.assertIn("cannot shrink", self.clog("topic create t --partitions 2", 1).stderr)
         for words in "read 0..", "tail", "status", "reader list", "reader create r", "read --reader r", "trim 0":
-            self.assertIn("only partition 0 of the topic t, which has 5", self.clog("--log t " + words).stderr)
+            self.assertIn("only to partition 0 of the topic 't', which has 5", self.clog("--log t " + words).stderr)
         self.assertEqual(self.clog("--log t@1 read 0..").stderr, "")
         self.assertIn("/v1/topics/t ", self.door.ask("PATCH", "/v1/logs/t@1/retention", "{}").json["note"])
         self.put("t/retention", "age=2d")
         until(lambda: "partition_changed" in str(self.member.told()), 30, "the mount has warned")
 
         self.assertIn("nothing was changed: t@2: the partition still has", self.clog("topic remove t", 1).stderr)
-        self.assertIn("will not see those after it", self.clog("log remove t@3").stderr)
+        self.assertIn("will no longer see the later ones", self.clog("log remove t@3").stderr)
         self.assertEqual([row[:2] for row in self.rows("topic list t")[1:]], [["t", "3"], ["t@4", "1"]])
         self.clog("reader create jobs")
         self.clog("reader delivery jobs attempts=1 dead_letter=t@1")
@@ -94,7 +94,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(self.rows("group show t g")[-1][1:], ["till%1B%221", "/127.0.0.1", "0,1,2"])
         for words in "move t g first", "remove t g", "pause t g":
             self.assertIn("nothing was changed: the group g is running", self.clog("group " + words, 1).stderr)
-        self.assertIn("its next commit undoes this", self.clog("--log t reader move g 3").stderr)
+        self.assertIn("its next commit will undo this", self.clog("--log t reader move g 3").stderr)
         consumer.close()
         self.clog("--log t@2 reader remove g")
         self.clog("group move t g --since " + middle)

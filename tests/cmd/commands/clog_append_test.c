@@ -77,7 +77,7 @@ static void a_record_of_the_largest_size_is_appended_and_a_larger_one_is_refused
 	assert_int_equal(outcome.status, CLOG_OK);
 	assert_int_equal(fake.records[0].size, SERVICE_RECORD_SIZE_MAX);
 	outcome = running_run(clog_append, words, data, SERVICE_RECORD_SIZE_MAX + 1);
-	assert_failed(&outcome, CLOG_FAILED, "more than the 1044480 bytes");
+	assert_failed(&outcome, CLOG_FAILED, "too large for one record (at most 1044480 bytes)");
 	assert_int_equal(fake.next, 1);
 	free(data);
 }
@@ -87,9 +87,9 @@ static void a_conditional_append_says_why_it_lost(void **state)
 	(void)state;
 	fake_append("there");
 	struct outcome outcome = RUN(clog_append, "x", "--at", "0");
-	assert_failed(&outcome, CLOG_FAILED, "refused, and not appended: there is a record already at offset 0");
+	assert_failed(&outcome, CLOG_FAILED, "nothing was appended: a record already exists at offset 0");
 	outcome = RUN(clog_append, "x", "--at=2");
-	assert_failed(&outcome, CLOG_FAILED, "refused, and not appended: the log does not reach yet to offset 2");
+	assert_failed(&outcome, CLOG_FAILED, "nothing was appended: the log ends before offset 2");
 	outcome = RUN(clog_append, "x", "--at", "1");
 	assert_string_equal(outcome.out, "1\n");
 }
@@ -100,11 +100,11 @@ static void refused_and_unknown_are_told_apart(void **state)
 	static const struct {
 		int failure;
 		const char *part;
-	} all[] = {{-EHOSTUNREACH, "refused, and not appended: no server, or no leader"},
-	           {-ENOSPC, "refused, and not appended: No space left"},
-	           {-EACCES, "refused, and not appended: it is not permitted: it says so"},
-	           {-ETIMEDOUT, "unknown, and perhaps yet to be found in the log: there was no answer"},
-	           {-ECONNABORTED, "unknown, and perhaps yet to be found in the log: the connection ended"}};
+	} all[] = {{-EHOSTUNREACH, "nothing was appended: timed out waiting for a server or a leader"},
+	           {-ENOSPC, "nothing was appended: No space left"},
+	           {-EACCES, "nothing was appended: permission denied: it says so"},
+	           {-ETIMEDOUT, "unknown (the record may still appear in the log): the request timed out"},
+	           {-ECONNABORTED, "unknown (the record may still appear in the log): the connection was lost"}};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		fake_reset();
 		fake.append_fails_at = 1;
@@ -193,8 +193,9 @@ static void a_failure_says_how_many_lines_were_appended_before(void **state)
 		const unsigned before = APPEND_LINES_COUNT_MAX;
 		char part[128];
 		snprintf(part, sizeof part,
-		         at_once ? "stdin: %u lines were appended; the next and what comes after it: refused"
-		                 : "stdin: %u lines were appended, and none behind line %u; between: unknown",
+		         at_once ? "stdin: %u lines were appended, but the rest were refused"
+		                 : "stdin: %u lines were appended; the outcome is unknown for the lines up to %u, and "
+		                   "later",
 		         before, 2 * before);
 		assert_failed(&outcome, CLOG_FAILED, part);
 		snprintf(part, sizeof part, "0 %u\n", before);
@@ -220,7 +221,9 @@ static void a_line_that_is_too_long_ends_it_and_those_before_are_appended(void *
 	text[4 + SERVICE_RECORD_SIZE_MAX - 1] = 'y';
 	text[4 + SERVICE_RECORD_SIZE_MAX] = '\n';
 	outcome = running_run(clog_append, words, text, SERVICE_RECORD_SIZE_MAX + 8);
-	assert_failed(&outcome, CLOG_FAILED, "2 lines were appended; the next has more than the 1044480 bytes");
+	assert_failed(&outcome, CLOG_FAILED,
+	              "2 lines were appended, but not the rest: the next line is too long for a record (at most "
+	              "1044480 bytes)");
 	assert_string_equal(outcome.out, "0 2\n");
 	free(text);
 }
@@ -236,7 +239,7 @@ static void conditional_lines_stop_where_another_comes_between(void **state)
 	fake_reset();
 	fake.foreign = true;
 	outcome = RUN(clog_append, text, "--lines", "--at", "0");
-	assert_failed(&outcome, CLOG_FAILED, "there is a record already at offset 16384");
+	assert_failed(&outcome, CLOG_FAILED, "a record already exists at offset 16384");
 	assert_int_equal(fake.next, APPEND_LINES_COUNT_MAX + 2);
 	free(text);
 }
@@ -269,7 +272,7 @@ static void a_line_that_is_no_record_in_json_is_named(void **state)
 		fake_reset();
 		snprintf(text, sizeof text, "{\"value\":\"b25l\"}\n\n%s\n{\"value\":\"b25l\"}\n", wrong[i]);
 		const struct outcome outcome = RUN(clog_append, text, "--json");
-		assert_failed(&outcome, CLOG_FAILED, "stdin: line 3 is no record: ");
+		assert_failed(&outcome, CLOG_FAILED, "stdin: line 3 is not a valid record: ");
 		assert_int_equal(fake.next, 1);
 	}
 }
@@ -287,7 +290,7 @@ static void the_largest_record_fits_in_json_and_a_larger_one_does_not(void **sta
 		if (more == 0)
 			assert_string_equal(outcome.out, "0 1\n");
 		else
-			assert_failed(&outcome, CLOG_FAILED, "1044480 bytes that a record may have");
+			assert_failed(&outcome, CLOG_FAILED, "too long for a record (at most 1044480 bytes)");
 	}
 	assert_int_equal(fake.next, 1);
 	assert_int_equal(fake.records[0].size, SERVICE_RECORD_SIZE_MAX);
@@ -298,11 +301,11 @@ static void wrong_words_touch_nothing(void **state)
 {
 	(void)state;
 	struct outcome outcome = RUN(clog_append, "x", "--at", "-1");
-	assert_failed(&outcome, CLOG_USAGE, "--at: '-1' is no offset");
+	assert_failed(&outcome, CLOG_USAGE, "invalid offset '-1' for --at");
 	outcome = RUN(clog_append, "x", "--at", "18446744073709551615");
-	assert_failed(&outcome, CLOG_USAGE, "is no offset");
+	assert_failed(&outcome, CLOG_USAGE, "invalid offset");
 	outcome = RUN(clog_append, "x", "a", "b");
-	assert_failed(&outcome, CLOG_USAGE, "'b' is one word too many");
+	assert_failed(&outcome, CLOG_USAGE, "unexpected argument 'a' (did you mean --log a?)");
 	outcome = RUN(clog_append, "x", "/nowhere/at/all");
 	assert_failed(&outcome, CLOG_FAILED, "/nowhere/at/all: No such file");
 	outcome = RUN(clog_append, "x", "--lines", "/");

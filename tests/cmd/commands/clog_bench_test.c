@@ -84,7 +84,7 @@ static void a_full_queue_is_waited_for_and_a_failure_ends_it(void **state)
 		fake.append_failure = -ENOSPC;
 		fake.append_refused = at_once;
 		const struct outcome outcome = RUN(clog_bench, "", "--records", "100", "--outstanding", "1");
-		assert_failed(&outcome, CLOG_FAILED, "it ended after 49 requests, as one failed: No space left");
+		assert_failed(&outcome, CLOG_FAILED, "stopped after 49 requests because one failed: No space left");
 		assert_true(number_after(outcome.out, "requests ") == 49);
 	}
 }
@@ -93,21 +93,22 @@ static void wrong_words_are_named(void **state)
 {
 	(void)state;
 	struct outcome outcome = RUN(clog_bench, "", "--records", "0");
-	assert_failed(&outcome, CLOG_USAGE, "--records: '0' is not 1 to");
+	assert_failed(&outcome, CLOG_USAGE, "invalid --records '0': expected 1 to");
 	outcome = RUN(clog_bench, "", "--size", "1044481");
-	assert_failed(&outcome, CLOG_USAGE, "--size: '1044481' is not 1 to 1044480");
+	assert_failed(&outcome, CLOG_USAGE, "invalid --size '1044481': expected 1 to 1044480");
 	outcome = RUN(clog_bench, "", "--size", "1Kb");
-	assert_failed(&outcome, CLOG_USAGE, "--size: '1Kb' is not 1 to 1044480: 'Kb' may mean bits: write KB");
+	assert_failed(&outcome, CLOG_USAGE,
+	              "invalid --size '1Kb': expected 1 to 1044480: 'Kb' may mean bits: write KB");
 	outcome = RUN(clog_bench, "", "--seconds", "2 days");
-	assert_failed(&outcome, CLOG_USAGE, "--seconds: '2 days' is not 1 to 86400");
+	assert_failed(&outcome, CLOG_USAGE, "invalid --seconds '2 days': expected 1 to 86400");
 	outcome = RUN(clog_bench, "", "--connections", "65");
-	assert_failed(&outcome, CLOG_USAGE, "--connections: '65' is not 1 to 64");
+	assert_failed(&outcome, CLOG_USAGE, "invalid --connections '65': expected 1 to 64");
 	outcome = RUN(clog_bench, "", "--read", "--size", "5");
-	assert_failed(&outcome, CLOG_USAGE, "--read appends none");
-	outcome = RUN(clog_bench, "", "fast");
-	assert_failed(&outcome, CLOG_USAGE, "'fast' is one word too many");
+	assert_failed(&outcome, CLOG_USAGE, "--size and --read cannot be used together");
+	outcome = RUN(clog_bench, "", "log", "fast");
+	assert_failed(&outcome, CLOG_USAGE, "unexpected argument 'fast'");
 	outcome = RUN(clog_bench, "", "--fast");
-	assert_failed(&outcome, CLOG_USAGE, "'--fast' is not an option here");
+	assert_failed(&outcome, CLOG_USAGE, "unknown option '--fast'");
 }
 
 static void sizes_and_times_may_have_units(void **state)

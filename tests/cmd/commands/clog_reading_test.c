@@ -95,17 +95,16 @@ static void a_record_that_is_not_there_is_told_of_after_those_that_are(void **st
 	(void)state;
 	put_numbers(3);
 	struct outcome outcome = RUN(clog_read, "", "1..5");
-	assert_failed(&outcome, CLOG_FAILED, "there is no record 3 yet: the next one will be 3");
+	assert_failed(&outcome, CLOG_FAILED, "record 3 does not exist yet: the next offset is 3");
 	assert_string_equal(outcome.out, "1\n2\n");
 	fake.first = 2;
 	outcome = RUN(clog_read, "", "1..2");
-	assert_failed(&outcome, CLOG_FAILED, "record 1 was trimmed: the first that is kept is 2");
+	assert_failed(&outcome, CLOG_FAILED, "record 1 was trimmed: the log now starts at offset 2");
 	fake.reads = 0;
 	fake.read_fails_at = 1;
 	fake.read_failure = -EIO;
 	outcome = RUN(clog_read, "", "2");
-	assert_failed(&outcome, CLOG_FAILED,
-	              "record 2 cannot be read: its bytes fail their checksum there: it says so");
+	assert_failed(&outcome, CLOG_FAILED, "cannot read record 2: it says so");
 }
 
 static void the_tail_is_ten_records_or_what_is_asked_for(void **state)
@@ -124,11 +123,13 @@ static void the_tail_is_ten_records_or_what_is_asked_for(void **state)
 	struct outcome outcome = RUN(clog_tail, "", "--from", "0");
 	assert_int_equal(outcome.status, CLOG_OK);
 	assert_string_equal(outcome.out, "14\n");
-	assert_string_equal(outcome.said, "clog: --from 0: the records before 14 were trimmed\n");
+	assert_string_equal(outcome.said,
+	                    "clog: --from 0: the records before offset 14 were trimmed, so the output starts there\n");
 	fake.first = 15; /* all of them */
 	outcome = RUN(clog_tail, "", "--from", "14");
 	assert_string_equal(outcome.out, "");
-	assert_string_equal(outcome.said, "clog: --from 14: the records before 15 were trimmed\n");
+	assert_string_equal(outcome.said,
+	                    "clog: --from 14: the records before offset 15 were trimmed, so the output starts there\n");
 	fake.first = 14;
 	fake.command_failure = -EHOSTUNREACH; /* where there is no leader, what is known has to do */
 	assert_string_equal(RUN(clog_tail, "").out, "14\n");
@@ -215,7 +216,7 @@ static void who_follows_goes_on_after_servers_could_not_be_reached(void **state)
 	assert_int_equal(outcome.status, CLOG_USAGE);
 	assert_int_equal(given, 104);
 	assert_string_equal(strstr(outcome.out, "48\n"), strstr(strstr(outcome.out, "48\n"), "48\n49\n50\n"));
-	assert_non_null(strstr(outcome.said, "record 49 cannot be read: no server, or no leader"));
+	assert_non_null(strstr(outcome.said, "cannot read record 49: timed out waiting for a server or a leader"));
 	assert_non_null(strstr(outcome.said, "trying again\n"));
 }
 
@@ -229,7 +230,7 @@ static void who_follows_is_told_of_what_was_trimmed(void **state)
 	const struct outcome outcome = RUN(follow, "");
 	assert_int_equal(outcome.status, CLOG_USAGE);
 	assert_int_equal(given, 49 + 10 + 4);
-	assert_string_equal(outcome.said, "clog: records 49 to 89 were trimmed before they were read\n");
+	assert_string_equal(outcome.said, "clog: records 49 to 89 were trimmed before they could be read\n");
 }
 
 static void who_follows_stops_when_it_is_not_permitted(void **state)
@@ -239,7 +240,7 @@ static void who_follows_stops_when_it_is_not_permitted(void **state)
 	fake.read_fails_at = 50;
 	fake.read_failure = -EACCES;
 	const struct outcome outcome = RUN(follow, "");
-	assert_failed(&outcome, CLOG_FAILED, "record 49 cannot be read: it is not permitted");
+	assert_failed(&outcome, CLOG_FAILED, "cannot read record 49: permission denied");
 	assert_int_equal(given, 49);
 }
 
@@ -249,20 +250,20 @@ static void wrong_words_are_named(void **state)
 	static const char *const ranges[] = {"", "x", "-1", "5..3", "..5", "1...2", "1..x", "18446744073709551614"};
 	for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++) {
 		const struct outcome outcome = RUN(clog_read, "", "--", ranges[i]);
-		assert_failed(&outcome, CLOG_USAGE, "is no offset, and no range");
+		assert_failed(&outcome, CLOG_USAGE, "invalid offset or range");
 	}
 	struct outcome outcome = RUN(clog_read, "");
-	assert_failed(&outcome, CLOG_USAGE, "takes an offset");
+	assert_failed(&outcome, CLOG_USAGE, "missing offset, --since or --reader");
 	outcome = RUN(clog_read, "", "1", "2");
-	assert_failed(&outcome, CLOG_USAGE, "'2' is one word too many");
+	assert_failed(&outcome, CLOG_USAGE, "unexpected argument '2'");
 	outcome = RUN(clog_read, "", "--from", "1");
-	assert_failed(&outcome, CLOG_USAGE, "'--from' is not an option here");
+	assert_failed(&outcome, CLOG_USAGE, "unknown option '--from'");
 	outcome = RUN(clog_tail, "", "-n", "x");
-	assert_failed(&outcome, CLOG_USAGE, "-n: 'x' is no number");
+	assert_failed(&outcome, CLOG_USAGE, "invalid count 'x' for -n");
 	outcome = RUN(clog_tail, "", "-n", "1", "--from", "2");
-	assert_failed(&outcome, CLOG_USAGE, "both where to begin");
-	outcome = RUN(clog_tail, "", "log");
-	assert_failed(&outcome, CLOG_USAGE, "'log' is one word too many");
+	assert_failed(&outcome, CLOG_USAGE, "--from and -n cannot be used together");
+	outcome = RUN(clog_tail, "", "log", "more");
+	assert_failed(&outcome, CLOG_USAGE, "unexpected argument 'more'");
 }
 
 static void the_status_names_the_leader_and_the_members(void **state)

@@ -72,7 +72,7 @@ static void a_token_is_written_to_a_file_that_is_its_owners_alone(void **state)
 	assert_int_equal(found.st_mode & 07777, 0600);
 	assert_int_equal(found.st_size, 49);
 	outcome = RUN(clog_token, "", "create", "other", "--grant", "admin", "--out", path);
-	assert_failed(&outcome, CLOG_FAILED, "/token: it is there, and is not replaced");
+	assert_failed(&outcome, CLOG_FAILED, "/token: the file already exists");
 	assert_int_equal(fake.setting_count, 1);
 	assert_int_equal(unlink(path), 0);
 }
@@ -86,10 +86,11 @@ static void a_file_for_a_token_that_was_not_made_is_removed(void **state)
 	assert_int_equal(access(path, F_OK), -1);
 	fake.command_failure = -ETIMEDOUT;
 	outcome = RUN(clog_token, "", "create", "ci", "--grant", "admin", "--out", path);
-	assert_failed(&outcome, CLOG_FAILED, "it may yet come about: there was no answer in time: it says so");
+	assert_failed(&outcome, CLOG_FAILED,
+	              "unknown (the change may still take effect): the request timed out: it says so");
 	assert_int_equal(unlink(path), 0);
 	outcome = RUN(clog_token, "", "create", "ci", "--grant", "admin");
-	assert_failed(&outcome, CLOG_FAILED, "it may yet come about");
+	assert_failed(&outcome, CLOG_FAILED, "the outcome is unknown");
 	assert_string_equal(outcome.out, "");
 }
 
@@ -98,11 +99,11 @@ static void a_name_has_one_token_at_a_time(void **state)
 	(void)state;
 	assert_int_equal(RUN(clog_token, "", "create", "ci", "--grant", "consume").status, CLOG_OK);
 	struct outcome outcome = RUN(clog_token, "", "create", "ci", "--grant", "admin");
-	assert_failed(&outcome, CLOG_FAILED, "there is a token ci already");
+	assert_failed(&outcome, CLOG_FAILED, "the token 'ci' already exists");
 	assert_int_equal(RUN(clog_token, "", "revoke", "ci").status, CLOG_OK);
 	assert_int_equal(fake.setting_count, 0);
 	outcome = RUN(clog_token, "", "revoke", "ci");
-	assert_failed(&outcome, CLOG_FAILED, "there is no token ci");
+	assert_failed(&outcome, CLOG_FAILED, "no such token 'ci'");
 	assert_int_equal(RUN(clog_token, "", "create", "ci", "--grant", "admin").status, CLOG_OK);
 }
 
@@ -111,12 +112,12 @@ static void who_may_not_admin_is_told(void **state)
 	(void)state;
 	fake.settings_failure = -EACCES;
 	struct outcome outcome = RUN(clog_token, "", "list");
-	assert_failed(&outcome, CLOG_FAILED, "the cluster's settings cannot be read: it is not permitted: it says so");
+	assert_failed(&outcome, CLOG_FAILED, "cannot read the cluster's settings: permission denied: it says so");
 	outcome = RUN(clog_token, "", "create", "ci", "--grant", "admin");
-	assert_failed(&outcome, CLOG_FAILED, "it is not permitted");
+	assert_failed(&outcome, CLOG_FAILED, "permission denied");
 	assert_string_equal(outcome.out, "");
 	outcome = RUN(clog_acl, "", "show");
-	assert_failed(&outcome, CLOG_FAILED, "it is not permitted");
+	assert_failed(&outcome, CLOG_FAILED, "permission denied");
 }
 
 static void a_damaged_token_is_listed_as_such(void **state)
@@ -143,7 +144,7 @@ static void the_access_list_is_set_shown_and_taken_away(void **state)
 	const struct outcome outcome = RUN(clog_acl, "", "show");
 	assert_int_equal(outcome.status, CLOG_OK);
 	assert_string_equal(outcome.out, "");
-	assert_non_null(strstr(outcome.err.text, "there is no access list"));
+	assert_non_null(strstr(outcome.err.text, "no access list is set"));
 }
 
 static void a_wrong_access_list_is_not_sent(void **state)
@@ -157,7 +158,7 @@ static void a_wrong_access_list_is_not_sent(void **state)
 	memset(large, '#', (32u << 10) + 1);
 	large[(32u << 10) + 1] = '\0';
 	outcome = RUN(clog_acl, large, "set", "-");
-	assert_failed(&outcome, CLOG_FAILED, "more than the 32768 bytes");
+	assert_failed(&outcome, CLOG_FAILED, "too large for an access list (at most 32768 bytes)");
 	outcome = RUN(clog_acl, "", "set", "/nowhere/at/all");
 	assert_failed(&outcome, CLOG_FAILED, "No such file");
 	assert_int_equal(fake.setting_count, 0);
@@ -171,17 +172,17 @@ static void wrong_words_are_named(void **state)
 		const char *words[5];
 		const char *part;
 	} all[] = {
-		{{NULL}, "clog token takes create NAME, list, or revoke NAME"},
-		{{"create"}, "clog token takes"},
-		{{"list", "x"}, "clog token takes"},
-		{{"sing", "x"}, "clog token takes"},
-		{{"create", "x"}, "--grant is missing"},
+		{{NULL}, "expected 'create NAME', 'list' or 'revoke NAME'"},
+		{{"create"}, "expected 'create NAME'"},
+		{{"list", "x"}, "expected 'create NAME'"},
+		{{"sing", "x"}, "expected 'create NAME'"},
+		{{"create", "x"}, "missing --grant"},
 		{{"create", "x", "--grant", "everything"}, "what is granted is one or more of"},
-		{{"create", "x", "--grant=admin", "--ttl", "soon"}, "--ttl: 'soon' is no span of time"},
-		{{"create", "a/b", "--grant", "admin"}, "'a/b' is no name for a token"},
-		{{"create", ".a", "--grant", "admin"}, "'.a' is no name for a token"},
-		{{"revoke", ""}, "'' is no name for a token"},
-		{{"revoke", "x", "--out", "f"}, "are for clog token create"},
+		{{"create", "x", "--grant=admin", "--ttl", "soon"}, "invalid --ttl 'soon'"},
+		{{"create", "a/b", "--grant", "admin"}, "invalid token name 'a/b'"},
+		{{"create", ".a", "--grant", "admin"}, "invalid token name '.a'"},
+		{{"revoke", ""}, "invalid token name ''"},
+		{{"revoke", "x", "--out", "f"}, "work only with 'clog token create'"},
 	};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		const struct outcome outcome = RUN(clog_token, "", all[i].words[0], all[i].words[1], all[i].words[2],
@@ -189,7 +190,7 @@ static void wrong_words_are_named(void **state)
 		assert_failed(&outcome, CLOG_USAGE, all[i].part);
 	}
 	const struct outcome outcome = RUN(clog_acl, "", "set");
-	assert_failed(&outcome, CLOG_USAGE, "clog acl takes show, set FILE, or unset");
+	assert_failed(&outcome, CLOG_USAGE, "expected 'show', 'set FILE [--force]' or 'unset [--force]'");
 	assert_int_equal(fake.setting_count, 0);
 }
 
