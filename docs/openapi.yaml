@@ -2,50 +2,50 @@ openapi: 3.0.3
 info:
   title: clog
   version: "1"
-  description: A replicated commit log over HTTP. docs/reference/http.md tells more.
+  description: A replicated commit log over HTTP; docs/reference/http.md is the introduction. The schemas give the canonical forms. Requests also accept yes/no, on/off and 1/0 for booleans, durations such as 2m in wait and lease, and JSON strings such as "50MiB" for bytes and cap, or "7d" for seconds and keys that end in _ms. In JSON, keys are case-insensitive, and a byte-order mark or ASCII text in UTF-16 is accepted. Any request may have ?cluster=N, and then fails with 410 on a different cluster.
   license: {name: Apache-2.0}
 servers:
-  - {url: "http://127.0.0.1:8080", description: By default a member without --tls serves its own machine alone.}
+  - {url: "http://127.0.0.1:8080", description: "By default, a member without --tls serves only its own machine."}
   - url: "https://{member}"
     description: A member with --tls, or a proxy.
     variables: {member: {default: "log.example.com", description: "HOST or HOST:PORT"}}
-# A client certificate, or without --tls the local user, does as well as a token.
+# A client certificate, or without --tls the local user, works in place of a token.
 security: [{token: []}, {}]
 paths:
   /:
     get:
-      summary: A record, as the book's service has it; the body says which.
+      summary: Returns the record whose offset is in the body, as in the book Distributed Services with Go.
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
       responses:
         "200": {description: The record., content: {application/json: {schema: {$ref: "#/components/schemas/BookRecord"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: Appends a record, as the book's service does.
+      summary: Appends a record, as in the book Distributed Services with Go.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BookRecord"}}}}
       responses:
-        "200": {description: It is on disk at a quorum., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
+        "200": {description: The record is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
         default: {$ref: "#/components/responses/Error"}
   /ui:
     get:
       summary: The dashboard, for browsers.
       security: []
       responses:
-        "200": {description: A page that asks for the rest., content: {text/html: {schema: {type: string}}}}
+        "200": {description: "The page, which loads its data with further requests.", content: {text/html: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/records:
     get: &range
-      summary: Records one after the other, from an offset to the log's end as it is now.
+      summary: Returns the records from an offset (by default the first) to the log's current end.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/Since"}
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
       responses:
         "200":
-          description: A line of JSON for each record, or all their bytes joined.
+          description: One line of JSON per record, or all their bytes joined. If the response is cut short, its last chunk is missing; over HTTP/1.0 the connection ends with an error.
           headers:
             Clog-First-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
-            Clog-Cluster: {schema: {$ref: "#/components/schemas/Number"}, description: 'With ?cluster=N another cluster answers any request with 410.'}
+            Clog-Cluster: {schema: {$ref: "#/components/schemas/Number"}, description: "The cluster's id. A request with ?cluster=N fails with 410 on any other cluster."}
             Clog-Next-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
           content:
@@ -69,23 +69,23 @@ paths:
           application/json: {schema: {type: array, maxItems: 65536, items: {$ref: "#/components/schemas/Value"}}}
       responses:
         "201": &appended
-          description: They are on disk at a quorum, at this offset and up.
+          description: The records are committed, starting at this offset.
           headers:
-            Clog-Warning: {required: false, schema: {type: string}, description: A record may have been misread.}
+            Clog-Warning: {required: false, schema: {type: string}, description: "The input was accepted, but may not mean what you intended."}
             Location: {schema: {type: string}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Appended"}}}
         default: {$ref: "#/components/responses/Error"}
     delete: &trim
-      summary: Trims the log, which then begins at the offset.
+      summary: Deletes the records before an offset.
       parameters:
         - {name: below, in: query, required: true, schema: {$ref: "#/components/schemas/Number"}}
       responses:
-        "200": {description: The records below it are gone., content: {application/json: {schema: {$ref: "#/components/schemas/Trimmed"}}}}
+        "200": {description: The records are deleted., content: {application/json: {schema: {$ref: "#/components/schemas/Trimmed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/lines:
     post: &lines
-      summary: Appends each line of the body, or each element of a JSON array, as a record. They are one batch.
+      summary: Appends each line, or each element of a JSON array, as a record, all in one batch. Empty lines are records, and carriage returns are kept. From JSON, only line breaks and indentation are removed. The Clog- headers apply to every line.
       parameters:
         - {name: Content-Encoding, in: header, schema: {type: string, enum: [gzip, identity]}}
         - {name: Clog-Expected-Offset, in: header, schema: {$ref: "#/components/schemas/Number"}}
@@ -104,16 +104,16 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/records/{offset}:
     get: &record
-      summary: A record, which never changes.
+      summary: Returns a record. The response is cacheable as immutable for the default log or with ?id=N; otherwise caches must revalidate it.
       parameters:
         - {name: offset, in: path, required: true, schema: {$ref: "#/components/schemas/Number"}}
         - {name: If-None-Match, in: header, schema: {type: string}}
       responses:
         "200":
-          description: Its bytes, or JSON when that is accepted.
+          description: The record's bytes, or JSON if the Accept header asks for it.
           headers:
             ETag: {schema: {type: string}}
-            Last-Modified: {schema: {type: string}, required: false, description: Of a named log only with id.}
+            Last-Modified: {schema: {type: string}, required: false, description: "For a named log, present only with ?id=N."}
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Term: {schema: {$ref: "#/components/schemas/Number"}}
@@ -122,15 +122,15 @@ paths:
             Clog-Producer-Time: {schema: {$ref: "#/components/schemas/ClogProducerTime"}, required: false}
             Clog-Null: {schema: {$ref: "#/components/schemas/ClogNull"}, required: false}
             Clog-Newline: {schema: {$ref: "#/components/schemas/ClogNewline"}, required: false}
-            Clog-Omitted: {schema: {type: string, enum: [key, headers, "key, headers"]}, required: false, description: These are too large for headers; ask for JSON.}
+            Clog-Omitted: {schema: {type: string, enum: [key, headers, "key, headers"]}, required: false, description: The attributes that were too large for HTTP headers. Request JSON to get them.}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             application/json: {schema: {$ref: "#/components/schemas/Record"}}
-        "304": {description: It is the one that the client has.}
+        "304": {description: The client's copy is current.}
         default: {$ref: "#/components/responses/Error"}
   /v1/tail:
     get: &tail
-      summary: What is appended, as it comes; by a WebSocket where that is asked for.
+      summary: Streams records as they are appended, as server-sent events or over a WebSocket.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/Since"}
@@ -141,19 +141,19 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/members:
     get:
-      summary: The members of the cluster.
+      summary: Lists the cluster's members.
       responses:
         "200": {description: The members., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Members"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/status:
     get:
-      summary: This member, and the default log as it knows it.
+      summary: Returns the state of this member and of the default log.
       responses:
         "200": {description: The status., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/history:
     get:
-      summary: This member's samples of the last five minutes, oldest first.
+      summary: Returns this member's samples of the last five minutes, one every 2 seconds, oldest first.
       parameters:
         - {name: log, in: query, description: Counts only this log's records., schema: {type: string}}
         - {name: topic, in: query, description: Counts only this topic's records., schema: {type: string}}
@@ -162,15 +162,15 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/level:
     get:
-      summary: The level of the formats that the cluster writes.
+      summary: Returns the cluster's level, which is the version of its data format.
       responses:
         "200": {description: The level., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Raises the cluster's level, which ends the way back to older versions. It never lowers it.
+      summary: Raises the cluster's level, after which you cannot downgrade to a version that lacks it. Fails with 400 for an unknown level, and with 409 if a member is too old or unreachable.
       requestBody: {required: true, content: {application/json: {schema: {type: integer, minimum: 1}}}}
       responses:
-        "200": {description: The cluster's level now., content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
+        "200": {description: The cluster's new level., content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/compression:
     get:
@@ -179,26 +179,26 @@ paths:
         "200": {description: The codec., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Switches compression on or off. Switching it on raises the cluster's level to 4.
-      description: Damage that no other member can repair costs a block of up to 256 KiB of compressed records.
+      summary: Switches compression on or off.
+      description: If no other member can repair it, one flipped bit loses up to 256 KiB of compressed records.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
       responses:
-        "200": {description: It is in force., content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
+        "200": {description: The new setting., content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/retention:
     get: &retention
-      summary: What is kept at most.
+      summary: Returns the log's retention.
       responses:
-        "200": {description: The bounds; 0 for none., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
+        "200": {description: The limits; 0 means no limit., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
         default: {$ref: "#/components/responses/Error"}
     put: &retain
-      summary: Sets what is kept at most, of both kinds.
+      summary: Replaces the retention. Both bytes and seconds are required.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
       responses:
-        "200": {description: They are in force., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
+        "200": {description: The new limits., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
         default: {$ref: "#/components/responses/Error"}
     patch: &change_retention
-      summary: Sets the bounds that are given, and keeps the other. 0 or null lifts one.
+      summary: Changes the given limits, and keeps the others. 0 or null removes a limit.
       requestBody:
         required: true
         content:
@@ -208,24 +208,24 @@ paths:
               additionalProperties: false
               properties: {bytes: {type: integer, minimum: 0, nullable: true}, seconds: {type: integer, minimum: 0, nullable: true}, cap: {type: integer, minimum: 0, nullable: true}}
       responses:
-        "200": {description: The bounds that are in force., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
+        "200": {description: The new limits., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics:
     get:
-      summary: The topics on which the client has some right, by name. A plain log is a topic with one partition.
+      summary: Lists the topics on which the client has any right, sorted by name. A plain log is a topic with one partition.
       parameters:
         - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
         - {$ref: "#/components/parameters/FirstRow"}
         - {$ref: "#/components/parameters/Rows"}
       responses:
-        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topics"}}}}
+        "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topics"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/groups:
     get:
-      summary: The groups of all topics that the client may read or administer.
+      summary: Lists the groups of all topics that the client may read or administer.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
-        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -233,28 +233,28 @@ paths:
       summary: A topic, with its logs and groups.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
-        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
+        "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
       summary: Creates a topic, or adds partitions to it.
       parameters:
         - {name: partitions, in: query, schema: {type: integer, minimum: 1, maximum: 10000}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Removes all logs of a topic. Without force they must be empty.
+      summary: Removes all logs of a topic. Without force=true, they must be empty.
       parameters: [{$ref: "#/components/parameters/Force"}]
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/records:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     delete:
-      summary: Drops all records of a topic. It needs force.
+      summary: Deletes all records of a topic. Requires force=true, and fails with 403 if the topic has compact without expire_keys.
       parameters: [{$ref: "#/components/parameters/Force"}]
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/retention:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -262,13 +262,13 @@ paths:
       summary: Replaces the retention of each partition.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
     patch:
-      summary: Changes the limits that it names in each partition.
+      summary: Changes the given limits in each partition, and keeps the others.
       requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {bytes: {type: integer, minimum: 0, nullable: true}, seconds: {type: integer, minimum: 0, nullable: true}, cap: {type: integer, minimum: 0, nullable: true}}}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/whole_parts:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -276,7 +276,7 @@ paths:
       summary: Sets whole_parts in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/compact:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -284,7 +284,7 @@ paths:
       summary: Sets compact in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/expire_keys:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -292,7 +292,7 @@ paths:
       summary: Sets expire_keys in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/append_time:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -300,7 +300,7 @@ paths:
       summary: Sets append_time in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/groups:
     parameters: [{$ref: "#/components/parameters/Topic"}]
@@ -308,7 +308,7 @@ paths:
       summary: The groups of a topic.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
-        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/groups/{reader}:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
@@ -316,21 +316,21 @@ paths:
       summary: A group, with its members and offsets.
       parameters: [{$ref: "#/components/parameters/FirstRow"}, {$ref: "#/components/parameters/Rows"}]
       responses:
-        "200": {description: What was asked for., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
+        "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Removes a group's readers. 409 while it runs.
+      summary: Removes a group's readers. Fails with 409 while the group is running.
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/groups/{reader}/offset:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Moves a group in each partition. 409 while it runs.
+      summary: Moves a group in each partition. Fails with 409 while the group is running.
       parameters: [{$ref: "#/components/parameters/Since"}]
       requestBody: {required: false, content: {text/plain: {schema: {type: string, enum: [first, end]}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/groups/{reader}/keep:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
@@ -338,19 +338,19 @@ paths:
       summary: Sets keep for a group's readers.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/topics/{topic}/groups/{reader}/paused:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Pauses or resumes a group's readers. A pause is 409 while it runs.
+      summary: Pauses or resumes a group's readers. Pausing fails with 409 while the group is running.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: All partitions are as requested., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs:
     get:
-      summary: The logs on which the client has some right, sorted by name.
+      summary: Lists the logs on which the client has any right, sorted by name.
       parameters:
         - {name: prefix, in: query, schema: {type: string, maxLength: 255}}
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
@@ -371,10 +371,10 @@ paths:
         "201": {description: Its name and id., content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Removes a log that is trimmed to its end.
+      summary: Removes a log, which must be trimmed to its end. To trim a compacted log, turn compact off first.
       parameters: [{$ref: "#/components/parameters/LogId"}]
       responses:
-        "200": {description: It is removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: Removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/records:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -406,7 +406,7 @@ paths:
       summary: Sets whether trims stop at the beginning of a part.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/compact:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -419,7 +419,7 @@ paths:
       summary: Sets whether the log keeps each key's current value.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/expire_keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -432,7 +432,7 @@ paths:
       summary: Sets whether the retention and trims of a compacted log drop current values, too.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/append_time:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -445,18 +445,18 @@ paths:
       summary: Sets whether Kafka's clients see and search the time of the append, and not the producer's.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/compaction:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     post:
-      summary: Compacts the log now, and waits for the pass.
+      summary: Compacts the log up to its last record or its slowest reader, and waits for the result.
       parameters:
-        - {name: below, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The pass stops at this offset at the latest.}
-        - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the pass.}
+        - {name: below, in: query, schema: {$ref: "#/components/schemas/Number"}, description: Compacts only the records before this offset.}
+        - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the compaction to finish.}
       responses:
-        "200": {description: The pass is over., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
-        "202": {description: The pass goes on. Ask again with its cut as below., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
+        "200": {description: The compaction has finished., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
+        "202": {description: "The compaction is still running. To wait for it, repeat the request with its cut as ?below=N.", content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/locks:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -468,7 +468,7 @@ paths:
   /v1/logs/{log}/keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: A page of the keys of a compacted log, in the order of their bytes.
+      summary: Lists a page of a compacted log's keys, in byte order. A page may have fewer keys than the limit.
       parameters:
         - {name: prefix, in: query, schema: {type: string}}
         - {name: after, in: query, schema: {type: string}, description: The page begins after this key.}
@@ -481,15 +481,15 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/Log"}
       - {$ref: "#/components/parameters/LogId"}
-      - {name: key, in: path, required: true, schema: {type: string}, description: "Any bytes. The empty key, . and .. need /keys/?name=KEY, which takes the same requests."}
-      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}}
-      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}}
+      - {name: key, in: path, required: true, schema: {type: string}, description: "Any bytes, percent-encoded. For the empty key and the keys . and .., send the same requests to /keys/?name=KEY. In a query, + stands for a space."}
+      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}, description: "A tag, a list of tags, or *. A weak tag never matches."}
+      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}, description: "A tag, a list of tags, or *. Conditions on dates are ignored, because values have no Last-Modified."}
     get:
       summary: A key's current value.
       parameters: [{$ref: "#/components/parameters/Stale"}]
       responses:
         "200":
-          description: Its bytes, with the attributes of its record as headers; or JSON when that is accepted.
+          description: The value's bytes, with its attributes as headers, or JSON if the Accept header asks for it.
           headers:
             ETag: {schema: {type: string}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}, description: The version.}
@@ -502,25 +502,26 @@ paths:
         "304": {description: The client has this version.}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets a key to the body. Without a condition it works on any log.
+      summary: Sets a key to the body, whatever the Content-Type. Without a condition or upsert, it works on any log.
       parameters:
+        - {name: upsert, in: query, schema: {type: boolean}, description: "Looks the key up first, and returns 201 if it is new. Requires a compacted log and the right read."}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
       requestBody: {required: true, content: {"*/*": {schema: {type: string, format: binary}}}}
       responses:
-        "200": {description: The value is on disk at a quorum., headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
-        "201": {description: "The same, and a condition has shown that the key is new.", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
+        "200": {description: "The value is committed. Without a condition or upsert, this is also the status for a new key.", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
+        "201": {description: "The value is committed, and the key is new. Only with a condition or upsert.", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Removes a key by a tombstone, whether it exists or not.
+      summary: Removes a key by appending a tombstone, whether or not the key exists.
       responses:
         "200": {description: The version is the tombstone's offset., content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: Renames a key, in one step.
+      summary: Renames a key atomically.
       parameters:
         - {name: to, in: query, required: true, schema: {type: string}, description: The new name.}
-        - {name: replace, in: query, schema: {type: boolean, enum: [false]}, description: The answer is 409 if a key has the new name.}
+        - {name: replace, in: query, schema: {type: boolean, default: true}, description: "If false, the request fails with 409 when a key with the new name exists."}
       responses:
         "200": {description: The version is that of the new key., content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -534,22 +535,22 @@ paths:
   /v1/logs/{log}/readers/{reader}:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: A reader's place and lag.
+      summary: Returns a reader's offset, lag and activity.
       responses:
         "200": {description: The reader., content: {application/json: {schema: {$ref: "#/components/schemas/Reader"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Creates a reader, by default at the first kept record.
+      summary: Creates a reader, by default at the oldest record.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/Since"}
       responses:
-        "201": {description: It is created., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
       summary: Removes a reader.
       responses:
-        "200": {description: It is removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: Removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/offset:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
@@ -559,26 +560,26 @@ paths:
         "200": {description: The offset., content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Moves a reader to the place in the body or in the query.
+      summary: Moves a reader to the offset or time given in the body or the query.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}}
         - {$ref: "#/components/parameters/Since"}
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
       responses:
-        "200": {description: It is moved., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The reader has been moved., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/keep:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Whether retention spares what the reader has not handled.
+      summary: Whether retention keeps the records that the reader has not handled.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets whether retention spares what the reader has not handled.
+      summary: Sets whether retention keeps the records that the reader has not handled.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/paused:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
@@ -591,20 +592,20 @@ paths:
       summary: Pauses the reader, so that no consumer gets new records, or resumes it.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
-        "200": {description: It is set., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/next:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Acknowledges the previous answer, and waits for the next records.
+      summary: Acknowledges the previous response, and waits for the next records. Records that workers have acknowledged are left out.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 1}}
-        - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the reader and for a record.}
-        - {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 5}, description: Seconds to keep the reader after the answer.}
+        - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: "Seconds to wait for the reader and for a record. If another consumer holds the reader, the 409 comes after at least 2 seconds."}
+        - {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 5}, description: "Seconds to keep the reader after the response, limited by the reader's timeout."}
       responses:
         "200":
-          description: A line of JSON for each record, or all their bytes joined.
+          description: One line of JSON per record, or all their bytes joined. If the response is cut short, its last chunk is missing; over HTTP/1.0 the connection ends with an error.
           headers:
             Clog-Receipt: {schema: {type: string}}
             Clog-Trimmed: {schema: {$ref: "#/components/schemas/Number"}}
@@ -615,7 +616,7 @@ paths:
             application/x-ndjson: {schema: {$ref: "#/components/schemas/Record"}}
             application/octet-stream: {schema: {type: string, format: binary}}
         "204":
-          description: No record came in time.
+          description: No record arrived in time.
           headers:
             Clog-Receipt: {schema: {type: string}}
             Clog-Trimmed: {schema: {$ref: "#/components/schemas/Number"}}
@@ -623,12 +624,12 @@ paths:
   /v1/logs/{log}/readers/{reader}/release:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: With ack, acknowledges the previous answer and frees the reader. With receipt, hands a taken record back without counting an attempt.
+      summary: With ack, acknowledges the previous response and frees the reader. With receipt, returns a job without counting an attempt.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
         - {name: receipt, in: query, schema: {type: string}, description: The Clog-Receipt of a take.}
       requestBody:
-        description: Only with receipt. It puts the record off.
+        description: Only with receipt. Postpones the job. If the pause cannot be stored, the request fails, but the job is still returned and may be delivered early.
         content:
           application/json:
             schema:
@@ -636,28 +637,28 @@ paths:
               required: [pause_ms]
               additionalProperties: false
               properties:
-                pause_ms: {type: integer, minimum: 0, maximum: 9223372036854, description: Before the record comes again.}
-                reason: {type: string, description: "It needs a pause above 0, and is cut to one line of 200 bytes."}
+                pause_ms: {type: integer, minimum: 0, maximum: 9223372036854, description: The time until the job is delivered again.}
+                reason: {type: string, description: Requires a pause above 0. Truncated to one line of 200 bytes.}
       responses:
-        "204": {description: The taken record is handed back.}
-        "200": {description: The reader's place., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
+        "204": {description: The job has been returned.}
+        "200": {description: The reader's offset., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/skipped:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: How many records trims and retention took before the reader had handled them.
+      summary: Returns how many records were skipped or trimmed before the reader had handled them.
       responses:
         "200": {description: The count., content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/delivery:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: How the reader's records are handed out.
+      summary: Returns the reader's delivery settings.
       responses:
         "200": {description: The settings., content: {application/json: {schema: {$ref: "#/components/schemas/Delivery"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Replaces the settings. What is left out gets its default.
+      summary: Replaces the delivery settings. Omitted settings return to their defaults.
       requestBody: &delivery
         required: true
         content:
@@ -665,19 +666,19 @@ paths:
           text/plain: {schema: {type: string, example: in_flight=16 timeout=5m retry=10s..1h}}
       responses: &delivered
         "200":
-          description: They are set.
+          description: The settings have been changed.
           content:
             application/json:
               schema: {type: object, additionalProperties: false, properties: {lifted: {$ref: "#/components/schemas/Lifted"}}}
         default: {$ref: "#/components/responses/Error"}
     patch:
-      summary: Sets the settings that are given, and keeps the others. 0 or null lifts one.
+      summary: Changes the given settings, and keeps the others. 0 or null resets a setting.
       requestBody: *delivery
       responses: *delivered
   /v1/logs/{log}/readers/{reader}/holders:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: Who has which record, or the whole reader.
+      summary: Lists the workers that hold jobs, and any consumer that holds the whole reader.
       responses:
         "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Holders"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -694,12 +695,12 @@ paths:
               additionalProperties: false
               properties:
                 first: {type: integer, minimum: 0, default: 0, description: An offset in the dead-letter log.}
-                last: {type: integer, minimum: 0, description: Likewise. By default the last record that exists now.}
-                dead_letter: {type: string, description: "The log that has the letters; by default the one in the reader's delivery."}
+                last: {type: integer, minimum: 0, description: "An offset in the dead-letter log; by default, its current last record."}
+                dead_letter: {type: string, description: "The dead-letter log; by default, the one in the reader's delivery settings."}
                 unlabelled: {type: boolean, default: false, description: Also send the records that lack the headers clog.log and clog.reader.}
       responses:
         "200":
-          description: How many letters were sent, and why others were left.
+          description: How many dead letters were requeued, and how many were skipped for each reason.
           content:
             application/json:
               schema:
@@ -716,45 +717,45 @@ paths:
   /v1/logs/{log}/readers/{reader}/failing:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: The records that have failed and are not done.
+      summary: Lists the jobs that have failed and are not done.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset to list.}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The most rows; an answer never has more than 4,096."}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The maximum number of rows. A response never has more than 4,096."}
       responses:
         "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Failing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/waiting:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     get:
-      summary: The records that have failed, were put off or have a due time, and are not done.
+      summary: Lists the unfinished jobs that have failed, were postponed or have a due time.
       parameters:
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The lowest offset to list.}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The most rows; an answer never has more than 4,096."}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1}, description: "The maximum number of rows. A response never has more than 4,096."}
       responses:
         "200": {description: Sorted by offset., content: {application/json: {schema: {$ref: "#/components/schemas/Waiting"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/wake:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Ends the wait of the record at an offset, or of all records whose last attempt has failed.
+      summary: Ends the wait of the job at an offset, or of all jobs whose last attempt failed.
       requestBody:
         required: true
         content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Number"}, {type: string, enum: [all]}]}}}
       responses:
-        "200": {description: They are due., content: {application/json: {schema: {$ref: "#/components/schemas/Woken"}}}}
+        "200": {description: The jobs are now due., content: {application/json: {schema: {$ref: "#/components/schemas/Woken"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/skip:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Makes the record at an offset done, also while a worker has it.
+      summary: Marks the job at an offset as done, even while a worker holds it.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Number"}}}}
       responses:
-        "200": {description: It is done., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The job is done., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/take:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Takes one record, which no other worker has meanwhile.
+      summary: Takes one job, which no other worker gets until it is returned or its lease ends.
       parameters:
         - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for a record.}
         - {$ref: "#/components/parameters/Lease"}
@@ -770,20 +771,20 @@ paths:
             Clog-Producer-Time: {schema: {$ref: "#/components/schemas/ClogProducerTime"}, required: false}
             Clog-Null: {schema: {$ref: "#/components/schemas/ClogNull"}, required: false}
             Clog-Newline: {schema: {$ref: "#/components/schemas/ClogNewline"}, required: false}
-            Clog-Omitted: {schema: {type: string, enum: [key, headers, "key, headers"]}, required: false, description: These are too large for headers; ask for JSON.}
+            Clog-Omitted: {schema: {type: string, enum: [key, headers, "key, headers"]}, required: false, description: The attributes that were too large for HTTP headers. Request JSON to get them.}
           content:
             application/octet-stream: {schema: {type: string, format: binary}}
             application/json: {schema: {$ref: "#/components/schemas/Record"}}
-        "204": {description: No record was free in time.}
+        "204": {description: No job became available in time.}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/ok:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Acknowledges a taken record.
+      summary: Acknowledges a job. This still succeeds after the lease has ended, unless another worker has taken the job.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       responses:
-        "204": {description: A majority has the acknowledgement.}
+        "204": {description: The acknowledgement is committed.}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/working:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
@@ -793,12 +794,12 @@ paths:
         - {$ref: "#/components/parameters/Receipt"}
         - {$ref: "#/components/parameters/Lease"}
       responses:
-        "204": {description: The record is still this worker's.}
+        "204": {description: This worker still holds the job.}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/retry:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Hands a taken record back, as a failed attempt.
+      summary: Returns a job, and counts a failed attempt.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       requestBody:
@@ -808,15 +809,15 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                reason: {type: string, description: It is cut to one line of 200 bytes.}
-                pause_ms: {type: integer, minimum: 0, maximum: 9223372036854, description: "Before the record comes again; by default the reader's own pause."}
+                reason: {type: string, description: Truncated to one line of 200 bytes.}
+                pause_ms: {type: integer, minimum: 0, maximum: 9223372036854, description: "The time until the job is delivered again; by default, the reader's retry pause."}
       responses:
-        "204": {description: A majority has the failed attempt.}
+        "204": {description: The failed attempt is committed.}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/readers/{reader}/fail:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Hands a taken record back as a failed attempt, which with final is the last one.
+      summary: Returns a job, and counts a failed attempt. With final, it is the last attempt.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       requestBody:
@@ -826,10 +827,10 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                reason: {type: string, description: It is cut to one line of 200 bytes.}
+                reason: {type: string, description: Truncated to one line of 200 bytes.}
                 final: {type: boolean, default: false, description: "The record goes to the dead-letter log now, if the reader has one."}
       responses:
-        "204": {description: It is handed back.}
+        "204": {description: The job has been returned.}
         default: {$ref: "#/components/responses/Error"}
   /v1/acl:
     get:
@@ -840,84 +841,84 @@ paths:
     put:
       summary: Sets the access list; the body is its text, whatever the Content-Type.
       parameters:
-        - {name: force, in: query, schema: {type: boolean, enum: [true]}, description: Also where who asks may not admin any more.}
+        - {name: force, in: query, schema: {type: boolean}, description: Makes the change even if the caller loses the right admin.}
       requestBody: {required: true, content: {text/plain: {schema: {type: string, minLength: 1, maxLength: 32768}}}}
       responses:
-        "200": {description: It is in force at a majority., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The change is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Takes the access list away.
+      summary: Removes the access list.
       parameters:
-        - {name: force, in: query, schema: {type: boolean, enum: [true]}, description: Also where who asks may not admin any more.}
+        - {name: force, in: query, schema: {type: boolean}, description: Makes the change even if the caller loses the right admin.}
       responses:
-        "200": {description: There is none., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The access list has been removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens:
     get:
-      summary: The tokens, without their texts.
+      summary: Lists the tokens, without their secrets.
       responses:
-        "200": {description: All of them., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}}
+        "200": {description: The tokens., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Tokens"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: Makes a token. Its text is told here, and never again.
+      summary: Creates a token. Its secret appears only in this response.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewToken"}}}}
       responses:
-        "201": {description: It is in force at a majority., content: {application/json: {schema: {$ref: "#/components/schemas/Token"}}}}
+        "201": {description: The change is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Token"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/tokens/{name}:
     delete:
-      summary: Takes a token away.
+      summary: Revokes a token.
       parameters:
         - {name: name, in: path, required: true, schema: {$ref: "#/components/schemas/TokenName"}}
       responses:
-        "200": {description: It is known no more., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
+        "200": {description: The token has been revoked., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
   /metrics:
     get:
       summary: Metrics for Prometheus.
       responses:
-        "200": {description: Its text format., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/plain: {schema: {type: string}}}}
+        "200": {description: The metrics in Prometheus's text format., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
   /livez:
     get:
-      summary: Whether the process lives.
+      summary: Whether the process is running.
       security: []
       responses:
-        "200": {description: It does., content: {text/plain: {schema: {type: string}}}}
+        "200": {description: It is running., content: {text/plain: {schema: {type: string}}}}
   /readyz:
     get:
-      summary: Whether appends may be sent here.
+      summary: Whether this member accepts appends.
       security: []
       responses:
-        "200": {description: They may., content: {text/plain: {schema: {type: string}}}}
-        "503": {description: They may not; the text tells why., content: {text/plain: {schema: {type: string}}}}
+        "200": {description: It accepts appends., content: {text/plain: {schema: {type: string}}}}
+        "503": {description: It does not accept appends; the body says why., content: {text/plain: {schema: {type: string}}}}
 components:
   parameters:
     Log: {name: log, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]*(@[1-9][0-9]{0,4})?$"}}
     Topic: {name: topic, in: path, required: true, schema: {type: string, maxLength: 255}}
-    FirstRow: {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The index of the first of the answer's topics, logs, groups or offsets."}
-    Rows: {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}, description: How many of these it has at most.}
-    Force: {name: force, in: query, schema: {type: boolean, enum: [true]}, description: Drops the topic's records.}
-    Stale: {name: stale, in: query, schema: {type: boolean, enum: [true]}, description: "The member answers from its own state, without asking the leader."}
-    LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The answer is 410 unless the log has this id.}
+    FirstRow: {name: from, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The index of the first topic, log, group or offset to return."}
+    Rows: {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}, description: "The maximum number of topics, logs, groups or offsets to return."}
+    Force: {name: force, in: query, schema: {type: boolean}, description: Confirms that the topic's records are to be deleted.}
+    Stale: {name: stale, in: query, schema: {type: boolean}, description: "The member answers from its own state, without asking the leader."}
+    LogId: {name: id, in: query, schema: {$ref: "#/components/schemas/Number"}, description: The request fails with 410 unless the log has this id.}
     Reader: {name: reader, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^(?![.])([A-Za-z0-9._-]|%[0-9A-F]{2})+$"}}
     Since: {name: since, in: query, schema: {type: string, maxLength: 64}, description: "Instead of from: an age such as 1h, ISO 8601, or seconds since 1970."}
-    Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last answer that was handled.}
+    Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last response that you have handled.}
     Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt of the take.}
-    Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to keep the record; by default the reader's timeout, or else 60."}
+    Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to hold the job; by default the reader's timeout, or 60 without one. If the member fails, the worker keeps the job for about 3 more seconds, and can continue on another member."}
   headers:
     Unconfirmed:
       required: false
       schema: {type: string, enum: ["true"]}
-      description: No leader has confirmed this answer, so it may lack what other members have acknowledged. See docs/reference/consistency.md.
+      description: No leader has confirmed this response, so it may lack changes that other members have acknowledged. See docs/reference/consistency.md.
   securitySchemes:
-    token: {type: http, scheme: bearer, description: "A token of clog's, or a JSON Web Token."}
+    token: {type: http, scheme: bearer, description: A clog token or a JSON Web Token.}
   responses:
-    Error: {description: It did not go well., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
+    Error: {description: The request failed., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}}
   schemas:
     Number: {type: integer, format: int64, minimum: 0, maximum: 9223372036854775807}
     Base64: {type: string, format: byte}
-    Bytes: {type: string, format: byte, nullable: true, description: Null differs from empty.}
+    Bytes: {type: string, format: byte, nullable: true, description: Null and empty are different values.}
     Headers:
       type: array
       maxItems: 64
@@ -1013,7 +1014,7 @@ components:
         topics: {type: array, items: {$ref: "#/components/schemas/Topic"}}
     Topic:
       type: object
-      description: The sum of its partitions, with what compaction has kept. The retention has their highest limits. A list leaves out logs and groups.
+      description: The totals of its partitions, including the records that compaction has kept. The retention shows their highest limits. Lists omit logs and groups.
       required: [name, partitions, records, appended, bytes, retention, mixed_retention]
       additionalProperties: false
       properties:
@@ -1024,14 +1025,14 @@ components:
         bytes: {$ref: "#/components/schemas/Number"}
         retention: {$ref: "#/components/schemas/Retention"}
         mixed_retention: {type: boolean}
-        compact: {type: boolean, description: In every partition. This and the next three are absent as for a log.}
-        expire_keys: {type: boolean, description: In every partition.}
+        compact: {type: boolean, description: True if set in every partition. This and the next three fields are absent in the same cases as for a log.}
+        expire_keys: {type: boolean, description: True if set in every partition.}
         kept_records: {$ref: "#/components/schemas/Number"}
         kept_bytes: {$ref: "#/components/schemas/Number"}
         mixed_compaction: {type: boolean, description: Present if the partitions differ in compact or expire_keys.}
         settings:
           type: array
-          description: What Kafka's clients have stored. Absent in a list, and if there is nothing.
+          description: The settings that Kafka's clients have stored. Absent in lists, and if there are none.
           items:
             type: object
             required: [name, value, effect]
@@ -1052,7 +1053,7 @@ components:
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
     Group:
       type: object
-      description: The readers of one name in a topic's partitions. A list leaves out members and offsets.
+      description: The readers with the same name in a topic's partitions. Lists omit members and offsets. state and member_count describe only Kafka's consumers.
       required: [topic, name, lag, partitions, failing, paused, kafka, state, member_count]
       additionalProperties: false
       properties:
@@ -1065,11 +1066,12 @@ components:
         kafka: {type: boolean}
         state: {type: string, enum: [stable, rebalancing, empty, unknown]}
         member_count: {$ref: "#/components/schemas/Number"}
+        workers: {type: integer, minimum: 0, description: The workers of a group that is not Kafka's. Only the leader reports it.}
         members: {type: array, items: {$ref: "#/components/schemas/GroupMember"}}
         offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
     GroupMember:
       type: object
-      description: Its texts have %XX for bytes that are not plain ASCII.
+      description: In its strings, %XX stands for a percent sign, a double quote, a backslash, or a byte that is not printable ASCII.
       required: [id, client_id, host, partitions]
       additionalProperties: false
       properties:
@@ -1088,7 +1090,7 @@ components:
         next_offset: {$ref: "#/components/schemas/Number"}
         offset: {type: integer, format: int64, minimum: 0, nullable: true}
         lag: {$ref: "#/components/schemas/Number"}
-    Note: {type: string, description: Says that the request has covered only one partition of a topic.}
+    Note: {type: string, description: Says that the request affected only one partition of a topic.}
     Nothing: {type: object, properties: {note: {$ref: "#/components/schemas/Note"}}, additionalProperties: false}
     Trimmed: {type: object, required: [first_offset], properties: {note: {$ref: "#/components/schemas/Note"}, first_offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
     Retention:
@@ -1113,11 +1115,11 @@ components:
         note: {$ref: "#/components/schemas/Note"}
     Lifted:
       type: array
-      description: The settings that went back to their defaults, by their names in text. Absent if there are none.
+      description: The settings that returned to their defaults, named as in the text form. Absent if there are none.
       items: {type: string, enum: [bytes, age, in_flight, timeout, retry, delay, attempts, dead_letter]}
     Log:
       type: object
-      description: Any right on the log shows it. The answer to its creation has only name and id.
+      description: Any right on the log is enough to see it. The response to creating a log has only name and id.
       required: [name, id]
       additionalProperties: false
       properties:
@@ -1127,10 +1129,10 @@ components:
         next_offset: {$ref: "#/components/schemas/Number"}
         bytes: {$ref: "#/components/schemas/Number"}
         retention: {$ref: "#/components/schemas/Retention"}
-        compact: {type: boolean, description: This and the next three are absent if both flags are off and nothing was compacted.}
+        compact: {type: boolean, description: This and the next three fields are absent if both flags are off and nothing was compacted.}
         expire_keys: {type: boolean}
-        kept_records: {type: integer, format: int64, minimum: 0, description: The records below first_offset that compaction has kept.}
-        kept_bytes: {type: integer, format: int64, minimum: 0, description: "Of their values, which bytes does not count."}
+        kept_records: {type: integer, format: int64, minimum: 0, description: The number of records before first_offset that compaction has kept. /records and /tail do not return them.}
+        kept_bytes: {type: integer, format: int64, minimum: 0, description: "The size of their values, which is not included in bytes."}
         start_offset: {type: integer, format: int64, minimum: 0, description: "Where the compacted offsets begin, if there are any."}
         readers:
           type: object
@@ -1149,7 +1151,7 @@ components:
       additionalProperties: false
       properties:
         done: {type: boolean}
-        cut: {type: integer, format: int64, minimum: 0, description: The offset below which the pass compacts.}
+        cut: {type: integer, format: int64, minimum: 0, description: The compaction covers the records before this offset.}
         kept_records: {$ref: "#/components/schemas/Number"}
         kept_bytes: {$ref: "#/components/schemas/Number"}
     Version:
@@ -1162,7 +1164,7 @@ components:
       required: [count, as_of, keys]
       additionalProperties: false
       properties:
-        count: {type: integer, minimum: 0, description: "The keys of the whole log, whatever the prefix."}
+        count: {type: integer, minimum: 0, description: "The number of keys in the whole log, regardless of the prefix."}
         as_of: {type: integer, format: int64, minimum: 0, description: The page reflects all records below this offset.}
         next: {type: string, description: The path and query of the next page; absent on the last.}
         keys:
@@ -1182,7 +1184,7 @@ components:
       required: [count, logs]
       additionalProperties: false
       properties:
-        count: {type: integer, minimum: 0, description: How many there are without the limit.}
+        count: {type: integer, minimum: 0, description: "The number of matching logs, regardless of the limit."}
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
     Reader:
       type: object
@@ -1207,13 +1209,13 @@ components:
       additionalProperties: false
       properties:
         in_flight: {type: integer, minimum: 1, maximum: 1024, default: 1, nullable: true}
-        timeout_ms: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 is none.}
-        retry_ms: {type: integer, minimum: 0, nullable: true, description: "The pause after a first failed attempt, which doubles. Absent or 0 is 0.1 s, up to 30 s."}
-        retry_most_ms: {type: integer, minimum: 0, nullable: true, description: "The longest pause. It goes with retry_ms, which is its default."}
-        delay_ms: {type: integer, minimum: 0, nullable: true, description: A record goes to a worker once it is so old. Absent or 0 is none.}
-        attempts: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 is no limit. Any other needs a dead-letter log.}
+        timeout_ms: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 means no timeout.}
+        retry_ms: {type: integer, minimum: 0, nullable: true, description: "The pause after the first failed attempt, which then doubles. Absent or 0 means 0.1 s, doubling up to 30 s."}
+        retry_most_ms: {type: integer, minimum: 0, nullable: true, description: "The longest pause. Requires retry_ms, which is also its default."}
+        delay_ms: {type: integer, minimum: 0, nullable: true, description: A record is delivered only once it is this old. Absent or 0 means no delay.}
+        attempts: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 means no limit. Any other value requires a dead-letter log.}
         dead_letter: {type: string, nullable: true, description: "A log's name; empty if there is none, or the caller has no right on it."}
-    NextOffset: {type: integer, minimum: 1, description: "Present if more rows may follow: ask again with it as `from`."}
+    NextOffset: {type: integer, minimum: 1, description: Present if there may be more rows. Repeat the request with this value as from.}
     Waiting:
       type: object
       required: [waiting]
@@ -1228,17 +1230,17 @@ components:
             additionalProperties: false
             properties:
               offset: {$ref: "#/components/schemas/Number"}
-              attempts: {type: integer, minimum: 0, description: Those that have failed.}
+              attempts: {type: integer, minimum: 0, description: The number of failed attempts.}
               next: {type: string, format: date-time, nullable: true, description: "When it is due; null while a worker has it."}
               why: {type: string, enum: [retry, release, due]}
-              reason: {type: string, description: "What its worker last gave; may be empty."}
+              reason: {type: string, description: The last reason that a worker gave; may be empty.}
     Woken:
       type: object
       required: [woken]
       additionalProperties: false
       properties:
         note: {type: string, description: Present if the log is one partition of a topic.}
-        woken: {type: integer, minimum: 0, description: The records whose wait has ended.}
+        woken: {type: integer, minimum: 0, description: The number of jobs that were woken.}
     Failing:
       type: object
       required: [failing]
@@ -1253,9 +1255,9 @@ components:
             additionalProperties: false
             properties:
               offset: {$ref: "#/components/schemas/Number"}
-              attempts: {type: integer, minimum: 1, description: That have failed.}
-              next: {type: string, format: date-time, nullable: true, description: From when it may come again; null while a worker has it.}
-              reason: {type: string, description: Of the last failure; empty if the leader does not know it.}
+              attempts: {type: integer, minimum: 1, description: The number of failed attempts.}
+              next: {type: string, format: date-time, nullable: true, description: The earliest time of the next attempt; null while a worker holds the job.}
+              reason: {type: string, description: The reason for the last failure; empty if the leader does not know it.}
     Holders:
       type: object
       required: [holders]
@@ -1293,7 +1295,7 @@ components:
               user: {type: string}
               pid: {type: integer, minimum: 0, description: 0 if it is not known.}
               since: {type: string, format: date-time}
-        omitted: {type: integer, minimum: 0, description: "The locks past the first 1,024, which are not listed."}
+        omitted: {type: integer, minimum: 0, description: "The number of locks after the first 1,024, which are not listed."}
     Readers:
       type: object
       required: [readers]
@@ -1308,7 +1310,7 @@ components:
       properties:
         name: {$ref: "#/components/schemas/TokenName"}
         grants: {$ref: "#/components/schemas/Grants"}
-        seconds: {type: integer, minimum: 1, maximum: 3153600000, description: How long it is good; without it for ever.}
+        seconds: {type: integer, minimum: 1, maximum: 3153600000, description: "The token's lifetime. Without it, the token never expires."}
     Token:
       type: object
       required: [name, grants]
@@ -1317,8 +1319,8 @@ components:
         name: {$ref: "#/components/schemas/TokenName"}
         grants: {$ref: "#/components/schemas/Grants"}
         created: {type: integer, format: int64, minimum: 0, description: Seconds since 1970.}
-        until: {type: integer, format: int64, minimum: 0, description: When it ends; not there when it does not.}
-        token: {type: string, description: Its text. Only where it is made.}
+        until: {type: integer, format: int64, minimum: 0, description: The expiry time in seconds since 1970; absent if the token never expires.}
+        token: {type: string, description: The secret. Present only in the response that creates the token.}
     Tokens:
       type: object
       required: [tokens]
@@ -1337,8 +1339,8 @@ components:
         state: {type: string, enum: [leader, follower, candidate, unreachable]}
         match: {$ref: "#/components/schemas/Number"}
         lag: {$ref: "#/components/schemas/Number"}
-        version: {type: string, nullable: true, description: "As of its last message; null if this member has had none since it started."}
-    Level: {type: integer, minimum: 1, nullable: true, description: "Null at a spare that does not know it."}
+        version: {type: string, nullable: true, description: The version in the member's last message; null if none has arrived since this member started.}
+    Level: {type: integer, minimum: 1, nullable: true, description: Null on a spare member that does not know it.}
     History:
       type: object
       required: [samples]
@@ -1352,9 +1354,9 @@ components:
             required: [age_ms, span_ms]
             additionalProperties: false
             properties:
-              age_ms: {type: integer, minimum: 0, description: Since the sample ended.}
+              age_ms: {type: integer, minimum: 0, description: The time since the sample ended.}
               span_ms: {type: integer, minimum: 1}
-              records: {type: integer, minimum: 0, description: Committed in the cluster. Absent if this member could not know.}
+              records: {type: integer, minimum: 0, description: "The records committed in the cluster. Absent if this member had no leader, was catching up, or stalled for 10 seconds."}
               append_seconds: {$ref: "#/components/schemas/Latency"}
               sync_seconds: {$ref: "#/components/schemas/Latency"}
     Latency:
@@ -1395,7 +1397,7 @@ components:
         next_offset: {$ref: "#/components/schemas/Number"}
         bytes: {$ref: "#/components/schemas/Number"}
         started: {type: string, format: date-time}
-        health_text: {type: string, description: "What health means, as a sentence."}
+        health_text: {type: string, description: A sentence that explains health.}
         level: {$ref: "#/components/schemas/Level"}
         level_text: {type: string, nullable: true, description: "Whether the level can be raised, and what that gains; null at the highest."}
     Error:
@@ -1411,4 +1413,4 @@ components:
             code: {type: string, description: The errno's name.}
             message: {type: string}
             advice: {type: string}
-            unknown: {type: boolean, description: Whether what was asked for may yet happen.}
+            unknown: {type: boolean, description: "True if the outcome is unknown, so the request may still take effect."}

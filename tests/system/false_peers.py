@@ -91,11 +91,11 @@ class FalsePeers(WritingTest):
         self.wait_for_more(self.appending)
         before = [(self.leader(member), read(member.path("status/term"))) for member in self.staying]
         right = base + "/n3"
-        self.meet("its certificate is not trusted: certificate has expired", self.context(base + "/expired"))
-        self.meet("its certificate is not trusted: unable to get local issuer", self.context(base + "/foreign"))
-        self.meet("it does not speak TLS 1.3", self.context(right, ssl.TLSVersion.TLSv1_2))
-        self.meet("it does not speak TLS", None, b"HTTP/1.1 400 Bad Request\r\n\r\n")
-        self.meet("it does not keep to the protocol", self.context(right), struct.pack("<II", 4, 2**32 - 1))
+        self.meet("the peer's certificate is not trusted: certificate has expired", self.context(base + "/expired"))
+        self.meet("the peer's certificate is not trusted: unable to get local issuer", self.context(base + "/foreign"))
+        self.meet("the peer does not support TLS 1.3", self.context(right, ssl.TLSVersion.TLSv1_2))
+        self.meet("the peer does not use TLS", None, b"HTTP/1.1 400 Bad Request\r\n\r\n")
+        self.meet("not valid in the protocol between members", self.context(right), struct.pack("<II", 4, 2**32 - 1))
         for member in self.staying:
             reasons = self.tellings(member)
             self.assertEqual(len(reasons), len(set(reasons)), f"each is told once: {reasons}")

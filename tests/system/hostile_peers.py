@@ -19,8 +19,8 @@ from writing import WritingTest
 GROWTH_MAX = 64 << 10  # KiB that a member may take more
 CROWD, STEP = 10_000, 400  # connections in all, and from one address
 STRANGERS = 16  # that one address may have before they say who they are
-NO_UNIT = "a message is larger than any may be"
-TOO_LATE = "it has not said who it is in time"
+NO_UNIT = "the peer sent a message that is too large"
+TOO_LATE = "timed out waiting for the peer's handshake"
 TELLING = re.compile(r'event=peer_refused address="?([0-9.]+):\d+"? name="?([^ "]*)"? reason="([^"]*)"')
 
 
@@ -171,26 +171,26 @@ class Hostile(WritingTest):
         self.cert("init", base + "/other", "--cluster", "test")
         self.cert("member", base + "/other", "n2", "--host", f"{self.net}.2", "--out", base + "/foreign")
         self.cert("client", base + "/ca", "app", "--out", base + "/app")
-        self.attack("its certificate is not trusted", lambda host: self.shake(host, base + "/foreign"), hello(b"n2"))
+        self.attack("the peer's certificate is not trusted", lambda host: self.shake(host, base + "/foreign"), hello(b"n2"))
         expired(base + "/ca", "test", "n2", base + "/expired")
-        self.attack("its certificate is not trusted: certificate has expired",
+        self.attack("the peer's certificate is not trusted: certificate has expired",
                     lambda host: self.shake(host, base + "/expired"), hello(b"n2"))
-        self.attack("it has no certificate", self.shake, hello(b"n2"))
-        self.attack("it does not speak TLS 1.3", lambda host: self.shake(host, self.folder(2), ssl.TLSVersion.TLSv1_2))
-        self.attack("it does not speak TLS", self.connect, hello(b"n2"))
-        self.attack("it does not speak TLS", self.connect, b"GET / HTTP/1.1\r\nHost: n1\r\n\r\n")
-        self.attack("the client app's, and no member's", lambda host: self.shake(host, base + "/app"), hello(b"n2"),
+        self.attack("the peer did not present a certificate", self.shake, hello(b"n2"))
+        self.attack("the peer does not support TLS 1.3", lambda host: self.shake(host, self.folder(2), ssl.TLSVersion.TLSv1_2))
+        self.attack("the peer does not use TLS", self.connect, hello(b"n2"))
+        self.attack("the peer does not use TLS", self.connect, b"GET / HTTP/1.1\r\nHost: n1\r\n\r\n")
+        self.attack("but got that of the client 'app'", lambda host: self.shake(host, base + "/app"), hello(b"n2"),
                     name="n2")
-        self.attack("it says that it is n3, and its certificate is n2's",
+        self.attack("the peer claims to be 'n3', but its certificate is for 'n2'",
                     lambda host: self.shake(host, self.folder(2)), hello(b"n3"), name="n3")
         self.assert_refused()
 
     def test_what_is_not_the_protocol_is_refused(self):
         def right(host):
             return self.shake(host, self.folder(2))
-        self.attack("it speaks version 99 of the protocol", right, hello(b"n2", version=99))
-        self.attack("is of the cluster others", right, hello(b"n2", cluster=b"others"), name="n2")
-        self.attack("it does not keep to the protocol", right, struct.pack("<II", 4, 0) + b"\xff" * 4)
+        self.attack("uses protocol version 99", right, hello(b"n2", version=99))
+        self.attack("belongs to cluster 'others'", right, hello(b"n2", cluster=b"others"), name="n2")
+        self.attack("not valid in the protocol between members", right, struct.pack("<II", 4, 0) + b"\xff" * 4)
         self.attack(NO_UNIT, right, struct.pack("<II", 4, 2**32 - 1))
         self.attack(NO_UNIT, right, struct.pack("<II", 2**32 - 1, 0))
         self.attack(NO_UNIT, right, hello(b"n2"), struct.pack("<II", 4, 2**32 - 1), bytes(1 << 20), name="n2")
@@ -243,7 +243,7 @@ class Hostile(WritingTest):
         self.wait_for_more(self.appending, 1)
         self.hang_up()
         for host in hosts:
-            crowded = "too many connections from there"
+            crowded = "too many connections from this host"
             until(lambda h=host: crowded in str(self.tellings(h)), 30, f"it is told of the crowd from {host}")
             reasons = self.tellings(host)
             self.assertEqual(len(reasons), len(set(reasons)), f"each reason is told once: {reasons}")

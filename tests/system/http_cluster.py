@@ -119,7 +119,7 @@ class HttpCluster(ClusterTest):
         until(lambda: (door.get("/readyz").status, grpc.check()) == (200, SERVING), 30, "it is ready")
         self.run_program([clog(), "member", "remove", gone.name, "--mount", self.leading().mount])
         until(lambda: door.get("/readyz").status == 503, 30, "it knows")
-        sentence = b"this member was removed from the cluster: nothing can be appended here\n"
+        sentence = b"this member was removed from the cluster and no longer accepts appends\n"
         self.assertEqual(door.get("/readyz").body, sentence)
         self.assertEqual(read(gone.path("status/health")), sentence)
         self.assertEqual(grpc.check(), NOT_SERVING)

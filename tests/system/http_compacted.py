@@ -126,6 +126,7 @@ class Keys(HttpTest):
                                    "application/json").json["token"]
             for headers in {"If_Match": "*"}, {"If_None_Match": '"none"'}:
                 self.assertEqual(self.put(LOG + "/keys/c", Authorization="Bearer " + token, **headers).status, status)
+            self.assertEqual(self.put(LOG + "/keys/c?upsert=true", Authorization="Bearer " + token).status, status)
 
     def count(self):
         for _ in range(10):
@@ -148,6 +149,26 @@ class Keys(HttpTest):
         self.create()
         self.assertEqual(self.put(KEY).json, {"version": 0})
         self.refuse(self.put(KEY, If_Match=first), 412, "EEXIST")
+
+    def test_only_an_upsert_says_that_it_created_the_key(self):
+        self.assertEqual(self.put(LOG + "/keys/plain").status, 200)
+        self.assertEqual([self.put(KEY + "?upsert=true", value).status for value in "12"], [201, 200])
+        self.assertEqual(self.door.get(KEY).body, b"2")
+        self.door.ask("DELETE", KEY)
+        self.assertEqual(self.put(KEY + "?upsert=yes").status, 201)
+        self.refuse(self.put("/v1/logs/log/keys/job?upsert=true"), 409, "EMEDIUMTYPE")
+
+    def test_settings_take_the_forms_that_people_type(self):
+        for path in LOG, "/v1/topics/cfg":
+            for word, value in ("yes\n", True), ("OFF", False), ("1", True), ("no", False):
+                self.assertEqual(self.put(path + "/whole_parts", word).status, 200)
+                self.assertIs(self.door.get(LOG + "/whole_parts").json, value)
+        self.door.ask("PATCH", LOG + "/retention", '{"bytes":"50MiB","seconds":"7d"}')
+        self.assertEqual(self.door.get(LOG + "/retention").json, {"bytes": 50 << 20, "seconds": 604800})
+        token = self.door.post("/v1/tokens", '{"name":"a","grants":["read"],"seconds":"1h"}', "application/json").json
+        self.assertEqual(token["until"] - token["created"], 3600)
+        self.put(KEY, "a", Clog_Newline="on")
+        self.assertEqual(self.door.get(KEY + "?stale=no").headers["Clog-Newline"], "true")
 
     def check_a_plain_log(self):
         self.assertEqual(self.put("/v1/logs/log/keys/job", b"work").json, {"version": 0})

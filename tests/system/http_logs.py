@@ -184,7 +184,7 @@ class Members(MembersTest):
                 self.assertEqual(ann.ask(method, f"/v1/logs/{log}{rest}").code, "EACCES", (log, method, rest))
         self.assertEqual(ann.get(f"{ORDERS}/records/0?id={inbox}").status, 410, "an id selects no other log")
         self.assertEqual(ann.get("/v1/logs/inbox/tail").json["error"]["message"],
-                         "cert:ann may not read on the log inbox")
+                         "the certificate 'ann' lacks the right 'read' on the log 'inbox'")
 
         token = ops.post("/v1/tokens", '{"name":"ci","grants":["observe"]}', "application/json").json["token"]
         self.assertEqual(names(eve, Authorization="Bearer " + token), ["inbox", "log", "orders", "secret"])

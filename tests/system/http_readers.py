@@ -174,7 +174,8 @@ class Workers(HttpTest):
     def test_settings_are_text_or_json_and_mistakes_change_nothing(self):
         door, wanted = self.door, {"in_flight": 2, "timeout_ms": 90000, "attempts": 3, "dead_letter": "failed"}
         default = door.get(READER + "/delivery").body
-        for settings in json.dumps(wanted), "in_flight=2 timeout=1.5m attempts=3 dead_letter=failed\n":
+        for settings in (json.dumps(wanted), json.dumps(wanted | {"timeout_ms": "90s"}),
+                         "in_flight=2 timeout=1.5m attempts=3 dead_letter=failed\n"):
             self.deliver(default)
             self.assertEqual(door.get(READER + "/delivery").body, default)
             self.deliver(settings)

@@ -111,7 +111,7 @@ class Logins(ClusterTest):
         self.clog("token", "revoke", "ci")
         raw.send(produce_request("orders", batch(record(b"late"))))
         self.assertTrue(raw.is_closed())
-        self.assert_told(self.member, "its token has expired or was revoked")
+        self.assert_told(self.member, "the client's token has expired or was revoked")
         self.assertEqual(read(self.member.path("orders/stream")), b"in time\n")
         error, _, lifetime_ms = self.raw().log_in("PLAIN", "\0ann\0" + self.web_token())
         self.assertEqual((error, lifetime_ms > 0), (0, True))

@@ -100,11 +100,11 @@ class Topics(AdminTest):
         broker = str(self.admin.list_topics(timeout=30).controller_id)
         self.assertEqual(self.settings("broker", broker)["num.partitions"], "2")
         self.refused(outcome(self.admin.alter_configs([ConfigResource("broker", broker, {"a": "b"})])),
-                     "INVALID_CONFIG", "options of clogd")
+                     "INVALID_CONFIG", "use clogd's options")
 
     def test_refusals_say_why_and_change_nothing(self):
-        self.refused(self.create("t", 1, cleanup_policy="keep"), "INVALID_CONFIG", "delete, compact, or both")
-        self.refused(self.create("t", 1, retention_ms="1h"), "INVALID_CONFIG", "whole number")
+        self.refused(self.create("t", 1, cleanup_policy="keep"), "INVALID_CONFIG", "'delete', 'compact' or 'compact,delete'")
+        self.refused(self.create("t", 1, retention_ms="1h"), "INVALID_CONFIG", "integer")
         self.refused(self.create("t", 1, colour="red"), "INVALID_CONFIG", "colour is not known")
         self.refused(self.create("t", 10001), "INVALID_PARTITIONS", "1 to 10,000")
         self.refused(self.create("status", 1), "TOPIC_EXCEPTION", "taken")

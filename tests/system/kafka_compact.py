@@ -53,11 +53,11 @@ class Compacted(AdminTest):
         self.assertEqual((self.logs_have(), self.shown()), (["1", "0", none], ("compact", 1, HOUR)))
         self.assertEqual(self.edit((LAG, SET, str(DAY)), ("segment.ms", SET, "1")), ("compact", 1, DAY))
         self.assertIsNone(outcome(self.admin.alter_configs([ConfigResource("topic", "t", self.settings())])))
-        for edit, words in [((POLICY, SET, "compacted"), "or both"), ((LAG, SET, "-1"), "whole number"),
-                            (("delete.retention.ms", SET, "1d"), "whole number")]:
+        for edit, words in [((POLICY, SET, "compacted"), "or 'compact,delete'"), ((LAG, SET, "-1"), "integer"),
+                            (("delete.retention.ms", SET, "1d"), "integer")]:
             self.refused(self.raw.edit("t", edit), 40, words)
         self.refused(outcome(self.admin.alter_configs([ConfigResource("topic", "t", {"retention.ms": "1"})])),
-                     "INVALID_CONFIG", "name cleanup.policy")
+                     "INVALID_CONFIG", "include cleanup.policy")
         self.assertEqual(self.logs_have(), ["1", "0", "age=1d"])
         self.assertEqual(self.edit((POLICY, DELETE, None), (LAG, DELETE, None)), ("delete", -1, -1))
         self.assertEqual(self.logs_have(), ["0", "0", none])
@@ -73,7 +73,7 @@ class Compacted(AdminTest):
                                       message_timestamp_type="CreateTime", delete_retention_ms=str(DAY)))
         self.assertIsNone(outcome(self.admin.create_partitions([NewPartitions("tw", 2)])))
         self.assertEqual(self.logs_have("tw"), ["1", "1", "age=1d"])
-        self.refused(self.create("tx", 5000, cleanup_policy="compact"), "POLICY_VIOLATION", "counts twice")
+        self.refused(self.create("tx", 5000, cleanup_policy="compact"), "POLICY_VIOLATION", "counts as two")
         self.assertEqual(self.logs(), ["t", "t@1", "tw", "tw@1"])
         self.check_creators_wait_for_each_other()
 
@@ -96,7 +96,7 @@ class Compacted(AdminTest):
     def test_clients_read_kept_records(self):
         self.assertIsNone(self.create("t", 1, cleanup_policy="compact"))
         self.assertEqual(self.raw.produce("t", batch(record(b"x", b"k"), record(b"no key"))), (87, -1))
-        self.assert_told(self.member, "only records with a key")
+        self.assert_told(self.member, "every record needs a key")
         self.assertEqual(self.raw.produce("t", batch(*(record(value, key, [(b"h", b"%d" % i)], i)
                                                        for i, (key, value) in enumerate(WRITTEN)), time_ms=TIME_MS)),
                          (0, 0))

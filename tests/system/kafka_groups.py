@@ -203,11 +203,11 @@ class Alone(MemberTest, Steps):
     def test_transactions_are_refused_with_a_reason(self):
         producer = confluent_kafka.Producer({"bootstrap.servers": ADDRESS, "transactional.id": "x"},
                                             logger=logging.Logger("none"))
-        with self.assertRaisesRegex(confluent_kafka.KafkaException, "clog has no transactions") as caught:
+        with self.assertRaisesRegex(confluent_kafka.KafkaException, "clog does not support transactions") as caught:
             producer.init_transactions(30)
         error = caught.exception.args[0]  # Java's client shows the sentence with this code, too
         self.assertEqual((error.name(), error.fatal()), ("CLUSTER_AUTHORIZATION_FAILED", True))
-        self.assert_told(self.member, 'reason="clog has no transactions')
+        self.assert_told(self.member, 'reason="clog does not support transactions')
 
     def test_a_group_and_workers_wait_for_each_other(self):
         self.fill_topic(1)

@@ -103,7 +103,7 @@ class Settings(AdminTest):
     def test_only_a_setting_that_protects_records_raises_a_cluster_that_has_some(self):
         write(self.member.path("append"), b"x")
         self.assertIsNone(self.create("t", 2, retention_ms="-1", delete_retention_ms=WEEK, **IGNORED))
-        self.assert_told(self.member, "delete.retention.ms was accepted, but not stored: that needs level 5")
+        self.assert_told(self.member, "delete.retention.ms was accepted, but not stored: this requires cluster level 5")
         self.assertEqual((self.shown(), self.text("status/level")), ({"retention.ms": "-1"}, "3"))
         self.edit(("cleanup.policy", SET, "compact"), ("min.compaction.lag.ms", SET, WEEK))
         self.assertEqual(self.text("status/level"), "4")
@@ -121,9 +121,9 @@ class Settings(AdminTest):
         topics = [NewTopic(f"t{number}", 1, 1, config=large) for number in range(160)]
         self.assertEqual({future.result(60) for future in self.admin.create_topics(topics).values()}, {None})
         self.assertIsNone(self.create("t", 1, segment_ms="1"))
-        self.assert_told(self.member, "the room for topics' settings is used up")
+        self.assert_told(self.member, "out of space for topic settings")
         protective = ("cleanup.policy", SET, "compact"), ("delete.retention.ms", SET, WEEK)
-        self.refused(self.raw.edit("t", *protective), 44, "used up")
+        self.refused(self.raw.edit("t", *protective), 44, "out of space")
         self.assertEqual((self.shown(), self.shown("t159"), self.raw.delete_topic("t0")), ({}, large, 0))
         self.assertEqual(len(self.edit(*protective)), 2)
 
@@ -172,7 +172,7 @@ class Settings(AdminTest):
         self.clog("topic create tu --partitions 9997", status=1)
         self.assertNotIn("log=tu", self.member.told())
         self.clog("topic create u --partitions 4999", seconds=100)
-        self.refused(self.raw.edit("u", ("cleanup.policy", SET, "compact")), 44, "counts twice")
+        self.refused(self.raw.edit("u", ("cleanup.policy", SET, "compact")), 44, "counts as two")
         self.clog("topic retain u --compact yes", status=1)
         self.assertEqual((self.text("u/compact"), self.text("u@4998/compact")), ("0", "0"))
 

@@ -206,7 +206,7 @@ class Alone(MemberTest, Steps):
             os.seteuid(0)
         self.assertEqual((first.join(), first.sync((first, share(0, 1)))), (0, share(0, 1)))
         self.assertEqual((Consumer(self.raw, topic="other").join(), first.heartbeat()), (GROUP_FORBIDDEN, 0))
-        self.assert_told(self.member, "choose another group.id")
+        self.assert_told(self.member, "use a different group.id")
 
     def test_bad_records_are_named(self):
         bad = record(b"v", headers=[(b"h", b"")] * 65)

@@ -91,7 +91,7 @@ class Versions(MemberTest):
         answer = ask(raw, "DescribeAcls", 1)
         self.assertEqual(answer.error, SECURITY_DISABLED)
         self.assertIn("clog acl", answer.message)
-        self.assert_told(self.member, "does not have the request DescribeAcls")
+        self.assert_told(self.member, "does not support DescribeAcls requests")
         answer = ask(raw, "AlterUserScramCredentials", unread_list=[{"name": "ann"}])
         self.assertEqual([(one.name, one.error) for one in answer.list], [("ann", UNSUPPORTED_VERSION)])
         self.assertEqual(raw.topic("t")[0], 0)
@@ -100,7 +100,7 @@ class Versions(MemberTest):
         raw = self.start()
         raw.socket.sendall(raw.frame(12, 4, b"\0\2g\0\0\0\1\xff"))
         self.assertTrue(raw.is_closed())
-        self.assert_told(self.member, "Heartbeat is malformed, at or after its field member")
+        self.assert_told(self.member, "Heartbeat request is malformed at or after the field member")
 
 
 if __name__ == "__main__":

@@ -123,7 +123,7 @@ class Producing(Listener):
         self.assertEqual(self.raw.produce("t", good, acks=2), (21, -1))
         self.assertEqual(self.raw.ask(InitProducerRequest("transaction", 0)).error, 53)
         self.assertEqual(self.raw.offset("t", -1), (0, -1, 0))
-        self.assert_told(self.member, 'topic=t reason="the batch fails its checksum"')
+        self.assert_told(self.member, 'topic=t reason="the record batch is corrupt (checksum mismatch)"')
 
     def test_what_just_fits(self):
         values = [bytes(RECORD_SIZE_MAX - 1), bytes(RECORD_SIZE_MAX - 1) + b"\n"]
@@ -369,7 +369,7 @@ class Three(ClusterTest):
         raw = self.connect(new)
         raw.send(MetadataRequest[1](["t"]))
         self.assertTrue(raw.is_closed())
-        self.assert_told(new, "knows no topics yet")
+        self.assert_told(new, "has not received the list of topics yet")
 
     def test_a_leader_without_a_majority_vouches_for_no_end_and_then_sends_clients_away(self):
         leader = self.leading()

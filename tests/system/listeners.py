@@ -78,7 +78,7 @@ class Listeners(MemberTest):
         for name in "cert.pem", "key.pem":
             shutil.copy(self.folder("other-one/" + name), self.folder("test-one/" + name))
         self.member.process.send_signal(signal.SIGHUP)
-        self.await_event("event=certificates_kept .*is for one of other now, and not for one of test")
+        self.await_event("event=certificates_kept .*is for 'one' in the cluster 'other', but it must be for 'one' in 'test'")
         self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
         self.assertEqual(self.own.post("/v1/records", b"x").status, 201)
 
@@ -89,7 +89,7 @@ class Listeners(MemberTest):
             self.assertEqual(connection.recv(1), b"")
         self.assertEqual(self.refused("late"), dict.fromkeys(PORTS, 1))
         for event in "rpc_refused", "kafka_refused":
-            self.await_event(f"event={event} .*handshake or login in time")
+            self.await_event(f"event={event} .*timed out waiting for the client's handshake or login")
 
     def test_a_crowd_pushes_out_the_oldest_strangers(self):
         for name, limit in ("grpc", 128), ("kafka", 256):
@@ -103,7 +103,7 @@ class Listeners(MemberTest):
         last = self.connect("http")
         last.sendall(b"GET / HTTP/1.0\r\n\r\n")
         crowd.pop().close()
-        self.assertIn(b"TLS is spoken here", last.recv(1024))
+        self.assertIn(b"TLS is required on this port", last.recv(1024))
         self.assertEqual(self.refused("crowded"), {})
 
 

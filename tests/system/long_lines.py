@@ -58,7 +58,7 @@ class Split(LinesTest):
 
     def test_a_body_beyond_the_limit_is_reported(self):
         self.assertEqual(self.post(gzip.compress(b"x" * (13 << 20)), Content_Encoding="gzip").status, 413)
-        self.assert_told(self.member, 'status=413 reason="the body unpacks to more than')
+        self.assert_told(self.member, 'status=413 reason="the request body is too large after decompression')
 
     def test_no_piece_becomes_the_value_of_a_key(self):
         line = b"x" * MOST + b"\n"

@@ -85,12 +85,12 @@ class Plaintext(MemberTest):
         for rules in (None, "p, *, *, *\np, user:*, *, *\np, cert:*, *, *\np, cert:anonymous, *, *\n"):
             if rules:
                 self.local("acl", "set", "-", feed=rules.encode())
-            self.assert_curl(403, "anonymous may not produce: send a token, or name anonymous", LISTED)
+            self.assert_curl(403, "an anonymous client lacks the right 'produce'; send a token, or add a rule for 'anonymous'", LISTED)
         self.assert_curl(403, "anonymous may not", LISTED, near=True)  # root, from an address of this machine
         self.kcat(LISTED, "-P", "-t", "log", feed=b"denied\n", status=1)
         self.assertIn("Topic authorization failed", self.complaint)
         self.remote(clog(), "--server", LISTED + ":8400", "append", feed=b"denied", status=1)
-        self.assertIn("anonymous may do nothing", self.complaint)
+        self.assertIn("an anonymous client has no rights", self.complaint)
 
     def check_tokens(self):
         self.local("token", "create", "ci", "--grant", "produce", "--out", "token")
@@ -100,7 +100,7 @@ class Plaintext(MemberTest):
                   "-X", "sasl.username=any", "-X", "sasl.password=" + token, feed=b"sasl\n")
         append = [clog(), "append", "--token-file", "token", "--server"]
         self.remote(*append, LISTED + ":8400", feed=b"by accident", status=1)
-        self.assertIn("only under TLS, or if you write plaintext://", self.complaint)
+        self.assertIn("use TLS, or write plaintext://", self.complaint)
         self.remote(*append, f"plaintext://{LISTED}:8400", feed=b"token")
         return token
 
@@ -155,12 +155,12 @@ class Plaintext(MemberTest):
         self.member.hand_over()
         self.assert_curl(403, REFUSAL, LISTED)
         self.assert_curl(201, "offset", UNLISTED)
-        self.assert_curl(403, "anonymous may not admin", "127.0.0.1", "-X", "PUT", path="/v1/logs/new", near=True)
+        self.assert_curl(403, "an anonymous client lacks the right 'admin'", "127.0.0.1", "-X", "PUT", path="/v1/logs/new", near=True)
         self.assertIn(b'plaintext-from: "10.96.0.2, 127.0.0.1"', read(self.mount + "/status/config"))
         # The peers' port stays closed to other machines.
         self.run_program([*self.member.command()[:1], "--check", "--data", "other", "--peer", LISTED + ":7400",
                           "--plaintext-from", "10.97.0.0/24"], status=2)
-        self.assertIn("the protocol between members is served on 127.0.0.1", self.complaint)
+        self.assertIn("the protocol between members can listen only on 127.0.0.1", self.complaint)
 
     def test_a_member_with_tls_serves_both_kinds_at_one_port(self):
         self.local("cert", "init", "ca", "--cluster", "test")
@@ -180,8 +180,8 @@ class Plaintext(MemberTest):
         self.assertIn("plaintext:// excludes TLS", self.complaint)
         self.configure(None)
         self.member.hand_over()
-        self.assert_curl(400, "TLS is spoken here", LISTED)
-        self.assert_told(self.member, "it does not speak TLS, and clogd runs without --plaintext-from")
+        self.assert_curl(400, "TLS is required on this port", LISTED)
+        self.assert_told(self.member, "the peer does not use TLS, and clogd runs without --plaintext-from")
 
 
 if __name__ == "__main__":

@@ -127,7 +127,7 @@ class WebTokens(member.MemberTest):
             answer = self.door.get("/v1/status", Authorization="Bearer " + token, Cookie="c" * 7000)
             self.assertEqual(answer.status, 200)
             self.run_program([clog(), "--token-file", self.token_file(token), "append", "-"], b"x", status=1)
-            self.assertIn(ACCOUNT + " may not produce", self.complaint)
+            self.assertIn(ACCOUNT + "' lacks the right 'produce'", self.complaint)
         self.assertEqual((self.status(tokens[2]), self.status("x" * 25000)), (401, 431))
 
     def test_token_files_as_kubernetes_mounts_them(self):
@@ -139,7 +139,7 @@ class WebTokens(member.MemberTest):
                                              ("0", "666", "ro", False), ("0", "644", "rw", False)):
             done = subprocess.run(["unshare", "--mount", "sh", "-ec", script, "-", volume, path, owner, mode, mount,
                                    clog()], input="x", capture_output=True, text=True, timeout=60, check=False)
-            self.assertIn(ACCOUNT + " may not produce" if accepted else "chmod 600", done.stderr)
+            self.assertIn(ACCOUNT + "' lacks the right 'produce'" if accepted else "chmod 600", done.stderr)
 
     def test_who_is_let_in(self):
         for claims, status in (({"sub": "s" * 255}, 200), ({"sub": "s" * 256}, 401), ({"sub": "eve"}, 403),
@@ -149,7 +149,7 @@ class WebTokens(member.MemberTest):
         # The whole name and the reason get to the client.
         path = self.token_file(self.keys[0].sign("a", self.claims | {"sub": "s" * 255}))
         self.run_program([clog(), "--token-file", path, "append", "-"], b"x", status=1)
-        self.assertIn("s" * 255 + " may not produce", self.complaint)
+        self.assertIn("s" * 255 + "' lacks the right 'produce'", self.complaint)
         unnamed = {name: value for name, value in self.claims.items() if name != "aud"}
         self.assertEqual(self.status(self.keys[0].sign("a", unnamed)), 401)
         self.assertEqual(self.status(self.keys[0].sign("a", self.claims, typ="application/at+JWT")), 200)

@@ -228,7 +228,7 @@ static void a_list_that_cannot_be_read_permits_nothing_and_is_told(void **state)
 	(void)state;
 	assert_int_equal(load("p, *, *, *\np, alice, log, write"), -EBADMSG);
 	assert_string_equal(err.text,
-	                    "acl: line 2: the action is none of produce, read, consume, observe, admin and *");
+	                    "acl: line 2: invalid action: expected produce, read, consume, observe, admin or *");
 	const struct auth_principal ci = bearer();
 	assert_may(&root, all);
 	assert_may(&owner, all);
@@ -245,9 +245,9 @@ static void a_token_that_cannot_be_read_is_none_and_is_told(void **state)
 	struct auth_principal principal;
 	const struct auth_setting settings[] = {{"token/ci", "?", 1}, {"token/", "?", 1}};
 	assert_int_equal(auth_access_load(access_rules, settings, 2, &err), -EBADMSG);
-	assert_string_equal(err.text, "token/ci: what is kept of the token cannot be read");
+	assert_string_equal(err.text, "token/ci: the stored token is corrupt");
 	assert_int_equal(auth_access_bearer(access_rules, token_text, strlen(token_text), name, &principal, &err), NO);
-	assert_string_equal(err.text, "the token is not known here: it was never made, or it was revoked");
+	assert_string_equal(err.text, "invalid token: it does not exist or was revoked");
 	assert_may(&alice, all);
 }
 
@@ -328,13 +328,13 @@ static void what_is_no_token_is_malformed(void **state)
 		assert_int_equal(auth_access_bearer(access_rules, texts[i], strlen(texts[i]), name, &principal, &err),
 		                 NO);
 		assert_string_equal(err.text,
-		                    "the token is malformed: it is neither one of clog's nor a JSON Web Token");
+		                    "the token is malformed: it is neither a clog token nor a JSON Web Token");
 	}
 	assert_int_equal(auth_access_bearer(access_rules, large, sizeof large, name, &principal, &err), NO);
-	assert_string_equal(err.text, "the token is malformed: it is larger than 16384 bytes");
+	assert_string_equal(err.text, "the token is malformed: it is longer than 16384 bytes");
 	token_text[20] = token_text[20] == 'A' ? 'B' : 'A';
 	assert_int_equal(auth_access_bearer(access_rules, token_text, strlen(token_text), name, &principal, &err), NO);
-	assert_string_equal(err.text, "the token is not known here: it was never made, or it was revoked");
+	assert_string_equal(err.text, "invalid token: it does not exist or was revoked");
 }
 
 static void users_go_by_what_the_machine_calls_them_and_it_is_asked_once(void **state)

@@ -142,30 +142,30 @@ static void what_is_wrong_is_told_with_its_line(void **state)
 	static const struct {
 		const char *text, *sentence;
 	} wrong[] = {
-		{"p, alice, log, produce\nx, bob, log, produce", "line 2: a rule begins with p"},
-		{"g, alice, admins", "line 1: a rule begins with p"},
-		{"p", "line 1: a rule is p, SUBJECT, OBJECT, ACTION"},
-		{"p, alice, log", "line 1: a rule is p, SUBJECT, OBJECT, ACTION"},
-		{"p, alice, log, produce, allow", "line 1: a rule is p, SUBJECT, OBJECT, ACTION"},
-		{"\n\np, alice, log, write", "line 3: the action is none of"},
-		{"p, alice, log, produce # to", "line 1: a comment needs a line of its own"},
-		{"p, alice, log, ", "line 1: the action is none of"},
-		{"p, , log, produce", "line 1: the subject is none"},
-		{"p, cert:, log, produce", "line 1: the subject is none"},
-		{"p, user:, log, produce", "line 1: the subject is none"},
-		{"p, a b, log, produce", "line 1: the subject is none"},
-		{"p, al*, log, produce", "line 1: the subject is none"},
+		{"p, alice, log, produce\nx, bob, log, produce", "line 2: expected a rule that starts with 'p,'"},
+		{"g, alice, admins", "line 1: expected a rule that starts with 'p,'"},
+		{"p", "line 1: invalid rule: expected 'p, SUBJECT, OBJECT, ACTION'"},
+		{"p, alice, log", "line 1: invalid rule: expected 'p, SUBJECT, OBJECT, ACTION'"},
+		{"p, alice, log, produce, allow", "line 1: invalid rule: expected 'p, SUBJECT, OBJECT, ACTION'"},
+		{"\n\np, alice, log, write", "line 3: invalid action: expected"},
+		{"p, alice, log, produce # to", "line 1: a comment must be on its own line"},
+		{"p, alice, log, ", "line 1: invalid action: expected"},
+		{"p, , log, produce", "line 1: invalid subject"},
+		{"p, cert:, log, produce", "line 1: invalid subject"},
+		{"p, user:, log, produce", "line 1: invalid subject"},
+		{"p, a b, log, produce", "line 1: invalid subject"},
+		{"p, al*, log, produce", "line 1: invalid subject"},
 		{"p, al\x01"
 	         "ice, log, produce",
-	         "line 1: the subject is none"},
-		{"p, al\xc3\xa4, log, produce", "line 1: it has a character that is not ASCII"},
-		{"p, group:staff, log, produce", "line 1: the subject's kind is not known"},
-		{"p, token:ci, log, produce", "line 1: a token is no subject here"},
-		{"p, user:01, log, produce", "line 1: the user's number is none"},
-		{"p, user:4294967295, log, produce", "line 1: the user's number is none"},
-		{"p, user:99999999999, log, produce", "line 1: the user's number is none"},
-		{"p, alice, , produce", "line 1: the object is none"},
-		{"p, alice, l*g, produce", "line 1: the object is none"},
+	         "line 1: invalid subject"},
+		{"p, al\xc3\xa4, log, produce", "line 1: the rule contains a non-ASCII character"},
+		{"p, group:staff, log, produce", "line 1: unknown kind of subject"},
+		{"p, token:ci, log, produce", "line 1: a rule cannot name a token"},
+		{"p, user:01, log, produce", "line 1: invalid user ID"},
+		{"p, user:4294967295, log, produce", "line 1: invalid user ID"},
+		{"p, user:99999999999, log, produce", "line 1: invalid user ID"},
+		{"p, alice, , produce", "line 1: invalid object"},
+		{"p, alice, l*g, produce", "line 1: invalid object"},
 	};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		struct clog_error err = {0};
@@ -182,9 +182,9 @@ static void a_nul_byte_is_told(void **state)
 	struct clog_error err = {0};
 	static const char inside[] = "p, a, log, *\np, a\0b, log, *\n", after[] = "p, a, log, *\0";
 	assert_int_equal(auth_acl_check(inside, sizeof inside - 1, &err), -EINVAL);
-	assert_string_equal(err.text, "line 2: it has a NUL byte");
+	assert_string_equal(err.text, "line 2: unexpected NUL byte");
 	assert_int_equal(auth_acl_check(after, sizeof after - 1, &err), -EINVAL);
-	assert_string_equal(err.text, "line 1: it has a NUL byte");
+	assert_string_equal(err.text, "line 1: unexpected NUL byte");
 }
 
 static void names_have_a_bound(void **state)
@@ -214,7 +214,7 @@ static void a_list_of_the_largest_size_is_taken_and_not_a_byte_more(void **state
 	assert_true(acl_permits(acl, AUTH_CERTIFICATE, "z", AUTH_ADMIN, "z"));
 	acl_destroy(acl);
 	assert_int_equal(auth_acl_check(text, AUTH_ACL_SIZE_MAX + 1, &err), -EMSGSIZE);
-	assert_string_equal(err.text, "the access list is larger than 32768 bytes");
+	assert_string_equal(err.text, "the access list is too large (at most 32768 bytes)");
 	memset(text, '\n', AUTH_ACL_SIZE_MAX);
 	assert_int_equal(auth_acl_check(text, AUTH_ACL_SIZE_MAX, &err), 0);
 	free(text);
@@ -295,13 +295,13 @@ static void what_a_list_is_not_clear_about_is_refused_with_its_cause(void **stat
 		const char *text;
 		size_t size;
 		const char *cause;
-	} lists[] = {{"\xff\xfep\0,\0", 6, "line 1: the list is in UTF-16: save it as UTF-8"},
-	             {"\xfe\xff\0p\0,", 6, "line 1: the list is in UTF-16: save it as UTF-8"},
-	             {"p\0,\0a\0", 6, "line 1: the list is in UTF-16: save it as UTF-8"},
-	             {"#\np, al\xc3\xa9, log, *", 17, "line 2: it has a character that is not ASCII"},
-	             {"p, 'alice', log, *", 18, "line 1: a name is in apostrophes: leave them out"},
-	             {"p, al\"ice, log, *", 17, "line 1: the subject is none"},
-	             {"p|alice|log|*", 13, "line 1: a rule begins with p and a comma"}};
+	} lists[] = {{"\xff\xfep\0,\0", 6, "line 1: the access list is in UTF-16; save it as UTF-8"},
+	             {"\xfe\xff\0p\0,", 6, "line 1: the access list is in UTF-16; save it as UTF-8"},
+	             {"p\0,\0a\0", 6, "line 1: the access list is in UTF-16; save it as UTF-8"},
+	             {"#\np, al\xc3\xa9, log, *", 17, "line 2: the rule contains a non-ASCII character"},
+	             {"p, 'alice', log, *", 18, "line 1: remove the single quotes around the name"},
+	             {"p, al\"ice, log, *", 17, "line 1: invalid subject"},
+	             {"p|alice|log|*", 13, "line 1: expected a rule that starts with 'p,'"}};
 	for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
 		struct clog_error err = {0};
 		assert_int_equal(auth_acl_check(lists[i].text, lists[i].size, &err), -EINVAL);
@@ -336,8 +336,8 @@ static void who_sets_a_list_has_to_stay_able_to_admin(void **state)
 		assert_int_equal(auth_acl_keeps(list, size, &root, "log", &err), 0);
 	}
 	assert_int_equal(auth_acl_keeps("# nobody", 8, &alice, "log", &err), -EINVAL);
-	assert_string_equal(err.text, "who sets this could not admin any more: add a rule, or force it (clog acl "
-	                              "--force, HTTP ?force=true): cert:alice");
+	assert_string_equal(err.text, "you would lose the right 'admin'; confirm with clog acl --force (HTTP: "
+	                              "?force=true), or add a rule for cert:alice");
 }
 
 int main(void)

@@ -110,7 +110,7 @@ static void what_is_for_something_else_is_passed_over(void **state)
 		assert_int_equal(load_keys(others[i], jwk), 0);
 		assert_int_equal(keys->count, 1);
 		assert_int_equal(load_keys(others[i], NULL), -EINVAL);
-		assert_string_equal(err.text, "./idp.jwks: there is no key for RS256 or ES256 in the set");
+		assert_string_equal(err.text, "./idp.jwks: the key set contains no RS256 or ES256 key");
 	}
 }
 
@@ -120,15 +120,16 @@ static void what_is_no_set_is_refused(void **state)
 	static const struct {
 		const char *text, *sentence;
 	} cases[] = {
-		{"", "./idp.jwks, line 1: not JSON"},
-		{"<html>\n", "./idp.jwks, line 1: not JSON"},
-		{"[]", "./idp.jwks: no set of keys: it has no list \"keys\""},
-		{"{\"error\":\"try later\"}", "it has no list \"keys\""},
-		{"{\"keys\":{}}", "it has no list \"keys\""},
-		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQ\",\"kid\":\"k\"}]}", "./idp.jwks: the key 'k' is damaged"},
-		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"?\",\"e\":\"AQAB\",\"kid\":\"k\"}]}", "the key 'k' is damaged"},
-		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQ\",\"e\":\"AQAB\",\"kid\":\"k\"}]}", "an RSA key of 1 bits"},
-		{"{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\"}]}", "the key '' is damaged"},
+		{"", "./idp.jwks, line 1: invalid JSON"},
+		{"<html>\n", "./idp.jwks, line 1: invalid JSON"},
+		{"[]", "./idp.jwks: not a JSON Web Key Set: missing \"keys\" array"},
+		{"{\"error\":\"try later\"}", "missing \"keys\" array"},
+		{"{\"keys\":{}}", "missing \"keys\" array"},
+		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQ\",\"kid\":\"k\"}]}", "./idp.jwks: the key 'k' is corrupt"},
+		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"?\",\"e\":\"AQAB\",\"kid\":\"k\"}]}", "the key 'k' is corrupt"},
+		{"{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQ\",\"e\":\"AQAB\",\"kid\":\"k\"}]}",
+	         "unsupported RSA key size of 1 bits"},
+		{"{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\"}]}", "the key '' is corrupt"},
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		assert_true(load(cases[i].text) < 0);
@@ -143,14 +144,15 @@ static void a_point_beside_the_curve_is_damaged(void **state)
 	char *const x = strstr(issuer_jwk(ec, "e", "", jwk), "\"x\":\"") + 5;
 	x[0] = x[0] == 'A' ? 'B' : 'A';
 	assert_int_equal(load_keys(jwk, NULL), -EBADMSG);
-	assert_string_equal(err.text, "./idp.jwks: the key 'e' is damaged");
+	assert_string_equal(err.text, "./idp.jwks: the key 'e' is corrupt");
 }
 
 static void a_private_key_is_refused(void **state)
 {
 	(void)state;
 	assert_int_equal(load_keys(issuer_jwk(rsa, "r", ",\"d\":\"AAAA\"", jwk), NULL), -EINVAL);
-	assert_string_equal(err.text, "./idp.jwks: a private key, which belongs to the issuer alone");
+	assert_string_equal(
+		err.text, "./idp.jwks: contains a private key, which only the issuer should have; use the public key");
 }
 
 static void a_key_may_be_there_twice_but_an_id_is_one_keys(void **state)
@@ -160,7 +162,7 @@ static void a_key_may_be_there_twice_but_an_id_is_one_keys(void **state)
 	assert_int_equal(load_keys(issuer_jwk(ec, "e", "", jwk), NULL), 0);
 	assert_int_equal(keys->count, 1);
 	assert_int_equal(load_keys(issuer_jwk(rsa, "e", "", jwk), NULL), -EINVAL);
-	assert_non_null(strstr(err.text, ": another key has the id 'e', too"));
+	assert_non_null(strstr(err.text, ": the key ID 'e' is already used by a different key"));
 }
 
 static void an_id_has_a_bound(void **state)
@@ -174,7 +176,7 @@ static void an_id_has_a_bound(void **state)
 	kid[KEYS_KID_SIZE - 1] = 'k';
 	kid[KEYS_KID_SIZE] = '\0';
 	assert_int_equal(load_keys(issuer_jwk(ec, kid, "", jwk), NULL), -EINVAL);
-	assert_string_equal(err.text, "./idp.jwks: a key's id is longer than 255 bytes");
+	assert_string_equal(err.text, "./idp.jwks: a key ID is too long (at most 255 bytes)");
 }
 
 static void an_unusable_key_is_reported_and_the_others_are_used(void **state)
@@ -185,11 +187,11 @@ static void an_unusable_key_is_reported_and_the_others_are_used(void **state)
 	const struct {
 		const char *jwk, *sentence;
 	} cases[] = {
-		{"{\"kty\":\"RSA\",\"n\":\"?\",\"e\":\"AQAB\",\"kid\":\"k\"}", "./idp.jwks: the key 'k' is damaged"},
-		{"{\"kty\":\"RSA\",\"n\":\"AQ\",\"e\":\"AQAB\",\"kid\":\"k\"}", "an RSA key of 1 bits"},
-		{"{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\",\"kid\":\"k\"}", "'k' is damaged"},
+		{"{\"kty\":\"RSA\",\"n\":\"?\",\"e\":\"AQAB\",\"kid\":\"k\"}", "./idp.jwks: the key 'k' is corrupt"},
+		{"{\"kty\":\"RSA\",\"n\":\"AQ\",\"e\":\"AQAB\",\"kid\":\"k\"}", "unsupported RSA key size of 1 bits"},
+		{"{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AQ\",\"y\":\"AQ\",\"kid\":\"k\"}", "'k' is corrupt"},
 		{issuer_jwk(rsa, "k", ",\"d\":\"AAAA\"", secret), "a private key"},
-		{issuer_jwk(rsa, kid, "", long_id), "a key's id is longer"},
+		{issuer_jwk(rsa, kid, "", long_id), "a key ID is too long"},
 	};
 	issuer_jwk(ec, "e", "", jwk);
 	for (size_t i = 0; i < 2 * (sizeof cases / sizeof cases[0]); i++) {
@@ -206,7 +208,7 @@ static void of_two_keys_with_one_id_the_single_one_or_else_the_first_is_used(voi
 	(void)state;
 	assert_int_equal(load_keys(issuer_jwk(rsa, "z", "", jwk), issuer_jwk(ec, "z", "", other_jwk)), 0);
 	assert_int_equal(EVP_PKEY_eq(keys_find(keys, "z")->pkey, rsa), 1);
-	assert_string_equal(warning.text, "./idp.jwks: another key has the id 'z', too");
+	assert_string_equal(warning.text, "./idp.jwks: the key ID 'z' is already used by a different key");
 	issuer_publish(ec, ".", "z.pem");
 	assert_int_equal(load_keys(jwk, issuer_jwk(rsa, "r", "", other_jwk)), 0);
 	assert_int_equal(keys->count, 2);

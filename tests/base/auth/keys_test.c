@@ -102,21 +102,21 @@ static void a_short_rsa_key_is_refused(void **state)
 {
 	(void)state;
 	publish("RSA", 1024, "short.pem");
-	assert_refused(-EINVAL, "./short.pem", "an RSA key of 1024 bits");
+	assert_refused(-EINVAL, "./short.pem", "unsupported RSA key size of 1024 bits");
 }
 
 static void another_curve_is_refused(void **state)
 {
 	(void)state;
 	publish("P-384", 0, "curve.pem");
-	assert_refused(-EINVAL, "./curve.pem", "another curve than P-256");
+	assert_refused(-EINVAL, "./curve.pem", "unsupported elliptic curve: expected P-256");
 }
 
 static void a_key_of_the_same_size_on_another_curve_is_refused(void **state)
 {
 	(void)state;
 	publish("secp256k1", 0, "curve.pem");
-	assert_refused(-EINVAL, "./curve.pem", "another curve than P-256");
+	assert_refused(-EINVAL, "./curve.pem", "unsupported elliptic curve: expected P-256");
 }
 
 static void a_key_of_another_kind_is_refused(void **state)
@@ -125,7 +125,7 @@ static void a_key_of_another_kind_is_refused(void **state)
 	EVP_PKEY *const key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
 	issuer_publish(key, ".", "edwards.pem");
 	EVP_PKEY_free(key);
-	assert_refused(-EINVAL, "./edwards.pem", "neither an RSA key nor one on the curve P-256");
+	assert_refused(-EINVAL, "./edwards.pem", "unsupported key type: expected RSA, or EC on the curve P-256");
 }
 
 static void a_private_key_is_refused(void **state)
@@ -151,7 +151,7 @@ static void a_file_has_a_bound(void **state)
 	(void)state;
 	static const char zeros[KEYS_FILE_SIZE_MAX + 1];
 	issuer_write(".", "large.pem", zeros, sizeof zeros);
-	assert_refused(-EBADMSG, "./large.pem", "larger than a file of keys may be, 262144 bytes");
+	assert_refused(-EBADMSG, "./large.pem", "the key file is too large (at most 262144 bytes)");
 	issuer_write(".", "large.pem", zeros, sizeof zeros - 1);
 	assert_refused(-EBADMSG, "./large.pem", "no public key in PEM");
 }
@@ -160,10 +160,10 @@ static void what_is_no_file_is_refused_and_not_waited_for(void **state)
 {
 	(void)state;
 	assert_int_equal(mkfifo("pipe.pem", 0600), 0);
-	assert_refused(-EINVAL, "./pipe.pem", "it is no file");
+	assert_refused(-EINVAL, "./pipe.pem", "not a regular file");
 	assert_int_equal(unlink("pipe.pem"), 0);
 	assert_int_equal(mkdir("folder.pem", 0700), 0);
-	assert_refused(-EINVAL, "./folder.pem", "it is no file");
+	assert_refused(-EINVAL, "./folder.pem", "not a regular file");
 	assert_int_equal(rmdir("folder.pem"), 0);
 	assert_int_equal(symlink("nowhere", "dead.pem"), 0);
 	assert_refused(-ENOENT, "./dead.pem", "No such file");
@@ -206,7 +206,7 @@ static void marks_and_line_ends_of_editors_do_not_matter(void **state)
 		keys = NULL;
 	}
 	issuer_write(".", "k.pem", "\xff\xfe-\0-\0", 6);
-	assert_refused(-EINVAL, "./k.pem", "the text is in UTF-16: save it as UTF-8");
+	assert_refused(-EINVAL, "./k.pem", "the text is in UTF-16; save it as UTF-8");
 }
 
 static void the_stamp_changes_with_the_files_of_keys(void **state)
@@ -244,7 +244,7 @@ static void there_are_so_many_keys_and_no_more(void **state)
 	keys_destroy(keys);
 	keys = NULL;
 	publish("P-256", 0, "more.pem");
-	assert_refused(-EINVAL, ".", "more than 64 keys");
+	assert_refused(-EINVAL, ".", "too many keys (at most 64)");
 }
 
 static void a_folder_that_is_not_there_is_told(void **state)
@@ -267,7 +267,7 @@ static void a_refusal_leaves_the_keys_that_were_there(void **state)
 	EVP_PKEY_free(key);
 	assert_int_equal(auth_access_create(&access), 0);
 	assert_int_equal(auth_access_bearer(access, token, strlen(token), name, &principal, &err), -EACCES);
-	assert_string_equal(err.text, "JSON Web Tokens are not taken here: there are no keys for them");
+	assert_string_equal(err.text, "JSON Web Tokens are not accepted: this member has no keys to verify them");
 	assert_int_equal(auth_access_keys(access, &issuer, &err), 0);
 	assert_int_equal(auth_access_bearer(access, token, strlen(token), name, &principal, &err), 0);
 	issuer_write(".", "wrong.pem", "hello", 5);

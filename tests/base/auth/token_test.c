@@ -98,11 +98,11 @@ static void what_cannot_be_a_token_is_refused(void **state)
 	}
 	wrong = (struct auth_token){.name = "ci", .created_s = 5};
 	assert_int_equal(auth_token_create(&wrong, text, value, &err), -EINVAL);
-	assert_non_null(strstr(err.text, "granted nothing"));
+	assert_non_null(strstr(err.text, "needs at least one right"));
 	wrong = ci;
 	wrong.until_s = wrong.created_s;
 	assert_int_equal(auth_token_create(&wrong, text, value, &err), -EINVAL);
-	assert_non_null(strstr(err.text, "end before it begins"));
+	assert_non_null(strstr(err.text, "must be after its creation time"));
 }
 
 #define HASH "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"
@@ -150,7 +150,7 @@ static void grants_are_words_with_commas(void **state)
 	assert_false(granted[AUTH_CONSUME] || granted[AUTH_OBSERVE]);
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
 		assert_int_equal(auth_grants_read(wrong[i], granted, &err), -EINVAL);
-	assert_non_null(strstr(err.text, "produce, read, consume, observe and admin"));
+	assert_non_null(strstr(err.text, "produce, read, consume, observe or admin"));
 }
 
 static void base64url_is_read_in_one_way_only(void **state)

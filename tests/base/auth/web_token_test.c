@@ -100,11 +100,12 @@ static void who_does_not_sign_is_refused(void **state)
 	                                      "{}"};
 	for (size_t i = 0; i < sizeof headers / sizeof headers[0]; i++) {
 		assert_refused(check(issuer_unsigned(headers[i], CLAIMS, token)),
-		               "the token is signed neither by RS256 nor by ES256");
-		assert_refused(with_header(headers[i]), "the token is signed neither by RS256 nor by ES256");
+		               "the token uses an unsupported algorithm: expected RS256 or ES256");
+		assert_refused(with_header(headers[i]),
+		               "the token uses an unsupported algorithm: expected RS256 or ES256");
 	}
 	assert_refused(check(issuer_unsigned("{\"alg\":\"ES256\",\"kid\":\"e\"}", CLAIMS, token)),
-	               "the token has a wrong signature");
+	               "the token has an invalid signature");
 }
 
 static void the_public_key_is_no_secret_to_sign_with(void **state)
@@ -120,7 +121,7 @@ static void the_public_key_is_no_secret_to_sign_with(void **state)
 		fclose(file);
 		snprintf(header, sizeof header, "{\"alg\":\"HS256\",\"kid\":\"%s\"}", ids[i]);
 		assert_refused(check(issuer_hmac(pem, header, CLAIMS, token)),
-		               "the token is signed neither by RS256 nor by ES256");
+		               "the token uses an unsupported algorithm: expected RS256 or ES256");
 		snprintf(header, sizeof header, "{\"alg\":\"RS256\",\"kid\":\"%s\"}", ids[i]);
 		assert_int_equal(check(issuer_hmac(pem, header, CLAIMS, token)), -EACCES);
 	}
@@ -129,7 +130,7 @@ static void the_public_key_is_no_secret_to_sign_with(void **state)
 static void the_algorithm_is_that_of_the_key(void **state)
 {
 	(void)state;
-	static const char sentence[] = "the token is not signed by the algorithm of its key";
+	static const char sentence[] = "the token names an algorithm (alg) that does not match its key";
 	assert_refused(check(issuer_token(rsa, "{\"alg\":\"ES256\",\"kid\":\"r\"}", CLAIMS, token)), sentence);
 	assert_refused(check(issuer_token(rsa, "{\"alg\":\"RS256\",\"kid\":\"e\"}", CLAIMS, token)), sentence);
 	assert_refused(with_header("{\"alg\":\"RS256\",\"kid\":\"e\"}"), sentence);
@@ -138,7 +139,7 @@ static void the_algorithm_is_that_of_the_key(void **state)
 		char header[64];
 		snprintf(header, sizeof header, "{\"alg\":\"%s\",\"kid\":\"r\"}", others[i]);
 		assert_refused(check(issuer_token(rsa, header, CLAIMS, token)),
-		               "the token is signed neither by RS256 nor by ES256");
+		               "the token uses an unsupported algorithm: expected RS256 or ES256");
 	}
 }
 
@@ -146,25 +147,25 @@ static void the_key_is_one_that_is_known(void **state)
 {
 	(void)state;
 	assert_refused(with_header("{\"alg\":\"ES256\",\"kid\":\"x\"}"),
-	               "the token is signed by a key that is not known here (kid)");
+	               "the token is signed with an unknown key (kid)");
 	assert_refused(with_header("{\"alg\":\"ES256\",\"kid\":\"../e\"}"),
-	               "the token is signed by a key that is not known here (kid)");
-	assert_refused(with_header("{\"alg\":\"ES256\"}"), "the token does not say which key it is signed by (kid)");
+	               "the token is signed with an unknown key (kid)");
+	assert_refused(with_header("{\"alg\":\"ES256\"}"), "the token has no key ID (kid)");
 	assert_refused(with_header("{\"alg\":\"ES256\",\"kid\":1}"),
-	               "the token is malformed: its key's id (kid) is no text");
+	               "the token is malformed: its key ID (kid) is not a string");
 	/* A key that the token brings along is none. */
 	assert_refused(check(issuer_token(other_ec, "{\"alg\":\"ES256\",\"kid\":\"e\",\"jwk\":{\"kty\":\"EC\"}}",
 	                                  CLAIMS, token)),
-	               "the token has a wrong signature");
+	               "the token has an invalid signature");
 }
 
 static void another_key_s_signature_is_wrong(void **state)
 {
 	(void)state;
 	static const char header[] = "{\"alg\":\"ES256\",\"kid\":\"e\"}";
-	assert_refused(check(issuer_token(other_ec, header, CLAIMS, token)), "the token has a wrong signature");
-	assert_refused(check(issuer_token(large_ec, header, CLAIMS, token)), "the token has a wrong signature");
-	assert_refused(check(issuer_token(rsa, header, CLAIMS, token)), "the token has a wrong signature");
+	assert_refused(check(issuer_token(other_ec, header, CLAIMS, token)), "the token has an invalid signature");
+	assert_refused(check(issuer_token(large_ec, header, CLAIMS, token)), "the token has an invalid signature");
+	assert_refused(check(issuer_token(rsa, header, CLAIMS, token)), "the token has an invalid signature");
 }
 
 static void a_byte_that_is_changed_is_seen(void **state)
@@ -187,14 +188,14 @@ static void a_zero_signature_is_wrong(void **state)
 	assert_int_equal(with_claims(CLAIMS), 0);
 	char *const signature = strrchr(token, '.') + 1;
 	memset(signature, 'A', strlen(signature));
-	assert_refused(check(token), "the token has a wrong signature");
+	assert_refused(check(token), "the token has an invalid signature");
 }
 
 static void what_is_demanded_and_not_known_is_refused(void **state)
 {
 	(void)state;
 	assert_refused(with_header("{\"alg\":\"ES256\",\"kid\":\"e\",\"crit\":[\"exp\"]}"),
-	               "the token demands what is not known here (crit)");
+	               "the token requires an unsupported extension (crit)");
 }
 
 static void the_type_is_one_of_two_media_types(void **state)
@@ -222,19 +223,20 @@ static void the_type_is_one_of_two_media_types(void **state)
 		if (types[i].taken)
 			assert_int_equal(with_header(header), 0);
 		else
-			assert_refused(with_header(header), "the token is of another type than JWT and at+jwt (typ)");
+			assert_refused(with_header(header),
+			               "the token has an unsupported type (typ): expected JWT or at+jwt");
 	}
 }
 
 static void the_end_is_demanded_and_kept_to(void **state)
 {
 	(void)state;
-	assert_refused(with_claims("{\"sub\":\"bob\"}"), "the token does not say when it ends (exp)");
+	assert_refused(with_claims("{\"sub\":\"bob\"}"), "the token has no expiry time (exp)");
 	static const char *const wrong[] = {"\"1700003600\"", "null", "true", "-1", "1e300", "[1700003600]", "9e15"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		char claims[128];
 		snprintf(claims, sizeof claims, "{\"sub\":\"bob\",\"exp\":%s}", wrong[i]);
-		assert_refused(with_claims(claims), "the token is malformed: exp is no time");
+		assert_refused(with_claims(claims), "the token is malformed: exp is not a valid time");
 	}
 	assert_int_equal(with_claims("{\"sub\":\"bob\",\"exp\":1699999971}"), 0);
 	assert_int_equal(with_claims("{\"sub\":\"bob\",\"exp\":1699999971.5}"), 0);
@@ -254,7 +256,7 @@ static void the_beginning_is_kept_to(void **state)
 		snprintf(claims, sizeof claims, "{\"sub\":\"bob\",\"exp\":1700003600,\"%s\":1700000031}", names[i]);
 		assert_refused(with_claims(claims), "the token is not valid yet");
 		snprintf(claims, sizeof claims, "{\"sub\":\"bob\",\"exp\":1700003600,\"%s\":\"0\"}", names[i]);
-		assert_refused(with_claims(claims), "the token is malformed: nbf or iat is no time");
+		assert_refused(with_claims(claims), "the token is malformed: nbf or iat is not a valid time");
 	}
 }
 
@@ -276,7 +278,7 @@ static void an_audience_that_is_named_is_this_one(void **state)
 		if (audiences[i].taken)
 			assert_int_equal(with_claims(claims), 0);
 		else
-			assert_refused(with_claims(claims), "the token is for another audience (aud)");
+			assert_refused(with_claims(claims), "the token is for a different audience (aud)");
 	}
 }
 
@@ -288,7 +290,7 @@ static void an_audience_is_named_unless_that_is_left_to_the_issuer(void **state)
 	const int unnamed = with_claims("{\"sub\":\"bob\",\"exp\":1700003600}");
 	keys->any_audience = true;
 	assert_int_equal(named, 0);
-	assert_refused(unnamed, "the token does not say whom it is for (aud), and may be meant for others");
+	assert_refused(unnamed, "the token has no audience (aud), so it may be meant for another service");
 	assert_int_equal(with_claims("{\"sub\":\"bob\",\"exp\":1700003600}"), 0);
 }
 
@@ -303,7 +305,7 @@ static void the_keys_are_an_issuer_s(void **state)
 	for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
 		char claims[128];
 		snprintf(claims, sizeof claims, "{\"sub\":\"bob\",\"exp\":1700003600%s}", others[i]);
-		assert_refused(with_claims(claims), "the token is by another issuer (iss)");
+		assert_refused(with_claims(claims), "the token is from a different issuer (iss)");
 	}
 	keys->issuer = NULL;
 	assert_int_equal(right, 0);
@@ -324,14 +326,14 @@ static void the_subject_is_one_that_a_list_can_name(void **state)
 	char claims[AUTH_NAME_SIZE + 64], subject[AUTH_NAME_SIZE + 1];
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		snprintf(claims, sizeof claims, "{\"exp\":1700003600%s}", wrong[i]);
-		assert_refused(with_claims(claims), "the token has no subject (sub) that an access list can name");
+		assert_refused(with_claims(claims), "the token has a missing or invalid subject (sub)");
 	}
 	memset(subject, 's', sizeof subject);
 	snprintf(claims, sizeof claims, "{\"exp\":1700003600,\"sub\":\"%.*s\"}", (int)AUTH_NAME_SIZE - 1, subject);
 	assert_int_equal(with_claims(claims), 0);
 	assert_int_equal(strlen(name), 255); /* OpenID's bound */
 	snprintf(claims, sizeof claims, "{\"exp\":1700003600,\"sub\":\"%.*s\"}", (int)AUTH_NAME_SIZE, subject);
-	assert_refused(with_claims(claims), "the token has no subject (sub) that an access list can name");
+	assert_refused(with_claims(claims), "the token has a missing or invalid subject (sub)");
 }
 
 static void a_service_account_of_a_cloud_is_a_subject(void **state)
@@ -387,7 +389,7 @@ static void one_key_is_enough_without_its_id(void **state)
 	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &until_s, &err), 0);
 	issuer_token(rsa, "{\"alg\":\"RS256\"}", CLAIMS, token);
 	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &until_s, &err), -EACCES);
-	assert_string_equal(err.text, "the token is not signed by the algorithm of its key");
+	assert_string_equal(err.text, "the token names an algorithm (alg) that does not match its key");
 }
 
 int main(void)

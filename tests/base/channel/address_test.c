@@ -55,54 +55,54 @@ static void names_and_addresses_are_split_from_their_ports(void **state)
 
 static void a_port_is_a_number_up_to_65535(void **state)
 {
-	assert_refused("", "it has no port");
-	assert_refused("n1", "it has no port");
-	assert_refused("n1:", "it has no port");
-	assert_refused("[::1]", "it has no port");
-	assert_refused("[::1]:", "it has no port");
+	assert_refused("", "missing port: expected HOST:PORT");
+	assert_refused("n1", "missing port: expected HOST:PORT");
+	assert_refused("n1:", "missing port: expected HOST:PORT");
+	assert_refused("[::1]", "missing port: expected HOST:PORT");
+	assert_refused("[::1]:", "missing port: expected HOST:PORT");
 	assert_refused("n1:http", "the port is not a number");
 	assert_refused("n1:-1", "the port is not a number");
 	assert_refused("n1:+1", "the port is not a number");
 	assert_refused("n1: 1", "the port is not a number");
 	assert_refused("n1:1 ", "the port is not a number");
 	assert_refused("[::1]:7400:", "the port is not a number");
-	assert_refused("n1:65536", "the port is above 65535");
-	assert_refused("n1:000001", "the port is above 65535");
-	assert_refused("n1:18446744073709551617", "the port is above 65535");
+	assert_refused("n1:65536", "the port is out of range (at most 65535)");
+	assert_refused("n1:000001", "the port is out of range (at most 65535)");
+	assert_refused("n1:18446744073709551617", "the port is out of range (at most 65535)");
 }
 
 static void ipv6_stands_in_brackets_and_nothing_else_does(void **state)
 {
-	assert_refused("::1:7400", "it has more than one ':' (an IPv6 address stands in brackets: [::1]:7400)");
-	assert_refused("dns:n1:7400", "it has more than one ':' (an IPv6 address stands in brackets: [::1]:7400)");
-	assert_refused("[::1:7400", "the bracket is not closed");
-	assert_refused("[::1]7400", "after the bracket stands ':' and the port");
-	assert_refused("[n1]:7400", "in brackets stands an IPv6 address");
-	assert_refused("[1.2.3.4]:7400", "in brackets stands an IPv6 address");
-	assert_refused("[::1::]:7400", "in brackets stands an IPv6 address");
-	assert_refused("[[::1]]:7400", "after the bracket stands ':' and the port");
-	assert_refused("[::1%]:7400", "after '%' stands the name of an interface");
-	assert_refused("[::1%a b]:7400", "after '%' stands the name of an interface");
+	assert_refused("::1:7400", "too many colons; put an IPv6 address in brackets, as in [::1]:7400");
+	assert_refused("dns:n1:7400", "too many colons; put an IPv6 address in brackets, as in [::1]:7400");
+	assert_refused("[::1:7400", "missing ']' after the IPv6 address");
+	assert_refused("[::1]7400", "expected ':' and a port after ']'");
+	assert_refused("[n1]:7400", "expected an IPv6 address inside the brackets");
+	assert_refused("[1.2.3.4]:7400", "expected an IPv6 address inside the brackets");
+	assert_refused("[::1::]:7400", "expected an IPv6 address inside the brackets");
+	assert_refused("[[::1]]:7400", "expected ':' and a port after ']'");
+	assert_refused("[::1%]:7400", "expected a network interface name after '%'");
+	assert_refused("[::1%a b]:7400", "expected a network interface name after '%'");
 }
 
 static void a_host_is_a_name_or_an_address(void **state)
 {
-	assert_refused(":7400", "it has no host");
-	assert_refused("[]:7400", "it has no host");
-	assert_refused(".:7400", "the name has an empty label");
-	assert_refused(".n1:7400", "the name has an empty label");
-	assert_refused("n1..example:7400", "the name has an empty label");
-	assert_refused("n1..:7400", "the name has an empty label");
-	assert_refused("n 1:7400", "a name has letters, digits, '-', '_' and '.' only");
-	assert_refused("n\xc3\xb6:7400", "a name has letters, digits, '-', '_' and '.' only");
-	assert_refused("tcp//n1:7400", "a name has letters, digits, '-', '_' and '.' only");
-	assert_refused("n1\n:7400", "a name has letters, digits, '-', '_' and '.' only");
-	assert_refused("1.2.3:7400", "this is no IPv4 address");
-	assert_refused("1.2.3.256:7400", "this is no IPv4 address");
-	assert_refused("1.2.3.4.:7400", "this is no IPv4 address");
-	assert_refused(LABEL_63 "x:7400", "the name has a label longer than 63 bytes");
-	assert_refused(NAME_253 "x:7400", "the name is longer than 253 bytes");
-	assert_refused(NAME_253 "x.:7400", "the name is longer than 253 bytes");
+	assert_refused(":7400", "missing host: expected HOST:PORT");
+	assert_refused("[]:7400", "missing host: expected HOST:PORT");
+	assert_refused(".:7400", "the host name has a leading dot or two dots in a row");
+	assert_refused(".n1:7400", "the host name has a leading dot or two dots in a row");
+	assert_refused("n1..example:7400", "the host name has a leading dot or two dots in a row");
+	assert_refused("n1..:7400", "the host name has a leading dot or two dots in a row");
+	assert_refused("n 1:7400", "a host name can contain only letters, digits, '-', '_' and '.'");
+	assert_refused("n\xc3\xb6:7400", "a host name can contain only letters, digits, '-', '_' and '.'");
+	assert_refused("tcp//n1:7400", "a host name can contain only letters, digits, '-', '_' and '.'");
+	assert_refused("n1\n:7400", "a host name can contain only letters, digits, '-', '_' and '.'");
+	assert_refused("1.2.3:7400", "invalid IPv4 address");
+	assert_refused("1.2.3.256:7400", "invalid IPv4 address");
+	assert_refused("1.2.3.4.:7400", "invalid IPv4 address");
+	assert_refused(LABEL_63 "x:7400", "a part of the host name is too long (at most 63 bytes between dots)");
+	assert_refused(NAME_253 "x:7400", "the host name is too long (at most 253 bytes)");
+	assert_refused(NAME_253 "x.:7400", "the host name is too long (at most 253 bytes)");
 }
 
 static void a_long_address_is_cut_in_the_sentence(void **state)
@@ -112,11 +112,11 @@ static void a_long_address_is_cut_in_the_sentence(void **state)
 	memset(address, 'a', sizeof address);
 	memcpy(address + sizeof address - 3, ":1", 3);
 	assert_int_equal(channel_split(address, host, port, &err), -EINVAL);
-	assert_string_equal(strchr(err.text, '.'), "...: the name is longer than 253 bytes");
+	assert_string_equal(strchr(err.text, '.'), "...: the host name is too long (at most 253 bytes)");
 	memset(address, '1', sizeof address - 1);
 	address[1] = ':';
 	assert_int_equal(channel_split(address, host, port, &err), -EINVAL);
-	assert_string_equal(strchr(err.text, '.'), "...: the port is above 65535");
+	assert_string_equal(strchr(err.text, '.'), "...: the port is out of range (at most 65535)");
 }
 
 /* Every string of up to five bytes of those that mean something. */

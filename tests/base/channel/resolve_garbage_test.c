@@ -68,7 +68,7 @@ static void a_server_that_is_silent_by_tcp_ends_in_a_timeout(void **state)
 	resolver_timeout(resolving->resolver, SHORT_MS);
 	struct outcome outcome = resolving_address(resolving, "n1.test:7400");
 	assert_int_equal(outcome.status, -ETIMEDOUT);
-	assert_string_equal(outcome.sentence, "n1.test: no DNS server answered in time");
+	assert_string_equal(outcome.sentence, "n1.test: the DNS lookup timed out");
 }
 
 /* Every length, and then every byte another one. */

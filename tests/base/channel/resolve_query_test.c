@@ -100,14 +100,14 @@ static void an_address_behind_two_records_is_there_once_where_it_is_better(void 
 
 static void what_is_not_there_is_told_of(void **state)
 {
-	assert_none(*state, "gone.test:7400", -ENOENT, "gone.test: there is no such name");
-	assert_none(*state, "mute.test:7400", -ENOENT, "mute.test: the name has no address");
-	assert_none(*state, "_x._tcp.test:7400", -ENOENT, "_x._tcp.test: there is no such name");
-	assert_none(*state, "_addressed._tcp.test:7400", -ENOENT, "_addressed._tcp.test: the name has no SRV records");
-	assert_none(*state, "_none._tcp.test:7400", -ENOENT, "_none._tcp.test: its SRV records name no host");
+	assert_none(*state, "gone.test:7400", -ENOENT, "gone.test: host name not found");
+	assert_none(*state, "mute.test:7400", -ENOENT, "mute.test: the host name has no IP address in DNS");
+	assert_none(*state, "_x._tcp.test:7400", -ENOENT, "_x._tcp.test: host name not found");
+	assert_none(*state, "_addressed._tcp.test:7400", -ENOENT, "_addressed._tcp.test: no SRV records found in DNS");
+	assert_none(*state, "_none._tcp.test:7400", -ENOENT, "_none._tcp.test: the SRV records do not name any host");
 	struct outcome outcome = resolving_service(*state, "_gone._tcp.test:7400");
 	assert_int_equal(outcome.status, -ENOENT);
-	assert_non_null(strstr(outcome.sentence, "gone.test: there is no such name"));
+	assert_non_null(strstr(outcome.sentence, "gone.test: host name not found"));
 }
 
 static void addresses_count_if_the_question_for_records_is_not_answered(void **state)
@@ -116,8 +116,8 @@ static void addresses_count_if_the_question_for_records_is_not_answered(void **s
 	resolving->server.manners.silent_type = NAME_SRV;
 	resolver_timeout(resolving->resolver, 1000);
 	assert_members(resolving, "n1.test:7400", "127.0.0.11:7400");
-	assert_none(resolving, "gone.test:7400", -ETIMEDOUT, "gone.test: no DNS server answered in time");
-	assert_none(resolving, "_clog._tcp.test:1", -ETIMEDOUT, "_clog._tcp.test: no DNS server answered in time");
+	assert_none(resolving, "gone.test:7400", -ETIMEDOUT, "gone.test: the DNS lookup timed out");
+	assert_none(resolving, "_clog._tcp.test:1", -ETIMEDOUT, "_clog._tcp.test: the DNS lookup timed out");
 }
 
 static void hosts_that_are_not_answered_for_do_not_hide_the_others(void **state)

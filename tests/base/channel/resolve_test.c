@@ -100,9 +100,9 @@ static void more_addresses_than_the_maximum_are_left_out(void **state)
 static void a_name_that_is_not_there_is_told_apart_from_one_without_address(void **state)
 {
 	struct outcome outcome = resolving_address(*state, "nobody.test:7400");
-	assert_failed(&outcome, -ENOENT, "nobody.test: there is no such name");
+	assert_failed(&outcome, -ENOENT, "nobody.test: host name not found");
 	outcome = resolving_address(*state, "mute.test:7400");
-	assert_failed(&outcome, -ENOENT, "mute.test: the name has no address");
+	assert_failed(&outcome, -ENOENT, "mute.test: the host name has no IP address in DNS");
 }
 
 static void the_hosts_file_counts_and_nobody_is_asked(void **state)
@@ -146,7 +146,7 @@ static void a_server_that_does_not_answer_ends_in_a_timeout(void **state)
 	resolving->server.manners.silent = true;
 	resolver_timeout(resolving->resolver, SHORT_MS);
 	struct outcome outcome = resolving_address(resolving, "four.test:7400");
-	assert_failed(&outcome, -ETIMEDOUT, "four.test: no DNS server answered in time");
+	assert_failed(&outcome, -ETIMEDOUT, "four.test: the DNS lookup timed out");
 	assert_true(resolving->server.questions >= 2);
 }
 
@@ -157,7 +157,7 @@ static void a_lookup_ends_with_its_time_whatever_is_under_way(void **state)
 	resolving->server.manners.silent_tcp = resolving->server.manners.truncated = true;
 	resolver_timeout(resolving->resolver, 1);
 	struct outcome outcome = resolving_address(resolving, "four.test:7400");
-	assert_failed(&outcome, -ETIMEDOUT, "four.test: no DNS server answered in time");
+	assert_failed(&outcome, -ETIMEDOUT, "four.test: the DNS lookup timed out");
 }
 
 static void what_one_family_has_is_told_if_the_other_is_not_answered(void **state)
@@ -174,10 +174,10 @@ static void a_server_that_fails_or_refuses_is_told_of(void **state)
 	struct resolving *resolving = *state;
 	resolving->server.manners.rcode = 2;
 	struct outcome outcome = resolving_address(resolving, "four.test:7400");
-	assert_failed(&outcome, -EAGAIN, "four.test: the DNS servers cannot be reached, or fail");
+	assert_failed(&outcome, -EAGAIN, "four.test: the DNS servers are unreachable or failing");
 	resolving->server.manners.rcode = 5;
 	outcome = resolving_address(resolving, "four.test:7400");
-	assert_failed(&outcome, -EAGAIN, "four.test: the DNS servers cannot be reached, or fail");
+	assert_failed(&outcome, -EAGAIN, "four.test: the DNS servers are unreachable or failing");
 }
 
 static void a_second_server_is_asked_when_the_first_is_not_there(void **state)
@@ -209,7 +209,7 @@ static void servers_that_are_no_addresses_are_refused(void **state)
 		char sentence[128];
 		assert_int_equal(resolver_create(&resolver, &resolving->loop, wrong[i], &err), -EINVAL);
 		assert_null(resolver);
-		snprintf(sentence, sizeof sentence, "DNS servers \"%s\": these are no addresses", wrong[i]);
+		snprintf(sentence, sizeof sentence, "invalid DNS servers '%s': expected IP addresses", wrong[i]);
 		assert_string_equal(err.text, sentence);
 	}
 }

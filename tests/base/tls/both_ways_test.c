@@ -214,7 +214,7 @@ static void plain_text_is_no_tls(void **state)
 			struct clog_error err = {0};
 			assert_int_equal(tls_stream_create(&stream, one, (enum tls_side)side), 0);
 			assert_int_equal(tls_stream_receive(stream, texts[i], 20, &err), -EPROTO);
-			assert_string_equal(err.text, "it does not speak TLS");
+			assert_string_equal(err.text, "the peer does not use TLS");
 			tls_stream_destroy(stream);
 		}
 }

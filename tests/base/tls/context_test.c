@@ -98,13 +98,13 @@ static void what_is_no_file_or_too_big_or_without_end_is_refused(void **state)
 		expect("t", -EFBIG, names[i]);
 		assert_int_equal(unlink(names[i]), 0);
 		assert_int_equal(mkfifo(names[i], 0600), 0);
-		expect("t", -EBADMSG, "is no file");
+		expect("t", -EBADMSG, "is not a regular file");
 		assert_int_equal(unlink(names[i]), 0);
 		assert_int_equal(symlink("/dev/zero", names[i]), 0);
-		expect("t", -EBADMSG, "is no file");
+		expect("t", -EBADMSG, "is not a regular file");
 		assert_int_equal(unlink(names[i]), 0);
 		assert_int_equal(mkdir(names[i], 0700), 0);
-		expect("t", -EBADMSG, "is no file");
+		expect("t", -EBADMSG, "is not a regular file");
 		assert_int_equal(rmdir(names[i]), 0);
 	}
 }
@@ -113,17 +113,17 @@ static void what_is_no_pem_is_refused(void **state)
 {
 	fresh();
 	certificates_put("t/ca.pem", "", 0);
-	expect("t", -EBADMSG, "t/ca.pem has no certificate in PEM");
+	expect("t", -EBADMSG, "t/ca.pem contains no certificate in PEM");
 	fresh();
 	certificates_put("t/cert.pem", "a text\n", 7);
-	expect("t", -EBADMSG, "t/cert.pem has no certificate in PEM");
+	expect("t", -EBADMSG, "t/cert.pem contains no certificate in PEM");
 	fresh();
 	certificates_put("t/key.pem", "a text\n", 7);
-	expect("t", -EBADMSG, "t/key.pem has no key in PEM");
+	expect("t", -EBADMSG, "t/key.pem contains no unencrypted private key in PEM");
 	/* A key is no certificate, and not kept beside one, where others may read it. */
 	fresh();
 	certificates_append("t/cert.pem", "t/key.pem");
-	expect("t", -EBADMSG, "t/cert.pem: what follows certificate 1");
+	expect("t", -EBADMSG, "t/cert.pem: the data after certificate 1");
 }
 
 static void a_damaged_certificate_after_a_sound_one_is_an_error(void **state)
@@ -161,7 +161,7 @@ static void a_key_that_others_can_read_is_refused(void **state)
 		if (mode == S_IRGRP)
 			continue; /* below */
 		chmod("t/key.pem", 0600 | mode);
-		expect("t", -EACCES, "t/key.pem can be read or written by others: chmod 600");
+		expect("t", -EACCES, "t/key.pem is accessible to other users; run chmod 600");
 	}
 }
 
@@ -201,14 +201,14 @@ static void the_names_of_secrets_are_known_and_come_second(void **state)
 	assert_true(tls_folder_certified("t"));
 	certificates_put("t/tls.key", "x", 1);
 	assert_true(fileset_stamp("t", TLS_FILES) != before);
-	expect("t", -EBADMSG, "t/tls.key has no key in PEM");
+	expect("t", -EBADMSG, "t/tls.key contains no unencrypted private key in PEM");
 	/* With both there, clog's own count. */
 	certificates_issue("ca", TLS_MEMBER, "n2", "t");
 	context = certificates_load("t");
 	assert_string_equal(tls_context_identity(context)->name, "n2");
 	tls_context_unref(context);
 	assert_int_equal(unlink("t/cert.pem"), 0);
-	expect("t", -EACCES, "t/key.pem is not the key of the certificate in tls.crt");
+	expect("t", -EACCES, "t/key.pem does not match the certificate in tls.crt");
 	assert_int_equal(unlink("t/tls.crt") | unlink("t/tls.key") | unlink("t/ca.crt"), 0);
 	assert_false(tls_folder_certified("t"));
 }
@@ -244,7 +244,7 @@ static void marks_and_line_ends_of_editors_do_not_matter(void **state)
 		tls_context_unref(certificates_load("t"));
 		fresh();
 		save_as(names[i], "\xff\xfe", "\n");
-		expect("t", -EINVAL, "the text is in UTF-16: save it as UTF-8");
+		expect("t", -EINVAL, "the text is in UTF-16; save it as UTF-8");
 	}
 }
 
@@ -287,7 +287,7 @@ static void a_key_with_a_password_is_refused_and_nobody_is_asked(void **state)
 	assert_int_equal(PEM_write_PKCS8PrivateKey(file, key, EVP_aes_128_cbc(), "pass", 4, NULL, NULL), 1);
 	fclose(file);
 	EVP_PKEY_free(key);
-	expect("t", -EBADMSG, "t/key.pem has no key in PEM that can be read without a password");
+	expect("t", -EBADMSG, "t/key.pem contains no unencrypted private key in PEM format");
 }
 
 static void the_key_of_another_is_refused(void **state)
@@ -297,7 +297,7 @@ static void the_key_of_another_is_refused(void **state)
 	char *text = certificates_read("n2/key.pem", &size);
 	certificates_put("t/key.pem", text, size);
 	free(text);
-	expect("t", -EACCES, "t/key.pem is not the key of the certificate in cert.pem");
+	expect("t", -EACCES, "t/key.pem does not match the certificate in cert.pem");
 }
 
 static void a_certificate_by_another_authority_is_refused(void **state)
@@ -326,10 +326,11 @@ static void odd_certificates_are_refused(void **state)
 		{{.uris = {"clog://prod/client/c1"}, .purposes = "clientAuth"}, NULL},
 		{{.uris = {"clog://prod/member/n1"}, .purposes = BOTH, .from_s = -7200, .to_s = -3600}, "has expired"},
 		{{.uris = {"clog://prod/member/n1"}, .purposes = BOTH, .from_s = 3600, .to_s = 7200}, "not yet valid"},
-		{{.purposes = BOTH}, "has no name URI:clog://CLUSTER/member/NAME"},
-		{{.uris = {"https://n1"}, .purposes = BOTH}, "does not say who it is for"},
-		{{.uris = {"clog://prod/member/n1", "clog://prod/member/n2"}, .purposes = BOTH}, "or more than one"},
-		{{.uris = {"clog://prod/member/n1", "clog://prod"}, .purposes = BOTH}, "or more than one"},
+		{{.purposes = BOTH}, "needs exactly one subjectAltName such as URI:clog://CLUSTER/member/NAME"},
+		{{.uris = {"https://n1"}, .purposes = BOTH}, "is not a clog certificate"},
+		{{.uris = {"clog://prod/member/n1", "clog://prod/member/n2"}, .purposes = BOTH},
+	         "exactly one subjectAltName"},
+		{{.uris = {"clog://prod/member/n1", "clog://prod"}, .purposes = BOTH}, "exactly one subjectAltName"},
 		{{.uris = {"clog://prod/member/n1"}, .purposes = "clientAuth"}, "serverAuth and clientAuth"},
 		{{.uris = {"clog://prod/member/n1"}, .purposes = "serverAuth"}, "serverAuth and clientAuth"},
 		{{.uris = {"clog://prod/client/c1"}, .purposes = "serverAuth"}, "clientAuth"},

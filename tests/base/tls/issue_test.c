@@ -86,7 +86,7 @@ static void an_authority_is_its_owners_alone_and_not_replaced(void **state)
 	expect_mode("fresh/ca.pem", 0644);
 	size_t size;
 	char *before = certificates_read("fresh/ca-key.pem", &size);
-	expect_create("fresh", "prod", 10, -EEXIST, "fresh/ca.pem is there: an authority is not replaced");
+	expect_create("fresh", "prod", 10, -EEXIST, "fresh/ca.pem already exists; refusing to overwrite a CA");
 	char *after = certificates_read("fresh/ca-key.pem", &size);
 	assert_string_equal(before, after);
 	free(before);
@@ -108,13 +108,13 @@ static void who_is_at_work_in_a_folder_is_not_disturbed(void **state)
 	assert_int_equal(mkdir("busy", 0700), 0);
 	int fd = open("busy", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	assert_int_equal(flock(fd, LOCK_EX), 0);
-	expect_create("busy", "prod", 10, -EBUSY, "busy: certificates are made there at this moment");
+	expect_create("busy", "prod", 10, -EBUSY, "busy: another process is writing certificates to this folder");
 	close(fd);
 	expect_create("busy", "prod", 10, 0, "");
 	assert_true(mkdir("out", 0700) == 0 || errno == EEXIST);
 	fd = open("out", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	assert_int_equal(flock(fd, LOCK_EX), 0);
-	expect_issue("ca", "n1", -EBUSY, "out: certificates are made there at this moment");
+	expect_issue("ca", "n1", -EBUSY, "out: another process is writing certificates to this folder");
 	close(fd);
 }
 
@@ -163,17 +163,17 @@ static void a_name_of_any_length_is_issued_for(void **state)
 static void words_that_are_wrong_touch_nothing(void **state)
 {
 	struct clog_error err = {0};
-	expect_create("not", "", 10, -EINVAL, "'' is no name for a cluster");
-	expect_create("not", ".prod", 10, -EINVAL, "'.prod' is no name for a cluster");
-	expect_create("not", LONGEST "x", 10, -EINVAL, "is no name for a cluster: it takes 1 to 63 of");
-	expect_create("not", "prod", 0, -EINVAL, "0 days: it is 1 to 36500");
+	expect_create("not", "", 10, -EINVAL, "'' is not a valid cluster name");
+	expect_create("not", ".prod", 10, -EINVAL, "'.prod' is not a valid cluster name");
+	expect_create("not", LONGEST "x", 10, -EINVAL, "is not a valid cluster name: expected 1 to 63 characters");
+	expect_create("not", "prod", 0, -EINVAL, "invalid validity period of 0 days: expected 1 to 36500");
 	expect_create("not", "prod", 36501, -EINVAL, "36501 days");
 	struct tls_issue issue = {.kind = TLS_MEMBER, .name = "a/b", .days = 5};
 	assert_int_equal(tls_issue("ca", &issue, "not", &err), -EINVAL);
-	assert_non_null(strstr(err.text, "'a/b' is no name for a member"));
+	assert_non_null(strstr(err.text, "'a/b' is not a valid member name"));
 	issue.kind = TLS_CLIENT;
 	assert_int_equal(tls_issue("ca", &issue, "not", &err), -EINVAL);
-	assert_non_null(strstr(err.text, "'a/b' is no name for a client"));
+	assert_non_null(strstr(err.text, "'a/b' is not a valid client name"));
 	assert_int_not_equal(access("not", F_OK), 0);
 }
 
@@ -183,10 +183,9 @@ static void hosts_are_names_and_addresses_without_a_port(void **state)
 	static const char *const other[] = {"", "n 1", "n1\n", "fe80%1", "n1,n2"};
 	static const char *const right[] = {"n1", "n1.example", "*.clog.example", "127.0.0.1", "::1", "2001:db8::7"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-		expect_issue("ca", wrong[i], -EINVAL,
-		             "a host is given without a port, and an address without brackets");
+		expect_issue("ca", wrong[i], -EINVAL, "give it without a port or brackets");
 	for (size_t i = 0; i < sizeof other / sizeof other[0]; i++)
-		expect_issue("ca", other[i], -EINVAL, "is no host's name or address");
+		expect_issue("ca", other[i], -EINVAL, "expected a host name or an IP address");
 	for (size_t i = 0; i < sizeof right / sizeof right[0]; i++) {
 		expect_issue("ca", right[i], 0, "");
 		X509 *certificate = certificate_of("out/cert.pem");
@@ -201,7 +200,7 @@ static void hosts_are_names_and_addresses_without_a_port(void **state)
 	struct clog_error err = {0};
 	struct tls_issue issue = {.name = "n1", .hosts = many, .host_count = TLS_HOSTS_MAX + 1, .days = 5};
 	assert_int_equal(tls_issue("ca", &issue, "out", &err), -EINVAL);
-	assert_string_equal(err.text, "65 hosts are more than 64");
+	assert_string_equal(err.text, "too many hosts: 65 (at most 64)");
 }
 
 static void what_is_issued_is_replaced_at_once(void **state)
@@ -286,7 +285,7 @@ static void a_file_of_authorities_has_a_bound(void **state)
 	struct clog_error err = {0};
 	assert_true(sk_X509_push(many, certificate) > 0);
 	assert_int_equal(tls_pem_write("full", "ca.pem", certificate, many, NULL, &err), -EFBIG);
-	assert_string_equal(err.text, "full/ca.pem would have more than 262144 bytes");
+	assert_string_equal(err.text, "full/ca.pem would be too large (at most 262144 bytes)");
 	assert_int_equal(authorities_of("full"), TLS_FILE_SIZE_MAX / size);
 	sk_X509_free(many);
 	X509_free(certificate);
@@ -320,34 +319,34 @@ static void what_is_no_authority_is_named(void **state)
 	expect_issue("nowhere", "n1", -ENOENT, "nowhere/ca.pem: No such file");
 	certificates_authority("bad", "prod");
 	chmod("bad/ca-key.pem", 0644);
-	expect_issue("bad", "n1", -EACCES, "bad/ca-key.pem can be read or written by others");
+	expect_issue("bad", "n1", -EACCES, "bad/ca-key.pem is accessible to other users");
 	chmod("bad/ca-key.pem", 0600);
 	char *text = certificates_read("ca/ca-key.pem", &size);
 	certificates_put("bad/ca-key.pem", text, size);
 	free(text);
-	expect_issue("bad", "n1", -EBADMSG, "bad/ca-key.pem is not the key of ca.pem");
+	expect_issue("bad", "n1", -EBADMSG, "bad/ca-key.pem does not match ca.pem");
 	unlink("bad/ca-key.pem");
 	expect_issue("bad", "n1", -ENOENT, "bad/ca-key.pem: No such file");
 	assert_int_equal(mkfifo("bad/ca-key.pem", 0600), 0);
-	expect_issue("bad", "n1", -EBADMSG, "bad/ca-key.pem is no file");
+	expect_issue("bad", "n1", -EBADMSG, "bad/ca-key.pem is not a regular file");
 	certificates_append("bad/ca.pem", "ca/ca.pem");
-	expect_issue("bad", "n1", -EBADMSG, "bad/ca.pem has 2 certificates");
+	expect_issue("bad", "n1", -EBADMSG, "bad/ca.pem contains 2 certificates");
 	unlink("bad/ca.pem");
 	assert_int_equal(mkfifo("bad/ca.pem", 0600), 0);
-	expect_issue("bad", "n1", -EBADMSG, "bad/ca.pem is no file");
+	expect_issue("bad", "n1", -EBADMSG, "bad/ca.pem is not a regular file");
 	/* Somebody's certificate is no cluster's authority. */
 	certificates_issue("ca", TLS_MEMBER, "n1", "leaf");
 	assert_int_equal(rename("leaf/cert.pem", "leaf/ca.pem"), 0);
 	assert_int_equal(rename("leaf/key.pem", "leaf/ca-key.pem"), 0);
-	expect_issue("leaf", "n1", -EBADMSG, "leaf/ca.pem is no authority of a cluster");
+	expect_issue("leaf", "n1", -EBADMSG, "leaf/ca.pem is not the CA of a clog cluster");
 }
 
 static void a_folder_that_cannot_be_made_is_named(void **state)
 {
 	certificates_put("file", "x", 1);
 	expect_create("file", "prod", 10, -ENOTDIR, "file: ");
-	expect_create("file/ca", "prod", 10, -ENOTDIR, "file/ca: the folder cannot be made");
-	expect_create("a/b/c", "prod", 10, -ENOENT, "a/b/c: the folder cannot be made");
+	expect_create("file/ca", "prod", 10, -ENOTDIR, "file/ca: cannot create the folder");
+	expect_create("a/b/c", "prod", 10, -ENOENT, "a/b/c: cannot create the folder");
 }
 
 int main(void)

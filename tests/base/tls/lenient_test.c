@@ -142,7 +142,7 @@ static void a_client_without_a_certificate_is_let_in_where_anybody_is(void **sta
 	let_in(TLS_ACCEPT_ANYBODY, TLS1_3_VERSION, "ann", "ann");
 	let_in(TLS_ACCEPT_ANYBODY_1_2, TLS1_3_VERSION, NULL, NULL);
 	let_in(TLS_ACCEPT, TLS1_3_VERSION, "ann", "ann");
-	keep_out(TLS_ACCEPT, TLS1_3_VERSION, NULL, NULL, -EACCES, "it has no certificate");
+	keep_out(TLS_ACCEPT, TLS1_3_VERSION, NULL, NULL, -EACCES, "the peer did not present a certificate");
 }
 
 static void a_certificate_that_is_shown_has_to_be_good(void **state)
@@ -151,8 +151,8 @@ static void a_certificate_that_is_shown_has_to_be_good(void **state)
 		keep_out(side, TLS1_3_VERSION, "eve", NULL, -EACCES, "is not trusted");
 	keep_out(TLS_ACCEPT_ANYBODY_1_2, TLS1_2_VERSION, "eve", NULL, -EACCES, "is not trusted");
 	certificates_odd(&(struct odd){.uris = {"https://n2"}, .purposes = "clientAuth", .authority = "ca"}, "odd");
-	keep_out(TLS_ACCEPT_ANYBODY, TLS1_3_VERSION, "odd", NULL, -EACCES, "does not say who it is");
-	keep_out(TLS_ACCEPT_ANYBODY_1_2, TLS1_2_VERSION, "odd", NULL, -EACCES, "does not say who it is");
+	keep_out(TLS_ACCEPT_ANYBODY, TLS1_3_VERSION, "odd", NULL, -EACCES, "is not a clog certificate");
+	keep_out(TLS_ACCEPT_ANYBODY_1_2, TLS1_2_VERSION, "odd", NULL, -EACCES, "is not a clog certificate");
 }
 
 static void an_older_tls_is_spoken_where_it_is_asked_for(void **state)
@@ -160,9 +160,10 @@ static void an_older_tls_is_spoken_where_it_is_asked_for(void **state)
 	let_in(TLS_ACCEPT_ANYBODY_1_2, TLS1_2_VERSION, NULL, NULL);
 	let_in(TLS_ACCEPT_ANYBODY_1_2, TLS1_2_VERSION, "ann", "ann");
 	for (enum tls_side side = TLS_ACCEPT; side <= TLS_ACCEPT_ANYBODY; side++)
-		keep_out(side, TLS1_2_VERSION, "ann", NULL, -EPROTO, "it does not speak TLS 1.3");
+		keep_out(side, TLS1_2_VERSION, "ann", NULL, -EPROTO, "the peer does not support TLS 1.3");
 	for (int version = TLS1_VERSION; version < TLS1_2_VERSION; version++)
-		keep_out(TLS_ACCEPT_ANYBODY_1_2, version, "ann", NULL, -EPROTO, "it does not speak TLS 1.3 or 1.2");
+		keep_out(TLS_ACCEPT_ANYBODY_1_2, version, "ann", NULL, -EPROTO,
+		         "the peer does not support TLS 1.3 or 1.2");
 }
 
 static void the_older_one_has_ephemeral_keys_and_authenticated_ciphers_only(void **state)
@@ -226,7 +227,7 @@ static void who_has_an_authority_alone_trusts_its_members(void **state)
 	pair_end(&pair);
 	meet(&pair, bare, member, TLS_ACCEPT);
 	assert_int_equal(pair.ends[TLS_ACCEPT].rc, -EACCES);
-	assert_string_equal(pair.ends[TLS_ACCEPT].err.text, "it has no certificate");
+	assert_string_equal(pair.ends[TLS_ACCEPT].err.text, "the peer did not present a certificate");
 	pair_end(&pair);
 	tls_context_unref(bare);
 }
@@ -247,7 +248,8 @@ static void it_trusts_nobody_else(void **state)
 	assert_int_equal(certificates_load_authority(&bare, "ca", NULL), 0);
 	meet(&pair, bare, client, TLS_ACCEPT_ANYBODY);
 	assert_int_equal(pair.ends[TLS_CONNECT].rc, -EACCES);
-	assert_string_equal(pair.ends[TLS_CONNECT].err.text, "its certificate is a client's, and not a member's");
+	assert_string_equal(pair.ends[TLS_CONNECT].err.text,
+	                    "the server presented a client certificate instead of a member certificate");
 	pair_end(&pair);
 	tls_context_unref(client);
 	tls_context_unref(bare);

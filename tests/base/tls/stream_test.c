@@ -167,7 +167,7 @@ static void another_authority_of_the_same_name_is_refused_by_both_sides(void **s
 	open_wire(&wire, a, stranger);
 	assert_int_equal(settle(&wire), -EACCES);
 	assert_false(tls_stream_ready(wire.left));
-	assert_non_null(strstr(wire.err.text, "its certificate is not trusted"));
+	assert_non_null(strstr(wire.err.text, "the peer's certificate is not trusted"));
 	close_wire(&wire);
 	/* Who accepts is the one to refuse when the other side checks nothing that fails. */
 	open_wire(&wire, stranger, b);
@@ -269,7 +269,7 @@ static void plain_text_is_no_tls(void **state)
 	struct clog_error err = {0};
 	assert_int_equal(tls_stream_create(&stream, b, TLS_ACCEPT), 0);
 	assert_int_equal(tls_stream_receive(stream, text, sizeof text - 1, &err), -EPROTO);
-	assert_string_equal(err.text, "it does not speak TLS");
+	assert_string_equal(err.text, "the peer does not use TLS");
 	tls_stream_destroy(stream);
 }
 
@@ -308,9 +308,9 @@ static void older_versions_and_nobody_are_refused(void **state)
 	(void)state;
 	struct clog_error err = {0};
 	assert_int_equal(greet(TLS1_2_VERSION, &err), -EPROTO);
-	assert_string_equal(err.text, "it does not speak TLS 1.3");
+	assert_string_equal(err.text, "the peer does not support TLS 1.3");
 	assert_int_equal(greet(TLS1_3_VERSION, &err), -EACCES);
-	assert_string_equal(err.text, "it has no certificate");
+	assert_string_equal(err.text, "the peer did not present a certificate");
 }
 
 int main(void)

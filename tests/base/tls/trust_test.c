@@ -44,7 +44,7 @@ static void expect_refused(struct tls_context *odd, enum tls_side side, int code
 		fail_msg("side %d: %d: %s", (int)side, own->rc, own->err.text);
 	assert_false(tls_stream_ready(own->stream));
 	assert_int_equal(other->rc, -EPROTO);
-	if (strstr(other->err.text, "TLS, from the other side: ") == NULL)
+	if (strstr(other->err.text, "TLS alert from the peer: ") == NULL)
 		fail_msg("no alert: %s", other->err.text);
 	pair_end(&pair);
 }
@@ -59,9 +59,10 @@ static void certificates_that_are_not_right_are_refused_on_both_sides(void **sta
 		{{.uris = {"clog://prod/member/n2"}, .purposes = BOTH, .authority = "other"}, "is not trusted: "},
 		{{.uris = {"clog://prod/member/n2"}, .from_s = -7200, .to_s = -3600, .authority = "ca"}, "has expired"},
 		{{.uris = {"clog://prod/member/n2"}, .from_s = 3600, .to_s = 7200, .authority = "ca"}, "not yet valid"},
-		{{.purposes = BOTH, .authority = "ca"}, "does not say who it is"},
-		{{.uris = {"https://n2"}, .purposes = BOTH, .authority = "ca"}, "does not say who it is"},
-		{{.uris = {"clog://prod/member/n2", "clog://prod/member/n3"}, .authority = "ca"}, "or more than one"},
+		{{.purposes = BOTH, .authority = "ca"}, "is not a clog certificate"},
+		{{.uris = {"https://n2"}, .purposes = BOTH, .authority = "ca"}, "is not a clog certificate"},
+		{{.uris = {"clog://prod/member/n2", "clog://prod/member/n3"}, .authority = "ca"},
+	         "exactly one subjectAltName"},
 		{{.uris = {"clog://prod/member/n2"}, .purposes = "emailProtection", .authority = "ca"}, "purpose"},
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -81,7 +82,7 @@ static void expect_none_in_common(struct tls_context *connecting, struct tls_con
 	pair_run(&pair, SIZE_MAX);
 	for (size_t i = 0; i < 2; i++) {
 		assert_int_equal(pair.ends[i].rc, -EPROTO);
-		assert_string_equal(pair.ends[i].err.text, "it does not speak TLS 1.3");
+		assert_string_equal(pair.ends[i].err.text, "the peer does not support TLS 1.3");
 		assert_false(tls_stream_ready(pair.ends[i].stream));
 	}
 	pair_end(&pair);
@@ -99,7 +100,7 @@ static void an_older_tls_is_refused_on_both_sides(void **state)
 static void who_connects_without_a_certificate_is_refused(void **state)
 {
 	struct tls_context *odd = certificates_unchecked("n1", TLS1_3_VERSION, true);
-	expect_refused(odd, TLS_ACCEPT, -EACCES, "it has no certificate");
+	expect_refused(odd, TLS_ACCEPT, -EACCES, "the peer did not present a certificate");
 	tls_context_unref(odd);
 }
 

@@ -110,12 +110,12 @@ static void what_is_no_url_is_refused(void **state)
 	static const char *const wrong[] = {"c:4318",     "ftp://c",      "http://",
 	                                    "http:///v1", "http://c/a b", "http://c/?q"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-		refuse(wrong[i], NULL, WITH(COLLECTOR), "is no URL such as http://127.0.0.1:4318");
-	refuse("http://user:secret@c", NULL, WITH(COLLECTOR), "a URL is no place for a password");
+		refuse(wrong[i], NULL, WITH(COLLECTOR), "expected a URL such as http://127.0.0.1:4318");
+	refuse("http://user:secret@c", NULL, WITH(COLLECTOR), "the URL must not contain credentials");
 	assert_null(strstr(err.text, "secret"));
 	char longest[TRACE_URL_SIZE + 1] = "http://";
 	memset(longest + 7, 'a', sizeof longest - 8);
-	refuse(longest, NULL, WITH(COLLECTOR), "is longer than 511 bytes");
+	refuse(longest, NULL, WITH(COLLECTOR), "is too long (at most 511 bytes)");
 }
 
 static void lists_are_decoded(void **state)
@@ -135,11 +135,16 @@ static void lists_are_decoded(void **state)
 	assert_int_equal(take(NULL, NULL, WITH(COLLECTOR, "OTEL_SERVICE_NAME", "own")), 0);
 	assert_string_equal(settings.service, "own");
 	/* A header cannot bring another one, and no text spoils those of others. */
-	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b%0d%0ac:d"), "OTLP_HEADERS is no list");
-	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%ff"), "OTEL_RESOURCE_ATTRIBUTES is no list");
-	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%\x14\x11"), "OTEL_RESOURCE_ATTRIBUTES is no list");
-	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
-	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "=a"), "OTEL_RESOURCE_ATTRIBUTES is no list");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b%0d%0ac:d"),
+	       "OTLP_HEADERS is invalid: expected a list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%ff"),
+	       "OTEL_RESOURCE_ATTRIBUTES is invalid: expected a list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a=%\x14\x11"),
+	       "OTEL_RESOURCE_ATTRIBUTES is invalid: expected a list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "a"),
+	       "OTEL_RESOURCE_ATTRIBUTES is invalid: expected a list");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", "=a"),
+	       "OTEL_RESOURCE_ATTRIBUTES is invalid: expected a list");
 }
 
 static void lists_have_a_most(void **state)
@@ -151,9 +156,9 @@ static void lists_have_a_most(void **state)
 	assert_int_equal(take(NULL, NULL, WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text)), 0);
 	assert_int_equal(settings.resource.count, TRACE_VALUES_MAX);
 	memcpy(text + 4 * (size_t)TRACE_VALUES_MAX, "a=b", 3);
-	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "has more than 32 values");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "has too many values (at most 32)");
 	memset(text, 'a', sizeof text - 1);
-	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "is longer than");
+	ignore(WITH(COLLECTOR, "OTEL_RESOURCE_ATTRIBUTES", text), "is too long");
 }
 
 static void samplers_are_those_of_the_specification(void **state)
@@ -183,22 +188,22 @@ static void samplers_are_those_of_the_specification(void **state)
 	}
 	assert_int_equal(take(NULL, "0.5", WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "always_off")), 0);
 	assert_true(settings.parent_based && settings.share == ALL / 2);
-	refuse(NULL, "2", WITH(COLLECTOR), "trace-sample: '2' is no share from 0 to 1");
-	refuse(NULL, "1%", WITH(COLLECTOR), "is no share");
-	refuse(NULL, "nan", WITH(COLLECTOR), "is no share");
-	ignore(WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "jaeger_remote"), "'jaeger_remote' is not known here");
+	refuse(NULL, "2", WITH(COLLECTOR), "trace-sample: invalid sampling ratio '2': expected a number from 0 to 1");
+	refuse(NULL, "1%", WITH(COLLECTOR), "invalid sampling ratio");
+	refuse(NULL, "nan", WITH(COLLECTOR), "invalid sampling ratio");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "jaeger_remote"), "unknown sampler 'jaeger_remote'");
 }
 
 static void other_ways_are_ignored(void **state)
 {
 	(void)state;
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
-	       "OTEL_EXPORTER_OTLP_PROTOCOL: 'grpc' is not known here; http/protobuf is");
+	       "OTEL_EXPORTER_OTLP_PROTOCOL: unsupported value 'grpc': only http/protobuf is supported");
 	assert_int_equal(take(NULL, NULL,
 	                      WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_PROTOCOL", "grpc",
 	                           "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/protobuf")),
 	                 0);
-	ignore(WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "zipkin"), "'zipkin' is not known here");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "zipkin"), "unsupported exporter 'zipkin'");
 }
 
 static void numbers_have_bounds(void **state)
@@ -213,7 +218,7 @@ static void numbers_have_bounds(void **state)
 	assert_int_equal(settings.batch_max, 100);
 	static const char *const wrong[] = {"0", "-1", "1s", "65537", "99999999999999999999"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-		ignore(WITH(COLLECTOR, "OTEL_BSP_MAX_QUEUE_SIZE", wrong[i]), "is no number from 1 to 65536");
+		ignore(WITH(COLLECTOR, "OTEL_BSP_MAX_QUEUE_SIZE", wrong[i]), "expected a number from 1 to 65536");
 }
 
 static void files_may_be_those_for_traces_alone(void **state)
@@ -229,23 +234,24 @@ static void files_may_be_those_for_traces_alone(void **state)
 	assert_string_equal(settings.client_key, "/own");
 	char path[TRACE_PATH_SIZE + 1] = "";
 	memset(path, 'a', TRACE_PATH_SIZE);
-	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_CERTIFICATE", path), "CERTIFICATE is longer than 4095");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_CERTIFICATE", path), "CERTIFICATE is too long (at most 4095");
 }
 
 static void an_unsupported_value_counts_as_unset(void **state)
 {
 	(void)state;
-	ignore(WITH("OTEL_EXPORTER_OTLP_ENDPOINT", "c:4317"), "'c:4317' is no URL");
+	ignore(WITH("OTEL_EXPORTER_OTLP_ENDPOINT", "c:4317"), "invalid URL 'c:4317'");
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "unix:///c"), "TRACES_ENDPOINT: 'unix:///c'");
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TIMEOUT", "7", "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "7s"), "'7s'");
-	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_COMPRESSION", "gzip"), "'gzip' is not known here");
-	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b,c"), "OTLP_HEADERS is no list");
-	ignore(WITH(COLLECTOR, "OTEL_SDK_DISABLED", "1"), "'1' is neither true nor false");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_COMPRESSION", "gzip"), "unsupported value 'gzip'");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b,c"), "OTLP_HEADERS is invalid: expected a list");
+	ignore(WITH(COLLECTOR, "OTEL_SDK_DISABLED", "1"), "invalid value '1': expected true or false");
 	ignore(WITH(COLLECTOR, "OTEL_SERVICE_NAME", "\xff"), "OTEL_SERVICE_NAME");
 	ignore(WITH(COLLECTOR, "OTEL_TRACES_EXPORTER", "otlp,console"), "'otlp,console'");
-	ignore(WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "traceidratio", "OTEL_TRACES_SAMPLER_ARG", "5%"), "is no share");
+	ignore(WITH(COLLECTOR, "OTEL_TRACES_SAMPLER", "traceidratio", "OTEL_TRACES_SAMPLER_ARG", "5%"),
+	       "invalid sampling ratio");
 	assert_int_equal(take(NULL, NULL, WITH("OTEL_EXPORTER_OTLP_ENDPOINT", "grpc://user:secret@c")), 0);
-	assert_non_null(strstr(events, "no place for a password"));
+	assert_non_null(strstr(events, "must not contain credentials"));
 	assert_null(strstr(events, "secret"));
 }
 

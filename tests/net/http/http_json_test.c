@@ -2,6 +2,7 @@
 #include "net/http/http_json.h"
 
 #include "base/error/error.h"
+#include "service/readers/words.h"
 #include "service/service.h"
 
 #include <errno.h>
@@ -281,7 +282,7 @@ static void a_refusal_names_its_cause(void **state)
 		{"# mine\n{\"offset\":1}", "comments"},
 		{"{'offset':1}", "double quotes"},
 		{"{\xe2\x80\x9coffset\xe2\x80\x9d:1}", "straight double quotes"},
-		{"{\"offset\":1,}", "a comma too many"},
+		{"{\"offset\":1,}", "trailing comma"},
 		{"```json\n{\"offset\":1}\n```", "Markdown"},
 		{"{\"offset\":1,\"Offset\":2}", "twice"},
 	};
@@ -297,6 +298,47 @@ static void a_refusal_names_its_cause(void **state)
 	struct clog_error err = {0};
 	assert_int_equal(http_json_lines("[\"YQ==\"]", 8, &batch, &err), -EINVAL);
 	assert_non_null(strstr(err.text, "application/json"));
+}
+
+static void sizes_durations_and_switches_may_be_strings(void **state)
+{
+	static const char limits[] = "{\"bytes\":\"50MiB\",\"Seconds\":\"7d\",\"cap\":\"1000\"}";
+	static const char retry[] = "{\"pause_ms\":\"1.5s\",\"reason\":\"1s\"}", last[] = "{\"final\":\"yes\"}";
+	struct service_retention retention = {0};
+	struct service_word word = {.kind = SERVICE_WORD_RETRY};
+	(void)state;
+	assert_int_equal(http_json_retention(limits, strlen(limits), &retention, NULL, NULL), 0);
+	assert_int_equal(retention.bytes, 50 << 20);
+	assert_int_equal(retention.time_ns, UINT64_C(604800000000000));
+	assert_int_equal(retention.cap, 1000);
+	assert_int_equal(http_json_word(retry, strlen(retry), &word, NULL), 0);
+	assert_int_equal(word.pause_ns, 1500000000);
+	assert_string_equal(word.reason, "1s");
+	word.kind = SERVICE_WORD_FAIL;
+	assert_int_equal(http_json_word(last, strlen(last), &word, NULL), 0);
+	assert_int_equal(word.kind, SERVICE_WORD_FAIL);
+}
+
+static void a_string_that_does_not_fit_its_key_is_refused(void **state)
+{
+	static const struct {
+		const char *text, *cause;
+	} cases[] = {
+		{"{\"seconds\":\"500ms\"}", "invalid \"seconds\": expected whole seconds"},
+		{"{\"pause_ms\":\"5us\"}", "invalid \"pause_ms\": expected whole milliseconds"},
+		{"{\"seconds\":\"1GB\"}", "invalid \"seconds\": unknown unit"},
+		{"{\"bytes\":\"10000PB\"}", "invalid \"bytes\": the size is too large"},
+		{"{\"final\":\"maybe\"}", "invalid \"final\": expected yes or no"},
+	};
+	(void)state;
+	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+		struct clog_error err = {0};
+		struct json_t *json;
+		assert_int_equal(http_json_parse(cases[i].text, strlen(cases[i].text), &json, &err), -EINVAL);
+		assert_null(json);
+		if (strstr(err.text, cases[i].cause) == NULL)
+			fail_msg("%s: %s", cases[i].text, err.text);
+	}
 }
 
 int main(void)
@@ -315,6 +357,8 @@ int main(void)
 		cmocka_unit_test(the_largest_record_is_taken_and_no_larger_one),
 		cmocka_unit_test(a_record_is_written_as_it_is_read_again),
 		cmocka_unit_test(the_lines_that_http_and_clog_print_are_taken),
+		cmocka_unit_test(sizes_durations_and_switches_may_be_strings),
+		cmocka_unit_test(a_string_that_does_not_fit_its_key_is_refused),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -82,10 +82,11 @@ static void a_refusal_names_the_limit(void **state)
 {
 	char *const text = memset(malloc(SERVICE_RECORD_SIZE_MAX + 1), '\n', SERVICE_RECORD_SIZE_MAX + 1);
 	assert_split(false, text, HTTP_LINES_COUNT_MAX, 0, NULL);
-	assert_split(false, text, HTTP_LINES_COUNT_MAX + 1, -EMSGSIZE, "more than 262144 lines");
+	assert_split(false, text, HTTP_LINES_COUNT_MAX + 1, -EMSGSIZE,
+	             "too many lines in the request body (at most 262144)");
 	memset(text + 1, 'x', SERVICE_RECORD_SIZE_MAX);
 	assert_split(false, text, SERVICE_RECORD_SIZE_MAX, 0, NULL);
-	assert_split(false, text, SERVICE_RECORD_SIZE_MAX + 1, -EMSGSIZE, "line 2 has more than 1044480 bytes");
+	assert_split(false, text, SERVICE_RECORD_SIZE_MAX + 1, -EMSGSIZE, "line 2 is too long (at most 1044480 bytes");
 	free(text);
 }
 

@@ -199,7 +199,7 @@ static void a_key_has_any_bytes(void **state)
 	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/keys/?name=&to=a+b%2B%00=%26&replace=false"), 0);
 	assert_bytes(target.key, "");
 	assert_bytes(target.to, "a b+\0=&");
-	assert_true(target.spares);
+	assert_false(target.replace);
 	assert_int_equal(take(&target, HTTP_GET, "/v1/logs/a/keys?prefix=%00&after=token&limit=2&stale=true&id=1"), 0);
 	assert_string_equal(target.route->path, "/keys");
 	assert_bytes(target.prefix, "\0");
@@ -228,6 +228,38 @@ static void only_a_key_may_have_a_nul_and_it_is_named_once(void **state)
 	assert_int_equal(take(&target, HTTP_PUT, "/v1/logs/a/keys/a?stale=true"), -EINVAL);
 }
 
+static void a_switch_takes_yes_or_no_once(void **state)
+{
+	struct http_target target;
+	(void)state;
+	assert_int_equal(take(&target, HTTP_PUT, "/v1/acl?force=Yes"), 0);
+	assert_true(target.force);
+	assert_int_equal(take(&target, HTTP_PUT, "/v1/acl?force=0"), 0);
+	assert_false(target.force);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/keys/a?to=b"), 0);
+	assert_true(target.replace);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/keys/a?to=b&replace=off"), 0);
+	assert_false(target.replace);
+	assert_int_equal(take(&target, HTTP_PUT, "/v1/acl?force=no&force=yes"), -EINVAL);
+	assert_int_equal(take(&target, HTTP_PUT, "/v1/acl?force="), -EINVAL);
+	assert_int_equal(take(&target, HTTP_PUT, "/v1/acl?force"), -EINVAL);
+}
+
+static void a_wait_is_seconds_or_a_duration(void **state)
+{
+	struct http_target target;
+	(void)state;
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/readers/r/next?wait=600&lease=500ms"), 0);
+	assert_int_equal(target.wait_ms, 600000);
+	assert_int_equal(target.lease_ms, 500);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/readers/r/next?wait=10m"), 0);
+	assert_int_equal(target.wait_ms, 600000);
+	assert_int_equal(target.lease_ms, 5000);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/readers/r/next?wait=600001ms"), -EINVAL);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/readers/r/next?wait=601"), -EINVAL);
+	assert_int_equal(take(&target, HTTP_POST, "/v1/logs/a/readers/r/next?lease=soon"), -EINVAL);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -240,6 +272,8 @@ int main(void)
 		cmocka_unit_test(only_a_key_may_have_a_nul_and_it_is_named_once),
 		cmocka_unit_test(routes_know_their_methods),
 		cmocka_unit_test(only_two_errors_stand_for_what_may_yet_be_found),
+		cmocka_unit_test(a_switch_takes_yes_or_no_once),
+		cmocka_unit_test(a_wait_is_seconds_or_a_duration),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
