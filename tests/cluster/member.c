@@ -62,7 +62,7 @@ void member_finish(struct member *member)
 int member_try_open(struct member *member, struct clog_error *err)
 {
 	const struct cluster_options options = {
-		.data = MEMBER_DATA, .name = MEMBER_NAME, .segment_size = member->segment_size};
+		.data = MEMBER_DATA, .name = MEMBER_NAME, .segment_size = member->segment_size, .level = member->level};
 	assert_null(member->cluster);
 	member->host.wake_at_ms = HOST_NEVER;
 	member->host.turn_wanted = false;

@@ -16,6 +16,7 @@ struct member {
 	struct faulty_disk *faulty; /* the host's disk; nothing fails unless the test says so */
 	struct host host;
 	uint32_t segment_size;   /* the smallest, unless the test sets another */
+	uint32_t level;          /* as in cluster_options */
 	struct cluster *cluster; /* NULL while it is not open */
 	struct service *service;
 	uint64_t answers; /* to appends, so far */

@@ -6,7 +6,7 @@ cluster_host_dep = declare_dependency(link_with: cluster_host_lib,
   dependencies: [cluster_dep, log_dep, service_dep, observe_dep, test_disk_dep, cmocka_dep])
 cluster_tests = {} # those that may catch mutants (tests/mutants)
 
-foreach place : ['machine/configuration', 'data/identity', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
+foreach place : ['machine/configuration', 'data/identity', 'data/first_level', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     dependencies: cluster_host_dep)

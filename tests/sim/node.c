@@ -239,6 +239,7 @@ static int open_member(struct node *node, struct clog_error *err)
 	                                  .voters = sim->voters,
 	                                  .address = node->address,
 	                                  .seeds = seeds,
+	                                  .level = sim->world.seed % 4 == 3 ? features_level(sim) : 0,
 	                                  .groups = true};
 	for (unsigned i = 0; i < sim->node_count; i++)
 		if (i != node->index && !node->founder)

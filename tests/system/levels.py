@@ -14,19 +14,18 @@ from member import MemberTest, main, mounts, read
 from stubs import clog_pb2
 from wait import until
 
-RAISED = b"level 5: members need clog 0.5.0 or later, so there is no way back to 0.4.0\n"
-JOBS = "retries, delays and pauses of work queues, compaction, compression, caps, due times, the read-only right"
-GAINS = "more logs, readers, work queues, keys, Kafka's producers and groups, " + JOBS
-LOCKS = "locks across machines"
+RAISED = b"level 5: members need clog 0.5.0 or later, so you can no longer downgrade to 0.4.0\n"
+HINT = "can be raised to 5: 'clog cluster raise' enables all features, but rules out a downgrade"
 
 
 class Steps:
+    level = 1
     server = "127.0.0.1:8400"
 
     def clog(self, *words, server=None, **options):
         return self.run_program([clog(), "--server", server or self.server, *words], **options)
 
-    def level(self, member):
+    def level_of(self, member):
         return read(member.path("status/level"))
 
     def refusal(self, path, text):
@@ -51,24 +50,38 @@ class Alone(Steps, MemberTest):
         self.door = Door("127.0.0.1:8080")
 
     def assert_level(self, level):
-        self.assertEqual(self.level(self.member), b"%d\n" % level)
+        self.assertEqual(self.level_of(self.member), b"%d\n" % level)
         self.assertIn(b"\nclog_level %d\n" % level, read(self.member.path("status/metrics")))
         self.assertEqual(self.door.get("/v1/level").json, level)
         ours, theirs = json.loads(self.clog("status", "--json")), self.door.get("/v1/status").json
         self.assertEqual((ours["level"], theirs["level"], ours["level_text"]), (level, level, theirs["level_text"]))
 
-    def test_a_new_cluster_needs_no_command(self):
+    def test_a_new_cluster_has_the_highest_level_and_hardly_mentions_it(self):
+        self.member.level = None
+        self.member.start()
+        self.assert_level(5)
+        self.assertIn(b"\nlevel    5\n\n", self.clog("status"))
+        self.assertNotIn("level_raised", self.member.told())
+
+    def test_a_cluster_that_has_run_keeps_its_level(self):
+        self.member.level = 4
+        self.member.start()
+        self.assertIn(b"\nlevel: 4\n", read(self.member.path("status/config")))
+        self.member.kill()
+        self.member.level = None
+        self.member.start()
+        self.assert_level(4)
+
+    def test_a_low_level_rises_without_a_command(self):
         self.member.start()
         self.assert_level(1)
-        self.assertIn(f"\nhealth   ok\nlevel    1 (can be raised to 5, and rises by itself at the first use of "
-                      f"{GAINS}; clog cluster raise also enables {LOCKS})\n\nNAME ", self.clog("status").decode())
+        self.assertIn(f"\nhealth   ok\nlevel    1 ({HINT})\n\nNAME ", self.clog("status").decode())
         self.assertEqual(self.clog("cluster", "raise", "1"), b"level 1\n")
         os.mkdir(self.member.path("orders"))
         self.assert_level(2)
-        self.assertIn(b"first use of work queues", self.clog("status"))
         self.clog("append", "--key", "k", feed=b"x")
         self.assert_level(3)
-        self.assertIn(f"first use of {JOBS}; ", self.clog("status").decode())
+        self.assertIn(f"\nlevel    3 ({HINT})\n", self.clog("status").decode())
         self.shell("mkdir mnt/log/readers/r && echo retry=1s > mnt/log/readers/r/delivery")
         self.shell("echo 'p, read, *, *' > mnt/acl")
         self.assert_level(4)
@@ -101,16 +114,16 @@ class Alone(Steps, MemberTest):
         self.addCleanup(client.close)
         for word in "0", "6", "4294967299", "-1", "three", "":
             self.clog("cluster", "raise", "--", word, status=2)
-            self.assertIn("has 1 to 5", self.complaint)
+            self.assertIn("supports levels 1 to 5", self.complaint)
             self.assertEqual(self.refusal(self.member.path("status/level"), word.encode() + b"\n"), errno.EINVAL)
             self.assertEqual(self.door.ask("PUT", "/v1/level", word).status, 400)
-        self.assert_told(self.member, 'file=status/level text=6 uid=0 error="Invalid argument" reason="there is no')
-        self.assertIn(b"has 1 to 5", self.door.ask("PUT", "/v1/level", "6").body)
+        self.assert_told(self.member, 'file=status/level text=6 uid=0 error="Invalid argument" reason="unknown l')
+        self.assertIn(b"supports levels 1 to 5", self.door.ask("PUT", "/v1/level", "6").body)
         for level in 0, 6:
             with self.assertRaises(grpc.RpcError) as raised:
                 client.clog.RaiseLevel(clog_pb2.RaiseLevelRequest(level=level), timeout=60)
             self.assertEqual(raised.exception.code(), grpc.StatusCode.INVALID_ARGUMENT)
-            self.assertIn("has 1 to 5", raised.exception.details())
+            self.assertIn("supports levels 1 to 5", raised.exception.details())
         self.assert_level(1)
         self.assertEqual(client.clog.RaiseLevel(clog_pb2.RaiseLevelRequest(level=2), timeout=60).value, 2)
 
@@ -126,7 +139,7 @@ class Alone(Steps, MemberTest):
         self.member.start()
         self.assert_level(5)
 
-    def test_a_restored_cluster_has_the_level_that_its_data_needs_and_can_be_raised(self):
+    def test_a_restored_cluster_has_at_least_the_level_that_its_data_needs(self):
         self.member.start()
         for level, step in ((1, "echo x >> mnt/append"), (2, "mkdir mnt/a"), (3, f"{clog()} append --key k --null"),
                             (4, f"{clog()} reader create r && {clog()} reader pause r"),
@@ -139,6 +152,28 @@ class Alone(Steps, MemberTest):
             self.member.start()
             self.assert_level(level)
             self.assertEqual(self.record(0), b"x\n")
+
+    def test_a_restored_cluster_starts_at_the_highest_level_with_all_that_it_had(self):
+        def shown():
+            names = "first", "next", "retention", "stream", "records/2"
+            return [read(self.member.path("log", name)) for name in names]
+
+        self.member.start()
+        self.shell("seq 5 > mnt/log/lines; echo 2 > mnt/log/first; echo age=7d bytes=1GiB > mnt/log/retention")
+        for level in 1, 5:
+            self.assert_level(level)
+            before, time_ns = shown(), os.stat(self.member.path("log/stream")).st_mtime_ns
+            self.clog("backup", f"copy{level}")
+            self.assertEqual(self.member.stop(), 0)
+            self.shell(f"rm -r data && {clog()} restore copy{level} data --name one 2>&1")
+            self.member.level = None
+            self.member.start()
+            self.assert_level(5)
+            self.assertEqual((shown(), os.stat(self.member.path("log/stream")).st_mtime_ns), (before, time_ns))
+            self.shell("echo more >> mnt/append")
+            self.member.kill()
+            self.member.start()
+            self.assertEqual(shown()[3], before[3] + b"more\n")
 
 
 class Three(Steps, ClusterTest):
@@ -178,10 +213,10 @@ class Three(Steps, ClusterTest):
         first, second, third = self.members
         far = self.mount_far(f"{self.net}.2:8400")
         third.kill()
-        cause = "member n3 cannot be reached, and raising the level needs every member"
+        cause = "member n3 is unreachable, and raising the level needs every member"
         until(lambda: all(read(one.path("cluster/n3/state")) == b"unreachable\n" for one in (first, second)), 60,
               "n3 is missed")
-        self.assertIn(f"level    1 (cannot be raised to 5 for {GAINS}, {LOCKS}: {cause}", self.clog("status").decode())
+        self.assertIn(f"level    1 (cannot be raised to 5: {cause}", self.clog("status").decode())
         self.clog("cluster", "raise", status=1)
         self.assertIn("nothing was changed: ", self.complaint)
         self.assertIn(cause, self.complaint)
@@ -198,16 +233,16 @@ class Three(Steps, ClusterTest):
         self.assertEqual(self.shell("echo 5 > far/status/level; cat far/status/level"), b"5\n")
         leader = self.leading()
         leader.kill()
-        until(lambda: all(self.level(one) == b"5\n" for one in self.members if one.process), 60, "all have it")
+        until(lambda: all(self.level_of(one) == b"5\n" for one in self.members if one.process), 60, "all have it")
         self.leading()
         self.assertEqual(self.clog("cluster", "raise", server=f"{self.net}.{1 if leader is third else 3}:8400"), RAISED)
 
     def test_a_spare_shows_no_level_that_may_be_out_of_date(self):
         spare = self.members[2]
         self.clog("member", "role", "n3", "spare")
-        until(lambda: self.level(spare) == b"\n", 60, "the spare does not know")
+        until(lambda: self.level_of(spare) == b"\n", 60, "the spare does not know")
         self.assertEqual(Door(f"{self.net}.3:8080").ask("PUT", "/v1/level", "3").json, 3)
-        self.assertEqual((self.level(self.leading()), self.level(spare)), (b"3\n", b"\n"))
+        self.assertEqual((self.level_of(self.leading()), self.level_of(spare)), (b"3\n", b"\n"))
 
 
 if __name__ == "__main__":

@@ -82,7 +82,7 @@ class AtAMember(Settings):
                     self.assertIn(error if shell == ["bash"] else "", self.complaint)
             self.sh("echo age=1h > $L/retention", shell, status=1)
         self.assertEqual((len(self.applied("delivery")), len(self.applied("retention"))), (1, 1))
-        self.assert_says("would drop records before the delay=1h")
+        self.assert_says("would delete records before the delay (1h)")
 
     def test_a_shell_that_keeps_the_file_open_goes_on_after_a_refusal(self):
         for shell in SHELLS:
@@ -101,7 +101,7 @@ class AtAMember(Settings):
 
     def test_a_killed_writer_changes_nothing(self):
         self.sh("{ echo in_flight=2; kill -9 $$; } > $R/delivery", status=-9)
-        self.assert_says("was killed before it had closed the file")
+        self.assert_says("was killed before it closed the file")
         self.assertEqual(self.delivery(), OLD)
 
     def test_each_write_of_a_program_that_has_opened_the_file_applies_at_once(self):
