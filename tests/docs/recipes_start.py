@@ -31,7 +31,8 @@ class Start(machines.MachinesTest):
         server = "clog --server n2:8400"
         self.assertIn("hello", admin.shell(f"{server} --tls alice read 0"))
         until(lambda: "p, admin" in admin.shell(f"{server} acl show"), 30, "n2 has the list")
-        self.assertIn("not permitted", admin.shell(f"{server} --tls alice acl show", status=1))
+        self.assertIn("the certificate 'alice' lacks the right 'admin'",
+                      admin.shell(f"{server} --tls alice acl show", status=1))
         self.assertIn("n3", admin.shell(f"{server} status"))
         for name in ("n1", "n2", "n3"):  # followers too, and the service's user too
             until(lambda: "p, admin" in self.machines[name].shell("clog acl show"), 30, f"{name} has the list")
@@ -72,7 +73,7 @@ class Start(machines.MachinesTest):
         n2.wait_for_health()  # it may be a proxy
         n2.shell("sed -i '/^kafka-advertise:/d; s/^kafka:.*/kafka: 10.98.0.2:9092/' /etc/clog/clogd.yaml\n"
                  "systemctl reload clogd")
-        n2.wait_for_health("sent to 10.98.0.2:9092, but this member's certificate does not name")
+        n2.wait_for_health("directed to 10.98.0.2:9092, but this member's certificate does not cover")
         until(lambda: "10.98.0.2:9092" in n2.shell("clog status --server local/n2"), 30, "clog status says it, too")
 
 

@@ -19,10 +19,12 @@ def read(path):
 
 def citing(top, prefix, shell):
     """The texts that must cite a page and say where the manual is, by name."""
-    commands = sorted(set(re.findall(r"^  clog ([a-z]+)", shell("clog help"), re.M)))
+    commands = re.findall(r"^\w* +([a-z]+)  +[A-Z]", shell("clog help"), re.M)
+    if len(commands) < 20:
+        raise AssertionError(f"clog help lists only {commands}")
     details = {command: shell("clog help " + command) for command in commands}
     texts = {"clog help " + command: text for command, text in details.items() if ".md" in text}
-    texts |= {command: shell(command) for command in ("clog help", "clogd --help", "clog help read", "clog help acl")}
+    texts |= {command: shell(command) for command in ("clog help", "clogd --help", "clog help acl")}
     for pattern in ("share/man/man1/clog.1*", "share/man/man8/clogd.8*", "share/doc/clog/examples/clogd.yaml",
                     "share/doc/clog/examples/mount.conf"):
         path, = Path(top + prefix).glob(pattern)
