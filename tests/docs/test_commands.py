@@ -22,11 +22,12 @@ class Member(member.MemberTest):
 
     def seen(self, script):
         """The lines that a person at a terminal sees, and one more if the script fails."""
-        return self.shell(f"(export CLOG_TERMINAL=1\n{script}\n) 2>&1 || echo [failed with $?]").decode().splitlines()
+        typed = f"(export CLOG_TERMINAL=1\n{script}\n) 2>&1 || echo [failed with $?]"
+        return self.shell(typed, quiet=False).decode().splitlines()
 
     def check(self, script, output):
         if output is None:  # it only has to succeed, and not to complain
-            self.shell(f"export CLOG_QUIET=1\n{script}")
+            self.shell(script)
             return
         said, deadline = self.seen(script), Deadline(10)
         # Some effects, such as a dead letter, come a moment after their command has returned.
