@@ -211,7 +211,7 @@ static void a_folder_with_other_things_in_it_is_refused_by_their_name(void **sta
 	assert_int_equal(door->make_folder(door, MEMBER_DATA), 0);
 	memory_disk_put(member.memory, MEMBER_DATA "/thesis.tex", "precious", 8);
 	const struct cluster_options options = options_of(MEMBER_NAME);
-	expect_refused(&member, &options, -ENOTEMPTY, "\"thesis.tex\"");
+	expect_refused(&member, &options, -ENOTEMPTY, "'thesis.tex'");
 	/* A member's folder that lost its identity is no empty one. */
 	assert_int_equal(door->remove(door, MEMBER_DATA "/thesis.tex"), 0);
 	member_open(&member);

@@ -81,7 +81,7 @@ static bool try_hiding(unsigned index, unsigned nth, enum faulty_way way)
 	assert_int_equal(log_failure(stage.log, NULL), 0);
 	log_stat(stage.log, &after);
 	assert_int_equal(after.first_offset, fired ? before.first_offset : offset);
-	assert_true(!fired || strstr(err.text, "trimmed") != NULL);
+	assert_true(!fired || strstr(err.text, "cannot trim") != NULL);
 	stage_expect_whole(&stage);
 	/* Nothing stands in the way of the next try. */
 	trim(&stage, offset);

@@ -58,11 +58,11 @@ static void only_the_first_log_needs_every_member_to_understand_it(void **state)
 {
 	several.filter = make_old;
 	several_found(&several, 3);
-	expect_refusal("m2 runs a version");
+	expect_refusal("'m2' runs an old version");
 	several.filter = NULL;
 	several_pass(&several, 200);
 	several_kill(&several, 2);
-	expect_refusal("m2 cannot be reached");
+	expect_refusal("'m2' is unreachable");
 	several_open(&several, 2);
 	several_pass(&several, 1000);
 	many_create(1, "orders");

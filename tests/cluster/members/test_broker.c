@@ -62,7 +62,7 @@ static void a_leader_without_kafka_hands_over_once(void **state)
 	expect_health("ooo", NULL);
 	const uint64_t before = term();
 	serve(2, (struct service_broker){.address = "c:9092"});
-	expect_health("kkk", "the leader m0 runs without --kafka");
+	expect_health("kkk", "the leader 'm0' runs without --kafka");
 	several_pass(&several, STEADY_MS);
 	expect_health("ooo", NULL);
 	several_pass(&several, 20000);
@@ -77,7 +77,7 @@ static void only_the_leader_reports_a_standby_with_kafka(void **state)
 	serve(3, (struct service_broker){.address = "d:9092"});
 	several_pass(&several, 2 * STEADY_MS);
 	assert_int_equal(several_lead(&several), 0);
-	expect_health("kooo", "the leader m0");
+	expect_health("kooo", "the leader 'm0'");
 }
 
 static bool pose_as_old(struct several *all, size_t from, size_t to, struct message *message)
@@ -92,7 +92,7 @@ static void followers_do_not_wait_for_a_leader_that_is_too_old_to_hand_over(void
 	found(3);
 	several.filter = pose_as_old;
 	serve(2, (struct service_broker){.address = "c:9092"});
-	expect_health("koo", "the leader m0");
+	expect_health("koo", "the leader 'm0'");
 }
 
 static bool pose_as_full(struct several *all, size_t from, size_t to, struct message *message)
