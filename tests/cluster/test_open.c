@@ -103,9 +103,9 @@ static void names_and_ids_are_the_members_for_life(void **state)
 		member_close(&member);
 	}
 	expect_refused(&member, &(struct cluster_options){.data = MEMBER_DATA, .name = "node-2"}, -EINVAL,
-	               "\"node-1\"");
+	               "'node-1'");
 	expect_refused(&member, &(struct cluster_options){.data = MEMBER_DATA, .name = "node-2"}, -EINVAL,
-	               "\"node-2\"");
+	               "'node-2'");
 	member_finish(&member);
 }
 

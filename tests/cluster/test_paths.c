@@ -129,7 +129,7 @@ static void a_folder_refused_for_what_it_holds_is_left_as_it_was(void **state)
 	assert_non_null(file);
 	fclose(file);
 	assert_int_equal(open_and_close("data", log_disk_posix(), &err), -ENOTEMPTY);
-	assert_non_null(strstr(err.text, "\"letter\""));
+	assert_non_null(strstr(err.text, "'letter'"));
 	assert_int_equal(stat("data/lock", &stat_of), -1);
 	assert_int_equal(errno, ENOENT);
 }
