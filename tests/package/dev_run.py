@@ -1,11 +1,13 @@
 """dev/run and dev/deps, in a checkout whose build is done."""
 
 import contextlib
+import fcntl
 import os
 import re
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import urllib.request
 
@@ -89,6 +91,17 @@ class Run(member.MemberTest):
         self.shell("umount mnt2 mnt3")
         until(lambda: not self.running(), 60, "all members have ended")
 
+    def test_it_waits_for_a_member_that_is_still_stopping(self):
+        self.type_in("dev/run --background", "umount mnt")
+        with open(self.checkout + "/data/lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            process = self.spawn(["dev/run", "--background"], stdout=subprocess.DEVNULL)
+            waiter = re.compile(rb"-> FLOCK .*:%d " % os.fstat(lock.fileno()).st_ino)
+            until(lambda: waiter.search(member.read("/proc/locks")), 60, "it waits for the data folder")
+        self.assertEqual(process.wait(60), 0)
+        self.shell("umount mnt")
+        until(lambda: not self.running(), 60, "clogd has ended")
+
     def test_a_start_in_the_background_that_fails_says_why_and_leaves_no_member(self):
         self.write("data2", "a file")
         self.assertRegex(self.type_in("dev/run --background --members 2 2>&1 || echo status $?"),
@@ -97,13 +110,13 @@ class Run(member.MemberTest):
 
     def test_one_member_grows_to_three(self):
         process = self.start("dev/run")
-        self.assertIn("data\n", self.follow_its_advice())
+        self.assertIn("hello\n", self.follow_its_advice())
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(60), 0)
 
         process = self.start("dev/run", "--members", "3")
         until(lambda: self.shell(f"cat {self.checkout}/mnt/cluster/*/role") == b"voter\n" * 3, 60, "all three vote")
-        self.assertEqual(member.read(self.checkout + "/mnt3/records/0"), b"data\n")
+        self.assertEqual(member.read(self.checkout + "/mnt3/records/0"), b"hello\n")
         dashboards = re.findall(r"dashboard (\S+)", self.said())
         self.assertEqual(len(dashboards), 3)
         for address in dashboards:
@@ -126,7 +139,7 @@ class Run(member.MemberTest):
                 exec setpriv --reuid nobody --regid nogroup --clear-groups env PATH=/usr/bin:/bin dev/run""")
             self.assertIn("nothing is mounted", self.said())
             self.assertIn("gRPC 127.0.0.1:8401", self.said())
-            self.assertIn("data\n", self.follow_its_advice())
+            self.assertIn("hello\n", self.follow_its_advice())
 
     def test_another_system_without_the_libraries_gets_a_command_that_helps(self):
         self.write("os-release", "ID=fedora\nPRETTY_NAME=Fedora\n")
