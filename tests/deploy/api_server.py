@@ -248,7 +248,7 @@ class Trial(unittest.TestCase):
         soon(lambda: shell(f"echo '{rule}' | clog acl set -").returncode == 0, "clogd has the access list")
         append = "umask 77; kubectl -n clog create token default {} > token; echo x | clog --token-file token append"
         self.assertEqual(must(append.format("--audience clog")), "0\n")
-        self.assertIn("another audience", shell(append.format("")).stderr)
+        self.assertIn("a different audience", shell(append.format("")).stderr)
 
 
 if __name__ == "__main__":

@@ -210,7 +210,7 @@ class Operate(machines.MachinesTest):
     def refuse_a_key(self):
         """The member warns, and stays ready."""
         self.n2.shell("chmod 644 /etc/clog/key.pem")
-        self.n2.wait_for_health("/etc/clog/key.pem can be read or written by others")
+        self.n2.wait_for_health("/etc/clog/key.pem is accessible to other users")
         self.assertIn('"certificate_refused"', self.admin.shell("clog --server n2:8400 status --json"))
         self.admin.shell("curl -fsS --cacert admin/ca.pem https://n2:8443/readyz")
         self.n2.shell("chmod 600 /etc/clog/key.pem")
@@ -281,7 +281,7 @@ class Operate(machines.MachinesTest):
         self.let_lead("n2")
         self.n1.cut_power()
         self.n3.cut_power()
-        self.n2.wait_for_health("there is no leader")
+        self.n2.wait_for_health("the cluster has no leader")
         self.assertEqual(self.n2.shell("cat /mnt/clog/log/stream"), self.records)
         steps = iter([lambda: None, lambda: self.append(self.n2), lambda: self.wait_for_voters("n1", "n2", "n3")])
         shown, *_ = self.follow("Lost majority", DISASTERS, lambda: next(steps)())
@@ -330,7 +330,7 @@ class Operate(machines.MachinesTest):
         self.admin.shell("echo waiting | admin/kcat.sh -P -t orders; clog log create bulk")
         self.let_lead("n4")
         self.assertIn("No space left", self.n4.shell("dd if=/dev/zero of=/mnt/clog/bulk/append bs=1000000", status=1))
-        self.n4.wait_for_health("a disk is full")
+        self.n4.wait_for_health("the disk is full on this member or on a majority")
         self.assertEqual(self.consume(1), "waiting\n")
         self.wait_for_lag(0)
         before = refusals()
