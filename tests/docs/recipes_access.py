@@ -28,7 +28,7 @@ class Access(machines.MachinesTest):
         return self.machines["admin"].shell(script, status)
 
     def assert_denied(self, script):
-        self.assertRegex(self.admin(script, status=1), "not permitted|may do nothing")
+        self.assertRegex(self.admin(script, status=1), "permission denied|has no rights")
 
     def with_jwt(self, token):
         """The start of a command that shows this token."""

@@ -74,7 +74,7 @@ class Operate(machines.MachinesTest):
     def wait_for_trust(self, authorities):
         """Waits until every member accepts the clients of just these authorities, and no others."""
         def accepts(machine, authority):
-            return self.admin.shell(f"clog cert client {authority} admin --out probe > /dev/null\n"
+            return self.admin.shell(f"clog --quiet cert client {authority} admin --out probe > /dev/null\n"
                                     "curl -so /dev/null -w '%{http_code}' --cacert ~/.config/clog/ca.pem --cert "
                                     f"probe/cert.pem --key probe/key.pem https://{machine.name}:8443/metrics || true")
         until(lambda: all((accepts(machine, authority) == "200") == (authority in authorities)
@@ -147,8 +147,9 @@ class Operate(machines.MachinesTest):
     def monitor(self):
         until(lambda: self.query('clog_health{state="ok"}') == ["1"] * 3, LIMIT_S, "Prometheus scrapes all members")
         self.assertIn("ClogNoLeader", self.admin.shell("curl -sf 127.0.0.1:9090/api/v1/rules"))
-        self.assertEqual(self.follow("Kafka", MONITORING),
-                         ["/mnt/clog/orders/readers/billing/lag:2\n/mnt/clog/orders@1/readers/billing/lag:3\n"])
+        said, = self.follow("Kafka", MONITORING)
+        self.assertRegex(said, r"\norders +billing +5 ")
+        self.assertEqual(re.findall(r"(?m)^ *\d +(\S+) +\d+ +\d+ +(\d+)$", said), [("orders", "2"), ("orders@1", "3")])
         self.assertEqual(self.query(fenced(MONITORING, "promql", "orders")), ["5"])
         self.assertEqual(len(self.query('clog_connections{interface="kafka"}')), 3)
         self.admin.shell("systemctl stop prometheus")
@@ -313,7 +314,8 @@ class Operate(machines.MachinesTest):
         """The new disks of n1 and n2 are as small as the page allows, for the next recipe."""
         said, = self.follow("Disk space", DISKS)
         self.assertRegex(said, r"\nlog .* bytes=10737418240 age=604800s")
-        self.assertEqual(self.follow("Compression", DISKS), ["zstd\n"])
+        self.assertRegex(said, r"\norders@1 .* bytes=10737418240 age=604800s")
+        self.assertEqual(self.follow("Compression", DISKS), ["zstd\nclog: turned compression on for all logs\n"])
         self.follow("Caps", DISKS)
         until(lambda: "cap=20GiB" in self.n1.shell("cat /mnt/clog/log/retention"), LIMIT_S, "the log has the cap")
         for machine in (self.n1, self.n2):
