@@ -892,6 +892,31 @@ paths:
       responses:
         "200": {description: It accepts appends., content: {text/plain: {schema: {type: string}}}}
         "503": {description: It does not accept appends; the body says why., content: {text/plain: {schema: {type: string}}}}
+  /v1/dead-letters:
+    get:
+      summary: The readers that have a dead-letter log.
+      description: A reader is listed if the client may read or administer its log, and has some right on the dead-letter log.
+      responses:
+        "200":
+          description: The readers, in no particular order.
+          headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [readers]
+                properties:
+                  readers:
+                    type: array
+                    items:
+                      type: object
+                      required: [log, reader, dead_letter, dead]
+                      properties:
+                        log: {type: string}
+                        reader: {type: string}
+                        dead_letter: {type: string, description: The name of the dead-letter log.}
+                        dead: {type: integer, description: Its records that have not been redriven. Readers that share the log show the same number.}
+        default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
     Log: {name: log, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^[A-Za-z0-9_-][A-Za-z0-9._-]*(@[1-9][0-9]{0,4})?$"}}

@@ -3,7 +3,8 @@ dashboard = custom_target('dashboard', output: 'dashboard.h', command: [find_pro
   'dashboard/words.js', 'dashboard/logs.js', 'dashboard/measure.js', 'dashboard/status.js', 'dashboard/graph.js', 'dashboard/watch.js',
   'dashboard/table.js', 'dashboard/columns.js', 'dashboard/change.js', 'dashboard/topic.js', 'dashboard/group.js',
   'dashboard/retention.js', 'dashboard/overview.js', 'dashboard/readers.js', 'dashboard/tail.js', 'dashboard/history.js',
-  'dashboard/reader.js', 'dashboard/record.js', 'dashboard/append.js', 'dashboard/keys.js', 'dashboard/start.js'))
+  'dashboard/reader.js', 'dashboard/record.js', 'dashboard/append.js', 'dashboard/keys.js',
+  'dashboard/locks.js', 'dashboard/letters.js', 'dashboard/latest.js', 'dashboard/login.js', 'dashboard/start.js'))
 http_lib = static_library('http', dashboard,
   'http.c', 'http_body.c', 'http_head.c', 'http_json.c', 'http_logs.c', 'http_query.c', 'http_refresh.c',
   'http_request.c', 'http_route.c', 'http_saved.c', 'http_target.c', 'http_url.c',
@@ -12,7 +13,7 @@ http_lib = static_library('http', dashboard,
   'protocol/http_answer.c', 'protocol/http_condition.c', 'protocol/http_gzip.c', 'protocol/http_origin.c',
   'protocol/http_parse.c', 'protocol/http_websocket.c', 'protocol/http_wire.c',
   'readers/http_consumer.c', 'readers/http_readers.c', 'readers/http_receipt.c', 'readers/http_redrive.c',
-  'readers/http_worker.c',
+  'readers/http_dead_letters.c', 'readers/http_worker.c',
   'records/http_append.c', 'records/http_attributes.c', 'records/http_keys.c', 'records/http_lines.c',
   'records/http_pieces.c', 'records/http_range.c', 'records/http_record.c', 'records/http_since.c',
   'records/http_tail.c',

@@ -266,13 +266,13 @@ class Pages(member.MemberTest):
         self.assertTrue(self.browser.complaints())
         # Without the member it says so, and goes on once it is back.
         self.member.stop()
-        until(lambda: self.browser.text("#health") == "no answer", 20, "it says that there is no answer")
+        until(lambda: self.browser.text("#health") == "no response", 20, "it says that there is no answer")
         self.member.start()
         self.append(b"after the start")
         until(lambda: "after the start" in self.browser.text("#records"), 20, "it goes on")
         until(lambda: self.browser.text("#health") == "ok", 20, "it says that all is well again")
 
-    def test_the_dashboard_asks_with_a_token_that_nothing_keeps(self):
+    def test_the_dashboard_asks_with_a_token_that_only_its_tab_keeps(self):
         folder, token = self.member.folder, "clog_" + jwt.encode(os.urandom(32))
         def cert(*arguments):
             self.run_program([clog(), "cert", *arguments])
@@ -301,15 +301,18 @@ class Pages(member.MemberTest):
         until(lambda: "behind the token" in self.browser.text("#records"), 20, "it shows the log")
         until(lambda: self.browser.text("#health") == "ok", 20, "and the status")
         self.assertEqual(self.browser.run("return [localStorage.length, sessionStorage.length, document.cookie, location.href]"),
-                         [0, 0, "", url + "#log=log"])
+                         [0, 1, "", url + "#log=log"])
         self.assertNotIn(token, self.browser.run("return document.documentElement.outerHTML"))
         # Of two rights one is taken away: what the other allows goes on.
         grant("consume")
-        until(lambda: "right to observe" in self.browser.text("#notice"), 20, "it says what is missing")
+        until(lambda: "the right 'observe'" in self.browser.text("#notice"), 20, "it says what is missing")
         ops.produce(b"still read\n")
         until(lambda: "still read" in self.browser.text("#records"), 20, "records come")
-        self.browser.open(url)
+        self.browser.open(url + "ui#log=log")
+        until(lambda: "still read" in self.browser.text("#records"), 20, "it has kept the token")
+        self.browser.click("#sign-out")
         until(lambda: "401" in (self.browser.text("#notice") or ""), 20, "it has forgotten the token")
+        self.assertNotIn("still read", self.browser.text("body"))
         self.assertEqual(self.browser.run("return document.querySelector('#token').value"), "")
         self.assertNotIn(token, self.member.told())
 

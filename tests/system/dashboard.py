@@ -61,7 +61,7 @@ class Watched(DashboardTest):
         step_back = ("const plot = document.querySelector('#throughput .plot'); plot.focus();"
                      "plot.dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft'}));"
                      "const said = plot.getAttribute('aria-valuetext'); plot.blur(); return said")
-        until(lambda: re.fullmatch(r"[\d.]+ records a second at \d\d:\d\d:\d\d", self.browser.run(step_back)), 20,
+        until(lambda: re.fullmatch(r"[\d.]+ records per second at \d\d:\d\d:\d\d", self.browser.run(step_back)), 20,
               "the graph names an earlier rate")
         self.inspect("healthy")
 
@@ -72,27 +72,27 @@ class Watched(DashboardTest):
         row = next(line for line in self.rows("#members") if line[0].startswith(leader.name))
         self.assertIn("unreachable", row[1])
         self.assertIn("voter, version " + self.browser.text("#version"), row[1])
-        self.assertRegex(row[2], r"^(unknown|at least [1-9])[^$]*not heard since \d\d:\d\d:\d\d$")
+        self.assertRegex(row[2], r"^(unknown|at least [1-9])[^$]*last seen at \d\d:\d\d:\d\d$")
         until(lambda: self.browser.text("#leader") in (own.name, other.name), 20, "the next leader is shown")
         self.inspect("leader-killed")
 
         # The majority is lost: the page has the member's own sentence.
         other.kill()
         self.shows("#health", "no leader")
-        self.shows("#notice", "There is no leader")
+        self.shows("#notice", "The cluster has no leader")
 
         # The page's own member hangs, with its connections open.
         own.process.send_signal(signal.SIGSTOP)
-        self.shows("#health", "no answer")
-        self.shows("#notice", f"{own.name} has not answered since")
+        self.shows("#health", "no response")
+        self.shows("#notice", f"{own.name} has not responded since")
         self.assertIn("as of", self.browser.text("#members-title"))
         own.process.send_signal(signal.SIGCONT)
         self.shows("#health", "no leader")
 
         # It dies.
         own.kill()
-        self.shows("#health", "no answer")
-        self.assertTrue(self.browser.run("return document.title").startswith("no answer"))
+        self.shows("#health", "no response")
+        self.assertTrue(self.browser.run("return document.title").startswith("no response"))
         self.shows("#throughput .when", "no data")
         self.inspect("dead")
         for one in (leader, other, own):
@@ -164,13 +164,13 @@ class Alone(DashboardTest):
         self.shows("#record-title", "Record 2")
 
         self.search("9")
-        self.shows("#missing", "There is no record 9 yet. The last one is 3.")
+        self.shows("#missing", "There is no record 9 yet. The newest record is 3.")
         self.search("one")
-        self.shows("#missing", "An offset is a whole number")
+        self.shows("#missing", "Invalid offset: expected a whole number")
         self.inspect("missing")
         self.assertEqual(self.door(self.member).ask("DELETE", "/v1/records?below=2").status, 200)
         self.search("0")
-        self.shows("#missing", "Record 0 was trimmed. The first one kept is 2.")
+        self.shows("#missing", "Record 0 was trimmed. The oldest record is 2.")
         self.search("3")
         self.shows("#record-title", "Record 3")
         self.browser.click("#forms [value=text]")
@@ -217,7 +217,7 @@ class Alone(DashboardTest):
         self.inspect("compacted")
         door.ask("PUT", keys + "?name=..", "newer", Clog_Headers="by=bob")
         self.browser.click("#key-save")
-        self.shows("#keys", "The key was not saved. The condition does not hold")
+        self.shows("#keys", "The key was not saved. Precondition failed")
         self.browser.click("#keys td button")
         self.shows("#key-about", "Version 13,")
         self.browser.type("#key-value", " é")
@@ -255,7 +255,7 @@ class Alone(DashboardTest):
         self.assertEqual(first_by(5)[:1] + self.rows("#logs tbody")[0][2:],
                          ["shop-9870", "23 B", "unlimited", "2", "billing", "–"])
         self.assertEqual(first_by(4)[3], "unlimited")
-        self.assertEqual(first_by(4)[:4:3], ["shop-5000", "2 h, 2 MB"])
+        self.assertEqual(first_by(4)[:4:3], ["shop-5000", "2h, 2MB"])
         self.assertEqual([first_by(column)[0] for column in (3, 1, 1)], ["shop-9870", "log", "shop-9999"])
         self.browser.click("#logs .pages [value='1']")
         self.assertEqual([row[0] for row in self.rows("#logs tbody")], [f"shop-{9984 - n}" for n in range(15)])
@@ -308,7 +308,7 @@ class Alone(DashboardTest):
         self.assertEqual((billing[0], billing[2], *billing[4:]), ("billing", f"{end - 3:,}", *"000003"))
         self.assertEqual(mail[:3] + mail[4:], ["mail", "240", f"{end - 240:,}", *"110000"])
         self.browser.click("#readers tbody tr:last-child a")
-        self.shows("#reader", f"user:{os.getuid()} on n1", "no dead-letter log", "No waiting records")
+        self.shows("#reader", f"user:{os.getuid()} on n1", "no dead-letter log", "No waiting jobs")
 
         # The filter finds records that were not in the list, and new ones.
         self.browser.type("#text", "<B>tea</b> (1+\n")
@@ -319,7 +319,7 @@ class Alone(DashboardTest):
         self.assertEqual(self.browser.run(marks), ["MARK<b>tea</b> (1+"] + ["MARK<b>Tea</b> (1+"] * 2)
 
         self.browser.type("#since", door.get(orders + "/records/10", Accept=JSON).json["time"] + "\n")
-        self.shows("#scope", f"3 matching records among 10 to {end + 1}", "The log ends here")
+        self.shows("#scope", f"3 matching records among 10 to {end + 1}", "This is the end of the log")
         self.inspect("search")
         self.browser.type("#text", "\ue003" * 14)  # backspaces
         self.shows("#scope", "Records 10 to 109")
@@ -346,7 +346,7 @@ class Alone(DashboardTest):
         self.open(self.member)
         self.shows("#logs tbody", "2\u00a0failing")
         self.open(self.member, "/ui#log=mail&reader=send")
-        self.shows("#reader", "1 waiting in failed", "2 waiting records")
+        self.shows("#reader", "1 in failed", "2 waiting jobs")
         self.assertEqual(self.rows("#readers tbody")[0][4:], ["1", "1", "2", "2", "1", "0"])
         self.assertEqual([row[:2] + row[3:] for row in self.rows("#waiting tbody")],
                          [[offset, "1", "failed", reason.replace("\u202e", ""), "Wake", "Skip"] for offset in "01"])
@@ -361,13 +361,13 @@ class Alone(DashboardTest):
         self.browser.run("document.querySelector('#waiting td:last-child button').focus()")
         for refusal in (ENTER, ESCAPE):
             self.press(ENTER)
-            self.shows("#confirm", "Skip record 0?")
+            self.shows("#confirm", "Skip job 0?")
             self.press(refusal)
         self.assertEqual(door.get(send + "/skipped").json, 0)
         self.press(ENTER)
         self.inspect("confirm")
         self.press(TAB, ENTER)
-        self.shows("#reader", "Record 0 was skipped", "1 waiting record")
+        self.shows("#reader", "Job 0 was skipped", "1 waiting job")
         self.assertEqual([row["offset"] for row in door.get(send + "/failing").json["failing"]], [1])
         self.browser.run("document.querySelector('#reader-pause').focus()")
         self.press(ENTER)
@@ -375,20 +375,20 @@ class Alone(DashboardTest):
         self.press(TAB, ENTER)
         self.shows("#confirm", "cannot be undone")
         self.press(TAB, ENTER)
-        self.shows("#reader", "Sent 1 dead letter back", "0 waiting")
+        self.shows("#reader", "Sent 1 dead letter back", "0 in failed")
         self.assertEqual(door.get("/v1/logs/mail/records/5").body, b"job 2")
 
         # Someone who may only read.
         made = door.post("/v1/tokens", '{"name":"viewer","grants":["read","observe"]}', JSON)
         self.browser.type("#token", made.json["token"])
-        self.shows("#reader", "1 waiting record")
+        self.shows("#reader", "1 waiting job")
         self.browser.click("#reader-pause")
         self.shows("#acted", "The reader was not paused", "admin", "(403)")
         self.assertIs(door.get(send + "/paused").json, False)
         self.browser.click("#waiting td:last-child button")
-        self.shows("#confirm", "Skip record 1?")
+        self.shows("#confirm", "Skip job 1?")
         self.press(TAB, ENTER)
-        self.shows("#acted", "may not consume", "(403)")
+        self.shows("#acted", "lacks the right 'consume'", "(403)")
         self.assertEqual(door.get(send + "/skipped").json, 1)
         door.ask("DELETE", send)
         self.assertNotIn("Pause", self.shows("#reader", "does not exist"))
@@ -422,7 +422,7 @@ class Topics(DashboardTest):
         door.ask("PUT", "/v1/logs/orders@2/retention", '{"bytes":0,"seconds":7200}', Content_Type=JSON)
         self.spawn(["kcat", "-b", f"{self.net}.1:9092", "-q", "-X", "client.id=" + client, "-G", "live", "orders"])
         self.open(self.member)
-        self.shows("#logs-count", "2 topics")
+        self.shows("#logs-count", "1 log and 1 topic")
         self.assertIn(["orders 6\u00a0partitions", "105 B", "mixed", "21", "billing", "–"],
                       [row[:1] + row[2:] for row in self.rows("#logs tbody")])
         self.browser.type("#log-filter", "orders\n")
@@ -432,7 +432,7 @@ class Topics(DashboardTest):
         self.shows("#group", "stable", client, "0–5", "Stop the group's members")
         self.assertEqual(self.browser.run("return document.images.length"), 0)
         self.inspect("topic")
-        self.assertIn("(409)", self.move("1h", "refused"))
+        self.assertIn("(409)", self.move("1h", "was not moved"))
 
         self.browser.type("#groups tbody a[href$=billing]", "\n")
         self.shows("#group", "Group billing", "total lag 21")
@@ -451,7 +451,7 @@ class Topics(DashboardTest):
         return self.shows("#moved", *outcome)
 
     def retain(self, age):
-        """Types an age, in the unit that the dialog offers."""
+        """Types an age into the dialog."""
         self.shows("#retention-change", "Change")
         self.browser.run("at('retention-change').focus()")
         self.press(ENTER)
@@ -462,26 +462,28 @@ class Topics(DashboardTest):
     def check_retention(self, door, orders):
         def ages():
             return {log["retention"]["seconds"] for log in door.get(orders).json["logs"]}
-        self.retain("7")
-        self.shows("#confirm", "beyond 7 d", "cannot be undone")
+        self.retain("7d")
+        self.shows("#confirm", "older than 7d", "cannot be undone")
         self.press(ESCAPE)
         self.assertEqual(ages(), {0, 7200})
         self.press(ENTER)
-        self.shows("#confirm", "Shorten")
+        self.shows("#confirm", "Change the retention of orders?")
         self.press(TAB, ENTER)
-        self.shows("#retained", "is now 7 d")
+        self.shows("#retained", "is now 7d")
         self.assertEqual(ages(), {7 * 86400})
 
-        # A partition's page changes the topic, too. A longer retention needs no confirmation.
+        # A partition's page changes the topic, too.
         self.browser.type("#partitions tbody tr:last-child a", "\n")
         self.shows("#log-title", "orders@5", "partition 5 of the topic")
-        self.retain("8")
-        self.shows("#retained", "of orders is now 8 d")
+        self.retain("8 days")
+        self.press(TAB, ENTER)
+        self.shows("#retained", "of orders is now 8d")
         made = door.post("/v1/tokens", '{"name":"viewer","grants":["read"]}', JSON)
         self.browser.type("#token", made.json["token"])
-        self.shows("#notice", "right to observe")
-        self.retain("9")
-        self.shows("#keep-told", "refused", "admin", "(403)")
+        self.shows("#notice", "the right 'observe'")
+        self.retain("9d")
+        self.press(TAB, ENTER)
+        self.shows("#keep-told", "was not changed", "admin", "(403)")
         self.assertEqual(ages(), {8 * 86400})
 
 
@@ -494,7 +496,7 @@ class Space(DashboardTest):
         self.open(self.member)
         self.assertRegex(self.shows("#disk-packs", "compressed"), r"^[\d.]+ MB compressed to [\d.]+ kB$")
         self.open(self.member, "/ui#log=log")
-        self.shows("#retention", "cap 1")
+        self.shows("#retention", "cap 1GB")
 
 
 if __name__ == "__main__":

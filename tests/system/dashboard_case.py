@@ -78,5 +78,6 @@ class DashboardTest(ClusterTest):
     def picture(self, name, scheme, width):
         folder = os.environ.get("CLOG_PICTURES")
         if folder:
+            self.emulate(scheme, width)
             self.emulate(scheme, width, self.browser.run("return document.documentElement.scrollHeight"))
             self.browser.shoot(os.path.join(folder, name + ".png"))

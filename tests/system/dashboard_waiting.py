@@ -42,27 +42,36 @@ class Waiting(DashboardTest):
         self.hand_back("retry", reason="503")
         self.hand_back("retry")
         self.open(self.member, "/ui#log=mail&reader=send")
-        self.shows("#reader", "2 failing and 2 scheduled", "4 waiting records")
+        self.shows("#reader", "2 failed, 1 postponed and 1 scheduled", "4 waiting jobs", "in_flight=4 retry=1h")
         rows = self.rows("#waiting tbody")
         self.assertEqual([row[:2] + row[3:5] for row in rows],
-                         [["0", "0", "put off", REASON], ["1", "1", "failed", "503"], ["2", "1", "failed", "–"],
-                          ["3", "0", "due time", "–"]])
+                         [["0", "0", "postponed", REASON], ["1", "1", "failed", "503"], ["2", "1", "failed", "–"],
+                          ["3", "0", "scheduled", "–"]])
         self.assertRegex(rows[3][2], r"\S .*\d\d:\d\d:\d\d$")  # with its day
         self.assertEqual(self.browser.run("return document.images.length"), 0)
         self.inspect("waiting")
 
-        self.browser.click("[aria-label='Wake record 3']")
-        self.shows("#acted", "Record 3 is due now")
+        self.browser.click("[aria-label='Wake job 3']")
+        self.shows("#acted", "Job 3 is due now")
         self.assertEqual(self.take()["Clog-Offset"], "3")
         self.shows("#waiting tbody", "running")
-        self.browser.click("[aria-label='Wake record 3']")
-        self.shows("#acted", "Record 3 was not waiting")
+        self.browser.click("[aria-label='Wake job 3']")
+        self.shows("#acted", "Job 3 was not waiting")
         self.browser.click("#reader-wake")
-        self.shows("#confirm", "Wake the failed records of send?")
+        self.shows("#confirm", "Wake the failed jobs of send?")
         self.press(TAB, ENTER)
-        self.shows("#acted", "Woke 2 failed records")
+        self.shows("#acted", "Woke 2 failed jobs")
         self.assertEqual({self.take()["Clog-Offset"] for _ in range(2)}, {"1", "2"})
         self.assertEqual(self.http.ask("POST", SEND + "/take?wait=0").status, 204)
+
+    def test_a_job_that_failed_and_was_then_put_off_is_shown_as_postponed(self):
+        self.append(1)
+        self.hand_back("retry", pause_ms=0, reason="503")
+        self.hand_back("release", pause_ms=600000, reason="rate limit")
+        self.open(self.member, "/ui#log=mail&reader=send")
+        self.shows("#reader-waiting", "1 postponed")
+        self.assertEqual([row[:2] + row[3:5] for row in self.rows("#waiting tbody")],
+                         [["0", "1", "postponed", "rate limit"]])
 
     def test_many_scheduled_jobs_hide_no_failing_one(self):
         self.append(1200, headers=LATER)
@@ -70,9 +79,9 @@ class Waiting(DashboardTest):
         self.hand_back("retry", reason="the last one")
         until(lambda: self.http.get(SEND).json["waiting"] == 1201, what="all are counted")
         self.open(self.member, "/ui#log=mail&reader=send")
-        self.shows("#reader", "1 failing and 1,200 scheduled. The table has 1,001")
+        self.shows("#reader", "1 failing and 1,200 scheduled or postponed. The table shows 1,001")
         self.browser.click("#waiting th:nth-child(2) button")
-        self.shows("#waiting tbody tr", "the last one")
+        self.shows("#waiting tbody tr", "failed", "the last one")
         self.inspect("waiting-many")
 
 

@@ -31,7 +31,7 @@ async function appendRecord() {
     const link = Object.assign(document.createElement('a'), {href: address(name, offset), textContent: 'record ' + offset});
     if (!signal.aborted) tellAppend(true, 'Appended as ', link, '.');
   } catch (error) {
-    const unknown = 'There is no answer. The record may have been appended: look before you send it again.';
+    const unknown = 'The member did not respond. The record may have been appended, so check before you try again.';
     if (!signal.aborted) tellAppend(false, error instanceof Refusal ? error.message : unknown);
   }
   appending = false;

@@ -4,6 +4,13 @@
 const at = id => document.getElementById(id);
 let token = '';
 
+// Strings among the children become text nodes.
+function element(tag, properties, ...children) {
+  const made = Object.assign(document.createElement(tag), properties);
+  made.append(...children);
+  return made;
+}
+
 // Sets a text that is read out when it changes: only then.
 function announce(id, text) {
   if (at(id).textContent !== text) at(id).textContent = text;
@@ -22,8 +29,8 @@ async function refusal(answer) {
   const text = await answer.text();
   let told = {message: answer.headers.get('Content-Type') === 'text/plain' ? text.trim() : ''};
   try { told = JSON.parse(text).error ?? told; } catch { /* it is no JSON, or empty */ }
-  const advice = answer.status === 401 ? 'enter a token above, or use a client certificate' : told.advice;
-  const message = `${told.message || answer.statusText || 'refused'} (${answer.status})`;
+  const advice = answer.status === 401 ? 'enter a valid token above, or use a client certificate' : told.advice;
+  const message = `${told.message || answer.statusText || 'the request was refused'} (${answer.status})`;
   return new Refusal(answer.status, told.code, [message, advice].filter(Boolean).map(sentence).join(' '));
 }
 
@@ -37,8 +44,11 @@ async function ask(path, signal, {method = 'GET', accept = '*/*', json, text, he
   return answer;
 }
 
+// A deadline for a request, which also ends when the user leaves the page's log or topic.
+const shortly = () => AbortSignal.any([life.signal, AbortSignal.timeout(15000)]);
 const askJson = async (path, signal) => (await ask(path, signal)).json();
-const reasonOf = error => error instanceof Refusal ? error.message : 'There is no answer.';
+const reasonOf = error => error instanceof Refusal ? error.message : 'The member did not respond.';
+const lacks = (right, things) => `You need the right '${right}' to see ${things}.`;
 
 // The offsets of the first record kept and of the next one to come, for those who may read records and not the status.
 async function ends(signal) {

@@ -25,7 +25,7 @@ async function change({path, doing, done, failed, ...request}, tell) {
     return true;
   } catch (error) {
     // Only a status below 500 says for sure what has happened.
-    tell(false, error.status < 500 ? `${failed} ${error.message}` : `${reasonOf(error)} It may have had effect.`);
+    tell(false, error.status < 500 ? `${failed} ${error.message}` : `${reasonOf(error)} The outcome is unknown: the change may still take effect.`);
     return false;
   }
 }

@@ -16,8 +16,9 @@ const worstLagColumn = () =>
 const retentionColumn = () => ({title: 'Retention', number: true, text: retentionOf,
   key: ({retention: {seconds, bytes}}) => (BigInt(seconds || 2 ** 64) << 65n) + BigInt(bytes || 2 ** 64)});
 
-// counts gives an item's {failing, paused}, if it has them.
-const troubleColumn = counts => ({title: 'Trouble', number: true, alarm: true,
-  key: item => counts(item) ? counts(item).failing + counts(item).paused : -1,
-  text: item => ['failing', 'paused'].filter(word => counts(item)?.[word])
+// counts gives an item's {failing, paused, dead}, or some of them.
+const TROUBLES = ['failing', 'paused', 'dead'];
+const troubleColumn = counts => ({title: 'Problems', number: true, alarm: true,
+  key: item => TROUBLES.reduce((sum, word) => sum + (counts(item)[word] ?? 0), 0),
+  text: item => TROUBLES.filter(word => counts(item)[word])
     .map(word => `${figure(counts(item)[word])}\u00a0${word}`).join(', ') || '–'});

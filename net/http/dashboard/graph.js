@@ -1,11 +1,11 @@
 // Graphs over the same time. A pointer, or the arrow keys, choose a moment, whose values all then tell.
 const [LEFT, RIGHT, TOP, BOTTOM] = [52, 8, 8, 22];  // room around the lines, in pixels
 const charts = [
-  {id: 'throughput', scale: linear, words: short, filled: true, lines: [{of: 'records', name: 'records a second'}]},
+  {id: 'throughput', scale: linear, words: short, filled: true, lines: [{of: 'records', name: 'records per second'}]},
   {id: 'latency', scale: decades, words: duration, idle: 'no appends through this member',
-    lines: [{of: 'median', name: 'median'}, {of: 'slow', name: 'for 99 %'}]},
+    lines: [{of: 'median', name: 'median'}, {of: 'slow', name: 'at the 99th percentile'}]},
   {id: 'syncs', scale: decades, words: duration, idle: 'no syncs',
-    lines: [{of: 'syncMedian', name: 'median'}, {of: 'syncSlow', name: 'for 99 %'}]},
+    lines: [{of: 'syncMedian', name: 'median'}, {of: 'syncSlow', name: 'at the 99th percentile'}]},
 ];
 const STEPS_MS = [15000, 30000, 60000];  // between two times below a graph
 const LEAST_SPAN_MS = 60000;

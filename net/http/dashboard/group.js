@@ -4,15 +4,15 @@ let groupName = null;  // null: none is open
 const groupPath = (name, rest) => topicPath(topicName, `/groups/${encodeURIComponent(name)}${rest}`);
 
 const memberTable = new Table({id: 'consumers', thing: 'member', length: 10, order: 0, columns: [
-  {title: 'Client', key: member => member.client_id, text: member => oneLine(member.client_id) || '(no client id)'},
+  {title: 'Client', key: member => member.client_id, text: member => oneLine(member.client_id) || '(no client ID)'},
   {title: 'Host', key: member => member.host, text: member => oneLine(member.host).replace(/^\//, '') || '–'},
   {title: 'Partitions', key: member => member.partitions[0] ?? Infinity, text: member => ranges(member.partitions) || 'none'},
-  {title: 'Member id', text: member => oneLine(member.id)},
+  {title: 'Member ID', text: member => oneLine(member.id)},
 ]});
 
 const placeTable = new Table({id: 'places', thing: 'partition', length: 12, order: 0, columns: [
   {title: 'Partition', key: row => row.partition, text: row => String(row.partition), label: row => `Partition ${row.partition}`,
-    link: row => address(row.log) + (row.offset === null ? '' : '&' + new URLSearchParams({reader: groupName}))},
+    link: row => row.offset === null ? address(row.log) : readerAddress(row.log, groupName)},
   {title: 'Offset', number: true, text: row => String(row.offset ?? 'none')},
   {title: 'Next offset', number: true, text: row => String(row.next_offset)},
   {...figureColumn('Lag', 'lag'), text: row => row.offset === null ? '–' : figure(row.lag)},
@@ -35,17 +35,6 @@ function failGroup(error) {
   for (const table of [memberTable, placeTable]) table.fail(error, '');
 }
 
-async function findGroup(signal) {
-  const [topic, name] = [topicName, groupName], current = () => topic === topicName && name === groupName;
-  if (name === null) return;
-  try {
-    const group = await askJson(groupPath(name, ''), signal);
-    if (current()) showGroup(group);
-  } catch (error) {
-    if (current() && signal.reason?.name !== 'AbortError') failGroup(error);
-  }
-}
-
 function chooseGroup(name) {
   groupName = name;
   memberTable.page = placeTable.page = 0;
@@ -59,7 +48,7 @@ function chooseGroup(name) {
 function openGroup() {
   chooseGroup(inAddress('group') ?? null);
   at(groupName === null ? 'groups-title' : 'group-title').focus();
-  findGroup(AbortSignal.any([life.signal, AbortSignal.timeout(15000)]));
+  refreshTopic();
 }
 
 // The page shows times in the browser's zone, which the member does not know: say how it reads one without a zone.
@@ -71,14 +60,14 @@ function zoneOf(time) {
 async function moveGroup() {
   const [name, to, time] = [groupName, at('move-to').value, at('move-time').value.trim()], {signal} = life;
   const place = {first: 'the first record', end: 'the end'}[to] ?? `the first record since ${time}${zoneOf(time)}`;
-  if (!await confirmed(`Move group ${name}?`, `In every partition of ${topicName} it goes on at ${place}. It skips ` +
-    'unread records before that, and reads later ones again. Its current offsets are lost.', 'Move')) return;
+  if (!await confirmed(`Move group ${name}?`, `It will continue from ${place} in all of ${topicName}. Unread records ` +
+    'before that point are skipped, and later ones are read again. Its current offsets will be lost.', 'Move')) return;
   await change({
     path: groupPath(name, '/offset' + (to === 'time' ? '?since=' + encodeURIComponent(time) : '')),
-    method: 'PUT', text: to === 'time' ? undefined : to, doing: 'Moving…', failed: 'The move was refused.',
+    method: 'PUT', text: to === 'time' ? undefined : to, doing: 'Moving…', failed: 'The group was not moved.',
     done: ({partitions}) => `The group was moved to ${place} in ${count(partitions, 'partition')}.`,
   }, (...told) => !signal.aborted && name === groupName && report('moved', ...told));
-  if (!signal.aborted) await findTopic(AbortSignal.any([signal, AbortSignal.timeout(15000)])).catch(() => {});
+  if (!signal.aborted) await refreshTopic();
 }
 
 at('move-to').addEventListener('change', () => {

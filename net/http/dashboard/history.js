@@ -30,10 +30,10 @@ async function scan(stream, page) {
 }
 
 function describePage({first, last, items}, ended) {
-  if (!first) return 'The log has no record from then on.';
-  const range = `${first.offset} to ${last.offset}, from ${fullWords.format(new Date(first.time))} on, oldest first.`;
+  if (!first) return 'There are no records since that time.';
+  const range = `${first.offset} to ${last.offset}, starting on ${fullWords.format(new Date(first.time))}, oldest first.`;
   return (filter ? `${count(items.length, 'matching record')} among ` : 'Records ') + range +
-    (ended ? ' The log ends here.' : '');
+    (ended ? ' This is the end of the log.' : '');
 }
 
 async function showPage(query) {
@@ -47,13 +47,13 @@ async function showPage(query) {
     more = next < end || end - first === limit;
     later = `from=${next}&id=${headers.get('Clog-Log-Id')}&cluster=${headers.get('Clog-Cluster')}`;
     text = (page.first || !broken ? describePage(page, !more) : '') +
-      (broken ? ` The answer broke off at record ${next}.` : '');
+      (broken ? ` The response was cut off at record ${next}.` : '');
   } catch (error) {
     text = reasonOf(error);
   }
   if (signal.aborted) return;
   announce('scope', text);
-  at('records').replaceChildren(...page.items.map(item));
+  at('records').replaceChildren(...page.items.map(row => item(row)));
   at('records').scrollTop = 0;
   if (!more && document.activeElement === at('later')) at('records').focus();
   at('later').hidden = !more;

@@ -44,7 +44,8 @@ const keyTable = new KeyTable({id: 'keys', thing: 'key', length: KEYS_SHOWN, ord
 function showCompaction(log) {
   compaction = log ?? null;
   at('keys').hidden = !log;
-  announce('first-title', log?.start_offset === undefined ? 'first kept' : 'compacted below');
+  at('locks').hidden = !log?.compact;
+  announce('first-title', log?.start_offset === undefined ? 'first offset' : 'compacted below');
   if (!log) return;
   keysWanted ||= log.compact && log.next_offset - log.first_offset + log.kept_records <= KEYS_UNASKED;
   at('flag-compact').checked = Boolean(log.compact);
@@ -54,7 +55,7 @@ function showCompaction(log) {
   at('keys-show').hidden = !log.compact || keysWanted;
   at('key-list').hidden = !log.compact || !keysWanted;
   announce('keys-kept', log.start_offset === undefined ? '' :
-    `${count(log.kept_records, 'record')} (${size(log.kept_bytes)}) kept from below offset ${log.first_offset}`);
+    `${count(log.kept_records, 'record')} (${size(log.kept_bytes)}) kept by compaction`);
 }
 
 async function findKeys(signal) {
@@ -67,20 +68,19 @@ async function findKeys(signal) {
     if (asked !== query() || signal.aborted) return;
     keysGoOn = next !== undefined;
     const page = keysGoOn || keyPages.length > 1 ? `Page ${keyPages.length}. ` : '';
-    keyTable.update(keys, `${page}${all && !keys.length ? 'Nothing found. ' : ''}The log has ${count(all, 'key')}.`);
+    keyTable.update(keys, `${page}${all && !keys.length ? 'No keys match. ' : ''}The log has ${count(all, 'key')}.`);
   } catch (error) {
     if (asked === query() && signal.reason?.name !== 'AbortError')
-      keyTable.fail(error, error.status === 403 ? 'You may not see keys: it takes the right to read.' : undefined);
+      keyTable.fail(error, error.status === 403 ? lacks('read', 'keys') : undefined);
   }
 }
 
-const shortly = () => AbortSignal.any([life.signal, AbortSignal.timeout(15000)]);
 const refreshKeys = () => findKeys(shortly());
 
 function forgetKeys() {
   [keysWanted, keyPages, keysGoOn] = [false, [null], false];
   at('key-prefix').value = '';
-  keyTable.update([], 'Loading…');
+  for (const table of [keyTable, lockTable]) table.update([], 'Loading…');
   report('keys-told', true, '');
   showKey(null);
   showCompaction();
@@ -107,7 +107,7 @@ function showKey(key, bytes = new Uint8Array(), about = '') {
   Object.assign(at('key-name'), {value: isNew ? '' : keyText(key.name), readOnly: !isNew});
   Object.assign(at('key-value'), {readOnly: !editable,
     value: text === null ? hex(part, 8) : plain(new TextDecoder().decode(part))});
-  announce('key-about', about + (bytes.length > PART ? ' This is the beginning.' : '') +
+  announce('key-about', about + (bytes.length > PART ? ' Only the beginning is shown.' : '') +
     (editable ? '' : ' It cannot be edited here.'));
   at('key-save').hidden = !editable;
   at('key-remove').hidden = isNew;
@@ -131,7 +131,7 @@ async function openKey(name) {
 // Both changes fail if somebody else has changed the key since it was opened.
 async function changeKey(method, verb, text) {
   const key = openedKey, {name = nameOf(at('key-name').value), etag, headers} = key;
-  const done = await changeKeys({path: keyPath(name), method, text, doing: 'Changing…',
+  const done = await changeKeys({path: keyPath(name), method, text, doing: 'Saving…',
     headers: {...method === 'PUT' && headers, ...etag ? {'If-Match': etag} : {'If-None-Match': '*'}},
     done: () => `The key was ${verb}.`, failed: `The key was not ${verb}.`});
   if (done && key === openedKey) closeKey();
@@ -167,10 +167,10 @@ at('keys-show').addEventListener('click', () => {
 
 // What turning each flag off and on does.
 const FLAG_EFFECTS = {
-  compact: ['Trims will drop current values, too. A retention that has spared them so far is lifted.',
-    'It will refuse records without a key, and drop values that newer ones have replaced.'],
-  expire_keys: ['Current values will stay for ever. The retention will only limit the history.',
-    'The retention and trims will drop current values, too. That cannot be undone.'],
+  compact: ['Trims will delete current values, too. If the retention has spared them so far, it will be removed.',
+    'The log will refuse records without a key, and delete values that newer ones have replaced.'],
+  expire_keys: ['Current values will be kept forever. The retention will only limit their history.',
+    'The retention and trims will delete current values, too. Deleted values cannot be restored.'],
 };
 
 // Like the retention, a flag is set for the whole topic. The box changes when the member says so.
@@ -180,8 +180,8 @@ async function setFlag(flag) {
   const whole = !at('own-partition').hidden, owner = whole ? `all partitions of ${ownTopic}` : logName;
   const path = whole ? topicPath(ownTopic, '/' + flag) : logPath(`/${flag}?id=${compaction.id}`);
   if (await confirmed(`Turn ${flag} ${word} for ${owner}?`, FLAG_EFFECTS[flag][+on], 'Turn ' + word))
-    changeKeys({path, method: 'PUT', json: on, doing: 'Changing…', done: () => `The setting ${flag} is ${word}.`,
-      failed: 'The change was refused.'});
+    changeKeys({path, method: 'PUT', json: on, doing: 'Saving…', done: () => `The setting ${flag} is ${word}.`,
+      failed: 'The setting was not changed.'});
 }
 
 for (const flag in FLAG_EFFECTS) {
@@ -192,9 +192,9 @@ for (const flag in FLAG_EFFECTS) {
 }
 at('compact-now').addEventListener('click', async () => {
   if (await confirmed(`Compact ${logName} now?`,
-    'Values that newer ones have replaced are deleted. Readers without keep skip the records that they have not handled.',
+    "Values that newer ones have replaced will be deleted. A reader skips any unread records, unless it has 'keep' set.",
     'Compact'))
     changeKeys({path: logPath(`/compaction?id=${compaction.id}`), method: 'POST', doing: 'Compacting…',
-      done: ({done, cut}) => done ? `The log is compacted below offset ${cut}.` : 'The pass goes on in the background.',
+      done: ({done, cut}) => done ? `The log is compacted below offset ${cut}.` : 'Compaction continues in the background.',
       failed: 'The log was not compacted.'});
 });

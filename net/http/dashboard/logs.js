@@ -16,17 +16,19 @@ function address(name, offset) {
   return '#' + parts;
 }
 
+const readerAddress = (name, reader) => '#' + new URLSearchParams({log: name, reader});
+
 // The same for a topic, and for a group of it.
 const topicAddress = (topic, group) => '#' + new URLSearchParams(group === undefined ? {topic} : {topic, group});
 
 // The path of something in the log that is shown. A browser would resolve a name such as ".." to another log's path.
 function logPath(rest) {
-  if (!isLogName(logName)) throw new Refusal(400, 'EINVAL', 'This is not the name of a log.');
+  if (!isLogName(logName)) throw new Refusal(400, 'EINVAL', 'Invalid log name.');
   return '/v1/logs/' + logName + rest;
 }
 
 function topicPath(name, rest) {
-  if (!isLogName(name)) throw new Refusal(400, 'EINVAL', 'This is not the name of a topic.');
+  if (!isLogName(name)) throw new Refusal(400, 'EINVAL', 'Invalid topic name.');
   return '/v1/topics/' + name + rest;
 }
 

@@ -1,4 +1,5 @@
-// Every topic that the user may see; a plain log is a topic with one partition. Rates are the differences between listings.
+// All logs and topics that the user may see. The member lists a log as a topic with one partition.
+// Rates are the differences between listings.
 const LOGS_PER_MS = 2;    // that the member is asked to list: 10,000 logs every 5 s, up to 2,000 every second
 const RECENT_MS = 10000;  // over which a rate is averaged
 let listings = [];        // of the last RECENT_MS: {ticks, ends}, with the records ever appended by the topics' names
@@ -6,7 +7,8 @@ let listings = [];        // of the last RECENT_MS: {ticks, ends}, with the reco
 const addressOf = ({name, partitions}) => partitions > 1 ? topicAddress(name) : address(name);
 const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, columns: [
   {title: 'Name', key: topic => topic.name.toLowerCase(), text: topic => topic.name, link: addressOf,
-    more: ({partitions}) => partitions > 1 && `${figure(partitions)}\u00a0partitions`},
+    more: ({name, partitions}) => partitions > 1 ? `${figure(partitions)}\u00a0partitions`
+      : letterLogs.has(name) && 'dead\u00a0letters'},
   // Until there are rates, the longest come first.
   {title: 'Records/s', number: true, key: topic => topic.rate ?? -1 / (topic.appended + 1),
     text: topic => topic.rate === null ? '–' : short(Math.ceil(10 * topic.rate) / 10)},
@@ -14,8 +16,16 @@ const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, colu
   retentionColumn(),
   worstLagColumn(),
   {title: 'Slowest reader', text: topic => lagOf(topic) > 0 ? topic.readers.slowest : '–'},
-  troubleColumn(topic => topic.readers),
+  troubleColumn(topic => ({...topic.readers, dead: letterLogs.get(topic.name)?.dead})),
 ]});
+
+// "8 logs and 2 topics", or "1–15 of 18". Only what has several partitions is called a topic.
+const topicCount = topics => topics.filter(({partitions}) => partitions > 1).length;
+logTable.total = () => {
+  const {found, length} = logTable, split = topicCount(found), plain = found.length - split;
+  return split && plain && found.length > length ? figure(found.length)
+    : list([plain && count(plain, 'log'), split && count(split, 'topic')].filter(Boolean));
+};
 
 // Records a second since an earlier listing; null where that does not have the topic, or had an earlier one of its name.
 function rateSince(before, topic, ticks) {
@@ -32,15 +42,13 @@ function measureTopics(topics) {
 
 const sumOf = (topics, field) => topics.reduce((sum, topic) => sum + topic[field], 0);
 
-// The page speaks of topics only if one has several partitions.
 function showTotals(topics) {
   const worst = topics.reduce((a, b) => lagOf(b) > lagOf(a) ? b : a, {}), lag = lagOf(worst), known = topics.length > 0;
-  const logs = sumOf(topics, 'partitions'), plain = logs === topics.length, thing = plain ? 'log' : 'topic';
-  logTable.thing = thing;
-  for (const id of ['all-title', 'logs-title']) announce(id, plain ? 'Logs' : 'Topics');
-  at('log-filter').placeholder = at('log-filter').ariaLabel = `Find a ${thing}`;
-  at('all-logs').textContent = known ? figure(topics.length) : '–';
-  at('all-bytes').textContent = known ? size(sumOf(topics, 'bytes')) + (plain ? ' kept' : ` in ${count(logs, 'log')}`) : '';
+  const split = topicCount(topics);
+  announce('logs-title', split ? 'Logs and topics' : 'Logs');
+  at('all-logs').textContent = known ? figure(topics.length - split) : '–';
+  at('all-topics').textContent = split ? ` and ${count(split, 'topic')}` : '';
+  at('all-bytes').textContent = known ? size(sumOf(topics, 'bytes')) + ' stored' : '';
   at('all-lag').textContent = lag < 0 ? '–' : figure(lag);
   at('all-slowest').textContent = at('all-slowest').title = lag > 0 ? `${worst.readers.slowest} in ${worst.name}`
     : lag === 0 ? 'all readers are up to date' : known ? 'no readers' : '';
@@ -54,13 +62,14 @@ function watchLogs(signal) {
   poll(signal, async limit => {
     const {topics} = await askJson('/v1/topics', limit), first = !listings.length;
     measureTopics(topics);
+    letterLogs = await findLetterLogs(limit);
     showTotals(topics);
     logTable.update(topics);
     return first ? 500 : Math.max(sumOf(topics, 'partitions') / LOGS_PER_MS, 1000);
   }, error => {
     listings = [];
-    logTable.fail(error, {401: 'The logs appear once you have entered a token.',
-      403: 'You have no right on any log.'}[error.status]);
+    logTable.fail(error, {401: 'Enter a token to see the logs.',
+      403: 'You do not have access to any log.'}[error.status]);
     showTotals(logTable.items);
   });
 }

@@ -1,26 +1,26 @@
-// One reader (#log=mail&reader=send): who works on it, the records that wait, and what an operator can do about them.
+// One reader (#log=mail&reader=send): who works on it, the jobs that wait, and what an operator can do about them.
 let readerName = null;  // null: none is open
 
 const openedReader = () => readerTable.items.find(({name}) => name === readerName);
 const readerPath = (name, rest) => logPath(`/readers/${encodeURIComponent(name)}${rest}`);
 
 const WAITING_ROWS = 1000;  // of each list that the page asks for
-const WHY = {retry: 'failed', release: 'put off', due: 'due time'};
+const WHY = {retry: 'failed', release: 'postponed', due: 'scheduled'};
 
-const waitingTable = new Table({id: 'waiting', thing: 'waiting record', length: 10, order: 0, columns: [
+const waitingTable = new Table({id: 'waiting', thing: 'waiting job', length: 10, order: 0, columns: [
   {title: 'Offset', key: row => row.offset, text: row => row.name, link: row => address(logName, row.offset)},
   {title: 'Attempts', number: true, key: row => row.attempts, text: row => numberWords.format(row.attempts)},
   {title: 'Next attempt', key: ({next}) => next ?? '', text: ({next}) => next ? dayAndClock(new Date(next)) : 'running'},
-  {title: 'Why', key: row => WHY[row.why], text: row => WHY[row.why]},
+  {title: 'Status', key: row => WHY[row.why] ?? '', text: row => WHY[row.why] ?? '?'},
   {title: 'Reason', key: row => row.reason, text: row => oneLine(row.reason) || '–'},
-  {title: 'Wake', text: () => 'Wake', label: row => `Wake record ${row.name}`, act: wakeRecord},
-  {title: 'Skip', text: () => 'Skip', label: row => `Skip record ${row.name}`, act: skipRecord},
+  {title: 'Wake', text: () => 'Wake', label: row => `Wake job ${row.name}`, act: wakeRecord},
+  {title: 'Skip', text: () => 'Skip', label: row => `Skip job ${row.name}`, act: skipRecord},
 ]});
 
 function holderNames(holders) {
   const named = 8;  // the others are counted
   const names = [...new Set(holders.map(({worker, pid, member}) => `${worker}${pid ? ` (pid ${pid})` : ''} on ${member}`))];
-  return list(names.length > named ? [...names.slice(0, named), `${names.length - named} more`] : names) || 'nobody';
+  return list(names.length > named ? [...names.slice(0, named), `${names.length - named} more`] : names) || 'none';
 }
 
 // Shows what the list of readers knows of the one that is open.
@@ -36,18 +36,34 @@ function drawReader() {
   at('reader-wake').setAttribute('aria-disabled', reader.failing === 0);
 }
 
-// The first records of both lists, so that many scheduled records do not hide the few that fail.
-async function findWaiting({name, failing, waiting}, signal) {
-  const find = async list => (await askJson(readerPath(name, `/${list}?limit=${WAITING_ROWS}`), signal))[list];
-  const rows = [...failing === 0 ? [] : await find('failing'), ...waiting > failing ? await find('waiting') : []];
-  return [...new Map(rows.map(row => [row.offset, {why: 'retry', ...row, name: String(row.offset)}])).values()]
-    .sort((a, b) => a.offset - b.offset);
+// The first waiting jobs. If there are more, the first failing ones are added, so that many scheduled jobs do not hide
+// the few that fail. Only the list `waiting` says why a job waits: one that has failed may have been postponed since.
+async function findWaiting({name, failing}, signal) {
+  const find = (list, query) => askJson(readerPath(name, `/${list}?${query}`), signal);
+  const {waiting, next_offset: from} = await find('waiting', `limit=${WAITING_ROWS}`);
+  if (from !== undefined && failing !== 0) {
+    const {failing: later} = await find('failing', `from=${from}&limit=${WAITING_ROWS}`);
+    const {waiting: near} = later.length ? await find('waiting', `from=${later[0].offset}`) : {waiting: []};
+    const causes = new Map(near.map(row => [row.offset, row.why]));
+    waiting.push(...later.map(row => ({...row, why: causes.get(row.offset)})));
+  }
+  return {rows: waiting.map(row => ({...row, name: String(row.offset)})), whole: from === undefined};
 }
 
-function waitingWords({failing, waiting}, listed) {
-  const words = [failing > 0 && `${figure(failing)} failing`, waiting > failing && `${figure(waiting - failing)} scheduled`];
-  return (list(words.filter(Boolean)) || 'none') +
-    (listed >= WAITING_ROWS && listed < waiting ? `. The table has ${figure(listed)}; clog reader waiting lists all` : '');
+// "2 failed and 1 postponed", by the table's own rows if it has them all.
+function waitingWords({failing, waiting}, {rows, whole}) {
+  const counts = !whole ? [[failing, 'failing'], [waiting - failing, 'scheduled or postponed']]
+    : Object.entries(WHY).map(([why, word]) => [rows.filter(row => row.why === why).length, word]);
+  return (list(counts.filter(([number]) => number > 0).map(([number, word]) => `${figure(number)} ${word}`)) || 'none') +
+    (rows.length < waiting && !whole ? `. The table shows ${figure(rows.length)}; 'clog reader waiting' lists them all` : '');
+}
+
+// As the mount's file `delivery` has them, except for the dead-letter log, which has a line of its own.
+function deliveryWords({in_flight, timeout_ms, retry_ms, retry_most_ms, delay_ms, attempts}) {
+  const time = ms => ms && exactTime(ms / 1000);
+  const retry = [...new Set([retry_ms, retry_most_ms])].filter(Boolean).map(time).join('..');
+  return Object.entries({in_flight, timeout: time(timeout_ms), retry, delay: time(delay_ms), attempts})
+    .filter(([, value]) => value).map(entry => entry.join('=')).join(' ');
 }
 
 async function findDetails(signal) {
@@ -55,17 +71,18 @@ async function findDetails(signal) {
   if (!reader) return;
   try {
     const {holders} = await askJson(readerPath(name, '/holders'), signal);
-    const {attempts, dead_letter: log} = await askJson(readerPath(name, '/delivery'), signal);
+    const delivery = await askJson(readerPath(name, '/delivery'), signal), {attempts, dead_letter: log} = delivery;
     const waiting = await findWaiting(reader, signal);
     if (name !== readerName) return;
+    announce('reader-delivery', deliveryWords(delivery));
     announce('reader-holders', holderNames(holders));
-    announce('reader-dead', !attempts ? 'no dead-letter log' : log ? `${figure(reader.dead)} waiting in`
-      : 'in a log that you may not see');
+    announce('reader-dead', !attempts ? 'no dead-letter log' : log ? `${figure(reader.dead)} in`
+      : 'in a log that you cannot access');
     announce('reader-dead-log', log);
     at('reader-dead-log').href = address(log);
     at('reader-dead-log').hidden = !log;
-    announce('reader-waiting', waitingWords(reader, waiting.length));
-    waitingTable.update(waiting);
+    announce('reader-waiting', waitingWords(reader, waiting));
+    waitingTable.update(waiting.rows);
   } catch (error) {
     if (name === readerName && signal.reason?.name !== 'AbortError') waitingTable.fail(error);
   }
@@ -75,7 +92,7 @@ function chooseReader(name) {
   readerName = name;
   waitingTable.page = 0;
   waitingTable.update([], 'Loading…');
-  at('reader-holders').textContent = at('reader-waiting').textContent = at('reader-dead').textContent = '…';
+  for (const id of ['holders', 'waiting', 'dead', 'delivery']) announce('reader-' + id, '…');
   at('reader-dead-log').hidden = true;
   at('confirm').close();
   report('acted', true, '');
@@ -87,7 +104,7 @@ function openReader() {
   if (inAddress('reader') === undefined) return;
   chooseReader(inAddress('reader'));
   at('reader-title').focus();
-  findDetails(AbortSignal.any([life.signal, AbortSignal.timeout(15000)]));
+  findDetails(shortly());
 }
 
 // Asks for a change to the open reader.
@@ -95,46 +112,49 @@ async function act({rest, ...request}) {
   const name = readerName, {signal} = life;
   await change({path: readerPath(name, rest), ...request},
     (...told) => !signal.aborted && name === readerName && report('acted', ...told));
-  if (!signal.aborted) await findReaders(AbortSignal.any([signal, AbortSignal.timeout(15000)])).catch(() => {});
+  if (!signal.aborted) await findReaders(shortly()).catch(() => {});
 }
 
 async function skipRecord({name: offset}) {
-  if (!await confirmed(`Skip record ${offset}?`,
-    `Reader ${readerName} gives it up for good. It stays in the log, and does not become a dead letter.`, 'Skip')) return;
+  if (!await confirmed(`Skip job ${offset}?`,
+    `The reader ${readerName} will not deliver it again. It stays in the log, and does not become a dead letter.`,
+    'Skip')) return;
   await act({method: 'POST', rest: '/skip', json: Number(offset), doing: 'Skipping…',
-    done: () => `Record ${offset} was skipped.`, failed: `Record ${offset} was not skipped.`});
+    done: () => `Job ${offset} was skipped.`, failed: `Job ${offset} was not skipped.`});
   if (document.activeElement === document.body) at('reader-title').focus();  // its button has gone
 }
 
 function wakeRecord({name: offset}) {
-  act({method: 'POST', rest: '/wake', json: Number(offset), doing: 'Waking…', failed: `Record ${offset} was not woken.`,
-    done: ({woken}) => `Record ${offset} ${woken ? 'is due now' : 'was not waiting'}.`});
+  act({method: 'POST', rest: '/wake', json: Number(offset), doing: 'Waking…', failed: `Job ${offset} was not woken.`,
+    done: ({woken}) => `Job ${offset} ${woken ? 'is due now' : 'was not waiting'}.`});
 }
 
 function redriven({sent, foreign, unlabelled, damaged, outdated}) {
-  const left = [[foreign, 'of other readers'], [unlabelled, 'without the name of a reader'], [damaged, 'that cannot be read'],
-    [outdated, 'whose key has changed since']]
+  const left = [[foreign, 'from other readers'], [unlabelled, 'of unknown origin'], [damaged, 'that cannot be read'],
+    [outdated, 'whose key has since changed']]
     .filter(([number]) => number > 0).map(([number, words]) => `${numberWords.format(number)} ${words}`);
-  return `Sent ${count(sent, 'dead letter')} back.` + (left.length ? ` Left ${list(left)}.` : '');
+  return `Sent ${count(sent, 'dead letter')} back.` + (left.length ? ` Not sent: ${list(left)}.` : '');
 }
 
 at('reader-pause').addEventListener('click', () => {
   const on = !openedReader().paused, word = on ? 'paused' : 'resumed';
   act({method: 'PUT', rest: '/paused', json: on, doing: on ? 'Pausing…' : 'Resuming…',
-    done: () => `The reader was ${word}.` + (on ? ' Workers finish the records that they have.' : ''),
+    done: () => `The reader was ${word}.` + (on ? ' Workers will finish their current jobs.' : ''),
     failed: `The reader was not ${word}.`});
 });
 at('reader-redrive').addEventListener('click', async () => {
   if (openedReader().dead === 0 || !await confirmed(`Redrive the dead letters of ${readerName}?`,
-    `They are appended to ${logName} again, where every reader of that log gets them. This cannot be undone.`, 'Redrive')) return;
+    `They will be appended to ${logName} again, and every reader of that log will receive them. This cannot be undone.`,
+    'Redrive')) return;
   act({method: 'POST', rest: '/redrive', json: {}, doing: 'Sending the dead letters back…', done: redriven,
-    failed: 'The redrive was refused.'});
+    failed: 'Cannot redrive the dead letters.'});
 });
 at('reader-wake').addEventListener('click', async () => {
-  if (openedReader().failing === 0 || !await confirmed(`Wake the failed records of ${readerName}?`,
-    'They go to workers now, and each that fails again uses up an attempt. Scheduled records keep their times.', 'Wake')) return;
-  act({method: 'POST', rest: '/wake', json: 'all', doing: 'Waking…', failed: 'The records were not woken.',
-    done: ({woken}) => `Woke ${count(woken, 'failed record')}.`});
+  if (openedReader().failing === 0 || !await confirmed(`Wake the failed jobs of ${readerName}?`,
+    'They will be retried now, and each new failure uses up an attempt. Scheduled and postponed jobs keep waiting.',
+    'Wake')) return;
+  act({method: 'POST', rest: '/wake', json: 'all', doing: 'Waking…', failed: 'The jobs were not woken.',
+    done: ({woken}) => `Woke ${count(woken, 'failed job')}.`});
 });
 at('reader-close').addEventListener('click', () => {
   history.pushState(null, '', address(logName, inAddress('offset')));

@@ -3,7 +3,7 @@ const READERS_MS = 2000;
 
 const readerTable = new Table({id: 'readers', thing: 'reader', length: 10, order: 2, columns: [
   {title: 'Name', key: reader => reader.name.toLowerCase(), text: reader => reader.name,
-    link: reader => `${address(logName)}&${new URLSearchParams({reader: reader.name})}`,
+    link: reader => readerAddress(logName, reader.name),
     more: reader => [reader.paused && 'paused', reader.keep && 'keep'].filter(Boolean).join(', ')},
   {title: 'Offset', number: true, key: reader => reader.offset, text: reader => String(reader.offset),
     link: reader => address(logName, reader.offset)},
@@ -30,6 +30,8 @@ function watchReaders(signal) {
   chooseReader(inAddress('reader') ?? null);
   showOwnTopic(null, null);
   forgetKeys();
+  letterLogs = new Map();
+  showLetterLog();
   if (logName === null) return;
   showRetention();
   poll(signal, async limit => {
@@ -37,14 +39,18 @@ function watchReaders(signal) {
     showRetention(log);
     if (ownTopic === null) await findOwnTopic(limit);
     showCompaction(log);
-    await findReaders(limit).finally(() => findKeys(limit));
+    letterLogs = await findLetterLogs(limit);
+    showLetterLog();
+    await findReaders(limit).finally(() => findKeys(limit).then(() => findLocks(limit)));
     return READERS_MS;
   }, error => {
     const gone = [400, 404, 410].includes(error.status);
     if (gone) showRetention();
     if (gone) forgetKeys();
+    if (error.status < 500) at('letter-log').hidden = true;
+    if (!gone) lockTable.fail(error, error.status === 403 ? lacks('read', 'locks') : undefined);
     readerTable.fail(error, gone ? 'No readers.'
-      : error.status === 403 ? 'You may not see readers: it takes the right to read.' : undefined);
+      : error.status === 403 ? lacks('read', 'readers') : undefined);
     drawReader();
   });
 }

@@ -80,11 +80,8 @@ function partsOf(value) {
 }
 
 function showAttributes({key, headers = [], producer_time: time}) {
-  const cell = (tag, ...parts) => {
-    const made = document.createElement(tag);
-    made.append(...parts);
-    return made;
-  };
+  const cell = (tag, ...parts) => element(tag, {}, ...parts), letter = letterOf(headers);
+  at('record-letter').replaceChildren(letter ? letterNote(letter) : '');
   at('record-key').parentNode.hidden = key === undefined;
   at('record-key').replaceChildren(...partsOf(key));
   at('record-produced').parentNode.hidden = !time;
@@ -114,13 +111,13 @@ async function showRecord(offset, answer) {
 
 // Why there is no such record, as a sentence.
 async function explainAbsence(error, offset, signal) {
-  if (!(error instanceof Refusal)) return 'There is no answer.';
+  if (!(error instanceof Refusal)) return reasonOf(error);
   const log = ['ESTALE', 'ENOENT'].includes(error.code) && await ends(signal).catch(() => null);
   if (!log) return error.message;
   if (offset < log.first && offset >= compaction?.start_offset)
-    return `Record ${offset} was compacted. If it is a key's current value, Keys shows it.`;
-  if (offset < log.first) return `Record ${offset} was trimmed. The first one kept is ${log.first}.`;
-  const last = log.next > log.first ? `The last one is ${log.next - 1}.` : 'The log has none.';
+    return `Record ${offset} is in the compacted part of the log. If it is a key's current value, look under Keys.`;
+  if (offset < log.first) return `Record ${offset} was trimmed. The oldest record is ${log.first}.`;
+  const last = log.next > log.first ? `The newest record is ${log.next - 1}.` : 'The log is empty.';
   return `There is no record ${offset} yet. ${last}`;
 }
 
@@ -138,7 +135,7 @@ async function openRecord() {
   const {signal} = opening, limit = AbortSignal.any([signal, AbortSignal.timeout(10000)]);
   if (asked === undefined) return miss('');
   at('offset').value = asked;
-  if (!/^\d{1,19}$/.test(asked)) return miss('An offset is a whole number, such as 0 or 42.');
+  if (!/^\d{1,19}$/.test(asked)) return miss('Invalid offset: expected a whole number, such as 0 or 42.');
   const offset = BigInt(asked);
   try {
     const answer = await ask(logPath('/records/' + offset), limit, {accept: 'application/json'});

@@ -7,6 +7,7 @@ function start() {
   [status, answered, old, silent, samples, earlier] = [null, 0, false, false, [], []];
   document.body.classList.remove('old', 'unknown');
   heard.clear();
+  showLogin(false);
   logName = addressedLog();
   topicName = addressedTopic();
   document.body.dataset.view = logName !== null ? 'log' : topicName !== null ? 'topic' : 'all';
@@ -27,11 +28,6 @@ function start() {
   openRecord();
 }
 
-at('login').addEventListener('submit', event => event.preventDefault());
-at('token').addEventListener('change', () => {
-  token = at('token').value.trim();
-  start();
-});
 addEventListener('hashchange', () => {
   if (addressedLog() === logName && addressedTopic() === topicName) {
     if (topicName !== null) return openGroup();
@@ -48,5 +44,10 @@ addEventListener('pagehide', () => {
   token = at('token').value = '';
   life.abort();
 });
-addEventListener('pageshow', event => { if (event.persisted) start(); });
+addEventListener('pageshow', event => {
+  if (!event.persisted) return;
+  loadToken();
+  start();
+});
+loadToken();
 start();

@@ -74,9 +74,9 @@ function showMembers(told, metrics) {
     if (!away) heard.set(member.name, Date.now());
     const since = heard.get(member.name) ?? lastContact(member.name, metrics);
     cell(row, member.name + (member.name === told.self ? ' (this one)' : ''), 'name', member.address);
-    const role = member.role + (member.pinned ? ', by hand' : '');
+    const role = member.role + (member.pinned ? ' (set manually)' : '');
     cell(row, member.state, 'state ' + kinds[member.state], `${role}, version ${member.version ?? 'unknown'}`);
-    const silence = away && since && `not heard since ${clock(since)}`;
+    const silence = away && since && `last seen at ${clock(since)}`;
     cell(row, lag(member), !away && member.lag > 1000 ? 'fair' : '', silence);
     row.lastChild.classList.add('number');
   }

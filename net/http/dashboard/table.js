@@ -1,15 +1,17 @@
 // A table that sorts and pages. Only one page of it is in the document, so 10,000 rows cost little more than 20.
 class Table {
   items = [];     // each with a unique name, sorted by it
+  found = [];     // those that the filter lets through
   shown = [];     // those on the page
   page = 0;
   wanted = '';    // a part of the name, in lower case
   message = '';   // stands in place of the count
+  total = () => count(this.found.length, this.thing);  // the words for all items that the filter lets through
 
   // A column is {title, number, alarm, key, text, more, link, act, label}; all from key on are functions of an item. key gives
   // what it is sorted by, more a remark after the text, link an address. With act the text is a button that calls it;
   // label gives the full name of that button or link. Numbers sort from the largest down at first. With alarm, any
-  // figure but 0 stands out.
+  // figure but 0 stands out; if alarm is a function, only for the items that it chooses.
   constructor({id, thing, length, columns, order}) {
     Object.assign(this, {id, thing, length, columns, table: at(id).querySelector('table')});
     const head = this.table.createTHead().insertRow();
@@ -61,8 +63,8 @@ class Table {
       .map(item => [this.order.key(item), item]).sort(([a], [b]) => a < b ? -sign : a > b ? sign : 0);
     const last = Math.max(Math.ceil(found.length / this.length) - 1, 0);
     this.page = Math.min(Math.max(this.page, 0), last);
-    this.found = found.length;
-    this.shown = found.slice(this.page * this.length, (this.page + 1) * this.length).map(([, item]) => item);
+    this.found = found.map(([, item]) => item);
+    this.shown = this.found.slice(this.page * this.length, (this.page + 1) * this.length);
     this.buttons.forEach((button, i) => {
       button.hidden = last === 0;
       button.setAttribute('aria-disabled', this.page === (i ? last : 0));
@@ -81,16 +83,17 @@ class Table {
         put(main, text);
         put(more, remark ? ' ' + remark : '');
         const quiet = !column.link && ['0', '–', '?', 'none', 'unlimited'].includes(text);
-        main.className = quiet ? 'quiet' : column.alarm ? 'fair' : '';
+        const alarm = column.alarm === true || column.alarm?.(item);
+        main.className = quiet ? 'quiet' : alarm ? 'fair' : '';
         cells[j].classList.toggle('empty', text === '–');
         if (column.link) main.href = column.link(item);
         if (column.label) main.setAttribute('aria-label', column.label(item));
       });
     });
-    const from = this.page * this.length, all = count(this.found, this.thing);
-    const part = this.found > this.length ? `${from + 1}–${from + this.shown.length} of ` : '';
+    const from = this.page * this.length;
+    const part = this.found.length > this.length ? `${from + 1}–${from + this.shown.length} of ` : '';
     this.table.hidden = !this.shown.length;
-    announce(this.id + '-count', this.message || (this.found ? part + all : `No ${this.thing}s.`));
+    announce(this.id + '-count', this.message || (this.found.length ? part + this.total() : `No ${this.thing}s.`));
   }
 
   addRow() {

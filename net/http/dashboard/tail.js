@@ -31,45 +31,42 @@ function excerpt(value, filter) {
   return (from ? '… ' : '') + oneLine(text.slice(from, from + TEXT)) + (cut ? ` … (${whole} bytes)` : '');
 }
 
-// A record of an answer as a row of the list; null where the filter matches neither its key nor its value.
-function rowOf({offset, time, key, value}) {
+// A record of an answer as a row of the list; null where the filter matches none of its key, its value and,
+// for a dead letter, its reason.
+function rowOf({offset, time, key, value, headers}) {
   const keyed = key !== undefined, text = excerpt(value ?? '', filter), named = keyed ? excerpt(key, filter) : null;
-  if (text === null && named === null) return null;
+  const letter = letterOf(headers);
+  if (text === null && named === null && !filter.test(letter?.reason ?? '')) return null;
   return {offset, time, key: keyed ? named ?? excerpt(key) : undefined, text: text ?? excerpt(value ?? ''),
-    isNull: value === null};
+    isNull: value === null, letter};
 }
 
 // A word of the page's own among a record's bytes.
-const aside = word => Object.assign(document.createElement('i'), {textContent: word, className: 'soft'});
+const aside = word => element('i', {className: 'soft'}, word);
 
 // A text as strings and elements, with the filter's matches marked.
 function marked(text) {
-  const mark = part => Object.assign(document.createElement('mark'), {textContent: part});
+  const mark = part => element('mark', {}, part);
   return filter ? text.split(filter).map((part, i) => i % 2 ? mark(part) : part) : [text];
 }
 
-function item({offset, time, key, text, isNull}) {
-  const made = document.createElement('li'), link = document.createElement('a'), when = document.createElement('span');
-  const value = document.createElement('span');
-  if (offset !== undefined) link.href = address(logName, offset);
-  link.textContent = offset ?? '';
-  when.textContent = time ? dayAndClock(new Date(time)) : '';
-  when.className = 'soft';
-  if (key !== undefined) {
-    const name = Object.assign(document.createElement('bdi'), {className: 'record-key', title: 'Key'});
-    name.append(...key ? marked(key) : [aside('empty key')]);
-    value.append(name, ' ');
-  }
-  value.append(...isNull ? [aside('null')] : marked(text));
-  made.append(link, when, value);
-  return made;
+// A row of the list. On a topic's page, `log` is the record's partition.
+function item({offset, time, key, text, isNull, letter}, log) {
+  const link = element('a', offset === undefined ? {} : {href: address(log?.name ?? logName, offset)}, offset ?? '');
+  const value = element('div', {className: 'value'});
+  if (key !== undefined)
+    value.append(element('bdi', {className: 'record-key', title: 'Key'}, ...key ? marked(key) : [aside('empty key')]), ' ');
+  value.append(element('span', {}, ...isNull ? [aside('null')] : marked(text)), letter ? letterNote(letter, marked) : '');
+  return element('li', {}, ...log ? [element('span', {className: 'soft of-several'}, `partition ${log.partition}`)] : [], link,
+    element('span', {className: 'soft'}, time ? dayAndClock(new Date(time)) : ''), value);
 }
 
 function add(record) {
   if (!fresh.length) requestAnimationFrame(() => {
     const shown = at('records');
-    shown.prepend(...fresh.slice(-SHOWN).reverse().map(item));
+    shown.prepend(...fresh.slice(-SHOWN).reverse().map(row => item(row)));
     while (shown.childElementCount > SHOWN) shown.lastChild.remove();
+    if (fresh.length && !filter) announce('scope', 'Newest first.');
     fresh = [];
   });
   fresh.push(record);
@@ -118,11 +115,11 @@ async function follow(signal, place) {
     const told = JSON.parse(event.data);
     if (event.event === 'removed') throw new Refusal(410, told.code, told.message);
     if (event.event === 'trimmed') {
-      add({text: `(trimmed: the first one kept is ${told.first_offset})`});
+      add({text: `(the records before ${told.first_offset} were trimmed)`});
       continue;
     }
     const broken = event.event === 'error';
-    const row = broken ? {offset: told.offset, text: '(fails its checksum on this member)'} : rowOf(told);
+    const row = broken ? {offset: told.offset, text: '(this record is corrupt on this member)'} : rowOf(told);
     if (row) add(row);
     place.next = told.offset + 1;
     if (broken || status?.next_offset - place.next > BEHIND) return;
@@ -153,10 +150,11 @@ async function findPlace(signal, place) {
   place.id = Number(id);
   if (place.next >= 0 && next - place.next <= BEHIND) return;
   const start = Math.max(first, next - await depth(signal));
+  if (!filter && place.next < 0 && first === next) announce('scope', 'No records. New ones will appear here.');
   if (filter && place.next < 0)
     announce('scope', `Matches from record ${start} on, newest first.` +
-      (start > first ? ' Jump to a time to search older records.' : ''));
-  if (place.next >= 0) add({text: `(${start - place.next} records left out)`});
+      (start > first ? ' To search older records, jump to a time.' : ''));
+  if (place.next >= 0) add({text: `(${start - place.next} records not shown)`});
   place.next = start;
 }
 
@@ -177,7 +175,7 @@ async function tail(signal) {
           announce('log-state', 'id' in place ? 'was removed' : 'does not exist');
           forget(place);
         } else if (error instanceof Refusal) pause = REFUSED_MS;
-        announce('tail', error.status === 403 ? 'You may not read records: it takes the right to read.' : '');
+        announce('tail', error.status === 403 ? lacks('read', 'records') : '');
       }
     }
     if (paused) announce('tail', 'paused');

@@ -1,8 +1,14 @@
-// One topic (#topic=orders): its totals, its groups and its partitions.
+// One topic (#topic=orders): its totals, its groups and its partitions. latest.js adds its records.
 const TOPIC_MS = 2000;
 
+// `state` and `member_count` are about Kafka's consumers. Any other group is a named reader, and only the leader tells
+// how many workers it has.
 function groupState({kafka, state}) {
   return !kafka ? 'named reader' : state === 'empty' ? 'no members' : state;
+}
+
+function groupSize({kafka, member_count: members, workers}) {
+  return kafka ? figure(members) : workers ? count(workers, 'worker') : '–';
 }
 
 const groupTable = new Table({id: 'groups', thing: 'group', length: 10, order: 1, columns: [
@@ -10,7 +16,7 @@ const groupTable = new Table({id: 'groups', thing: 'group', length: 10, order: 1
     link: group => topicAddress(topicName, group.name)},
   figureColumn('Total lag', 'lag'),
   {title: 'State', key: groupState, text: groupState},
-  {...figureColumn('Members', 'member_count'), text: group => group.kafka ? figure(group.member_count) : '–'},
+  {title: 'Members', number: true, key: group => group.member_count || group.workers || 0, text: groupSize},
   troubleColumn(group => group),
 ]});
 
@@ -25,39 +31,50 @@ const partitionTable = new Table({id: 'partitions', thing: 'partition', length: 
 ]});
 
 function showTopic(topic) {
+  document.body.classList.toggle('single', topic?.partitions === 1);
+  at('own-log').href = address(topicName);
   at('topic-partitions').textContent = topic ? numberWords.format(topic.partitions) : '–';
   at('topic-bytes').textContent = topic ? size(topic.bytes) : '–';
   at('topic-records').textContent = topic ? count(topic.records, 'record') : '–';
   showRetention(topic);
 }
 
-// One request after the other: a browser has few connections, and the status needs one.
+// One request after the other: a browser has few connections, and the status needs one. The answers are from different
+// moments, so they are drawn together, and the open group's own answer replaces its row: a lag must have one value.
 async function findTopic(signal) {
-  const topic = await askJson(topicPath(topicName, ''), signal);
+  const topic = await askJson(topicPath(topicName, ''), signal), name = groupName;
+  const group = name !== null && await askJson(groupPath(name, ''), signal).catch(error => error);
+  signal.throwIfAborted();
   announce('log-state', '');
   showTopic(topic);
   partitionTable.update(topic.logs.map((log, partition) =>
     ({...log, partition, records: log.next_offset - log.first_offset + (log.kept_records ?? 0),
       bytes: log.bytes + (log.kept_bytes ?? 0)})));
-  groupTable.update(topic.groups ?? [], topic.groups ? '' : 'You may not see groups: it takes the right to read.');
-  await findGroup(signal);
+  if (name !== groupName) return;  // opening the other group has asked again
+  if (group instanceof Error) failGroup(group);
+  else if (group) showGroup(Object.assign(topic.groups?.find(row => row.name === name) ?? {}, group));
+  groupTable.update(topic.groups ?? [], topic.groups ? '' : lacks('read', 'groups'));
 }
+
+const refreshTopic = () => findTopic(shortly()).catch(() => {});  // the next poll reports a failure
 
 function watchTopic(signal) {
   chooseGroup(topicName === null ? null : inAddress('group') ?? null);
+  forgetLatest();
   if (topicName === null) return;
   showTopic();
   for (const table of [groupTable, partitionTable]) {
     table.page = 0;
     table.update([], 'Loading…');
   }
-  poll(signal, limit => findTopic(limit).then(() => TOPIC_MS), error => {
+  poll(signal, limit => findTopic(limit).then(() => findLatest(limit)).then(pause => pause ?? TOPIC_MS), error => {
     const gone = [400, 404, 410].includes(error.status);
     if (gone) announce('log-state', 'does not exist');
     if (error.status < 500) showTopic();
     groupTable.fail(error, gone ? 'No groups.' : undefined);
     partitionTable.fail(error, gone ? 'No partitions.' : undefined);
     failGroup(error);
+    failLatest(error, gone ? 'No records.' : undefined);
   });
 }
 

@@ -36,15 +36,16 @@ function outdate(word, text) {
 function silence() {
   if (!silent) interrupt();
   silent = true;
-  outdate('no answer', status ? `${status.name ?? 'The member'} has not answered since ${clock(answered)} on ` +
-    `${dayWords.format(answered)}. The page shows what was known then.` : 'The member does not answer.');
+  outdate('no response', status ? `${status.name ?? 'The member'} has not responded since ${clock(answered)} on ` +
+    `${dayWords.format(answered)}. The figures below are from that time.` : 'The member is not responding.');
 }
 
 function refuse(error) {
   silent = false;
-  const text = error.status === 403 ? 'You may not see the status: it takes the right to observe.' : error.message;
-  outdate({401: 'token needed', 403: 'not permitted'}[error.status] ?? 'not available',
-    text + (status ? ` The page shows what was known at ${clock(answered)}.` : ''));
+  const text = error.status === 403 ? lacks('observe', "the cluster's status") : error.message;
+  showLogin(error.status === 401);
+  outdate({401: token ? 'token rejected' : 'token required', 403: 'limited access'}[error.status] ?? 'unavailable',
+    text + (status ? ` The figures below are from ${clock(answered)}.` : ''));
 }
 
 // A member that serves nobody tells why at its probe, which takes no token.
@@ -60,6 +61,7 @@ function show([now, told, metrics, fresh]) {
   answered = Date.now();
   keepSamples(fresh, status?.started !== now.started);
   status = now;
+  showLogin(false);
   showStatus(now);
   showDisk(metrics);
   showMembers(told, metrics);

@@ -25,20 +25,28 @@ function size(bytes) {
   return short(bytes).replace(/\d$/, '$& ') + 'B';
 }
 
-// An age in the largest unit that divides it, as it was probably set.
-function age(seconds) {
-  const [length, unit] = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']].find(([length]) => seconds % length === 0);
-  return `${seconds / length} ${unit}`;
+// Settings are shown as people type them, and exactly as service_duration_print and service_size_print do.
+function exactTime(seconds) {
+  const ms = Math.round(seconds * 1000);
+  const [length, unit] = [[864e5, 'd'], [36e5, 'h'], [6e4, 'm'], [1000, 's'], [1, 'ms']].find(([length]) => ms % length === 0);
+  return ms / length + unit;
+}
+
+function exactSize(bytes) {
+  const units = [...'KMGTP'].flatMap((letter, i) =>
+    [[1000 ** (i + 1), (i ? letter : 'k') + 'B'], [1024 ** (i + 1), letter + 'iB']]);
+  const [length, unit] = units.findLast(([length]) => bytes % length === 0) ?? [1, 'B'];
+  return bytes / length + unit;
 }
 
 // In the largest unit of which it has at least two.
 function roughAge(seconds) {
-  const [length, unit] = [[86400, 'd'], [3600, 'h'], [60, 'min']].find(([length]) => seconds >= 2 * length) ?? [1, 's'];
-  return `${Math.floor(seconds / length)} ${unit}`;
+  const [length, unit] = [[86400, 'd'], [3600, 'h'], [60, 'm']].find(([length]) => seconds >= 2 * length) ?? [1, 's'];
+  return Math.floor(seconds / length) + unit;
 }
 
 function retention({seconds, bytes, cap}) {
-  const limits = [seconds && age(seconds), bytes && size(bytes), cap && 'cap ' + size(cap)];
+  const limits = [seconds && exactTime(seconds), bytes && exactSize(bytes), cap && 'cap ' + exactSize(cap)];
   return limits.filter(Boolean).join(', ') || 'unlimited';
 }
 
