@@ -90,7 +90,7 @@ class Verify(member.MemberTest):
         for source in (other.data, self.digest(other.data, "other")):
             status, said = self.verify(self.member.data, source)
             self.assertEqual(status, 1, said)
-            self.assertRegex(said, r"are of two clusters, \d+ and \d+: they were not compared\n$")
+            self.assertRegex(said, r"belong to different clusters \(\d+ and \d+\), so they were not compared; see --any-cluster\n$")
             self.assertNotIn("the same", said)
 
         status, said = self.verify("--any-cluster", self.member.data, other.data)

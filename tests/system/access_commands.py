@@ -132,6 +132,7 @@ class Rights(member.MemberTest):
     admin is the owner, who has all rights."""
 
     starts = False
+    level = 1  # some rows are about the first use of a feature
     limit_s = 110
 
     def setUp(self):

@@ -114,7 +114,7 @@ class Backup(BackupTest):
         said = self.clog("verify", folder, *[member.data for member in old[:1] + self.members]).decode()
         self.assertEqual(said.count(", the same\n"), 4, said)
         said = self.clog("verify", old[0].data, self.members[0].data, status=1).decode()
-        self.assertIn("are of two clusters", said)
+        self.assertIn("belong to different clusters", said)
         self.assertIn(", the same\n", self.clog("verify", "--any-cluster", old[0].data, self.members[0].data).decode())
 
 

@@ -27,6 +27,7 @@ class JobsBackupTest(BackupTest):
     """The log `jobs` has the reader r."""
 
     count = 1
+    level = 1  # so that a restored member shows the level that its backup needs
 
     def setUp(self):
         super().setUp()
@@ -83,7 +84,7 @@ class JobsBackupTest(BackupTest):
     def ask_as_040(self, log="jobs"):
         return self.admin.ListReaders(named("", log, with_marks=True, with_pauses=True))
 
-    def level(self):
+    def status_level(self):
         return int(read(self.member.path("status/level")))
 
     def restore(self, source, *only):
@@ -120,7 +121,7 @@ class Waiting(JobsBackupTest):
         for source, only in (stream, ()), (stream, ("--log", "jobs")), (self.folder, ()):
             self.assertIn(b"5 records restored", self.restore(source, *only))
             reader, = self.admin.ListReaders(named("")).readers
-            self.assertEqual((self.level(), reader.waiting, reader.failing, reader.handled), (5, 4, 2, 1))
+            self.assertEqual((self.status_level(), reader.waiting, reader.failing, reader.handled), (5, 4, 2, 1))
             self.assert_waiting(before)
         self.append(1)
         self.assertEqual(self.answer("ok"), (5, 1))
@@ -190,7 +191,7 @@ class Waiting(JobsBackupTest):
         self.assertEqual(read(self.folder + "/state")[:10], b"CLOGBACK\5\0")
         for source, only, level in (self.folder, (), 4), (stream, (), 5), (stream, ("--log", "log"), 2):
             self.restore(source, *only)
-            self.assertEqual(self.level(), level)
+            self.assertEqual(self.status_level(), level)
 
     def test_an_older_client_gets_no_backup_of_due_times(self):
         self.append(1, attributes=DUE)
@@ -230,7 +231,7 @@ class Waiting(JobsBackupTest):
         pack, = (path for path in glob.glob(data + "/log/*.pack") if b"the mail server" in read(path))
         os.rename(pack, self.folder + "/aside")
         self.assertIn(b"records 0 to 3 about the waiting jobs of jobs are damaged", self.clog("verify", data, status=1))
-        self.assertIn(b"warning: times and attempts of waiting jobs are missing for 1 readers",
+        self.assertIn(b"warning: the retry times and attempt counts of waiting jobs are missing for 1 readers",
                       self.clog("recover", data))
         os.rename(self.folder + "/aside", pack)
         said = self.clog("recover", data, "--yes", "--force")
@@ -304,7 +305,7 @@ class Marks(JobsBackupTest):
                  (places, [*marks[:MARKS_PAGE], after])),
                 (lambda: self.admin.RemoveReader(named()), (places, [*marks[:MARKS_PAGE], after]))]:
             self.restore(self.folder)
-            self.assertEqual((self.level(), self.marks()), (5, before))
+            self.assertEqual((self.status_level(), self.marks()), (5, before))
             self.restore(self.back_up_around(action))
             self.assertEqual(self.marks(), expected)
 

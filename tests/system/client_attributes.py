@@ -116,29 +116,6 @@ class Grpc(AttributesTest):
         self.assertEqual(status, StatusCode.FAILED_PRECONDITION)
         self.assertIn("upgrade the client", sentence)
 
-    def test_wrong_ones_are_refused_after_the_requests_before_them(self):
-        wrong = [(b"x", Attributes(null_value=True), "null_value"),
-                 (b"", Attributes(null_value=True, newline=True), "null_value"),
-                 (b"x", Attributes(headers=[Header()] * 65), "64 headers"),
-                 (b"x", Attributes(key=b"k" * 65536), "64 KiB"),
-                 (b"x" * 1_044_480, Attributes(newline=True), "larger")]
-        for number, (value, attributes, words) in enumerate(wrong):
-            records = messages([RECORDS[0], (value, attributes)])
-            answers = self.client.produce_all(log_pb2.ProduceRequest(record=each) for each in records)
-            self.assertEqual(next(answers).offset, number)
-            for status, sentence in (refusal(next, answers),
-                                     refusal(self.client.log.Produce, log_pb2.ProduceRequest(records=records))):
-                self.assertEqual(status, StatusCode.INVALID_ARGUMENT)
-                self.assertIn(words, sentence)
-        for encoded in ([b"\xff"], [b"", b""], [b"\2"]):
-            request = log_pb2.ProduceRequest(values=[b"x"], encoded_attributes=encoded)
-            self.assertEqual(refusal(self.client.log.Produce, request)[0], StatusCode.INVALID_ARGUMENT)
-        self.assertNotIn("level_raised", self.member.told())
-        largest = [(b"x" * 1_044_479, Attributes(key=b"k" * 65532, newline=True))]
-        self.assertEqual(self.produce(largest), len(wrong))
-        self.clog("append", "--json", feed=self.clog("read", str(len(wrong)), "--json") * 3)
-        self.assertEqual(self.stored(first=len(wrong), count=4), largest * 4)
-
 
 class Bytes(ctypes.Structure):
     _fields_ = [("data", ctypes.c_void_p), ("size", ctypes.c_size_t)]
@@ -227,7 +204,7 @@ class Commands(AttributesTest):
                      {"headers": [{"name": "n"}] * 65}, {"producer_time": "soon"}, {"newline": 1},
                      {"value": None, "newline": True}):
             self.clog("append", "--json", feed=json.dumps({"offset": 0, "value": ""} | line).encode(), status=1)
-            self.assertIn("line 1 is no record", self.complaint)
+            self.assertIn("line 1 is not a valid record", self.complaint)
 
     def test_json_and_dead_letters_are_exact_copies(self):
         self.produce()
@@ -263,6 +240,8 @@ class Commands(AttributesTest):
 
 
 class Backups(AttributesTest):
+    level = 1  # a backup uses the oldest format that holds its contents
+
     def restore(self, backup, feed=b""):
         """Replaces the member by one that is restored, and checks that it has the same as the first."""
         self.assertEqual(self.member.stop(), 0)
@@ -330,6 +309,33 @@ def crc32c(data):
         for _ in range(8):
             crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
     return crc ^ 0xffffffff
+
+
+class FirstLevel(AttributesTest):
+    level = 1
+
+    def test_wrong_ones_are_refused_after_the_requests_before_them(self):
+        wrong = [(b"x", Attributes(null_value=True), "null_value"),
+                 (b"", Attributes(null_value=True, newline=True), "null_value"),
+                 (b"x", Attributes(headers=[Header()] * 65), "64 headers"),
+                 (b"x", Attributes(key=b"k" * 65536), "64 KiB"),
+                 (b"x" * 1_044_480, Attributes(newline=True), "too large")]
+        for number, (value, attributes, words) in enumerate(wrong):
+            records = messages([RECORDS[0], (value, attributes)])
+            answers = self.client.produce_all(log_pb2.ProduceRequest(record=each) for each in records)
+            self.assertEqual(next(answers).offset, number)
+            for status, sentence in (refusal(next, answers),
+                                     refusal(self.client.log.Produce, log_pb2.ProduceRequest(records=records))):
+                self.assertEqual(status, StatusCode.INVALID_ARGUMENT)
+                self.assertIn(words, sentence)
+        for encoded in ([b"\xff"], [b"", b""], [b"\2"]):
+            request = log_pb2.ProduceRequest(values=[b"x"], encoded_attributes=encoded)
+            self.assertEqual(refusal(self.client.log.Produce, request)[0], StatusCode.INVALID_ARGUMENT)
+        self.assertNotIn("level_raised", self.member.told())
+        largest = [(b"x" * 1_044_479, Attributes(key=b"k" * 65532, newline=True))]
+        self.assertEqual(self.produce(largest), len(wrong))
+        self.clog("append", "--json", feed=self.clog("read", str(len(wrong)), "--json") * 3)
+        self.assertEqual(self.stored(first=len(wrong), count=4), largest * 4)
 
 
 if __name__ == "__main__":

@@ -119,19 +119,19 @@ class Keys(LogsTest):
         self.assertEqual(self.cfg("key get a") + self.cfg("key get a --with-version --stale"), b"1\0\n1\n1\0\n")
         self.assertEqual(self.clog("--log", "cfg", "key", "put", "b\nc", ""), b"2\n")
         for words, sentence, status in (
-                ("key get x", "no key 'x'", 3), ("key remove x --if-present", "no key 'x'", 3),
-                ("key put a x --if-version 0", "'a' exists, with version 1", 4),
-                ("key put x x --if-version 0", "'x' does not exist", 4), ("key rename x y", "no key 'x'", 3),
-                ("key put a x --if-absent --if-version 1", "cannot follow --if-absent", 2),
-                ("key get a --append", "does not take --append", 2), ("key rename a a", "the same", 2),
-                ("key put", "takes KEY [VALUE]", 2), ("append", "every record needs a key", 1),
+                ("key get x", "no such key 'x'", 3), ("key remove x --if-present", "no such key 'x'", 3),
+                ("key put a x --if-version 0", "'a' is at version 1", 4),
+                ("key put x x --if-version 0", "'x' does not exist", 4), ("key rename x y", "no such key 'x'", 3),
+                ("key put a x --if-absent --if-version 1", "cannot be used together with --if-absent", 2),
+                ("key get a --append", "does not accept --append", 2), ("key rename a a", "the same", 2),
+                ("key put", "usage: clog key put KEY [VALUE]", 2), ("append", "every record needs a key", 1),
                 ("append --lines", "every record needs a key", 1), ("trim --all", "would delete current values", 1)):
             self.fails("--log cfg " + words, sentence, status)
-        self.fails("key get a", "retain --compact yes")
+        self.fails("key get a", "'clog retain log --compact'")
         self.cfg("key put a", status=1)
         self.assertIn("stdin is empty", self.complaint)
         self.clog("--log", "cfg", "key", "rename", "b\nc", "a", "--no-replace", status=4)
-        self.assertIn("'a' exists, with version 1", self.complaint)
+        self.assertIn("'a' is at version 1", self.complaint)
         self.assertEqual(self.cfg("key list") + self.cfg("key list b --null"), b"a\nb\\u000ac\nb\nc\0")
         self.assertRegex(self.cfg("key list a --long"), rb"^ +VERSION +SIZE +TIME +KEY\n +1 +3  2\S+Z  a\n$")
         self.assertEqual(self.cfg("key rename a d --if-version 1") + self.cfg("key remove d"), b"3\n")
@@ -150,7 +150,7 @@ class Keys(LogsTest):
             self.cfg(words)
         self.assertEqual(self.clog("log", "compact", "cfg", quiet=False),
                          b"compacted 10 records; below offset 10 the log keeps 5 records with 20 bytes\n")
-        self.assertIn("reader r has keep, and holds compaction up at offset 10", self.complaint)
+        self.assertIn("reader 'r' has keep=yes, so compaction stops at offset 10", self.complaint)
         self.cfg("reader remove r")
         self.assertEqual(self.clog("log", "compact", "cfg"),
                          b"compacted 590 records; below offset 600 the log keeps 300 records with 1200 bytes\n")
@@ -158,7 +158,7 @@ class Keys(LogsTest):
         self.assertEqual(self.cfg("read --kept"), b"".join(values) + b"last")
         self.assertEqual(self.cfg("read --kept --since 1h -n 2 --offsets"), b"1\t000\n3\t001\n")
         self.assertEqual(self.cfg("read --kept 2..6") + self.cfg("read --kept 7"), b"001\n002\n003\n")
-        self.fails("--log cfg read --kept 2", "compaction has dropped record 2")
+        self.fails("--log cfg read --kept 2", "record 2 was dropped by compaction")
         self.fails("--log cfg read 1", "--kept")
         self.assertEqual(self.logs()["cfg"], [600, 601, 4, 0, 0, True, 0, 300, 1200])
         self.assertRegex(self.clog("log", "list"), rb"\ncfg +600 +601 +4  compact kept=300 kept_bytes=1200\n")

@@ -148,22 +148,6 @@ class Exec(ExecTest):
         write(gate, b"")
         self.assertEqual(process.communicate(), (b"300000\n", b"late\n"))
 
-    @root_only
-    def test_the_first_word_decides_and_a_held_reader_keeps_the_level(self):
-        command = """cat > /dev/null; printf "$CLOG_ATTEMPT "; echo >> runs; case $(wc -l < runs) in
-            1) echo hello >&0; echo release > $CLOG_WORDS; exit 1;;
-            2) echo working >&0; printf 'retry 1ms busy' >&0;;
-            3) echo 'fail for good' > /dev/stdin; echo ok >&0;;
-            4) echo 'retry soon' >> /dev/stdin;;
-            5) echo ok >&0; echo fail >&0; exit 1;;
-            esac"""
-        for options, prefix in ((), ()), ((), PLAIN), (("--jobs=1",), ()):
-            self.assertEqual(read(self.member.path("status/level")), b"2\n")
-            self.queue(RECORD)
-            self.shell(": > runs")
-            self.assertEqual((self.work(command, *options, prefix=prefix), self.lag()), (b"1 1 2 3 4 ", 0))
-            self.assertRegex(self.said, rb"1 failed: busy\n.*2 failed: for good\n.*3 failed: invalid word.*30s.*\n$")
-
     def test_working_keeps_a_record_and_a_command_that_hangs_is_killed(self):
         # The second command ignores signals, and its child holds stdout, for which the test waits.
         command = """case $CLOG_OFFSET.$CLOG_ATTEMPT in
@@ -238,6 +222,26 @@ class Exec(ExecTest):
         late = "(while kill -0 $$; do :; done; kill $PPID; kill $PPID) 2> /dev/null & echo $CLOG_ATTEMPT; exit 1"
         self.assertEqual(self.work(late, "-f", status=-signal.SIGTERM), b"1\n")
         self.assertEqual((self.work("echo $CLOG_ATTEMPT"), self.letters()), (b"1\n", []))
+
+
+class FirstLevel(ExecTest):
+    level = 1
+
+    @root_only
+    def test_the_first_word_decides_and_a_held_reader_keeps_the_level(self):
+        command = """cat > /dev/null; printf "$CLOG_ATTEMPT "; echo >> runs; case $(wc -l < runs) in
+            1) echo hello >&0; echo release > $CLOG_WORDS; exit 1;;
+            2) echo working >&0; printf 'retry 1ms busy' >&0;;
+            3) echo 'fail for good' > /dev/stdin; echo ok >&0;;
+            4) echo 'retry soon' >> /dev/stdin;;
+            5) echo ok >&0; echo fail >&0; exit 1;;
+            esac"""
+        for options, prefix in ((), ()), ((), PLAIN), (("--jobs=1",), ()):
+            self.assertEqual(read(self.member.path("status/level")), b"2\n")
+            self.queue(RECORD)
+            self.shell(": > runs")
+            self.assertEqual((self.work(command, *options, prefix=prefix), self.lag()), (b"1 1 2 3 4 ", 0))
+            self.assertRegex(self.said, rb"1 failed: busy\n.*2 failed: for good\n.*3 failed: invalid word.*30s.*\n$")
 
 
 if __name__ == "__main__":

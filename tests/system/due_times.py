@@ -109,6 +109,7 @@ class DueTest(AllInterfacesTest):
 
 class Alone(DueTest):
     count = 1
+    level = 1  # the first due time raises it
 
     def test_a_job_of_any_interface_waits_and_holds_back_no_other(self):
         self.assertFalse(self.info().has_due)
@@ -179,8 +180,8 @@ class Alone(DueTest):
         self.assertRegex(self.header(2), "T06:00:00Z$")
         for words, cause in ((["--due", "600"], "needs a unit"), (["--due", ""], "a duration such as"),
                              (["--header", "clog.due=2026-02-30"], "date does not exist"),
-                             (["--due", "1h", "--header", "clog.due=1h"], "does not go with"),
-                             (["--due", "1h", "--json"], "each line has its own")):
+                             (["--due", "1h", "--header", "clog.due=1h"], "cannot be used together with --header"),
+                             (["--due", "1h", "--json"], "each JSON line sets these itself")):
             self.clog("--log", "cfg", "append", *words, feed=b"x\n", status=2)
             self.assertIn(cause, self.complaint)
         self.assertEqual(self.info().next_offset, 3)

@@ -203,13 +203,6 @@ class Later(LaterTest):
         self.add(b"[ $CLOG_ATTEMPT = 2 ] || echo retry 700ms >&0")
         self.assertEqual((self.work(COMMAND), self.lag()), (b"5000.1\n5000.2\n", 5000))
 
-    def test_a_worker_that_may_not_take_waits_with_the_job(self):
-        self.queue(b"[ -e once ] || { : > once; echo release 300ms >&0; }", b"true")
-        self.clog("token", "create", "worker", "--grant", "consume", "--out", token := self.member.folder + "/token")
-        self.assertEqual(self.work(COMMAND, "--token-file", token), b"0.1\n0.1\n1.1\n")
-        self.assertRegex(self.said, b"^clog: this process will time the delay of 'release'[^\n]*\n$")
-        self.assertEqual(read(self.member.path("status/level")), b"2\n")
-
 
 class FullDisk(LaterTest):
     def new_member(self, name="one", *options):
@@ -228,6 +221,17 @@ class FullDisk(LaterTest):
         self.assertEqual([row[:2] for row in self.waiting()], [(0, 0), (2, 0)])
         self.stop(worker)
         self.assertEqual(self.work(COMMAND, "--jobs=1"), b"")
+
+
+class FirstLevel(LaterTest):
+    level = 1
+
+    def test_a_worker_that_may_not_take_waits_with_the_job(self):
+        self.queue(b"[ -e once ] || { : > once; echo release 300ms >&0; }", b"true")
+        self.clog("token", "create", "worker", "--grant", "consume", "--out", token := self.member.folder + "/token")
+        self.assertEqual(self.work(COMMAND, "--token-file", token), b"0.1\n0.1\n1.1\n")
+        self.assertRegex(self.said, b"^clog: this process will time the delay of 'release'[^\n]*\n$")
+        self.assertEqual(read(self.member.path("status/level")), b"2\n")
 
 
 if __name__ == "__main__":

@@ -91,10 +91,9 @@ def listed(client):
     return [(row.key, row.held) for row in client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"), timeout=60).locks]
 
 
-def prepare(client, level=5):
+def prepare(client):
     client.clog.CreateLog(clog_pb2.LogRequest(log="cfg"))
     client.clog.SetFlag(clog_pb2.ReaderRequest(log="cfg", flag="compact", on=True))
-    client.clog.RaiseLevel(clog_pb2.RaiseLevelRequest(level=level))
 
 
 class Lockers:
@@ -108,11 +107,12 @@ class OneMember(Lockers, MemberTest):
     starts = False
 
     def start(self, level=5):
+        self.member.level = level
         self.member.options = ("--grpc", ADDRESS, "--http", HTTP)
         self.member.start()
         self.client = stubs.Client(ADDRESS)
         self.addCleanup(self.client.close)
-        prepare(self.client, level)
+        prepare(self.client)
         return self.locker(self.client), self.locker(self.client)
 
     def clog(self, *arguments, **options):
@@ -190,7 +190,7 @@ class OneMember(Lockers, MemberTest):
         rows = Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json
         self.assertEqual((len(rows["locks"]), rows["omitted"]), (1024, 3072))
         self.assertEqual(len(self.clog(quiet=False).splitlines()), 1024)
-        self.assertEqual(self.complaint, "clog: these are the first 1024 of 4096 locks\n")
+        self.assertEqual(self.complaint, "clog: showing only the first 1024 of 4096 locks\n")
 
     def test_a_lock_is_resumed_after_a_hand_over(self):
         one, _ = self.start()

@@ -75,7 +75,7 @@ def which(job):
     return job.record.value, job.receipt.attempt
 
 
-class Work(ServedTest):
+class WorkTest(ServedTest):
     def setUp(self):
         super().setUp()
         self.admin = self.clients[0].clog
@@ -110,6 +110,8 @@ class Work(ServedTest):
         self.assertEqual(worker.close(), ["ACKNOWLEDGED"] * 2)
         self.assertEqual((self.reader().offset, self.reader().handled), (0, 3))
 
+
+class Work(WorkTest):
     def test_the_leader_counts_the_workers_of_a_group(self):
         def counts():
             request = clog_pb2.TopicRequest(kind="LIST_GROUPS")
@@ -165,39 +167,6 @@ class Work(ServedTest):
         worker.next()
         self.admin.RemoveReader(named())
         self.assertEqual(code(list, worker.stream), StatusCode.NOT_FOUND)
-
-    def test_rights(self):
-        rules = b"p, cert:app, *, *\np, cert:shop, failed, observe\np, cert:shop, later, produce\n"
-        self.cert("client", self.folder("ca"), "shop", "--out", self.folder("shop"))
-        self.set("acl", rules + b"p, cert:shop, log, consume\n")
-        secret = self.admin.CreateLog(clog_pb2.LogRequest(log="secret")).value
-        client, denied = self.client(2, "shop"), StatusCode.PERMISSION_DENIED
-
-        def deliver(**delivery):
-            return refusal(client.clog.SetDelivery, named(delivery=delivery))
-        self.assertEqual((code(client.clog.ListReaders, named()), deliver()[0]), (StatusCode.OK, denied))
-        self.assertIn("upgrades the cluster's data format", refusal(Worker(client, take=1).next)[1])
-        self.deliver(attempts=9, dead_letter="secret")
-        self.assertEqual(client.clog.ListReaders(named()).readers[0].delivery.dead_letter, "")
-        status, sentence = deliver(attempts=1, dead_letter="secret")
-        self.assertEqual((status, sentence.split(":")[0]), (denied, "cannot use the dead-letter log"))
-        self.assertEqual(deliver(attempts=1, dead_letter="absent"), (denied, sentence.replace("secret", "absent")))
-        self.assertEqual(deliver(attempts=1, dead_letter_id=secret), deliver(attempts=1, dead_letter_id=999))
-        self.assertEqual(deliver(attempts=1, dead_letter="failed")[0], denied)
-        self.assertEqual(deliver(attempts=1, dead_letter="later"),
-                         (StatusCode.NOT_FOUND, "the dead-letter log 'later' does not exist; create it first"))
-        self.admin.CreateLog(clog_pb2.LogRequest(log="later"))
-        for wrong in ({"attempts": 1}, {"dead_letter": "later"}, {"attempts": 1, "dead_letter": "later\0x"},
-                      {"attempts": 1, "dead_letter": "a/b"}, {"in_flight": 1025}):
-            self.assertEqual(deliver(**wrong)[0], StatusCode.INVALID_ARGUMENT, wrong)
-        self.assertEqual(deliver(attempts=9, dead_letter="later")[0], StatusCode.OK)
-        self.assert_told(self.members[1], "in_flight=1 timeout_ms=0 attempts=9 dead_letter=later")
-
-        worker = Worker(client, take=1)
-        self.assertEqual(which(worker.next()), (b"0", 1))
-        self.set("acl", rules)
-        self.assertEqual(code(worker.next), denied)
-        self.assertEqual(which(Worker(self.clients[2], take=1).next()), (b"0", 2))
 
     def test_the_library_keeps_its_record_when_members_fail(self):
         lib, ref, record, attempt = library(), ctypes.byref, Record(), ctypes.c_uint32()
@@ -329,6 +298,43 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
         self.assertEqual(self.outcome([{"event": "REFUSED", "error": "ENOSPC"}])[0], errno.ENOSPC)
         for answer in ({}, {"receipt": None}, {"record": {"offset": 1}}, {"event": 99}, {"event": "ACKNOWLEDGED"}):
             self.assertEqual(self.outcome([answer])[0], errno.EPROTO, answer)
+
+
+class FirstLevel(WorkTest):
+    level = 1
+
+    def test_rights(self):
+        rules = b"p, cert:app, *, *\np, cert:shop, failed, observe\np, cert:shop, later, produce\n"
+        self.cert("client", self.folder("ca"), "shop", "--out", self.folder("shop"))
+        self.set("acl", rules + b"p, cert:shop, log, consume\n")
+        secret = self.admin.CreateLog(clog_pb2.LogRequest(log="secret")).value
+        client, denied = self.client(2, "shop"), StatusCode.PERMISSION_DENIED
+
+        def deliver(**delivery):
+            return refusal(client.clog.SetDelivery, named(delivery=delivery))
+        self.assertEqual((code(client.clog.ListReaders, named()), deliver()[0]), (StatusCode.OK, denied))
+        self.assertIn("upgrades the cluster's data format", refusal(Worker(client, take=1).next)[1])
+        self.deliver(attempts=9, dead_letter="secret")
+        self.assertEqual(client.clog.ListReaders(named()).readers[0].delivery.dead_letter, "")
+        status, sentence = deliver(attempts=1, dead_letter="secret")
+        self.assertEqual((status, sentence.split(":")[0]), (denied, "cannot use the dead-letter log"))
+        self.assertEqual(deliver(attempts=1, dead_letter="absent"), (denied, sentence.replace("secret", "absent")))
+        self.assertEqual(deliver(attempts=1, dead_letter_id=secret), deliver(attempts=1, dead_letter_id=999))
+        self.assertEqual(deliver(attempts=1, dead_letter="failed")[0], denied)
+        self.assertEqual(deliver(attempts=1, dead_letter="later"),
+                         (StatusCode.NOT_FOUND, "the dead-letter log 'later' does not exist; create it first"))
+        self.admin.CreateLog(clog_pb2.LogRequest(log="later"))
+        for wrong in ({"attempts": 1}, {"dead_letter": "later"}, {"attempts": 1, "dead_letter": "later\0x"},
+                      {"attempts": 1, "dead_letter": "a/b"}, {"in_flight": 1025}):
+            self.assertEqual(deliver(**wrong)[0], StatusCode.INVALID_ARGUMENT, wrong)
+        self.assertEqual(deliver(attempts=9, dead_letter="later")[0], StatusCode.OK)
+        self.assert_told(self.members[1], "in_flight=1 timeout_ms=0 attempts=9 dead_letter=later")
+
+        worker = Worker(client, take=1)
+        self.assertEqual(which(worker.next()), (b"0", 1))
+        self.set("acl", rules)
+        self.assertEqual(code(worker.next), denied)
+        self.assertEqual(which(Worker(self.clients[2], take=1).next()), (b"0", 2))
 
 
 if __name__ == "__main__":

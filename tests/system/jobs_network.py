@@ -91,7 +91,7 @@ class Words(JobsTest):
                          r'^offset=0 attempts=1 next=\d{4}-\S+Z reason="say \\"no\\"\\\\ \[2J<b>é"\noffset=3 .*=""\n$')
         rows = list(map(json.loads, self.clog("reader", "failing", "r", "--json").splitlines()))
         self.assertEqual((rows, rows[0]["reason"]), (self.door.get(READER + "/failing").json["failing"], CLEAN_REASON))
-        self.fails("reader skip r 0 x", "'x' is no offset", 2)
+        self.fails("reader skip r 0 x", "invalid offset 'x'", 2)
         self.fails("reader pause", "clog reader takes pause NAME", 2)
         self.fails("reader skip r 0 4 3", "were skipped, but at offset 4, nothing was changed")
         self.assertEqual(([row[0] for row in self.failing()], self.reader().skipped), ([3], 1))

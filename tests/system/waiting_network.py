@@ -87,7 +87,7 @@ class Interfaces(WaitingTest):
                          r'offset=4 attempts=0 \S+ why=due reason=""\n$')
         self.assertEqual(self.listed("waiting"), self.door.get(READER + "/waiting").json["waiting"])
         for words, sentence in (("", "takes wake NAME OFFSET... | all"), ("all 1", "takes wake NAME"),
-                                ("1 all", "'all' is no offset"), (str(2**64 - 1), "is no offset")):
+                                ("1 all", "invalid offset 'all'"), (str(2**64 - 1), "invalid offset")):
             self.fails("reader wake r " + words, sentence, 2)
         self.assertEqual(self.clog("reader", "wake", "r", "all"), b"woke 1 failed record\n")
         self.assertEqual(which(worker.next(take=1)), (b"b\n", 2))
@@ -194,6 +194,7 @@ class Pages(WaitingTest):
 
 
 class Follower(ClientTest, ClusterTest):
+    level = 1
     certificates = False
 
     def add_member(self, number, *more):
@@ -214,9 +215,10 @@ class Follower(ClientTest, ClusterTest):
         self.assertEqual(hand_back("retry").status, 204)
         self.assertEqual([row["why"] for row in door.get(READER + "/waiting").json["waiting"]], ["retry"])
         self.clog("reader", "wake", "r", "all", status=1)
-        self.assertIn(f"'{other.name}' is unreachable, but all members must be online for the cluster's first use of 'wake'", self.complaint)
+        self.assertIn(f"'{other.name}' is unreachable, but all members must be online for the cluster's first use of "
+                      "'wake'", self.complaint)
         refusal = hand_back("release")
-        self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "the pause is not stored"))
+        self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "cannot postpone the job"))
         self.assertEqual(door.get("/v1/level").json, 4)
 
         other.launch()

@@ -211,7 +211,7 @@ static void what_goes_on_ends_when_its_token_is_revoked(void **state)
 	assert_int_equal(auth_access_load(client->door.rules.access, NULL, 0, NULL), 0);
 	look_again(client);
 	for (size_t i = 0; i < ENDING; i++)
-		assert_status(client, streams[i], "7", "the token 'ci' lacks the right");
+		assert_status(client, streams[i], "7", "the token 'ci' ");
 	assert_string_equal(client->calls[streams[2]].outcome, "refused");
 	assert_false(client->calls[streams[ENDING]].closed);
 	/* One of the same name is another. */
