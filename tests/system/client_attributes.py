@@ -317,7 +317,7 @@ class FirstLevel(AttributesTest):
     def test_wrong_ones_are_refused_after_the_requests_before_them(self):
         wrong = [(b"x", Attributes(null_value=True), "null_value"),
                  (b"", Attributes(null_value=True, newline=True), "null_value"),
-                 (b"x", Attributes(headers=[Header()] * 65), "64 headers"),
+                 (b"x", Attributes(headers=[Header()] * 65), "too many headers (at most 64)"),
                  (b"x", Attributes(key=b"k" * 65536), "64 KiB"),
                  (b"x" * 1_044_480, Attributes(newline=True), "too large")]
         for number, (value, attributes, words) in enumerate(wrong):

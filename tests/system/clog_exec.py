@@ -130,7 +130,7 @@ class Exec(ExecTest):
                         "cat; echo working >&0; cat /dev/stdin; echo ok >&0",
                         "echo working >> /dev/stdin; stat -L /dev/stdin; echo ok > $CLOG_WORDS"):
             self.work(command, prefix=PLAIN, status=1)
-            self.assertIn(b'> "$CLOG_WORDS"', self.said)
+            self.assertIn(b'write replies to "$CLOG_WORDS"', self.said)
         self.assertEqual(self.lag(), 1)
         self.queue(b"working\n")
         self.work("echo working >&0; cat", prefix=PLAIN, status=1)
@@ -241,7 +241,7 @@ class FirstLevel(ExecTest):
             self.queue(RECORD)
             self.shell(": > runs")
             self.assertEqual((self.work(command, *options, prefix=prefix), self.lag()), (b"1 1 2 3 4 ", 0))
-            self.assertRegex(self.said, rb"1 failed: busy\n.*2 failed: for good\n.*3 failed: invalid word.*30s.*\n$")
+            self.assertRegex(self.said, rb"1 failed: busy\n.*2 failed: for good\n.*3 failed: invalid reply.*30s.*\n$")
 
 
 if __name__ == "__main__":

@@ -77,7 +77,7 @@ class Alone(MemberTest):
         self.assert_fails(StatusCode.OUT_OF_RANGE, "past the end", self.client.produce, b"x", expected_offset=4,
                           **refused)
         self.assertEqual(self.client.produce(b"d", expected_offset=3), 3)
-        self.assert_fails(StatusCode.INVALID_ARGUMENT, "malformed", self.client.log.Produce,
+        self.assert_fails(StatusCode.INVALID_ARGUMENT, "no record to append", self.client.log.Produce,
                           stubs.log_pb2.ProduceRequest(), **refused)
         self.assertEqual(read(self.member.path("log/next")), b"4\n")
 
@@ -221,7 +221,7 @@ class Alone(MemberTest):
         self.assertEqual(self.member.stop(), 0)
         self.assertEqual(next(watched).status, stubs.health_pb2.HealthCheckResponse.NOT_SERVING)
         for call, outcome in ((watched, None), (followed, None), (answers, "refused")):
-            self.assert_fails(StatusCode.UNAVAILABLE, "stopping", lambda c=call: c, outcome=outcome)
+            self.assert_fails(StatusCode.UNAVAILABLE, "shutting down", lambda c=call: c, outcome=outcome)
         sent.put(None)
 
     def test_a_port_that_others_reach_needs_certificates(self):
@@ -249,8 +249,8 @@ class Alone(MemberTest):
         create = [clog(), "--server", ADDRESS, "token", "create", "ci", "--grant", "produce"]
         self.run_program(create, status=1)
         self.assertRegex(self.complaint, "nothing was changed: .* revoke tokens that you no longer need")
-        self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "0"])
-        self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "1"])
+        self.run_program([clog(), "--server", ADDRESS, "--quiet", "token", "revoke", "0"])
+        self.run_program([clog(), "--server", ADDRESS, "--quiet", "token", "revoke", "1"])
         self.run_program(create)
 
 

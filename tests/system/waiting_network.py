@@ -86,7 +86,7 @@ class Interfaces(WaitingTest):
                          r'offset=1 attempts=1 \S+ why=retry reason=""\n.*\n'
                          r'offset=4 attempts=0 \S+ why=due reason=""\n$')
         self.assertEqual(self.listed("waiting"), self.door.get(READER + "/waiting").json["waiting"])
-        for words, sentence in (("", "takes wake NAME OFFSET... | all"), ("all 1", "takes wake NAME"),
+        for words, sentence in (("", "wake [LOG/]NAME OFFSET... | all"), ("all 1", "usage: clog reader wake"),
                                 ("1 all", "invalid offset 'all'"), (str(2**64 - 1), "invalid offset")):
             self.fails("reader wake r " + words, sentence, 2)
         self.assertEqual(self.clog("reader", "wake", "r", "all"), b"woke 1 failed record\n")
@@ -109,7 +109,7 @@ class Interfaces(WaitingTest):
             headers = self.post("/take?wait=0").headers
             return headers["Clog-Offset"], headers["Clog-Attempt"]
         a, b, c, _ = (self.post("/take") for _ in range(4))
-        for body in ({}, {"reason": "x"}, {"pause_ms": 0, "reason": "x"}, {"pause_ms": -1}, {"pause_ms": "1s"},
+        for body in ({}, {"reason": "x"}, {"pause_ms": 0, "reason": "x"}, {"pause_ms": -1}, {"pause_ms": "soon"},
                      {"pause_ms": 2**63 - 1}, {"pause_ms": 1, "final": True}):
             self.assertEqual(say("release", a, **body), 400, body)
         self.assertEqual([say("release", a, pause_ms=3600000, reason=ODD_REASON), say("release", a, pause_ms=1),
