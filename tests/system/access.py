@@ -146,7 +146,7 @@ class Keys(member.MemberTest):
         self.member.options = ("--jwt-keys", self.keys)
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
-        self.assert_told(self.member, f"clogd: {self.keys}/k.pem: no public key in PEM\n")
+        self.assert_told(self.member, f"clogd: {self.keys}/k.pem: contains no public key in PEM format\n")
 
     def produce(self, token):
         """Appends over gRPC by a token. Gives the status' name."""
@@ -179,7 +179,7 @@ class Keys(member.MemberTest):
             file.write("no key")
         self.member.process.send_signal(signal.SIGHUP)
         until(lambda: "event=jwt_keys_kept" in self.member.told(), what="the keys are kept")
-        self.assertRegex(self.member.told(), r"event=jwt_keys_kept folder=\S+ reason=\"\S+/two.pem: no public key in PEM\"")
+        self.assertRegex(self.member.told(), r"event=jwt_keys_kept folder=\S+ reason=\"\S+/two.pem: contains no public key in PEM format\"")
         self.assertEqual(self.produce(bob), ("OK", ""))
         self.assert_told(self.member, "event=denied")
         for part in bob.split("."):

@@ -161,6 +161,7 @@ ROWS = {
                              grpc=[log("CompactLog", below=0)], clog=["log compact LOG"]),
 
     "find the members, as every client does": Row(
+        mount=cat("status/", "help errors"),
         grpc=[("GetServers", {}), ("Watch", {})], kafka=[("describe_cluster",)],
         clog=["status", "member list", "compression"]),
     "read the status and the metrics": Row(

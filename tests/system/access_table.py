@@ -470,7 +470,7 @@ class Table(member.MemberTest):
 
         def put(query, text, method="PUT"):
             answer, = self.curl.ask(Request(url + query, method, text, "text/plain"), tls=self.folder("ops"))
-            return answer.status, b"?force=true): cert:ops" in answer.body
+            return answer.status, b"?force=true), or add a rule for cert:ops" in answer.body
         alone, shared = b"p, alice, log, *\n", b"p, alice, log, *\np, ops, log, admin\n"
         self.run_program([clog(), "acl", "set", "-", *target], alone, status=1)
         self.assertRegex(self.complaint, "would lose the right 'admin'.* --force")
@@ -514,6 +514,7 @@ class Table(member.MemberTest):
 
     def test_only_members_get_in_at_the_peers_port(self):
         self.make_certificates()
+        self.member.level = 1  # the knock is that of the first version
         self.begin("--tls", self.folder("one"), "--peer", f"{self.net}.1:{PEER_PORT}")
         askers = self.certified()
         askers["a member's certificate, as another"] = askers["a member's certificate"]

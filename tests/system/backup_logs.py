@@ -19,7 +19,7 @@ def without_ages(listed):
     return [row | {"age_ms": row["age_ms"] > 0} for row in map(json.loads, listed.splitlines())]
 
 
-class Logs(BackupTest):
+class ManyLogsTest(BackupTest):
     """A member with logs that are trimmed, retained, empty and emptied."""
 
     count = 1
@@ -51,6 +51,20 @@ class Logs(BackupTest):
         self.member.start()
         return old
 
+    def queue(self):
+        """What users see of the reader billing."""
+        return [read(self.member.path("orders/readers/billing", name))
+                for name in ("offset", "lag", "skipped", "delivery")]
+
+    def take(self):
+        """Takes a record of billing: gives the open file, its bytes and its attempt."""
+        file = open(self.member.path("orders/readers/billing/take"), "r+b", buffering=0)
+        self.taken.append(file)
+        self.addCleanup(file.close)
+        return file, file.read(), int(os.getxattr(file.fileno(), "user.clog.attempt"))
+
+
+class Logs(ManyLogsTest):
     def test_a_folder_is_continued_restored_and_joined(self):
         self.assertEqual(self.clog("backup", self.folder),
                          b"4994 records copied; the backup has 4994 records in 4 logs\n")
@@ -84,25 +98,149 @@ class Logs(BackupTest):
         self.restore("-", stream)
         self.assertEqual(self.shown(), before)
 
-    def queue(self):
-        """What users see of the reader billing."""
-        return [read(self.member.path("orders/readers/billing", name))
-                for name in ("offset", "lag", "skipped", "delivery")]
+    def test_logs_are_cut_at_one_moment(self):
+        """A writer takes turns between two logs that are on different pages of a listing."""
+        self.shell("cd mnt && mkdir a && seq 300 | xargs -P 10 -n 30 mkdir && mkdir z")
+        self.spawn(["sh", "-c", "while echo >> mnt/a/append && echo >> mnt/z/append; do :; done"])
+        until(lambda: int(read(self.member.path("z/next"))), what="it writes")
+        for _ in range(5):
+            self.clog("backup", self.folder)
+            digest = self.clog("verify", "--digest", self.folder).decode()
+            first, second = (int(digest.split(f"name {name}\n")[1].split()[3]) for name in "az")
+            self.assertIn(first - second, (0, 1))
 
-    def take(self):
-        """Takes a record of billing: gives the open file, its bytes and its attempt."""
-        file = open(self.member.path("orders/readers/billing/take"), "r+b", buffering=0)
-        self.taken.append(file)
-        self.addCleanup(file.close)
-        return file, file.read(), int(os.getxattr(file.fileno(), "user.clog.attempt"))
+    def test_records_and_logs_go_only_with_trim(self):
+        self.clog("--log", "empty", "append", "--lines", feed=LARGE * 2)
+        self.clog("backup", self.folder)
+        self.shell("echo 20 > mnt/empty/first && rmdir mnt/empty")
+        self.assertIn(b"5014 records in 4 logs", self.clog("backup", self.folder))
+        for script, sentence in (("echo > mnt/log/lines && echo 4 > mnt/log/first", "records 3 to 3 of the log 'log' were trimmed"),
+                                 ("mkdir mnt/empty", "'empty' was removed and replaced by a new log")):
+            self.shell(script)
+            self.clog("backup", self.folder, status=1)
+            self.assertIn(sentence, self.complaint)
+        self.assertIn(b"5014 records in 6 logs, all whole", self.clog("verify", self.folder))
+        self.clog("backup", "--trim", self.folder)
+        self.assertIn(b"4991 records in 4 logs, all whole", self.clog("verify", self.folder))
+        self.assertLess(sum(map(os.path.getsize, glob.glob(self.folder + "/log/*"))), 8 << 20)
+
+    def test_a_log_may_be_trimmed_while_it_is_copied(self):
+        self.clog("--log", "empty", "append", "--lines", feed=LARGE)
+        # The pipe holds the backup up.
+        stream = self.shell(f"$(dirname $CLOGD)/clog --server {self.net}.1:8400 backup - 2> said | "
+                            "{ head -c 500000; echo 8 > mnt/empty/first; cat; }")
+        self.restore("-", stream)
+        self.assertEqual(read(self.member.path("empty/first")), b"8\n")
+        self.assertEqual(self.clog("--log", "empty", "read", "8.."), LARGE[:2_000_000])
+
+    def test_an_empty_cluster_does_not_empty_the_backup(self):
+        self.shell("echo 3 > mnt/log/first")
+        self.clog("backup", self.folder)
+        self.assertEqual(self.member.stop(), 0)
+        shutil.rmtree(self.member.data)
+        self.member.start()
+        self.clog("backup", "--trim", self.folder, status=1)
+        self.assertIn("a backup of a different cluster", self.complaint)
+
+    def test_digests_compare_each_log(self):
+        self.assertEqual(self.member.stop(), 0)
+        digest = self.clog("verify", "--digest", self.member.data)
+        self.assertIn(b"4994 records compared, the same",
+                      self.clog("verify", self.member.data, "/dev/stdin", feed=digest))
+        checksum = digest.split(b"\n10 4096 ")[1][:8]
+        said = self.clog("verify", self.member.data, "/dev/stdin", feed=digest.replace(checksum, b"0" * 8), status=1)
+        self.assertIn(b"differ in records 10 to 4095 of orders\n", said)
+        lines = digest.splitlines(True)
+        for i in range(len(lines)):
+            self.clog("verify", "/dev/stdin", feed=b"".join(lines[:i] + lines[i + 1:]), status=1)
+
+    def test_recover_counts_and_keeps_all_logs(self):
+        before = self.shown()
+        self.assertEqual(self.member.stop(), 0)
+        said = self.clog("recover", self.member.data)
+        self.assertIn(b"next offset   3\n", said)
+        self.assertIn(b"logs          4, with 4994 records\n", said)
+        self.assertNotRegex(said, b"damaged|missing")
+        self.clog("recover", self.member.data, "--yes", "--force")
+        self.member.start()
+        self.assertEqual(self.shown(), before)
+        self.assertEqual(self.clog("--log", "orders", "append", feed=b"x"), b"5001\n")
+
+    def test_damaged_and_lost_packs_are_found(self):
+        self.restore("-", self.clog("backup", "-"))
+        data = self.member.data
+        pack, = glob.glob(data + "/log/*.pack")
+        whole = read(pack)
+        self.member.process.send_signal(signal.SIGSTOP)  # its scrub could repair the first flaw before verify sees it
+        for position, sentence in ((len(whole) - 1, b"damage found in 1 places"),
+                                   (whole.index(b"last order"), b"5000 of orders are damaged")):
+            with open(pack, "wb") as file:
+                file.write(whole[:position] + bytes([whole[position] ^ 1]) + whole[position + 1:])
+            self.assertIn(sentence, self.clog("verify", data, status=1))
+        self.member.process.send_signal(signal.SIGCONT)
+        self.assertIn(b"3 records in 4 logs", self.clog("backup", self.folder, status=1))
+        self.assertIn("record 10 of orders cannot be read", self.complaint)
+        self.assertEqual(self.member.stop(), 0)
+        self.assertIn(b"warning: 1 files of old records are damaged", self.clog("recover", data))
+        os.remove(pack)
+        self.assertIn(b"3 of the records 0 to 2 are damaged", self.clog("verify", data, status=1))
+        self.assertIn(b"warning: records are missing from 2 logs", self.clog("recover", data))
+
+
+class Readers(BackupTest):
+    """Only the default log, which alone would be restored at the first level."""
+
+    count = 1
+
+    def test_readers_keep_their_places(self):
+        self.shell("seq 5 > mnt/log/lines")
+        for words in ("create", "billing", "3"), ("keep", "billing", "yes"), ("create", "done", "end"):
+            self.clog("reader", *words)
+        before, stream = self.clog("reader", "list", "--json"), self.clog("backup", "-")
+        self.assertEqual(self.member.stop(), 0)
+        shutil.rmtree(self.member.data)
+        self.clog("restore", "-", self.member.data, "--name", "n1", feed=stream)
+        self.member.start()
+        self.assertEqual(without_ages(self.clog("reader", "list", "--json")), without_ages(before))
+        self.assertEqual(self.clog("read", "--reader", "billing"), b"4\n5\n")
+        self.clog("reader", "create", "new")
+
+
+class Rights(BackupTest):
+    """A client with a certificate."""
+
+    count = 1
+    certificates = True
+
+    def test_hidden_logs_are_not_left_out_silently(self):
+        tls = self.authority.name + "/ops"
+        self.cert("client", self.authority.name + "/ca", "ops", "--out", tls)
+        backup = "--tls", tls, "backup", self.member.folder + "/backup"
+        self.shell("mkdir mnt/hidden && echo a > mnt/hidden/lines && echo 'p, ops, log, *' > mnt/acl")
+        self.clog(*backup, status=1)
+        self.assertIn("may not see every log", self.complaint)
+        self.assertRegex(self.clog(*backup, "--permitted-only"), b"^0 records")
+        self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, *\np, ops, *, observe\n")
+        self.clog(*backup, status=1)
+        self.assertIn("lacks the right", self.complaint)
+        self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, admin\np, ops, *, consume\n")
+        self.assertIn(b"1 records in 2 logs", self.clog(*backup))
+        self.shell("echo b > mnt/hidden/lines && echo 'p, ops, hidden, consume' > mnt/acl")
+        self.assertRegex(self.clog(*backup, "--log", "hidden", "--records-only"), b"^1 records copied")
+
+
+class OldFormats(ManyLogsTest):
+    """A backup uses the oldest format that holds what the cluster has."""
+
+    level = 1
 
     def test_skipped_records_are_reported_and_need_no_new_format(self):
         self.clog("--log", "orders", "reader", "create", "ahead", "30")
-        self.clog("--log", "orders", "trim", "27")
-        self.assertEqual(self.complaint, "clog: reader billing lost 7 records that it had not handled\n")
-        self.clog("--log", "orders", "trim", "31")
-        self.assertEqual(self.complaint, "clog: reader ahead lost 1 record that it had not handled\n"
-                                         "clog: reader billing lost 4 records that it had not handled\n")
+        self.clog("--quiet", "--log", "orders", "trim", "27")
+        self.assertEqual(self.complaint, "clog: the reader 'billing' lost 7 records that it had not handled yet\n")
+        self.clog("--quiet", "--log", "orders", "trim", "31")
+        self.assertEqual(self.complaint, "clog: the reader 'ahead' lost 1 record that it had not handled yet\n"
+                                         "clog: the reader 'billing' lost 4 records that it had not handled yet\n")
         metrics = read(self.member.path("status/metrics"))
         self.assertIn(b"\nclog_skipped_records_total 12\n", metrics)
         self.assertIn(b'\nclog_reader_skipped_records{log="orders",reader="billing"} 11\n', metrics)
@@ -166,135 +304,6 @@ class Logs(BackupTest):
         self.assertGreater(failing["next"], time.strftime("%FT%TZ", time.gmtime(time.time() + 12 * 3600)))
         self.assertIn(b"the same", self.clog("verify", "--any-cluster", old, self.folder))
         self.assertRegex(self.clog("backup", self.folder), b"^0 records copied")
-
-    def test_logs_are_cut_at_one_moment(self):
-        """A writer takes turns between two logs that are on different pages of a listing."""
-        self.shell("cd mnt && mkdir a && seq 300 | xargs -P 10 -n 30 mkdir && mkdir z")
-        self.spawn(["sh", "-c", "while echo >> mnt/a/append && echo >> mnt/z/append; do :; done"])
-        until(lambda: int(read(self.member.path("z/next"))), what="it writes")
-        for _ in range(5):
-            self.clog("backup", self.folder)
-            digest = self.clog("verify", "--digest", self.folder).decode()
-            first, second = (int(digest.split(f"name {name}\n")[1].split()[3]) for name in "az")
-            self.assertIn(first - second, (0, 1))
-
-    def test_records_and_logs_go_only_with_trim(self):
-        self.clog("--log", "empty", "append", "--lines", feed=LARGE * 2)
-        self.clog("backup", self.folder)
-        self.shell("echo 20 > mnt/empty/first && rmdir mnt/empty")
-        self.assertIn(b"5014 records in 4 logs", self.clog("backup", self.folder))
-        for script, sentence in (("echo > mnt/log/lines && echo 4 > mnt/log/first", "records 3 to 3 of the log 'log' were trimmed"),
-                                 ("mkdir mnt/empty", "'empty' was removed and replaced by a new log")):
-            self.shell(script)
-            self.clog("backup", self.folder, status=1)
-            self.assertIn(sentence, self.complaint)
-        self.assertIn(b"5014 records in 6 logs, all whole", self.clog("verify", self.folder))
-        self.clog("backup", "--trim", self.folder)
-        self.assertIn(b"4991 records in 4 logs, all whole", self.clog("verify", self.folder))
-        self.assertLess(sum(map(os.path.getsize, glob.glob(self.folder + "/log/*"))), 8 << 20)
-
-    def test_a_log_may_be_trimmed_while_it_is_copied(self):
-        self.clog("--log", "empty", "append", "--lines", feed=LARGE)
-        # The pipe holds the backup up.
-        stream = self.shell(f"$(dirname $CLOGD)/clog --server {self.net}.1:8400 backup - 2> said | "
-                            "{ head -c 500000; echo 8 > mnt/empty/first; cat; }")
-        self.restore("-", stream)
-        self.assertEqual(read(self.member.path("empty/first")), b"8\n")
-        self.assertEqual(self.clog("--log", "empty", "read", "8.."), LARGE[:2_000_000])
-
-    def test_an_empty_cluster_does_not_empty_the_backup(self):
-        self.shell("echo 3 > mnt/log/first")
-        self.clog("backup", self.folder)
-        self.assertEqual(self.member.stop(), 0)
-        shutil.rmtree(self.member.data)
-        self.member.start()
-        self.clog("backup", "--trim", self.folder, status=1)
-        self.assertIn("it is a different cluster", self.complaint)
-
-    def test_digests_compare_each_log(self):
-        self.assertEqual(self.member.stop(), 0)
-        digest = self.clog("verify", "--digest", self.member.data)
-        self.assertIn(b"4994 records compared, the same",
-                      self.clog("verify", self.member.data, "/dev/stdin", feed=digest))
-        checksum = digest.split(b"\n10 4096 ")[1][:8]
-        said = self.clog("verify", self.member.data, "/dev/stdin", feed=digest.replace(checksum, b"0" * 8), status=1)
-        self.assertIn(b"differ in records 10 to 4095 of orders\n", said)
-        lines = digest.splitlines(True)
-        for i in range(len(lines)):
-            self.clog("verify", "/dev/stdin", feed=b"".join(lines[:i] + lines[i + 1:]), status=1)
-
-    def test_recover_counts_and_keeps_all_logs(self):
-        before = self.shown()
-        self.assertEqual(self.member.stop(), 0)
-        said = self.clog("recover", self.member.data)
-        self.assertIn(b"next offset   3\n", said)
-        self.assertIn(b"logs          4, with 4994 records\n", said)
-        self.assertNotRegex(said, b"damaged|missing")
-        self.clog("recover", self.member.data, "--yes", "--force")
-        self.member.start()
-        self.assertEqual(self.shown(), before)
-        self.assertEqual(self.clog("--log", "orders", "append", feed=b"x"), b"5001\n")
-
-    def test_damaged_and_lost_packs_are_found(self):
-        self.restore("-", self.clog("backup", "-"))
-        data = self.member.data
-        pack, = glob.glob(data + "/log/*.pack")
-        whole = read(pack)
-        self.member.process.send_signal(signal.SIGSTOP)  # its scrub could repair the first flaw before verify sees it
-        for position, sentence in (len(whole) - 1, b"1 stretches"), (whole.index(b"last order"), b"5000 of orders"):
-            with open(pack, "wb") as file:
-                file.write(whole[:position] + bytes([whole[position] ^ 1]) + whole[position + 1:])
-            self.assertIn(sentence + b" are damaged", self.clog("verify", data, status=1))
-        self.member.process.send_signal(signal.SIGCONT)
-        self.assertIn(b"3 records in 4 logs", self.clog("backup", self.folder, status=1))
-        self.assertIn("record 10 of orders cannot be read", self.complaint)
-        self.assertEqual(self.member.stop(), 0)
-        self.assertIn(b"warning: 1 files of old records are damaged", self.clog("recover", data))
-        os.remove(pack)
-        self.assertIn(b"3 of the records 0 to 2 are damaged", self.clog("verify", data, status=1))
-        self.assertIn(b"warning: records are missing from 2 logs", self.clog("recover", data))
-
-
-class Readers(BackupTest):
-    """Only the default log, which alone would be restored at the first level."""
-
-    count = 1
-
-    def test_readers_keep_their_places(self):
-        self.shell("seq 5 > mnt/log/lines")
-        for words in ("create", "billing", "3"), ("keep", "billing", "yes"), ("create", "done", "end"):
-            self.clog("reader", *words)
-        before, stream = self.clog("reader", "list", "--json"), self.clog("backup", "-")
-        self.assertEqual(self.member.stop(), 0)
-        shutil.rmtree(self.member.data)
-        self.clog("restore", "-", self.member.data, "--name", "n1", feed=stream)
-        self.member.start()
-        self.assertEqual(without_ages(self.clog("reader", "list", "--json")), without_ages(before))
-        self.assertEqual(self.clog("read", "--reader", "billing"), b"4\n5\n")
-        self.clog("reader", "create", "new")
-
-
-class Rights(BackupTest):
-    """A client with a certificate."""
-
-    count = 1
-    certificates = True
-
-    def test_hidden_logs_are_not_left_out_silently(self):
-        tls = self.authority.name + "/ops"
-        self.cert("client", self.authority.name + "/ca", "ops", "--out", tls)
-        backup = "--tls", tls, "backup", self.member.folder + "/backup"
-        self.shell("mkdir mnt/hidden && echo a > mnt/hidden/lines && echo 'p, ops, log, *' > mnt/acl")
-        self.clog(*backup, status=1)
-        self.assertIn("may not see every log", self.complaint)
-        self.assertRegex(self.clog(*backup, "--permitted-only"), b"^0 records")
-        self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, *\np, ops, *, observe\n")
-        self.clog(*backup, status=1)
-        self.assertIn("lacks the right", self.complaint)
-        self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, admin\np, ops, *, consume\n")
-        self.assertIn(b"1 records in 2 logs", self.clog(*backup))
-        self.shell("echo b > mnt/hidden/lines && echo 'p, ops, hidden, consume' > mnt/acl")
-        self.assertRegex(self.clog(*backup, "--log", "hidden", "--records-only"), b"^1 records copied")
 
 
 if __name__ == "__main__":

@@ -125,7 +125,7 @@ class Keys(LogsTest):
                 ("key put a x --if-absent --if-version 1", "cannot be used together with --if-absent", 2),
                 ("key get a --append", "does not accept --append", 2), ("key rename a a", "the same", 2),
                 ("key put", "usage: clog key put KEY [VALUE]", 2), ("append", "every record needs a key", 1),
-                ("append --lines", "every record needs a key", 1), ("trim --all", "would delete current values", 1)):
+                ("append --lines", "every record needs a key", 1), ("trim --all", "would drop the current values", 1)):
             self.fails("--log cfg " + words, sentence, status)
         self.fails("key get a", "'clog retain log --compact'")
         self.cfg("key put a", status=1)

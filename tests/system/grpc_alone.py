@@ -89,7 +89,7 @@ class Alone(MemberTest):
         self.client.produce(b"a")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "/log.v1.Log/Nothing", self.call, "/log.v1.Log/Nothing")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "unknown method '/" + "x" * 90, self.call, "/" + "x" * 1000)
-        self.assert_fails(StatusCode.INVALID_ARGUMENT, "malformed", self.call, "/log.v1.Log/Produce", b"\xff" * 9,
+        self.assert_fails(StatusCode.INVALID_ARGUMENT, "not a valid ProduceRequest", self.call, "/log.v1.Log/Produce", b"\xff" * 9,
                           outcome="refused")
         self.assert_fails(StatusCode.INVALID_ARGUMENT, "ConsumeRequest", self.call, "/log.v1.Log/Consume", b"\x08")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "compressed", self.client.log.Produce, request(b"z" * 1000),
@@ -249,8 +249,8 @@ class Alone(MemberTest):
         create = [clog(), "--server", ADDRESS, "token", "create", "ci", "--grant", "produce"]
         self.run_program(create, status=1)
         self.assertRegex(self.complaint, "nothing was changed: .* revoke tokens that you no longer need")
-        self.run_program([clog(), "--server", ADDRESS, "--quiet", "token", "revoke", "0"])
-        self.run_program([clog(), "--server", ADDRESS, "--quiet", "token", "revoke", "1"])
+        self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "0"])
+        self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "1"])
         self.run_program(create)
 
 

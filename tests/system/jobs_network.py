@@ -92,7 +92,7 @@ class Words(JobsTest):
         rows = list(map(json.loads, self.clog("reader", "failing", "r", "--json").splitlines()))
         self.assertEqual((rows, rows[0]["reason"]), (self.door.get(READER + "/failing").json["failing"], CLEAN_REASON))
         self.fails("reader skip r 0 x", "invalid offset 'x'", 2)
-        self.fails("reader pause", "clog reader takes pause NAME", 2)
+        self.fails("reader pause", "usage: clog reader pause [LOG/]NAME", 2)
         self.fails("reader skip r 0 4 3", "were skipped, but at offset 4, nothing was changed")
         self.assertEqual(([row[0] for row in self.failing()], self.reader().skipped), ([3], 1))
         self.assertRegex(self.member.told(), r"event=admin_done .*command=skip key=r log=log offset=0")
@@ -101,7 +101,7 @@ class Words(JobsTest):
         def say(word, job, **body):
             return self.post(f"/{word}?receipt={job.headers['Clog-Receipt']}", json.dumps(body) if body else None)
         a, b, c, d = (self.post("/take") for _ in range(4))
-        for word, body in (("retry", {"final": True}), ("retry", {"pause_ms": -1}), ("retry", {"pause_ms": "1s"}),
+        for word, body in (("retry", {"final": True}), ("retry", {"pause_ms": -1}), ("retry", {"pause_ms": "soon"}),
                            ("retry", {"pause_ms": 2**63 - 1}), ("fail", {"pause_ms": 1}), ("fail", {"reason": 1}),
                            ("release", {"reason": ""}), ("ok", {"reason": ""})):
             self.assertEqual(say(word, a, **body).status, 400, (word, body))
@@ -214,7 +214,7 @@ class Holders(JobsTest):
     def test_the_client(self):
         self.pause()
         self.assertRegex(self.shell(shlex.join([clog(), *self.target, "read", "--reader", "r"]) + " 2>&1"),
-                         rb"\Aclog: the reader r is paused.*\n\Z")
+                         rb"\Aclog: the reader 'r' is paused.*\n\Z")
         follower = self.begin("read", "--reader", "r", "-f", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                               bufsize=0)
         self.addCleanup(follower.stdout.close)

@@ -284,7 +284,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	struct produce *produce = call->state;
 	const Log__V1__ProduceRequest *request = arena_unpack(&call->rpc->arena, &log__v1__produce_request__descriptor,
 	                                                      data, size);
-	const char *wrong = request == NULL ? status_sentence(-EINVAL) : batch_check(request);
+	const char *wrong = request == NULL ? "malformed request: not a valid ProduceRequest" : batch_check(request);
 	if (wrong != NULL)
 		return refuse(call, -EINVAL, wrong);
 	const bool same_log = lookup_same(call, request->log, request->log_id);
