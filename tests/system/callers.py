@@ -54,11 +54,11 @@ class Guards(CallersTest):
             for number in (signal.SIGKILL, signal.SIGTERM):
                 self.writer(f"{script}; os.kill(os.getpid(), {number:d}); signal.pause()", -number)
                 self.assert_list(OLD)
-        self.assert_told(self.member, "was killed before it had closed the file", 2 * len(scripts))
+        self.assert_told(self.member, "was killed before it closed the file", 2 * len(scripts))
 
     def test_a_killed_writer_leaves_the_old_retention(self):
         self.writer("begin(); os.kill(os.getpid(), 9)", -9, "log/retention", b"age=1d")
-        self.assert_told(self.member, "was killed before it had closed the file", 1)
+        self.assert_told(self.member, "was killed before it closed the file", 1)
         self.assertEqual(read(self.member.path("log/retention")), b"all\n")
 
     def test_a_writer_that_leaves_the_close_to_the_kernel_sets_the_list(self):
@@ -97,7 +97,7 @@ class Hidden(CallersTest):
         self.assertEqual(outcome(write, self.member.path("acl"), NEW), errno.EPERM)
         self.assertEqual(outcome(os.unlink, self.member.path("acl")), errno.EPERM)
         self.assertEqual(outcome(write, self.member.path("log/retention"), b"age=1d"), errno.EPERM)
-        self.assert_told(self.member, "/proc hides the program", 3)
+        self.assert_told(self.member, "/proc is mounted with hidepid", 3)
         self.assert_list(OLD)
         write(self.member.path("log/retention"), b"age=1d\n")
         self.shell("printf %512s >> mnt/append")

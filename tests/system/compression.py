@@ -92,7 +92,7 @@ class Switch(Compressing):
         self.assertEqual(read(self.member.path("status/level")), b"4\n")
         self.assertEqual(door.ask("PUT", "/v1/compression", "gzip").status, 400)
         self.clog("compression", "gzip", status=2)
-        self.assertIn("there is no compression 'gzip': give zstd or none", self.complaint)
+        self.assertIn("unknown compression 'gzip': expected zstd or none", self.complaint)
         self.assertEqual(door.ask("PUT", "/v1/compression", "zstd").json, "zstd")
         self.member.kill()
         self.member.start()

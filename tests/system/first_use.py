@@ -52,7 +52,8 @@ class FirstUse(member.MemberTest):
         self.assertEqual(self.shell("ls mnt").split(),
                          [b"acl", b"append", b"cluster", b"leader", b"log", b"records", b"self", b"status"])
         self.assertEqual(self.shell("ls mnt/log").split(),
-                         [b"append", b"first", b"lines", b"next", b"records", b"retention", b"stream"])
+                         b"append append_time compact due expire_keys first help keys lines locks next parts readers "
+                         b"records retention since stream whole_parts".split())
         self.assertEqual(self.shell("readlink mnt/append mnt/records"), b"log/append\nlog/records\n")
         listing = self.shell("ls -l mnt mnt/log mnt/cluster/one mnt/status mnt/records").decode()
         self.assertNotIn("?", listing)
@@ -88,7 +89,7 @@ class FirstUse(member.MemberTest):
     def test_the_status_is_readable(self):
         self.shell("echo data >> mnt/append")
         self.assertEqual(sorted(os.listdir(self.member.path("status"))),
-                         ["commit", "compression", "config", "health", "level", "metrics", "term", "version"])
+                         "commit compression config errors health help level metrics term version".split())
         self.assertGreater(int(self.shell("cat mnt/status/term")), 0)
         self.assertGreater(int(self.shell("cat mnt/status/commit")), 0)
         self.assertRegex(self.shell("cat mnt/status/version").decode(), r"^(clogd? )?\d+\.\d+\.\d+")
@@ -102,9 +103,8 @@ class FirstUse(member.MemberTest):
     def test_recursive_programs_come_to_an_end(self):
         self.shell("echo needle >> mnt/append")
         found = self.shell("grep -rl needle mnt/log; true", status=0).split()
-        if member.LOG != "log":  # a cluster with several logs lists parts/
-            found.remove(b"mnt/log/parts/00000000000000000000.log")
-        self.assertEqual(sorted(found), [b"mnt/log/records/0", b"mnt/log/stream"])
+        self.assertEqual(sorted(found), [b"mnt/log/parts/00000000000000000000.log", b"mnt/log/records/0",
+                                         b"mnt/log/stream"])
         self.shell("find mnt -ls")
         self.shell("du -s mnt")
         self.shell("cp -r mnt/records/. copy && cp mnt/log/stream stream && cmp copy/0 stream")

@@ -56,17 +56,17 @@ class Input(MemberTest):
         path, packed = "/v1/logs/bulk/lines", {"Content_Encoding": "gzip"}
         largest = (b"x" * (BODY_SIZE_MAX // LINES_COUNT_MAX - 1) + b"\n") * LINES_COUNT_MAX
         for body, kind, headers, status, cause in (
-                (gzip.compress(largest + b"x", 1), "text/plain", packed, 413, "unpacks to more than 12582912"),
-                (largest + b"x", "text/plain", {}, 413, "more than 12582912"),
+                (gzip.compress(largest + b"x", 1), "text/plain", packed, 413, "after decompression (at most 12582912"),
+                (largest + b"x", "text/plain", {}, 413, "too large (at most 12582912"),
                 (b"a\n" + b"x" * (1 << 20), "text/plain", {}, 413, "line 2"),
-                (gzip.compress(b"a\n")[:-1], "text/plain", packed, 400, "cut short"),
-                (b"a\nb\nc\n", "text/plain", packed, 400, "not the gzip"),
+                (gzip.compress(b"a\n")[:-1], "text/plain", packed, 400, "unexpected end of data"),
+                (b"a\nb\nc\n", "text/plain", packed, 400, "cannot decompress the request body as gzip"),
                 (gzip.compress(b"a\n"), "text/plain", {}, 415, "Content-Encoding: gzip"),
-                (gzip.compress(gzip.compress(b"a\n")), "text/plain", packed, 415, "packed once"),
-                (b"a\n", "text/plain", {"Content_Encoding": "zstd"}, 415, "only Content-Encoding is gzip"),
+                (gzip.compress(gzip.compress(b"a\n")), "text/plain", packed, 415, "gzip it once"),
+                (b"a\n", "text/plain", {"Content_Encoding": "zstd"}, 415, "unsupported Content-Encoding: use gzip"),
                 (b"a\n", "multipart/form-data", {}, 415, "text/plain"),
                 (b"a\n", "text/plain", {"User_Agent": "Mozilla/5.0"}, 415, "browser"),
-                (b"a\n", "text/plain", {"Origin": "http://shop.test"}, 403, "another origin"),
+                (b"a\n", "text/plain", {"Origin": "http://shop.test"}, 403, "cross-origin request"),
                 (b"a\n", "text/plain", {"Clog_Null": "true"}, 400, "Clog-Null")):
             answer = self.door.post(path, body, kind, **headers)
             self.assertEqual(answer.status, status, answer.body)
@@ -83,7 +83,7 @@ class Input(MemberTest):
             self.assertIn("/v1/lines", answer.headers["Clog-Warning"] or answer.json["error"]["advice"])
         self.assert_told(self.member, "input_ambiguous log=own")
         _, said = self.clog("--log", "own", "append", "--json", feed=b'{"offset":3,"text":"hi","user":1}')
-        self.assertRegex(said, 'line 1: its field "user" is dropped.*use --lines')
+        self.assertRegex(said, "line 1: ignoring the field 'user'.*use --lines")
 
     def settings_take_comments_and_commas(self):
         self.shell("mkdir mnt/jobs mnt/jobs/readers/r && seq 3 > mnt/jobs/lines")
@@ -106,7 +106,7 @@ class Input(MemberTest):
         self.shell("echo '2, # not 7' > mnt/jobs/readers/r/skip")
         self.assertEqual(read(self.member.path("jobs/readers/r/offset")), b"3\n")
         self.assertIn("write 1500", self.clog("--log", "jobs", "retain", "--bytes", "1.500GB")[1])
-        self.assertEqual(self.clog("--log", "jobs", "retain", "--bytes", "0.500GB")[1], "")
+        self.assertEqual(self.clog("--quiet", "--log", "jobs", "retain", "--bytes", "0.500GB")[1], "")
         answer = self.door.ask("PATCH", "/v1/logs/jobs/readers/r/delivery", "timeout=2.000ms # short")
         self.assertIn("write 2000", answer.headers["Clog-Warning"])
         self.clog("acl", "set", "-", feed=b"p\t*\t\t*\t*\t\np;a,*,*\n")
@@ -145,8 +145,8 @@ class Input(MemberTest):
         self.assertIn(b"'a\\u202e'", self.on_terminal([clog(), "a\u202e"])("", b"\n"))
 
     def typos_get_a_suggestion(self):
-        for words, nearest in (("apend", "append"), ("help raed", "read"), ("reader craete r", "reader create"),
-                               ("tail --folow", "--follow"), ("log ls", "log list")):
+        for words, nearest in (("apend", "'append'"), ("help raed", "'read'"), ("reader craete r", "'reader create'"),
+                               ("tail --folow", "--follow"), ("log ls", "'log list'")):
             self.assertIn(f"(did you mean {nearest}?)", self.clog(*words.split(), status=2)[1])
 
     def bash_completes_names(self):

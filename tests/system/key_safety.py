@@ -45,7 +45,7 @@ class Retention(KeysTest):
         return answer.headers.get("clog-warning", "")
 
     def said(self, words):
-        self.clog(*words.split())
+        self.clog("--quiet", *words.split())
         return self.complaint
 
     def limits(self):

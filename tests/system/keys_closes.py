@@ -20,7 +20,7 @@ from users import outcome, write
 from wait import stretched, until
 
 SHELLS = ("dash", "bash", "busybox", "zsh", "ksh", "mksh")
-KILLED = "was killed before it had closed the file"
+KILLED = "was killed before it closed the file"
 # Writes the first half of a file, says so, and hangs.
 RENDER = "/bin/echo head; sh -c 'echo > begun; exec sleep 600'; /bin/echo tail\n"
 # Runs the lines of its input, and answers each with 0 or an errno.
@@ -297,7 +297,7 @@ class Removals(Closes):
         self.assertEqual([run_reader("open('mnt/acl').close()"), run_first("os.unlink('mnt/acl')"),
                           run_second("os.unlink('mnt/acl'); os.unlink('mnt/log/retention')")], [0] * 3)
         self.end_of(first)
-        self.assert_told(self.member, "has written no new one", 1)
+        self.assert_told(self.member, "without writing a new one", 1)
         self.assertEqual(read(acl), OLD_LIST)
         self.member.hand_over()
         self.assertEqual(run_second(f"put('mnt/acl', {NEW_LIST}); put('mnt/log/retention', b'age=1d')"), 0)

@@ -198,7 +198,7 @@ class Waits(MemberTest):
         self.assert_told(self.member, "event=jwt_key_ignored")
         self.shell("mkdir bound; mount --bind mnt/cfg bound; ln -s ../bound/keys/k.pem jwt/b.pem")
         self.member.hand_over()
-        self.assert_told(self.member, "b.pem: the key cannot be read: it leads into")
+        self.assert_told(self.member, "b.pem: cannot read the key: the path leads into")
         self.shell("rm jwt/b.pem; umount -l bound")
         self.assertEqual(self.member.stop(), 0)
         self.member.start()

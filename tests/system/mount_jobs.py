@@ -81,7 +81,7 @@ class Words(JobsTest):
         self.append(b"a")
         sized = self.open()
         self.assertEqual([outcome(sized.write, word) for word in (b"fail", b"release")], [errno.ENODATA, 0])
-        self.assert_told(self.member, "fail came before the handler had read its record")
+        self.assert_told(self.member, "cannot reply 'fail' before reading the job")
         self.assertEqual(self.numbers(self.open()), [0, 1])
 
     def test_a_refused_word_is_explained_and_bars_ok(self):
@@ -95,7 +95,7 @@ class Words(JobsTest):
             pending.read()
             self.assertEqual([outcome(pending.write, word) for word in (b"release", b"retry 1s", b"fail")],
                              [errno.EINVAL] * 3)
-        self.assert_told(self.member, "release, retry and fail are for take", 1)
+        self.assert_told(self.member, "'release', 'retry' and 'fail' work only on 'take'", 1)
         with open(self.path("take"), "r+b") as buffered:
             buffered.read()
             buffered.write(b"retry 0 at the close")
@@ -136,7 +136,7 @@ class Files(JobsTest):
         self.assertEqual(self.shell(f"cd {READER}; cat offset skipped skip"), b"2\n3\n")
         for text in (b"2 x", b"-2", b"2\0", b"9" * 30, b"130", b"2 " * 4097):
             self.assertEqual(outcome(write, self.path("skip"), text), errno.EINVAL, text)
-        self.assert_told(self.member, "one write has too many offsets")
+        self.assert_told(self.member, "too many offsets in one write")
         with open(self.path("skip"), "wb", buffering=0) as skip:
             skip.write(b"1".rjust(512))  # a buffer ends within 129
             skip.write(b"29\n")
@@ -228,7 +228,7 @@ class Waiting(JobsTest):
             for script in scripts:
                 self.run_program([*shell, "-c", f"{{ {script}; echo ok >&0; }} <> {TAKE}"], status=1)
         self.assertEqual(self.place(), 0)
-        self.assert_told(self.member, "ok came before the handler had read anything")
+        self.assert_told(self.member, "cannot reply 'ok' before reading anything")
 
     @needs_status
     def test_a_failed_handlers_child_does_not_keep_the_record(self):

@@ -179,7 +179,7 @@ class AtAMember(member.MemberTest, Uses):
 
     def test_all_uses_and_the_events_of_failures(self):
         self.try_all(self.mount, self.mount)
-        self.assert_told(self.member, "was killed before it had closed the file")
+        self.assert_told(self.member, "was killed before it closed the file")
         self.assert_told(self.member, "the key does not have the expected version")
         self.assertGreaterEqual(metric(self.mount, b'clog_events_total{event="key_failed"}'), 6)
         self.assertNotIn("inotify_failed", self.member.told())
@@ -302,7 +302,7 @@ class SeveralUsers(member.MemberTest):
         puts = [(jobs.put, f"{number}.part", bytes(600_000)) for number in range(66)]
         self.assertEqual(self.producer.outcomes(puts[:65]), [0] * 64 + [errno.ENOMEM])
         self.assertEqual(self.consumer.outcomes(puts[:33]), [0] * 32 + [errno.ENOMEM])
-        self.assert_told(self.member, "its whole share of the mount's memory")
+        self.assert_told(self.member, "used up their share of the mount's memory")
         self.member.hand_over()
         self.assertEqual((self.keys.get("a"), len(jobs.names())), (b"1", 98))
         self.assertEqual(self.producer.outcomes([puts[65], (self.keys.get, "a"), (jobs.names,)]), [errno.ENOMEM, 0, 0])
@@ -341,7 +341,7 @@ class SeveralUsers(member.MemberTest):
                 self.elsewhere("put", "a", "2")
                 file.wait_for("modify")
             self.assertEqual(set(folder.take()) - {"modify own"}, {"modify"})
-            self.assert_told(self.member, "events of cfg/keys have no names, because user 61011")
+            self.assert_told(self.member, "events for cfg/keys omit the key names, because user 61011")
             self.member.hand_over()
             self.elsewhere("put", "secret", "1")
             self.assertEqual(folder.wait_for("modify"), ["modify"])
@@ -421,7 +421,7 @@ class Restarts(member.MemberTest):
         self.assertEqual(outcome(self.reader.read, 1), errno.EIO)
         self.assertIn(b"Input/output error", writer.communicate()[1])
         self.assertEqual(self.keys.get("a"), b"old")
-        self.assert_told(self.member, "clogd crashed while it was written")
+        self.assert_told(self.member, "clogd crashed while the file was being written")
         self.keys.put("b", b"")
         self.folder.wait_for("modify b")
 

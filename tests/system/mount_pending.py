@@ -84,7 +84,7 @@ class Counted(QueueTest):
         for mount, told in ("mnt", self.member.told), ("far", lambda: read(far_said).decode()):
             self.shell("seq 9 >> mnt/log/lines;" + loop % mount)
             until(lambda told=told: WARNING in told())
-            self.assertRegex(told(), WARNING + " file=log/readers/billing/pending pid=[1-9].*`ok 1`")
+            self.assertRegex(told(), WARNING + " file=log/readers/billing/pending pid=[1-9].*'ok 1'")
             self.assertEqual(told().count(WARNING), 1)
 
     def test_only_lines_that_were_read_to_their_end_count(self):

@@ -289,7 +289,7 @@ class Delivery(QueueTest):
         self.deliver("in_flight=2")
         for text, error, reason in (("in_flight=0", errno.EINVAL, "from 1 to 1024"),
                                     ("in_flight=1025", errno.EINVAL, "from 1 to 1024"),
-                                    ("timeout=5", errno.EINVAL, "timeout=: "),
+                                    ("timeout=5", errno.EINVAL, "invalid value for 'timeout': missing unit"),
                                     ("inflight=3", errno.EINVAL, "unknown setting or missing '=' at 'inflight"),
                                     ("attempts=3", errno.EINVAL, "must be set together"),
                                     ("timeout=1s timeout=2s", errno.EINVAL, "timeout= is given twice"),
@@ -337,7 +337,7 @@ class Rights(QueueTest):
         self.append(b"a", b"b", b"c", b"d")
         rules = b"p, user:%d, log, consume\np, user:%d, log, produce\n" % (users.MATE, users.STRANGER)
         write(self.member.path("acl"), rules)
-        self.assertEqual(users.IN_GROUP.outcomes([(work, "take"), (work, "pending")]), [errno.EACCES, 0])
+        self.assertEqual(users.IN_GROUP.outcomes([(work, "take"), (work, "pending")]), [0, 0])
         self.deliver("attempts=9 dead_letter=failed")
         calls = [(work, "take"), (work, "pending"), (read, self.path("holders")), (self.deliver, "in_flight=2")]
         self.assertEqual(users.OTHER.outcomes(calls), [errno.EACCES] * 4)

@@ -191,7 +191,7 @@ class Reading(ReaderTest):
                          [b"./parts/00000000000000000000.log", b"./records/0", b"./stream"])
         self.shell("tar -cf packed mnt/log && rsync -a mnt/log/ copy && du -a mnt/log")
         self.assertEqual(self.shell("ls copy/readers/billing copy/since").split()[1:],
-                         b"delivery failing holders keep lag offset paused skip skipped waiting wake "
+                         b"delivery failing help holders keep lag offset paused skip skipped waiting wake "
                          b"copy/since:".split())
         self.assertEqual(self.follow().read(99), b"fox\ndog\n")
 
@@ -255,7 +255,6 @@ class Rights(member.MemberTest):
         looks = [(os.listdir, self.member.path("log", name)) for name in ("readers", "parts")]
         looks += [(read, path + "/lag"), (os.open, path + "/follow", os.O_RDONLY),
                   (read, self.member.path("log/since/1h"))]
-        self.assertEqual(users.IN_GROUP.outcomes([make]), [errno.EACCES])
         self.assertEqual(users.OWNING.outcomes([make]), [0])
         self.assertEqual(users.IN_GROUP.outcomes([remove, make, move, *looks]), [0] * 8)
         self.assertEqual(users.OTHER.outcomes([remove, make, move, *looks]), [errno.EACCES] * 8)

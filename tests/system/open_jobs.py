@@ -42,7 +42,7 @@ class OpenJobs(JobsTest):
 
         # A client that asks for no further pages would run the later records again.
         request = clog_pb2.HoldRequest(reader_id=self.reader().id, token=7, pauses=True)
-        with self.assertRaisesRegex(grpc.RpcError, "upgrade it"):
+        with self.assertRaisesRegex(grpc.RpcError, "upgrade the client"):
             until(lambda: self.admin.HoldReader(request).held, what="it is refused")
         request.release = True
         self.admin.HoldReader(request)

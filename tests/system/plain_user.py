@@ -87,7 +87,7 @@ class PlainUser(member.MemberTest):
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
         self.assert_told(self.member, "user_allow_other")
-        self.assert_told(self.member, f"clogd: {self.mount}: fusermount3 does not mount there, and has said why\n")
+        self.assert_told(self.member, f"clogd: {self.mount}: fusermount3 failed to mount; see its message above\n")
         self.assertEqual(os.listdir(self.member.folder + "/own"), ["data"])
 
 

@@ -38,7 +38,7 @@ class Refusals(AllInterfacesTest):
 
     def test_a_token_that_cannot_be_printed(self):
         self.shell(f"{clog()} --server {self.net}.1:8400 token create t --grant produce > /dev/full", status=1)
-        self.assertIn("cannot be printed", self.complaint)
+        self.assertIn("cannot write the token to stdout", self.complaint)
         self.assertEqual(self.state(), self.before)
 
     def test_requests_of_http_and_grpc(self):

@@ -22,49 +22,49 @@ TAKEN = ("127.0.0.2", 8080)  # by the test
 # Keys that differ from RIGHT (None: left out), and words of the refusal.
 MISTAKES = (
     ({"port": "80"}, "'port'"),
-    ({"http": "0.0.0.0:8080"}, "HTTP is served on 127.0.0.1"),
-    ({"grpc": "0.0.0.0:8400"}, "gRPC is served on 127.0.0.1"),
-    ({"peer": "0.0.0.0:7400"}, "can be reached from other machines"),
+    ({"http": "0.0.0.0:8080"}, "HTTP can listen only on 127.0.0.1"),
+    ({"grpc": "0.0.0.0:8400"}, "gRPC can listen only on 127.0.0.1"),
+    ({"peer": "0.0.0.0:7400"}, "is reachable from other machines"),
     ({"peer": "0.0.0.0:7400", "tls": "n1"}, "--advertise"),
-    ({"advertise": "300.0.0.1:7400"}, "no IPv4 address"),
-    ({"grpc": "a..b:8400"}, "empty label"),
+    ({"advertise": "300.0.0.1:7400"}, "invalid IPv4 address"),
+    ({"grpc": "a..b:8400"}, "two dots in a row"),
     ({"grpc": "192.0.2.1:8400", "tls": "n1"}, "Cannot assign requested address"),
     ({"http": "127.0.0.1:80"}, "Permission denied"),
     ({"http": "127.0.0.2:8080"}, "already in use"),
     ({"http": "0.0.0.0:8080", "tls": "n1"}, "already in use"),
     ({"peer": "127.0.0.2:8080"}, "already in use"),
     ({"http": "127.0.0.1:8400"}, "already in use by --grpc"),
-    ({"http-name": "a,,b"}, "no NAME or NAME:PORT"),
-    ({"name": "n2"}, 'of the member "n1", not "n2"'),
-    ({"join": "127.0.0.1:7401"}, "founded here"),
+    ({"http-name": "a,,b"}, "expected NAME or NAME:PORT"),
+    ({"name": "n2"}, "belongs to member 'n1', not 'n2'"),
+    ({"join": "127.0.0.1:7401"}, "created or restored here"),
     ({"tls": "none"}, "none/"),
-    ({"tls": "n2"}, "the member n2's"),
-    ({"tls": "n2", "name": None}, 'of the member "n1", not "n2"'),
-    ({"tls": "client"}, "a member needs its own"),
-    ({"tls": "foreign"}, "of the cluster other"),
-    ({"tls": "foreign", "peer": None}, "of the cluster other"),
+    ({"tls": "n2"}, "the certificate belongs to member 'n2'"),
+    ({"tls": "n2", "name": None}, "belongs to member 'n1', not 'n2'"),
+    ({"tls": "client"}, "clogd needs a member certificate"),
+    ({"tls": "foreign"}, "of cluster 'other'"),
+    ({"tls": "foreign", "peer": None}, "of cluster 'other'"),
     ({"tls": "expired"}, "expired"),
     ({"jwt-keys": "none"}, "none: No such file"),
-    ({"jwt-keys": "n1"}, "n1/ca.pem: no public key"),
-    ({"trace": "collector"}, "is no URL"),
-    ({"trace": "https://127.0.0.1:4318"}, "the file for the collector cannot be read"),
-    ({"data": "none/data"}, "cannot be made"),
+    ({"jwt-keys": "n1"}, "n1/ca.pem: contains no public key"),
+    ({"trace": "collector"}, "invalid URL"),
+    ({"trace": "https://127.0.0.1:4318"}, "cannot read this TLS file for the trace collector"),
+    ({"data": "none/data"}, "cannot create the data folder"),
     ({"data": "roots/data"}, "Permission denied"),
     ({"data": "roots"}, "Permission denied"),
     ({"data": "n1"}, "not empty"),
     ({"data": "n1/ca.pem"}, "Not a directory"),
     ({"data": "rotten"}, "rotten/identity"),
-    ({"mount": "none/mnt"}, "cannot be made"),
+    ({"mount": "none/mnt"}, "cannot create the folder"),
     ({"mount": "roots/mnt"}, "Permission denied"),
     ({"mount": "n1"}, "not empty"),
     ({"mount": "n1/ca.pem"}, "Not a directory"),
-    ({"mount": "data/mnt"}, "cannot be in the data folder"),
-    ({"mount": "busy"}, "is mounted there"),
+    ({"mount": "data/mnt"}, "cannot be inside the data folder"),
+    ({"mount": "busy"}, "already a mount point"),
 )
 # A start accepts these, but the running member would be lost by them.
 NOT_BY_RELOAD = (
-    ({"data": "new"}, "a reload cannot change it"),
-    ({"mount": "mnt/log/readers"}, "in a mount of clog"),
+    ({"data": "new"}, "changing it needs a restart"),
+    ({"mount": "mnt/log/readers"}, "inside another clog mount"),
 )
 # Each follows the one before. They reuse the running member's ports and folders.
 CHANGES = (
@@ -188,15 +188,15 @@ class Reload(member.MemberTest):
             script.write('#!/bin/sh\ncase "$*" in *--check|--reload*) exec "$0.real" "$@"; esac\n')
         os.chmod(program, 0o755)
         status, said = self.member.reload()
-        self.assertEqual((status, said.split(":")[1]), (1, f" process {self.member.process.pid} has ended"))
+        self.assertEqual((status, said.split(";")[0]), (1, f"clogd: process {self.member.process.pid} has exited"))
         self.member.ended()
 
     def test_the_folders_of_another_member_are_refused(self):
         other = self.new_member("two")
         other.configure({"peer": None, "grpc": None, "http": None})
         other.start()
-        for changes, words in (({"mount": other.mount}, "is mounted there"),
-                               ({"data": other.data, "mount": None}, "cannot change")):
+        for changes, words in (({"mount": other.mount}, "already a mount point"),
+                               ({"data": other.data, "mount": None}, "changing it needs a restart")):
             self.member.configure(changes)
             self.assert_refused(self.member.reload(), words)
 

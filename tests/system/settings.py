@@ -64,10 +64,10 @@ class Settings(MemberTest):
 
     def with_clog(self):
         for words, said in (("reader delivery r --change dead_letter=log retry=2s", ""),
-                            ("reader delivery r --change timeout=none", "clog: lifted timeout=5m\n"),
+                            ("reader delivery r --change timeout=none", "clog: removed the settings timeout=5m\n"),
                             ("retain --change --age 2d", ""),
-                            ("retain --change --bytes none", f"clog: the limit of {1 << 30} bytes is lifted\n")):
-            self.clog(words)
+                            ("retain --change --bytes none", "clog: removed the size limit of 1GiB\n")):
+            self.clog("--quiet " + words)
             self.assertEqual(self.complaint, said)
         self.assert_settings("in_flight=16 retry=2s delay=1m attempts=20 dead_letter=log", "age=2d")
         self.clog("reader keep r yes")
@@ -75,7 +75,7 @@ class Settings(MemberTest):
         self.clog("reader keep r no", status=1)
         self.assertIn(OVERTAKES, self.complaint)
         self.clog("reader delivery r in_flight=16 retry=1s..2s")
-        self.assertIn("lifted delay=1m attempts=20 dead_letter=log; with --change", self.complaint)
+        self.assertIn("removed the settings delay=1m attempts=20 dead_letter=log; use --change", self.complaint)
         self.assertEqual(self.clog("reader delivery r"), b"in_flight=16 retry=1s..2s\n")
         self.clog("reader keep r no")
         for words in "reader delivery r --change", "reader holders r --change", "retain --change --all":
@@ -89,7 +89,7 @@ class Settings(MemberTest):
 
         self.assertEqual(ask("PUT", DELIVERY, ask("GET", DELIVERY, None).body).json, {})
         self.assertEqual(ask("PATCH", DELIVERY, "{}").json, {})
-        for body in '{"retry_most_ms":5}', '{"retry_ms":0,"retry_most_ms":5}', '{"delay_ms":"1s"}', '{"delay":1}', "":
+        for body in '{"retry_most_ms":5}', '{"retry_ms":0,"retry_most_ms":5}', '{"delay_ms":"soon"}', '{"delay":1}', "":
             ask("PATCH", DELIVERY, body, 400)
         for method, body in ("PATCH", '{"age":1}'), ("PATCH", '{"bytes":-1}'), ("PUT", '{"bytes":1}'):
             ask(method, RETENTION, body, 400)

@@ -66,7 +66,7 @@ class SeveralMounts(member.MemberTest):
         self.member.options = ("--mount", self.places[1], "--mount", self.places[2])
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
-        self.assert_told(self.member, f'clogd: {self.places[2]}: the folder is not empty, it has "precious" in it')
+        self.assert_told(self.member, f'clogd: {self.places[2]}: the mount point is not empty: it contains "precious"')
         self.assert_mounted([])
         self.assertFalse(os.path.lexists(self.places[0]))
         self.assertEqual(os.listdir(self.places[2]), ["precious"])
