@@ -148,14 +148,14 @@ class Calls(HttpTest):
             if answer.status != 201:
                 break
         self.refuse(answer, 507, "ENOSPC")
-        self.assertIn("the settings are full", answer.json["error"]["message"])
+        self.assertIn("too many cluster settings", answer.json["error"]["message"])
 
     def test_advice_fits(self):
         for answer, status, code, advice in (
                 (self.door.get("/nowhere"), 404, "ENOENT", "path"), (self.door.ask("PATCH", "/"), 405, "EPERM", "Allow"),
                 (self.door.get("/v1/acl"), 404, "ENOENT", "PUT"), (self.door.get("/v1/records/7"), 404, "ENOENT", "tail"),
                 (self.door.get("/livez", **{f"X_{i}": "x" for i in range(64)}), 431, "EMSGSIZE", "headers"),
-                (self.door.ask("PUT", "/v1/acl", "x" * 40000), 413, "EMSGSIZE", "shorter"),
+                (self.door.ask("PUT", "/v1/acl", "x" * 40000), 413, "EMSGSIZE", "smaller"),
                 (self.door.get("/livez", Host="evil.example"), 403, "EACCES", "--http-name")):
             self.refuse(answer, status, code)
             self.assertIn(advice, answer.json["error"]["advice"])

@@ -120,7 +120,7 @@ class Http(KeysTest):
                           "Clog-Producer-Time": "2023-11-14T22:13:20.123000000Z"})
         for name, text in (("Key", "100%"), ("Key", "%4"), ("Headers", "a"), ("Headers", "%null=1"), ("Header", "a=1"),
                            ("Producer-Time", "soon"), ("Producer-Time", "1960-01-01"), ("Null", "true"),
-                           ("Newline", "1"), ("Omitted", "key")):
+                           ("Newline", "2"), ("Omitted", "key")):
             self.refuse(self.door.post(RECORDS, b"x", **{"Clog-" + name: text}), 400, "EINVAL")
         self.refuse(self.door.post(RECORDS, b"x", **{"Clog-Key": "a", "clog-key": "b"}), 400, "EINVAL")
         self.refuse(self.door.post(RECORDS, b"", Clog_Null="true", Clog_Newline="true"), 400, "EINVAL")

@@ -232,6 +232,7 @@ class Workers(HttpTest):
 
 class Members(MembersTest):
     """Readers across members, and rights."""
+    level = 1  # the first reader raises it, which takes admin
 
     def test_a_consumer_goes_from_member_to_member_and_is_replaced(self):
         tls, leader, last = self.client("ops"), self.leading(), None

@@ -284,7 +284,7 @@ static void a_refusal_names_its_cause(void **state)
 		{"{\xe2\x80\x9coffset\xe2\x80\x9d:1}", "straight double quotes"},
 		{"{\"offset\":1,}", "trailing comma"},
 		{"```json\n{\"offset\":1}\n```", "Markdown"},
-		{"{\"offset\":1,\"Offset\":2}", "twice"},
+		{"{\"offset\":1,\"Offset\":2}", "duplicate JSON key"},
 	};
 	uint64_t offset;
 	(void)state;
