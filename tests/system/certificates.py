@@ -136,7 +136,8 @@ class OneMember(ClusterTest):
         healths = {health: b"member", client + "/status/health": b"mount"}
         os.rename(self.folder("secret/tls.crt"), self.folder("away"))
         for path, who in healths.items():
-            until(lambda: re.match(b"this %s keeps its old .*cert.pem: No such file" % who, read(path)), 20, path)
+            until(lambda: re.match(b"this %s rejected its new TLS files .*cert.pem: No such file" % who, read(path)),
+                  20, path)
         with open(client + "/append", "ab", buffering=0) as file:
             file.write(b"it still works")
         os.rename(self.folder("away"), self.folder("secret/tls.crt"))

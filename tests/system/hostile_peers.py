@@ -171,12 +171,14 @@ class Hostile(WritingTest):
         self.cert("init", base + "/other", "--cluster", "test")
         self.cert("member", base + "/other", "n2", "--host", f"{self.net}.2", "--out", base + "/foreign")
         self.cert("client", base + "/ca", "app", "--out", base + "/app")
-        self.attack("the peer's certificate is not trusted", lambda host: self.shake(host, base + "/foreign"), hello(b"n2"))
+        self.attack("the peer's certificate is not trusted", lambda host: self.shake(host, base + "/foreign"),
+                    hello(b"n2"))
         expired(base + "/ca", "test", "n2", base + "/expired")
         self.attack("the peer's certificate is not trusted: certificate has expired",
                     lambda host: self.shake(host, base + "/expired"), hello(b"n2"))
         self.attack("the peer did not present a certificate", self.shake, hello(b"n2"))
-        self.attack("the peer does not support TLS 1.3", lambda host: self.shake(host, self.folder(2), ssl.TLSVersion.TLSv1_2))
+        self.attack("the peer does not support TLS 1.3",
+                    lambda host: self.shake(host, self.folder(2), ssl.TLSVersion.TLSv1_2))
         self.attack("the peer does not use TLS", self.connect, hello(b"n2"))
         self.attack("the peer does not use TLS", self.connect, b"GET / HTTP/1.1\r\nHost: n1\r\n\r\n")
         self.attack("but got that of the client 'app'", lambda host: self.shake(host, base + "/app"), hello(b"n2"),

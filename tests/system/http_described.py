@@ -94,7 +94,7 @@ class Described(member.MemberTest):
         self.judge("/v1/records/{offset}", "GET", self.door.get("/v1/records/0", Accept="application/json"))
         self.judge("/v1/records/{offset}", "GET", self.door.get("/v1/records/9"))
         for path in ("/v1/members", "/v1/status", "/v1/history", "/metrics", "/livez", "/readyz", "/ui",
-                     "/v1/retention", "/v1/tokens"):
+                     "/v1/retention", "/v1/tokens", "/v1/dead-letters"):
             self.judge(path, "GET", self.door.get(path))
         for method, body in ("GET", None), ("PUT", "1"), ("PUT", "0"):
             self.judge("/v1/level", method, self.door.ask(method, "/v1/level", body))

@@ -120,7 +120,7 @@ class Logins(ClusterTest):
         token = self.token()
         for mechanism, message, error, words in (
                 ("PLAIN", "\0ann\0" + self.web_token(-3600), 58, "has expired"), ("PLAIN", token, 58, "malformed"),
-                ("PLAIN", "root\0ci\0" + token, 58, "another user"), ("PLAIN", "", 58, "malformed"),
+                ("PLAIN", "root\0ci\0" + token, 58, "authorization ID"), ("PLAIN", "", 58, "malformed"),
                 ("OAUTHBEARER", "n,,\1host=a\1\1", 58, "no bearer token"), ("SCRAM-SHA-256", "", 33, "OAUTHBEARER"),
                 (None, "\0ci\0" + token, 34, "SaslHandshake")):
             raw = self.raw()

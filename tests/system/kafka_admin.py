@@ -103,20 +103,21 @@ class Topics(AdminTest):
                      "INVALID_CONFIG", "use clogd's options")
 
     def test_refusals_say_why_and_change_nothing(self):
-        self.refused(self.create("t", 1, cleanup_policy="keep"), "INVALID_CONFIG", "'delete', 'compact' or 'compact,delete'")
+        self.refused(self.create("t", 1, cleanup_policy="keep"), "INVALID_CONFIG",
+                     "'delete', 'compact' or 'compact,delete'")
         self.refused(self.create("t", 1, retention_ms="1h"), "INVALID_CONFIG", "integer")
-        self.refused(self.create("t", 1, colour="red"), "INVALID_CONFIG", "colour is not known")
+        self.refused(self.create("t", 1, colour="red"), "INVALID_CONFIG", "colour is not a known")
         self.refused(self.create("t", 10001), "INVALID_PARTITIONS", "1 to 10,000")
-        self.refused(self.create("status", 1), "TOPIC_EXCEPTION", "taken")
+        self.refused(self.create("status", 1), "TOPIC_EXCEPTION", "reserved")
         self.refused(self.create("t@1", 1), "TOPIC_EXCEPTION", "1 to 249")
         self.assertEqual(self.logs(), [])
         self.create("t", 2)
         self.refused(self.create("t", 3), "TOPIC_ALREADY_EXISTS", "exists")
-        self.refused(self.create("tt", 9999), "POLICY_VIOLATION", "10,000 logs")
+        self.refused(self.create("tt", 9999), "POLICY_VIOLATION", "too many logs (at most 10,000")
         self.refused(outcome(self.admin.create_partitions([NewPartitions("t", 2)])), "INVALID_PARTITIONS", "already")
         os.mkdir(self.member.path("log/readers/r"))
         write(self.member.path("log/readers/r/delivery"), b"attempts=1 dead_letter=t")
-        for name, topic, reason in ("t@1", "t", "dead-letter log"), ("log", "log", "cannot be removed"):
+        for name, topic, reason in ("t@1", "t", "its dead letters to"), ("log", "log", "cannot be removed"):
             write(self.member.path(name, "append"), b"stays")
             self.assertEqual(outcome(self.admin.delete_topics([topic]))[0], "POLICY_VIOLATION")
             self.assert_told(self.member, reason)

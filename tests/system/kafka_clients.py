@@ -2,12 +2,14 @@
 
 import json
 import os
+import re
 import socket
 import subprocess
 
 import confluent_kafka
 import kafka
 
+from cluster import clog
 from kafka_raw import ADDRESS
 from member import MemberTest, holds, main, read
 from wait import until
@@ -140,6 +142,33 @@ class Clients(MemberTest):
         for path, text in [(self.member.path("out/stream"), b"<13>sent 0\n<13>sent 1\n<13>sent 2\n"),
                            (folder + "/copied", b"one\ntwo\n")]:
             until(lambda path=path, text=text: holds(path, text), 60, f"{path} has {text}")
+
+
+class ReadySettings(MemberTest):
+    starts = False
+
+    def clog(self, words, status=0):
+        self.run_program([clog(), *words.split()], status=status, quiet=False)
+
+    def texts(self):
+        """The three files, without their certificates."""
+        return [re.sub("-----BEGIN.*", "", read(f"{self.member.folder}/admin/{name}").decode())
+                for name in ("kcat.sh", "librdkafka.json", "java.properties")]
+
+    def test_a_renewal_replaces_the_brokers_only_on_request(self):
+        self.clog("cluster init --kafka n1 n2 n3")
+        self.shell("echo client.id=mine >> admin/java.properties; printf 'n1:9092\\nn4:9092\\n' > ca/kafka")
+        before = self.texts()
+        self.assertEqual([text.count("n1:9092,n2:9092,n3:9092") for text in before], [1, 1, 1])
+        self.clog("cert renew ca admin")
+        self.assertEqual(self.texts(), before)
+        self.clog("cert renew --kafka ca admin n1")
+        self.assertEqual(self.texts(), [text.replace("n2:9092,n3:9092", "n4:9092") for text in before])
+        self.assertEqual(self.shell("stat -c %a admin/kcat.sh admin/java.properties"), b"755\n600\n")
+        self.assertNotIn("kcat.sh", os.listdir(self.member.folder + "/n1"))
+        os.remove(self.member.folder + "/ca/kafka")
+        self.clog("cert renew --kafka ca admin", status=1)
+        self.assertIn("ca/kafka: missing or empty", self.complaint)
 
 
 if __name__ == "__main__":

@@ -47,6 +47,7 @@ def sync(group, *assignments):
 
 class Alone(MemberTest, Steps):
     starts = False
+    level = 1  # groups are stored at any level
 
     def setUp(self):
         super().setUp()

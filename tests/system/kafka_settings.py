@@ -36,7 +36,7 @@ def fields(*kinds):
     return Schema(*((str(number), kind) for number, kind in enumerate(kinds)))
 
 
-class Settings(AdminTest):
+class SettingsTest(AdminTest):
     options = ("--grpc", GRPC, "--kafka-retention", "age=7d")
 
     def clog(self, words, **more):
@@ -65,6 +65,8 @@ class Settings(AdminTest):
         answer = self.raw.receive(self.raw.number, fields(Int32, Array(fields(Int16, TEXT, Int8, TEXT, Array(entry)))))
         return {entry[0]: entry[-1] for entry in answer[1][0][4]}
 
+
+class Settings(SettingsTest):
     def test_every_setting_reads_back_until_the_topic_is_removed(self):
         self.assertIsNone(self.create("t", 2, **ENFORCED, **IGNORED))
         self.assertEqual(self.shown(), ENFORCED | IGNORED)
@@ -99,16 +101,6 @@ class Settings(AdminTest):
         broker = self.settings("broker", str(self.admin.list_topics(timeout=30).controller_id))
         self.assertEqual(broker, broker | {"default.replication.factor": "1", "min.insync.replicas": "1",
                                            "log.retention.hours": "168", "log.message.timestamp.type": "CreateTime"})
-
-    def test_only_a_setting_that_protects_records_raises_a_cluster_that_has_some(self):
-        write(self.member.path("append"), b"x")
-        self.assertIsNone(self.create("t", 2, retention_ms="-1", delete_retention_ms=WEEK, **IGNORED))
-        self.assert_told(self.member, "delete.retention.ms was accepted, but not stored: this requires cluster level 5")
-        self.assertEqual((self.shown(), self.text("status/level")), ({"retention.ms": "-1"}, "3"))
-        self.edit(("cleanup.policy", SET, "compact"), ("min.compaction.lag.ms", SET, WEEK))
-        self.assertEqual(self.text("status/level"), "4")
-        self.assertEqual(self.edit(("cleanup.policy", APPEND, "delete"))["min.compaction.lag.ms"], WEEK)
-        self.assertEqual((self.text("t/retention"), self.text("status/level")), ("all", "5"))
 
     def test_what_is_beyond_a_limit_is_accepted_and_reported(self):
         self.create("t", 1, cleanup_policy="compact")
@@ -157,6 +149,30 @@ class Settings(AdminTest):
             self.assertEqual([self.text(f"t@{number}/{name}") for number in range(1, 5)], [self.text("t/" + name)] * 4)
             self.assertEqual(self.text("t@5/" + name), self.text("log/" + name))
 
+    def test_the_limit_on_logs_is_checked_first_and_counts_compacted_ones_twice(self):
+        self.create("t", 2, cleanup_policy="compact")
+        self.refused(self.create("tu", 9997), "POLICY_VIOLATION", "too many logs (at most 10,000")
+        self.clog("topic create tu --partitions 9997", status=1)
+        self.assertNotIn("log=tu", self.member.told())
+        self.clog("topic create u --partitions 4999", seconds=100)
+        self.refused(self.raw.edit("u", ("cleanup.policy", SET, "compact")), 44, "counts twice")
+        self.clog("topic retain u --compact yes", status=1)
+        self.assertEqual((self.text("u/compact"), self.text("u@4998/compact")), ("0", "0"))
+
+
+class FromLevel1(SettingsTest):
+    level = 1
+
+    def test_only_a_setting_that_protects_records_raises_a_cluster_that_has_some(self):
+        write(self.member.path("append"), b"x")
+        self.assertIsNone(self.create("t", 2, retention_ms="-1", delete_retention_ms=WEEK, **IGNORED))
+        self.assert_told(self.member, "delete.retention.ms was accepted, but not stored: this requires cluster level 5")
+        self.assertEqual((self.shown(), self.text("status/level")), ({"retention.ms": "-1"}, "3"))
+        self.edit(("cleanup.policy", SET, "compact"), ("min.compaction.lag.ms", SET, WEEK))
+        self.assertEqual(self.text("status/level"), "4")
+        self.assertEqual(self.edit(("cleanup.policy", APPEND, "delete"))["min.compaction.lag.ms"], WEEK)
+        self.assertEqual((self.text("t/retention"), self.text("status/level")), ("all", "5"))
+
     def test_a_refused_creation_removes_the_logs_that_it_has_made(self):
         os.makedirs(self.member.path("t@2/readers/r"), exist_ok=True)
         write(self.member.path("t@2/readers/r/delivery"), b"delay=8d")
@@ -165,16 +181,6 @@ class Settings(AdminTest):
         self.create("t", 1)
         self.refused(outcome(self.admin.create_partitions([NewPartitions("t", 5)])), "INVALID_REQUEST", "delay")
         self.assertEqual(self.logs(), ["t", "t@2"])
-
-    def test_the_limit_on_logs_is_checked_first_and_counts_compacted_ones_twice(self):
-        self.create("t", 2, cleanup_policy="compact")
-        self.refused(self.create("tu", 9997), "POLICY_VIOLATION", "10,000 logs")
-        self.clog("topic create tu --partitions 9997", status=1)
-        self.assertNotIn("log=tu", self.member.told())
-        self.clog("topic create u --partitions 4999", seconds=100)
-        self.refused(self.raw.edit("u", ("cleanup.policy", SET, "compact")), 44, "counts as two")
-        self.clog("topic retain u --compact yes", status=1)
-        self.assertEqual((self.text("u/compact"), self.text("u@4998/compact")), ("0", "0"))
 
 
 if __name__ == "__main__":

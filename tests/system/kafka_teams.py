@@ -156,7 +156,7 @@ class Alone(MemberTest, Steps):
             Raw("127.0.0.1").close()
         finally:
             self.member.process.send_signal(signal.SIGCONT)
-        self.assert_told(self.member, "it has already closed its connection")
+        self.assert_told(self.member, "the client has disconnected")
 
     def test_long_metadata_shares_a_mebibyte(self):
         codes = [commit(self.raw, 1, "x" * 4096, f"g{i}") for i in range(263)]

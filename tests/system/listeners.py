@@ -68,7 +68,7 @@ class Listeners(MemberTest):
         for name, event in ("grpc", "rpc_refused"), ("kafka", "kafka_refused"):
             with context.wrap_socket(self.connect(name), server_hostname=HOST) as connection:
                 self.assertEqual(connection.recv(1), b"")
-            self.await_event(f"event={event} .*principal=nobody .*its certificate is for another cluster")
+            self.await_event(f"event={event} .*principal=nobody .*the client's certificate is for a different cluster")
         # HTTP keeps the connection, for health checks and tokens.
         self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
         self.assertEqual(self.foreign.get("/livez").status, 200)
@@ -78,7 +78,8 @@ class Listeners(MemberTest):
         for name in "cert.pem", "key.pem":
             shutil.copy(self.folder("other-one/" + name), self.folder("test-one/" + name))
         self.member.process.send_signal(signal.SIGHUP)
-        self.await_event("event=certificates_kept .*is for 'one' in the cluster 'other', but it must be for 'one' in 'test'")
+        self.await_event("event=certificates_kept .*is for 'one' in the cluster 'other', "
+                         "but it must be for 'one' in 'test'")
         self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
         self.assertEqual(self.own.post("/v1/records", b"x").status, 201)
 

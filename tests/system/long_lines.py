@@ -1,4 +1,4 @@
-"""Lines that are too long for a record, in each mode and by each way in."""
+"""Lines that are too long for a record, in each mode and by each way in; and input that is not lines of text."""
 
 import base64
 import gzip
@@ -7,6 +7,7 @@ import json
 from backup import AllInterfacesTest
 from http_client import Door
 from member import main, read
+from users import write
 
 MOST = 1_044_480
 # The longest line that fits, the shortest that does not, and one with a character across the first border.
@@ -32,6 +33,24 @@ class Refuse(LinesTest):
         self.assertEqual(self.member.stop(), 0)
         self.assertEqual(self.member.told().count("event=lines_refused"), 1)
         self.assertRegex(self.member.told(), "lines_refused log=log address=127.* status=413 .*line 3 .*--long-lines")
+
+
+class Formats(LinesTest):
+    def test_http_refuses_what_is_not_text_and_clog_warns(self):
+        for data, name in (gzip.compress(b"a\nb\n", mtime=0), "gzip"), ("a\nb".encode("utf-16"), "UTF-16"):
+            before = self.next()
+            self.assertEqual((self.post(data).status, self.next()), (415, before))
+            self.clog("append", "--lines", feed=data)
+            self.assertEqual(self.complaint.count("looks like " + name), 1)
+            self.assertEqual(b"".join(read(self.member.path("records", str(offset)))
+                                      for offset in range(before, self.next())), data)
+
+    def test_only_http_adds_a_last_newline(self):
+        self.post(b"a")
+        self.clog("append", "--lines", feed=b"b")
+        self.assertNotIn("looks like", self.complaint)
+        write(self.member.path("log/lines"), b"c")
+        self.assertEqual([read(self.member.path("records", offset)) for offset in "012"], [b"a\n", b"b", b"c"])
 
 
 class Split(LinesTest):

@@ -85,8 +85,10 @@ class Plaintext(MemberTest):
         for rules in (None, "p, *, *, *\np, user:*, *, *\np, cert:*, *, *\np, cert:anonymous, *, *\n"):
             if rules:
                 self.local("acl", "set", "-", feed=rules.encode())
-            self.assert_curl(403, "an anonymous client lacks the right 'produce'; send a token, or add a rule for 'anonymous'", LISTED)
-        self.assert_curl(403, "anonymous may not", LISTED, near=True)  # root, from an address of this machine
+            self.assert_curl(403, "an anonymous client lacks the right 'produce'; send a token, "
+                             "or add a rule for 'anonymous'", LISTED)
+        # Root, from an address of this machine.
+        self.assert_curl(403, "an anonymous client lacks the right", LISTED, near=True)
         self.kcat(LISTED, "-P", "-t", "log", feed=b"denied\n", status=1)
         self.assertIn("Topic authorization failed", self.complaint)
         self.remote(clog(), "--server", LISTED + ":8400", "append", feed=b"denied", status=1)
@@ -124,7 +126,7 @@ class Plaintext(MemberTest):
         self.assert_curl(403, "--http-name", LISTED, "-H", "Host: rebound.example:8080")
         for header in ("Origin: http://foreign.example", "Origin: null", f"Origin: https://{LISTED}:8080",
                        "Sec-Fetch-Site: cross-site"):
-            self.assert_curl(403, "a web page of another", LISTED, "-H", header)
+            self.assert_curl(403, "request refused", LISTED, "-H", header)
         self.assert_curl(201, "offset", LISTED, "-H", f"Origin: http://{LISTED}:8080")
 
     def check_other_networks(self, token):
@@ -155,7 +157,8 @@ class Plaintext(MemberTest):
         self.member.hand_over()
         self.assert_curl(403, REFUSAL, LISTED)
         self.assert_curl(201, "offset", UNLISTED)
-        self.assert_curl(403, "an anonymous client lacks the right 'admin'", "127.0.0.1", "-X", "PUT", path="/v1/logs/new", near=True)
+        self.assert_curl(403, "an anonymous client lacks the right 'admin'", "127.0.0.1", "-X", "PUT",
+                         path="/v1/logs/new", near=True)
         self.assertIn(b'plaintext-from: "10.96.0.2, 127.0.0.1"', read(self.mount + "/status/config"))
         # The peers' port stays closed to other machines.
         self.run_program([*self.member.command()[:1], "--check", "--data", "other", "--peer", LISTED + ":7400",
@@ -174,7 +177,7 @@ class Plaintext(MemberTest):
         for host in (LISTED, UNLISTED):
             self.assert_curl(201, "offset", "https://" + host, "--cacert", "app/ca.pem", "--cert", "app/cert.pem",
                              "--key", "app/key.pem")
-            self.assert_curl(401, "a certificate or a token", "https://" + host, "--cacert", "app/ca.pem")
+            self.assert_curl(401, "authentication required", "https://" + host, "--cacert", "app/ca.pem")
         self.remote(clog(), "--server", LISTED + ":8400", "--tls", "app", "log", "create", "by-certificate")
         self.remote(clog(), "--server", f"plaintext://{LISTED}:8400", "--tls", "app", "status", status=2)
         self.assertIn("plaintext:// excludes TLS", self.complaint)
