@@ -1,7 +1,9 @@
 """What clogd is told, and the starts that it refuses."""
 
 import os
+import select
 import shutil
+import signal
 import socket
 import stat
 import subprocess
@@ -32,9 +34,41 @@ class Told(clogd.ClogdTest):
                 done = subprocess.run(self.member.command(), stdout=full, check=False, timeout=60)
             self.assertEqual(done.returncode, 1)
 
+    def test_help_fits_a_screen(self):
+        self.member.options = ["--help"]
+        lines = self.member.run_to_end()[1].splitlines()
+        self.assertLessEqual(len(lines), 36)
+        self.assertLessEqual(max(map(len, lines)), 100)
+
+    def test_in_the_background_it_returns_once_the_mount_is_there(self):
+        self.member.options += ["--background"]
+        with open(self.member.said_path, "ab") as said:
+            done = subprocess.run(self.member.command(), stdout=subprocess.PIPE, stderr=said, timeout=60, check=True)
+        process = os.pidfd_open(int(done.stdout))
+        self.addCleanup(os.close, process)
+        try:
+            self.assertEqual(os.getsid(int(done.stdout)), int(done.stdout))
+            with open(self.member.path("append"), "ab") as file:
+                file.write(b"x")
+            self.assert_refused(1, "in use by another clogd")
+            signal.pidfd_send_signal(process, signal.SIGUSR2)
+            self.assert_told(self.member, "event=started", 2)
+            self.assertEqual(member.read(self.member.path("records/0")), b"x")
+        finally:
+            signal.pidfd_send_signal(process, signal.SIGTERM)  # fails if the hand-over has changed the process
+            self.assertEqual(select.select([process], [], [], 60)[0], [process])
+        self.assertEqual(member.mounts(self.member.mount), [])
+        self.member.options = ["--background", "--data", self.member.data, "--mount", self.member.data]
+        self.assert_refused(2, "cannot be the same folder")
+
+    def test_abbreviations_of_released_options_keep_their_meaning(self):
+        self.member.options += ["--check", "--b=no", "--l", "split"]
+        self.assertEqual(self.member.run_to_end(), (0, "", ""))
+
     def test_wrong_options_touch_nothing(self):
         for options, word in ((["--no-such"], "'--no-such'"), (["stray"], "'stray'"), (["--guard", "maybe"], "'maybe'"),
-                              (["--name", "a/b"], "'a/b'"), (["--config"], "--config")):
+                              (["--name", "a/b"], "'a/b'"), (["--config"], "--config"),
+                              (["--level", "0"], "from 1 to 5"), (["--level", "6"], "from 1 to 5")):
             self.member.options = ["--data", self.member.data, "--mount", self.member.mount] + options
             self.assert_refused(2, word)
         self.member.options = ["--mount", self.member.mount]

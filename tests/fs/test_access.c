@@ -210,7 +210,7 @@ static int be_a_producer(struct mounted *m, int fd)
 	(void)fd;
 	return all_open(m, produced) && none_opens(m, consumed, O_RDONLY) && none_opens(m, observed, O_RDONLY) &&
 	                       opendir(at(m, "log")) != NULL && opendir(at(m, "log/records")) == NULL &&
-	                       opendir(at(m, "status")) == NULL
+	                       opendir(at(m, "cluster")) == NULL && open(at(m, "status/errors"), O_RDONLY) >= 0
 	               ? 0
 	               : 1;
 }

@@ -52,7 +52,7 @@ static void a_refused_mkdir_is_explained(void **state)
 {
 	struct mounted *m = *state;
 	assert_int_equal(ERRNO(mkdir(at(m, "two words"), 0755)), EINVAL);
-	assert_true(mounted_told(m, "name has 1 to 255 of"));
+	assert_true(mounted_told(m, "name must be 1 to 255 characters"));
 	m->fake->command_failure = -EPROTONOSUPPORT;
 	m->fake->end = 7;
 	assert_int_equal(ERRNO(mkdir(at(m, "other"), 0755)), EPROTONOSUPPORT);

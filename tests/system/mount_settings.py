@@ -110,6 +110,36 @@ class AtAMember(Settings):
                                         (b"in_flight=3", 0, "in_flight=3\n")):
                 self.assertEqual((outcome(file.write, text), self.delivery()), (error, result))
 
+    def test_the_reason_of_each_refusal_can_be_read_in_the_mount(self):
+        self.assertEqual(read(self.at("status/errors")), b"")
+        cases = {"echo age=7x > $L/retention": "log/retention: invalid value for 'age': unknown unit 'x'",
+                 "echo maybe > $R/keep": "log/readers/billing/keep: invalid value 'maybe': expected yes or no",
+                 "echo attempts=3 > $R/delivery": "log/readers/billing/delivery: attempts= and dead_letter= must",
+                 "echo attempts=3 dead_letter=no > $R/delivery": "log/readers/billing/delivery: the dead-letter log",
+                 "echo 99999 > $L/first": "log/first: the offset is past the end of the log",
+                 "echo x > $R/skip": "log/readers/billing/skip: the text contains something other than offsets",
+                 "echo 99999 > $R/skip": "log/readers/billing/skip: the log has no record at that offset",
+                 "echo x > $L/due/soon": "log/due: invalid due time 'soon'",
+                 "echo x > $L/keys/a@b": "log/keys/a@b: invalid condition",
+                 "echo 'p, x' > $L/../acl": "acl: line 1: invalid rule",
+                 r"mkdir $L/../$'a\nb'": r"a\x0ab: a log name must be",
+                 "mkdir $L/../c; echo on > $L/../c/compact; echo x >> $L/../c/append": "c/append: a compacted log"}
+        for script, line in cases.items():
+            self.sh(script, status=1)
+            self.assertRegex(self.sh("tail -n 1 $L/../status/errors"), r"\A[-0-9]{10}T[:0-9]{8}Z " + re.escape(line))
+
+    def test_a_switch_takes_each_spelling(self):
+        for word, shown in zip("yes no TRUE false on Off 1 0".split(), "10101010"):
+            self.assertEqual(self.sh(f"for f in $L/whole_parts $R/keep; do echo {word} > $f; cat $f; done"),
+                             f"{shown}\n{shown}\n")
+
+    def test_help_names_every_file_and_grep_does_not_find_it(self):
+        text = read(self.at("status/help")).decode()
+        self.assertEqual((read(self.at("log/help")).decode(), read(self.path("help")).decode()), (text, text))
+        names = {*os.listdir(self.at("log")), *os.listdir(self.path()), "follow", "take", "pending"} - {"help"}
+        self.assertEqual(names - set(re.findall(r"\w+", text)), set())
+        self.sh("grep -r workers $L", status=1)
+
 
 @member.default_only
 class OverTheNetwork(AtAMember):
@@ -157,6 +187,20 @@ class Refusals(Settings):
         self.assertIn("Permission denied", self.complaint)
         self.assertEqual(self.sh(r"printf 'timeout=1s\nretry=1s\n' >> $R/delivery; cat $R/delivery", shell),
                          "in_flight=16 timeout=1s retry=1s delay=1h\n")
+
+    def test_a_user_with_a_right_on_any_log_reads_only_their_own_refusals(self):
+        os.chmod(self.member.folder, 0o755)
+        self.sh(f"mkdir mnt/mine; echo 'p, user:{users.MATE}, mine, produce' > mnt/acl")
+        self.sh("echo secret > mnt/mine/compact", status=1)
+        mate, stranger = (["setpriv", "--reuid", str(uid), "--regid", str(users.GROUP), "--clear-groups", "bash"]
+                          for uid in (users.MATE, users.STRANGER))
+        self.sh("echo x > mnt/mine/due/soon", mate, status=1)
+        self.assertRegex(self.sh("cat mnt/status/errors", mate), r"\A\S+ mine/due: invalid due time 'soon'.*\n\Z")
+        self.assertIn("append", self.sh("cat mnt/mine/help", mate))
+        self.assertRegex(self.sh("cat mnt/status/errors"), r"\A\S+ mine/compact: invalid value 'secret'.*\n\Z")
+        for shell, name in (mate, "health"), (mate, "config"), (stranger, "errors"):
+            self.sh("cat mnt/status/" + name, shell, status=1)
+            self.assertIn("Permission denied", self.complaint)
 
 
 @member.default_only

@@ -135,5 +135,45 @@ class Clients(from_040.From040):
         self.assertEqual(outcome(write, self.member.path("acl"), BEFORE), 0)
 
 
+class Founding(versions.UpgradeTest):
+    """A cluster that the new version creates."""
+
+    count = 1
+
+    def begin(self, *options):
+        """Three members without data, of which the first has the new version. No member runs."""
+        self.assertEqual(self.members[0].stop(), 0)
+        self.members.pop().close()
+        for number in 1, 2, 3:
+            self.add_member(number, *options)
+        self.member = self.members[0]
+        self.member.put(NEW)
+        self.count = 3
+
+    def assert_forms_at(self, level):
+        for member in self.members:
+            member.launch()
+        self.wait_for_voters(3)
+        write(self.members[2].path("append"), b"x\n")
+        self.assertEqual(read(self.members[2].path("status/level")), b"%d\n" % level)
+
+    def test_old_members_join_a_cluster_that_was_started_at_their_level(self):
+        self.begin()
+        self.member.level = 4
+        self.assert_forms_at(4)
+
+    def test_first_members_of_both_versions_start_at_the_level_that_all_understand(self):
+        self.begin()
+        for member in self.members:
+            member.options += ("--bootstrap", "--join", ",".join(self.address(number) for number in (1, 2, 3)))
+        self.assert_forms_at(4)
+
+    def test_an_old_member_hears_why_it_cannot_join(self):
+        self.begin()
+        self.member.start()
+        self.members[1].launch()
+        self.assert_told(self.members[1], "but this cluster is at level 5; upgrade it")
+
+
 if __name__ == "__main__":
     versions.main("0.4.0")

@@ -17,6 +17,7 @@ static int set_up(void **state)
 	several.options.bootstrap = true;
 	several.options.seeds = addresses;
 	several.options.seed_count = 3;
+	several.options.level = SERVICE_LEVEL_MAX;
 	for (size_t i = 0; i < 3; i++)
 		several_add(&several);
 	return rc;
@@ -41,8 +42,10 @@ static void members_that_start_together_found_one_cluster(void **state)
 	assert_int_equal(several_append(&several, 2, "first"), 0);
 	several_agree(&several);
 	several_expect_equal(&several);
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < 3; i++) {
 		assert_int_equal(several_cluster(&several, i)->machine.cluster, several.nodes[0].id);
+		assert_int_equal(several_cluster(&several, i)->machine.logs.level, SERVICE_LEVEL_MAX);
+	}
 }
 
 static void nobody_founds_while_one_has_not_come(void **state)

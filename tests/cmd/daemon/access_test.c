@@ -172,10 +172,10 @@ static void what_cannot_be_read_permits_nothing_and_is_told(void **state)
 	(void)state;
 	change(5, "acl", "p, alice\n");
 	assert_int_equal(may("alice", AUTH_CONSUME), -EACCES);
-	assert_true(has_said("level=error event=access_failed reason=\"acl: line 1: a rule is p, SUBJECT, "));
+	assert_true(has_said("level=error event=access_failed reason=\"acl: line 1: invalid rule: expected "));
 	assert_true(has_said("event=access_changed list=yes tokens=0 entry=5\n"));
 	change(6, "token/ci", "?");
-	assert_true(has_said("event=access_failed reason=\"token/ci: what is kept of the token cannot be read\""));
+	assert_true(has_said("event=access_failed reason=\"token/ci: the stored token is corrupt\""));
 	assert_int_equal(may("alice", AUTH_CONSUME), 0);
 }
 

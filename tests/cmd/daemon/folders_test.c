@@ -71,39 +71,38 @@ static void folders_beside_each_other_are_accepted(void **state)
 static void the_same_folder_is_refused(void **state)
 {
 	(void)state;
-	refuse("there", "there", "there: the data and the mount need a folder each");
-	refuse("there", "link/", "link/: the data and the mount need a folder each");
-	refuse("new", "./new//", "./new//: the data and the mount need a folder each");
-	refuse("link/new", "there/new", "there/new: the data and the mount need a folder each");
-	refuse("there/in/..", "there", "there: the data and the mount need a folder each");
-	refuse("/", "/", "/: the data and the mount need a folder each");
+	refuse("there", "there", "there: --data and --mount cannot be the same folder");
+	refuse("there", "link/", "link/: --data and --mount cannot be the same folder");
+	refuse("new", "./new//", "./new//: --data and --mount cannot be the same folder");
+	refuse("link/new", "there/new", "there/new: --data and --mount cannot be the same folder");
+	refuse("there/in/..", "there", "there: --data and --mount cannot be the same folder");
+	refuse("/", "/", "/: --data and --mount cannot be the same folder");
 	char path[128];
 	snprintf(path, sizeof path, "%s/new", folder);
-	refuse(path, "new", "new: the data and the mount need a folder each");
+	refuse(path, "new", "new: --data and --mount cannot be the same folder");
 }
 
 static void a_mount_in_the_data_is_refused(void **state)
 {
 	(void)state;
-	refuse("there", "there/in", "there/in: the mount cannot be in the data folder, there");
-	refuse("there", "link/in", "link/in: the mount cannot be in the data folder, there");
-	refuse("there", "there/new/", "there/new/: the mount cannot be in the data folder, there");
-	refuse("new", "new/mnt", "new/mnt: the mount cannot be in the data folder, new");
-	refuse("./new/", "new//not/yet/mnt", "new//not/yet/mnt: the mount cannot be in the data folder, ./new/");
-	refuse("/", "there", "there: the mount cannot be in the data folder, /");
-	refuse("/", "/no-such-mount", "/no-such-mount: the mount cannot be in the data folder, /");
+	refuse("there", "there/in", "there/in: the mount cannot be inside the data folder there");
+	refuse("there", "link/in", "link/in: the mount cannot be inside the data folder there");
+	refuse("there", "there/new/", "there/new/: the mount cannot be inside the data folder there");
+	refuse("new", "new/mnt", "new/mnt: the mount cannot be inside the data folder new");
+	refuse("./new/", "new//not/yet/mnt", "new//not/yet/mnt: the mount cannot be inside the data folder ./new/");
+	refuse("/", "there", "there: the mount cannot be inside the data folder /");
+	refuse("/", "/no-such-mount", "/no-such-mount: the mount cannot be inside the data folder /");
 }
 
 static void data_under_the_mount_is_refused(void **state)
 {
 	(void)state;
-	refuse("there/in", "there", "there/in: the data folder cannot be under the mount, there");
-	refuse("there/new", "link", "there/new: the data folder cannot be under the mount, link");
-	refuse("there", ".", "there: the data folder cannot be under the mount, .");
-	refuse("new", "/", "new: the data folder cannot be under the mount, /");
+	refuse("there/in", "there", "there/in: the data folder cannot be inside the mount there");
+	refuse("there/new", "link", "there/new: the data folder cannot be inside the mount link");
+	refuse("there", ".", "there: the data folder cannot be inside the mount .");
+	refuse("new", "/", "new: the data folder cannot be inside the mount /");
 	refuse("/no/such/mnt/data", "/no/such/mnt",
-	       "/no/such/mnt/data: the data folder cannot be under the mount, "
-	       "/no/such/mnt");
+	       "/no/such/mnt/data: the data folder cannot be inside the mount /no/such/mnt");
 }
 
 static void mounts_in_each_other_are_refused(void **state)
@@ -115,8 +114,9 @@ static void mounts_in_each_other_are_refused(void **state)
 		struct clog_error err = {0};
 		char sentence[128];
 		assert_int_equal(folders_check_mounts(wrong[i][0], wrong[i][1], &err), -EINVAL);
-		snprintf(sentence, sizeof sentence, "%s and %s: two mounts need a folder each, neither in the other",
-		         wrong[i][0], wrong[i][1]);
+		snprintf(sentence, sizeof sentence,
+		         "%s and %s: two mounts cannot share a folder, or lie inside each other", wrong[i][0],
+		         wrong[i][1]);
 		assert_string_equal(err.text, sentence);
 	}
 	assert_int_equal(folders_check_mounts("there", "there2", NULL), 0);

@@ -109,20 +109,23 @@ static void other_encodings_and_line_ends_are_read(void **state)
 static void what_its_writer_did_not_mean_is_refused(void **state)
 {
 	(void)state;
-#define QUOTES ": typographic quotes are part of the value: type \" or '"
-#define INVISIBLE ": there is a character that cannot be seen: type the value anew"
-#define SEMICOLON ": no semicolon ends a line: leave it out, or put the value in quotes if it has one"
+#define QUOTES ": the value has curly quotes; use straight ones (\" or ')"
+#define INVISIBLE ": the value contains an invisible character; retype it"
+#define SEMICOLON ": the line ends with a semicolon; remove it, or quote the value if it belongs there"
 	refuse_text("name: n1\ndata: \u201c/x\u201d\n", "c.yaml, line 2: \u201c/x\u201d" QUOTES);
 	refuse_text("mount: [/a, \u2018/x\u2019]\n", "c.yaml, line 1: \u2018/x\u2019" QUOTES);
 	refuse_text("data: /x\u00a0\n", "c.yaml, line 1: /x\u00a0" INVISIBLE);
 	refuse_text("data:\u00a0/x\n", "c.yaml, line 1: data:\u00a0/x" INVISIBLE);
 	refuse_text("data: /x;\n", "c.yaml, line 1: /x;" SEMICOLON);
 	refuse_text("guard: yes;\n", "c.yaml, line 1: yes;" SEMICOLON);
-	refuse_text("data: ~/x\n", "c.yaml, line 1: ~/x: ~ is the shell's: write the whole path");
-	refuse_text("data: $HOME/x\n", "c.yaml, line 1: $HOME/x: variables are the shell's: write what they stand for");
-	refuse_text("mount: /a, /b\n", "c.yaml, line 1: /a, /b: several folders are a list: [/one, /two]");
-	refuse_text("\xef\xbb\xbf# \u00e4\nmount:\n\t- /x\n", "c.yaml, line 3: a tab: YAML is indented by blanks");
-	refuse_text("mode: 420\n", "c.yaml: mode: 420 is 0644 in decimal: write 644, or 0420 if that is meant");
+	refuse_text("data: ~/x\n", "c.yaml, line 1: ~/x: ~ is not expanded here; write the full path");
+	refuse_text("data: $HOME/x\n",
+	            "c.yaml, line 1: $HOME/x: shell variables are not expanded here; write out the value");
+	refuse_text("mount: /a, /b\n", "c.yaml, line 1: /a, /b: write several folders as a list: [/one, /two]");
+	refuse_text("\xef\xbb\xbf# \u00e4\nmount:\n\t- /x\n",
+	            "c.yaml, line 3: YAML does not allow tabs for indentation; use spaces");
+	refuse_text("mode: 420\n",
+	            "c.yaml: 'mode: 420' looks like 0644 converted to decimal; write 644, or 0420 if you mean that");
 	accept_text("data: \"/x;\"\nname: '~/\u201c'\nmount: [/a;b, \"/a, /b\"]\nmode: 0420\n");
 	assert_string_equal(config.data, "/x;");
 	assert_string_equal(config.name, "~/\u201c");
@@ -154,7 +157,7 @@ static void an_unknown_key_is_named(void **state)
 	(void)state;
 	refuse_text("data: mont\nmount: [mont]\n# mont: /x\n\n\nmont: /y\n", "c.yaml, line 6: unknown key 'mont'");
 	refuse_text("data: /x\n# a\n# b\nname y\n\npeer: a:1\n",
-	            "c.yaml, line 4: not YAML: could not find expected ':'");
+	            "c.yaml, line 4: invalid YAML: could not find expected ':'");
 	refuse_text("date: /x\n", "c.yaml, line 1: unknown key 'date'");
 	refuse_text("data: /x\n\nmont: /y\n", "c.yaml, line 3: unknown key 'mont'");
 	refuse_text("data: /x\nname: y\nDATA: /y\n", "c.yaml, line 3: unknown key 'DATA'");
@@ -165,12 +168,12 @@ static void an_unknown_key_is_named(void **state)
 static void a_value_of_another_type_is_named_with_its_line(void **state)
 {
 	(void)state;
-	refuse_text("name: x\ndata: [/x]\n", "c.yaml, line 2: data is one text, not a list or a mapping");
-	refuse_text("mount: {a: b}\n", "c.yaml, line 1: mount is one text, or a list of at most 8");
-	refuse_text("name: x\nguard: maybe\n", "c.yaml, line 2: guard is yes or no");
-	refuse_text("guard: 1\n", "c.yaml, line 1: guard is yes or no");
-	refuse_text("guard:\n  - yes\n", "c.yaml, line 2: guard is yes or no");
-	refuse_text("\nallow-other:\n", "c.yaml, line 2: allow-other is yes or no");
+	refuse_text("name: x\ndata: [/x]\n", "c.yaml, line 2: data must be a single value, not a list or a mapping");
+	refuse_text("mount: {a: b}\n", "c.yaml, line 1: mount must be one folder, or a list of at most 8");
+	refuse_text("name: x\nguard: maybe\n", "c.yaml, line 2: guard must be yes or no");
+	refuse_text("guard: 2\n", "c.yaml, line 1: guard must be yes or no");
+	refuse_text("guard:\n  - yes\n", "c.yaml, line 2: guard must be yes or no");
+	refuse_text("\nallow-other:\n", "c.yaml, line 2: allow-other must be yes or no");
 }
 
 static void mount_may_be_a_list(void **state)
@@ -189,20 +192,20 @@ static void mount_may_be_a_list(void **state)
 	assert_int_equal(config.mount_count, 8);
 	assert_string_equal(config.mount[7], "8");
 	refuse_text("mount: [1, 2, 3, 4, 5, 6, 7, 8, 9]\n",
-	            "c.yaml, line 1: mount is one text, or a list of at most 8");
-	refuse_text("name: x\nmount: []\n", "c.yaml, line 2: mount is one text, or a list of at most 8");
-	refuse_text("mount:\n- /a\n- [/b]\n", "c.yaml, line 2: mount is one text, or a list of at most 8");
-	refuse_text("mount: [/a, '']\n", "c.yaml, line 1: mount is empty");
+	            "c.yaml, line 1: mount must be one folder, or a list of at most 8");
+	refuse_text("name: x\nmount: []\n", "c.yaml, line 2: mount must be one folder, or a list of at most 8");
+	refuse_text("mount:\n- /a\n- [/b]\n", "c.yaml, line 2: mount must be one folder, or a list of at most 8");
+	refuse_text("mount: [/a, '']\n", "c.yaml, line 1: mount must not be empty");
 	refuse_text("mount: [/a]\nmont: /y\n", "c.yaml, line 2: unknown key 'mont'");
-	refuse_text("mount: [/a]\nguard: maybe\n", "c.yaml, line 2: guard is yes or no");
+	refuse_text("mount: [/a]\nguard: maybe\n", "c.yaml, line 2: guard must be yes or no");
 	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, line 2: mount is given twice");
 }
 
 static void an_empty_value_is_named(void **state)
 {
 	(void)state;
-	refuse_text("data: ''\n", "c.yaml, line 1: data is empty");
-	refuse_text("name: x\nmount:\n", "c.yaml, line 2: mount is empty");
+	refuse_text("data: ''\n", "c.yaml, line 1: data must not be empty");
+	refuse_text("name: x\nmount:\n", "c.yaml, line 2: mount must not be empty");
 }
 
 static void a_value_may_be_as_long_as_a_path_and_no_longer(void **state)
@@ -234,32 +237,33 @@ static void a_key_given_twice_is_named(void **state)
 static void what_is_no_mapping_is_refused(void **state)
 {
 	(void)state;
-	const char *const sentence = "c.yaml: not a mapping of keys to values, such as data: /var/lib/clog";
+	const char *const sentence = "c.yaml: expected lines of the form 'key: value', such as 'data: /var/lib/clog'";
 	refuse_text("- data\n", sentence);
 	refuse_text("some words\n", sentence);
-	refuse_text("? [a]\n: b\n", "c.yaml, near line 1: not a configuration: Internal error");
+	refuse_text("? [a]\n: b\n", "c.yaml, near line 1: invalid configuration: Internal error");
 }
 
 static void what_is_not_yaml_is_refused(void **state)
 {
 	(void)state;
-	refuse_text("\t x", "c.yaml, line 1: a tab: YAML is indented by blanks");
-	refuse_text("data: /x\n y: z\n", "c.yaml, line 2: not YAML: mapping values are not allowed in this context");
-	refuse_text("name: x\ndata: \"/x\n", "c.yaml, line 2: not YAML: found unexpected end of stream");
-	refuse_text("data: \xff\xfe\n", "c.yaml: not YAML: invalid leading UTF-8 octet");
-	refuse_text("data: \x01\n", "c.yaml: not YAML: control characters are not allowed");
+	refuse_text("\t x", "c.yaml, line 1: YAML does not allow tabs for indentation; use spaces");
+	refuse_text("data: /x\n y: z\n",
+	            "c.yaml, line 2: invalid YAML: mapping values are not allowed in this context");
+	refuse_text("name: x\ndata: \"/x\n", "c.yaml, line 2: invalid YAML: found unexpected end of stream");
+	refuse_text("data: \xff\xfe\n", "c.yaml: invalid YAML: invalid leading UTF-8 octet");
+	refuse_text("data: \x01\n", "c.yaml: invalid YAML: control characters are not allowed");
 }
 
 static void aliases_are_refused(void **state)
 {
 	(void)state;
-	refuse_text("data: &a /x\nmount: *a\n", "c.yaml, line 2: aliases are not understood here");
+	refuse_text("data: &a /x\nmount: *a\n", "c.yaml, line 2: YAML aliases are not supported");
 }
 
 static void a_second_document_is_refused(void **state)
 {
 	(void)state;
-	refuse_text("data: /x\n---\ndata: /y\n", "c.yaml: more than one document");
+	refuse_text("data: /x\n---\ndata: /y\n", "c.yaml: the file must contain only one YAML document");
 }
 
 static void no_bytes_crash_the_reader(void **state)
@@ -358,11 +362,11 @@ static void a_missing_file_is_named(void **state)
 	struct clog_error err = {0};
 	char sentence[256];
 	assert_int_equal(config_load(&config, place->path, &err), -ENOENT);
-	snprintf(sentence, sizeof sentence, "%s: the configuration file cannot be read: No such file or directory",
+	snprintf(sentence, sizeof sentence, "%s: cannot read the configuration file: No such file or directory",
 	         place->path);
 	assert_string_equal(err.text, sentence);
 	assert_int_equal(config_load(&config, place->folder, &err), -EISDIR);
-	snprintf(sentence, sizeof sentence, "%s: the configuration file cannot be read: Is a directory", place->folder);
+	snprintf(sentence, sizeof sentence, "%s: cannot read the configuration file: Is a directory", place->folder);
 	assert_string_equal(err.text, sentence);
 }
 
@@ -377,7 +381,7 @@ static void a_file_may_have_its_maximum_size_and_no_more(void **state)
 	write_file(place->path, text, CONFIG_FILE_SIZE_MAX + 1);
 	struct clog_error err = {0};
 	assert_int_equal(config_load(&config, place->path, &err), -EFBIG);
-	assert_non_null(strstr(err.text, "larger than a configuration file may be, 65536 bytes"));
+	assert_non_null(strstr(err.text, "the configuration file is too large (at most 65536 bytes)"));
 	assert_memory_equal(err.text, place->path, strlen(place->path));
 	free(text);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define RULE " is no name for a member: at most 63 of A-Z, a-z, 0-9, '.', '_' and '-', not beginning with a dot"
+#define RULE ": use at most 63 letters, digits, '.', '_' or '-', and do not start with a dot"
 
 static char config_path[64];
 
@@ -53,10 +53,10 @@ static void what_is_wrong_in_the_file_is_named(void **state)
 	(void)state;
 	char sentence[256];
 	write_config("data: /x\nname: .one\n");
-	snprintf(sentence, sizeof sentence, "%s: name: '.one'" RULE, config_path);
+	snprintf(sentence, sizeof sentence, "%s: name: invalid member name '.one'" RULE, config_path);
 	refuse_words(WORDS("--config", config_path), WORDS(), sentence);
 	write_config("data: /x\nguard: maybe\n");
-	snprintf(sentence, sizeof sentence, "%s, line 2: guard is yes or no", config_path);
+	snprintf(sentence, sizeof sentence, "%s, line 2: guard must be yes or no", config_path);
 	refuse_words(WORDS(), WORDS("CLOG_CONFIG", config_path), sentence);
 	unlink(config_path);
 	assert_int_equal(read_words(WORDS("--data", "/x", "--config", config_path), WORDS()), -ENOENT);

@@ -62,13 +62,14 @@ static void kafka_has_defaults_and_bounds(void **state)
 	assert_string_equal(options.kafka_advertise, "n1:19092");
 	assert_int_equal(options.kafka_partitions, 10000);
 	assert_true(options.without_auto_create);
-	refuse_words(WORDS("--kafka", "9092"), WORDS(), "--kafka: '9092' is no HOST:PORT");
+	refuse_words(WORDS("--kafka", "9092"), WORDS(), "--kafka: invalid address '9092': expected HOST:PORT");
 	refuse_words(WORDS("--kafka-partitions", "10001"), WORDS(),
-	             "--kafka-partitions is a number from 1 to 10000, not '10001'");
+	             "--kafka-partitions must be a number from 1 to 10000, not '10001'");
 	refuse_words(WORDS("--kafka-partitions", "0"), WORDS(),
-	             "--kafka-partitions is a number from 1 to 10000, not '0'");
+	             "--kafka-partitions must be a number from 1 to 10000, not '0'");
 	refuse_words(WORDS("--kafka-advertise", "0.0.0.0:1"), WORDS(),
-	             "--kafka-advertise: clients cannot connect to '0.0.0.0:1': name a host");
+	             "--kafka-advertise: clients cannot connect to the wildcard address '0.0.0.0:1'; give a host name "
+	             "or a real address");
 	refuse_words(WORDS("--data", "/x", "--kafka-advertise", "h:1"), WORDS(),
 	             "--kafka-advertise needs --kafka HOST:PORT");
 }
@@ -84,21 +85,14 @@ static void help_and_version_need_nothing_else(void **state)
 	assert_int_equal(options.action, OPTIONS_HELP);
 }
 
-static void help_names_every_option_and_variable(void **state)
+static void help_names_the_options_and_the_rule_for_variables(void **state)
 {
 	(void)state;
-	static const char *const words[] = {"--data",           "--mount",        "--name",
-	                                    "--guard",          "--allow-other",  "--config",
-	                                    "--help",           "--version",      "CLOG_DATA",
-	                                    "CLOG_MOUNT",       "CLOG_NAME",      "CLOG_GUARD",
-	                                    "CLOG_ALLOW_OTHER", "CLOG_CONFIG",    "--peer",
-	                                    "--advertise",      "--join",         "--tls",
-	                                    "CLOG_PEER",        "CLOG_ADVERTISE", "CLOG_JOIN",
-	                                    "CLOG_TLS",         "--grpc",         "CLOG_GRPC",
-	                                    "--owner",          "--mode",         "CLOG_OWNER",
-	                                    "CLOG_MODE",        "--tls-min",      "CLOG_TLS_MIN",
-	                                    "--jwt-keys",       "--jwt-audience", "CLOG_JWT_KEYS",
-	                                    "CLOG_JWT_AUDIENCE"};
+	static const char *const words[] = {
+		"--data",    "--mount",   "--name",     "--guard",        "--allow-other", "--config",     "--help",
+		"--version", "--peer",    "--join",     "--advertise",    "--tls",         "--grpc",       "--owner",
+		"--mode",    "--tls-min", "--jwt-keys", "--jwt-audience", "--level",       "--background",
+		"CLOG_TLS_MIN"};
 	for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
 		assert_non_null(strstr(options_help, words[i]));
 }
@@ -106,7 +100,7 @@ static void help_names_every_option_and_variable(void **state)
 static void data_is_demanded(void **state)
 {
 	(void)state;
-	const char *const sentence = "where the data shall be is not said: --data DIR is needed";
+	const char *const sentence = "no data folder: pass --data DIR, or set 'data' in the configuration";
 	refuse_words(WORDS(), WORDS(), sentence);
 	refuse_words(WORDS("--mount", "/y"), WORDS("CLOG_DATA", ""), sentence);
 }
@@ -114,23 +108,23 @@ static void data_is_demanded(void **state)
 static void an_unknown_option_is_named(void **state)
 {
 	(void)state;
-	refuse_words(WORDS("--data", "/x", "--port", "80"), WORDS(), "unknown option '--port'; clogd --help lists all");
-	refuse_words(WORDS("--port=80"), WORDS(), "unknown option '--port=80'; clogd --help lists all");
-	refuse_words(WORDS("-x"), WORDS(), "unknown option '-x'; clogd --help lists all");
-	refuse_words(WORDS("--data", "/x", "-vd"), WORDS(), "unknown option '-v'; clogd --help lists all");
+	refuse_words(WORDS("--data", "/x", "--port", "80"), WORDS(), "unknown option '--port'; see 'clogd --help'");
+	refuse_words(WORDS("--port=80"), WORDS(), "unknown option '--port=80'; see 'clogd --help'");
+	refuse_words(WORDS("-x"), WORDS(), "unknown option '-x'; see 'clogd --help'");
+	refuse_words(WORDS("--data", "/x", "-vd"), WORDS(), "unknown option '-v'; see 'clogd --help'");
 }
 
 static void a_stray_argument_is_named(void **state)
 {
 	(void)state;
-	refuse_words(WORDS("--data", "/x", "/y"), WORDS(), "'/y' is not an option; clogd --help lists all");
-	refuse_words(WORDS("/y", "--data", "/x"), WORDS(), "'/y' is not an option; clogd --help lists all");
+	refuse_words(WORDS("--data", "/x", "/y"), WORDS(), "unexpected argument '/y'; see 'clogd --help'");
+	refuse_words(WORDS("/y", "--data", "/x"), WORDS(), "unexpected argument '/y'; see 'clogd --help'");
 	refuse_words(WORDS("--data", "/x", "--", "--mount"), WORDS(),
-	             "'--mount' is not an option; clogd --help lists all");
-	refuse_words(WORDS("--data", "/x", "-"), WORDS(), "'-' is not an option; clogd --help lists all");
-	refuse_words(WORDS("--data", "/x", ""), WORDS(), "'' is not an option; clogd --help lists all");
+	             "unexpected argument '--mount'; see 'clogd --help'");
+	refuse_words(WORDS("--data", "/x", "-"), WORDS(), "unexpected argument '-'; see 'clogd --help'");
+	refuse_words(WORDS("--data", "/x", ""), WORDS(), "unexpected argument ''; see 'clogd --help'");
 	refuse_words(WORDS("--data", "/x", "--allow-other", "yes"), WORDS(),
-	             "'yes' is not an option; clogd --help lists all");
+	             "unexpected argument 'yes'; see 'clogd --help'");
 }
 
 static void a_missing_or_needless_value_is_named(void **state)
@@ -144,14 +138,14 @@ static void a_missing_or_needless_value_is_named(void **state)
 static void wrong_values_are_named_with_where_they_stand(void **state)
 {
 	(void)state;
-	refuse_words(WORDS("--data", ""), WORDS(), "--data is empty");
-	refuse_words(WORDS("--allow-other="), WORDS(), "--allow-other is empty");
-	refuse_words(WORDS("--guard", "maybe"), WORDS(), "--guard is yes or no, not 'maybe'");
-	refuse_words(WORDS("--allow-other=1"), WORDS(), "--allow-other is yes or no, not '1'");
-	refuse_words(WORDS("--data", "/x"), WORDS("CLOG_GUARD", "1"), "CLOG_GUARD is yes or no, not '1'");
+	refuse_words(WORDS("--data", ""), WORDS(), "--data must not be empty");
+	refuse_words(WORDS("--allow-other="), WORDS(), "--allow-other must not be empty");
+	refuse_words(WORDS("--guard", "maybe"), WORDS(), "--guard must be yes or no, not 'maybe'");
+	refuse_words(WORDS("--allow-other=2"), WORDS(), "--allow-other must be yes or no, not '2'");
+	refuse_words(WORDS("--data", "/x"), WORDS("CLOG_GUARD", "2"), "CLOG_GUARD must be yes or no, not '2'");
 	/* Also where another source would have had its way. */
-	refuse_words(WORDS("--data", "/x", "--guard", "no"), WORDS("CLOG_GUARD", "1"),
-	             "CLOG_GUARD is yes or no, not '1'");
+	refuse_words(WORDS("--data", "/x", "--guard", "no"), WORDS("CLOG_GUARD", "2"),
+	             "CLOG_GUARD must be yes or no, not '2'");
 }
 
 static void an_older_tls_is_for_who_asks_for_it(void **state)
@@ -165,8 +159,9 @@ static void an_older_tls_is_for_who_asks_for_it(void **state)
 	assert_true(options.tls_1_2);
 	accept_words(WORDS("--data=/x", "--tls-min=1.3"), WORDS("CLOG_TLS_MIN", "1.2"));
 	assert_false(options.tls_1_2);
-	refuse_words(WORDS("--data=/x", "--tls-min=1.1"), WORDS(), "--tls-min is 1.2 or 1.3, not '1.1'");
-	refuse_words(WORDS("--data=/x"), WORDS("CLOG_TLS_MIN", "TLS1.2"), "CLOG_TLS_MIN is 1.2 or 1.3, not 'TLS1.2'");
+	refuse_words(WORDS("--data=/x", "--tls-min=1.1"), WORDS(), "--tls-min must be 1.2 or 1.3, not '1.1'");
+	refuse_words(WORDS("--data=/x"), WORDS("CLOG_TLS_MIN", "TLS1.2"),
+	             "CLOG_TLS_MIN must be 1.2 or 1.3, not 'TLS1.2'");
 }
 
 static void plaintext_networks_are_off_unless_they_are_named(void **state)
@@ -178,7 +173,7 @@ static void plaintext_networks_are_off_unless_they_are_named(void **state)
 	assert_int_equal(options.plaintext.count, 2);
 	accept_words(WORDS("--data=/x", "--plaintext-from=::1"), WORDS("CLOG_PLAINTEXT_FROM", "10.0.0.0/8,::1"));
 	assert_int_equal(options.plaintext.count, 1);
-	refuse_words(WORDS("--data=/x", "--plaintext-from=,"), WORDS(), "--plaintext-from names no network");
+	refuse_words(WORDS("--data=/x", "--plaintext-from=,"), WORDS(), "--plaintext-from: expected at least one network");
 }
 
 static void keys_for_web_tokens_are_told_of(void **state)
@@ -212,15 +207,16 @@ static void keys_for_web_tokens_are_told_of(void **state)
 static void names_that_no_member_has_are_refused(void **state)
 {
 	(void)state;
-#define RULE " is no name for a member: at most 63 of A-Z, a-z, 0-9, '.', '_' and '-', not beginning with a dot"
-	refuse_words(WORDS("--data", "/x", "--name", ".a"), WORDS(), "--name: '.a'" RULE);
-	refuse_words(WORDS("--data", "/x", "--name", "a/b"), WORDS(), "--name: 'a/b'" RULE);
-	refuse_words(WORDS("--data", "/x"), WORDS("CLOG_NAME", "a b"), "CLOG_NAME: 'a b'" RULE);
-	refuse_words(WORDS("--data", "/x", "--name", "gr\u00fcn"), WORDS(), "--name: 'gr\u00fcn'" RULE);
+#define RULE ": use at most 63 letters, digits, '.', '_' or '-', and do not start with a dot"
+	refuse_words(WORDS("--data", "/x", "--name", ".a"), WORDS(), "--name: invalid member name '.a'" RULE);
+	refuse_words(WORDS("--data", "/x", "--name", "a/b"), WORDS(), "--name: invalid member name 'a/b'" RULE);
+	refuse_words(WORDS("--data", "/x"), WORDS("CLOG_NAME", "a b"), "CLOG_NAME: invalid member name 'a b'" RULE);
+	refuse_words(WORDS("--data", "/x", "--name", "gr\u00fcn"), WORDS(),
+	             "--name: invalid member name 'gr\u00fcn'" RULE);
 #define TEN "abcdefghij"
 	accept_words(WORDS("--data", "/x", "--name", TEN TEN TEN TEN TEN TEN "abc"), WORDS());
 	refuse_words(WORDS("--data", "/x", "--name", TEN TEN TEN TEN TEN TEN "abcd"), WORDS(),
-	             "--name: '" TEN TEN TEN TEN TEN TEN "abcd'" RULE);
+	             "--name: invalid member name '" TEN TEN TEN TEN TEN TEN "abcd'" RULE);
 }
 
 static void members_that_start_together_are_told_of_each_other(void **state)
@@ -233,7 +229,7 @@ static void members_that_start_together_are_told_of_each_other(void **state)
 	char *const text = options_render(&options);
 	assert_non_null(strstr(text, "\nbootstrap: yes\n"));
 	free(text);
-#define LIST "--bootstrap needs --join with the HOST:PORT of each first member, this one too"
+#define LIST "--bootstrap needs --join with the HOST:PORT of every initial member, including this one"
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_BOOTSTRAP", "yes"), LIST);
 	refuse_words(WORDS("--data=/x", "--peer=n1:1", "--join=n1:1,dns:n:1", "--bootstrap"), WORDS(), LIST);
 #undef LIST
@@ -284,22 +280,24 @@ static void addresses_that_are_none_are_refused(void **state)
 	                                    "n1:-1", "n1:7 ", "::1:7400", "n1:123456"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		char sentence[256];
-		snprintf(sentence, sizeof sentence, "--peer: '%s' is no HOST:PORT", wrong[i]);
+		snprintf(sentence, sizeof sentence, "--peer: invalid address '%s': expected HOST:PORT", wrong[i]);
 		refuse_words(WORDS("--data=/x", "--peer", wrong[i]), WORDS(), sentence);
-		snprintf(sentence, sizeof sentence, "--grpc: '%s' is no HOST:PORT", wrong[i]);
+		snprintf(sentence, sizeof sentence, "--grpc: invalid address '%s': expected HOST:PORT", wrong[i]);
 		refuse_words(WORDS("--data=/x", "--grpc", wrong[i]), WORDS(), sentence);
-		snprintf(sentence, sizeof sentence, "CLOG_ADVERTISE: '%s' is no HOST:PORT", wrong[i]);
+		snprintf(sentence, sizeof sentence, "CLOG_ADVERTISE: invalid address '%s': expected HOST:PORT",
+		         wrong[i]);
 		refuse_words(WORDS("--data=/x", "--peer=n:1"), WORDS("CLOG_ADVERTISE", wrong[i]), sentence);
-		snprintf(sentence, sizeof sentence, "--join: '%s' is no HOST:PORT, and no dns:NAME:PORT", wrong[i]);
+		snprintf(sentence, sizeof sentence, "--join: invalid address '%s': expected HOST:PORT or dns:NAME:PORT",
+		         wrong[i]);
 		refuse_words(WORDS("--data=/x", "--peer=n:1", "--join", wrong[i]), WORDS(), sentence);
 	}
 	refuse_words(WORDS("--data=/x", "--peer=n:1", "--join=a:1,,b:2"), WORDS(),
-	             "--join: '' is no HOST:PORT, and no dns:NAME:PORT");
+	             "--join: invalid address '': expected HOST:PORT or dns:NAME:PORT");
 	refuse_words(WORDS("--data=/x", "--peer=n:1", "--join=dns:a"), WORDS(),
-	             "--join: 'dns:a' is no HOST:PORT, and no dns:NAME:PORT");
+	             "--join: invalid address 'dns:a': expected HOST:PORT or dns:NAME:PORT");
 	refuse_words(WORDS("--data=/x", "--peer=n:1", "--join",
 	                   "a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8,a:9,a:10,a:11,a:12,a:13,a:14,a:15,a:16,a:17"),
-	             WORDS(), "--join: more than 16 addresses");
+	             WORDS(), "--join: too many addresses (at most 16)");
 	char longer[CONFIG_ADDRESS_SIZE + 1] = {0};
 	memset(longer, 'a', CONFIG_ADDRESS_SIZE - 2);
 	longer[CONFIG_ADDRESS_SIZE - 2] = ':';
@@ -312,9 +310,9 @@ static void who_joins_or_advertises_has_to_listen(void **state)
 {
 	(void)state;
 	refuse_words(WORDS("--data=/x", "--join=n2:1"), WORDS(),
-	             "--join needs --peer HOST:PORT: where this member listens to the others");
+	             "--join needs --peer HOST:PORT, the address on which this member listens for the others");
 	refuse_words(WORDS("--data=/x", "--advertise=n2:1"), WORDS(),
-	             "--advertise needs --peer HOST:PORT: where this member listens to the others");
+	             "--advertise needs --peer HOST:PORT, the address on which this member listens for the others");
 }
 
 static void an_owner_and_a_mode_are_taken(void **state)
@@ -345,31 +343,33 @@ static void the_options_for_writers_are_taken_or_named(void **state)
 	accept_words(WORDS("--data=/x", "--long-lines=refuse"), WORDS("CLOG_APPEND_TIMEOUT", "2 hours"));
 	assert_true(options.append_timeout_ms == 7200000 && !options.split_long_lines);
 	refuse_words(WORDS("--data=/x", "--append-timeout=0s"), WORDS(),
-	             "--append-timeout is at least 1s, or never, not '0s'");
-	refuse_words(WORDS("--data=/x", "--long-lines=cut"), WORDS(), "--long-lines is refuse or split, not 'cut'");
+	             "--append-timeout must be at least 1s or 'never', not '0s'");
+	refuse_words(WORDS("--data=/x", "--long-lines=cut"), WORDS(),
+	             "--long-lines must be 'refuse' or 'split', not 'cut'");
 	assert_int_equal(read_words(WORDS("--data=/x", "--append-timeout=soon"), WORDS()), -EINVAL);
-	assert_non_null(strstr(err.text, "--append-timeout is a time or never: "));
+	assert_non_null(strstr(err.text, "--append-timeout must be a duration or 'never': "));
 }
 
 static void an_owner_or_a_mode_that_is_none_is_named(void **state)
 {
 	(void)state;
 	refuse_words(WORDS("--data=/x", "--mode", "8"), WORDS(),
-	             "--mode: '8' is no mode in octal of at most 666, such as 640");
+	             "--mode: invalid mode '8': expected octal permissions of at most 666, such as 640");
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_MODE", "777"),
-	             "CLOG_MODE: '777' is no mode in octal of at most 666, such as 640");
+	             "CLOG_MODE: invalid mode '777': expected octal permissions of at most 666, such as 640");
 	refuse_words(WORDS("--data=/x", "--owner", "no-such-user"), WORDS(),
-	             "--owner: there is no user 'no-such-user' here");
+	             "--owner: unknown user 'no-such-user'");
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_OWNER", "root:no-such-group"),
-	             "CLOG_OWNER: there is no group 'no-such-group' here");
-	refuse_words(WORDS("--data=/x", "--mode="), WORDS(), "--mode is empty");
+	             "CLOG_OWNER: unknown group 'no-such-group'");
+	refuse_words(WORDS("--data=/x", "--mode="), WORDS(), "--mode must not be empty");
 }
 
 static void an_owner_who_would_not_get_in_is_refused(void **state)
 {
 	(void)state;
 	refuse_words(WORDS("--data=/x", "--owner=4100000001:0"), WORDS(),
-	             "--owner 4100000001:0 needs --allow-other: without it the mount is for who runs clogd alone");
+	             "--owner 4100000001:0 needs --allow-other: without it, only the user running clogd can access the "
+	             "mount");
 }
 
 static void a_collector_of_traces_is_taken(void **state)
@@ -394,8 +394,8 @@ static void mounts_may_be_several(void **state)
 	assert_mounts(WORDS("1", "2", "3", "4", "5", "6", "7", "8"));
 	refuse_words(WORDS("--data=/x", "--mount=1", "--mount=2", "--mount=3", "--mount=4", "--mount=5", "--mount=6",
 	                   "--mount=7", "--mount=8", "--mount=9"),
-	             WORDS(), "--mount: more than 8 folders");
-	refuse_words(WORDS("--data=/x", "--mount=1", "--mount="), WORDS(), "--mount is empty");
+	             WORDS(), "--mount: too many folders (at most 8)");
+	refuse_words(WORDS("--data=/x", "--mount=1", "--mount="), WORDS(), "--mount must not be empty");
 }
 
 static void a_path_that_is_too_long_is_refused(void **state)
@@ -440,7 +440,7 @@ static void a_host_whose_name_will_not_do_is_named(void **state)
 		char name[CONFIG_NAME_SIZE], sentence[256];
 		assert_int_equal(options_host_name(hosts[i], name, &err), -EINVAL);
 		snprintf(sentence, sizeof sentence,
-		         "the host's name, '%s', is no name for a member: give one by --name", hosts[i]);
+		         "the host name '%s' is not a valid member name; choose one with --name", hosts[i]);
 		assert_string_equal(err.text, sentence);
 	}
 }
@@ -453,7 +453,7 @@ int main(void)
 		cmocka_unit_test(the_last_of_repeated_options_counts),
 		cmocka_unit_test(kafka_has_defaults_and_bounds),
 		cmocka_unit_test(help_and_version_need_nothing_else),
-		cmocka_unit_test(help_names_every_option_and_variable),
+		cmocka_unit_test(help_names_the_options_and_the_rule_for_variables),
 		cmocka_unit_test(data_is_demanded),
 		cmocka_unit_test(an_unknown_option_is_named),
 		cmocka_unit_test(a_stray_argument_is_named),

@@ -50,28 +50,28 @@ static void names_and_numbers_are_taken(void **state)
 static void who_is_not_here_is_named(void **state)
 {
 	(void)state;
-	refuse("no-such-user", "--owner: there is no user 'no-such-user' here");
-	refuse("no-such-user:root", "--owner: there is no user 'no-such-user' here");
-	refuse("root:no-such-group", "--owner: there is no group 'no-such-group' here");
-	refuse(UNKNOWN, "--owner: no user here has the number " UNKNOWN ": say the group too, " UNKNOWN ":GROUP");
-	refuse("-1:0", "--owner: there is no user '-1' here");
-	refuse("+1:0", "--owner: there is no user '+1' here");
-	refuse("12x:0", "--owner: there is no user '12x' here");
-	refuse("4294967295:0", "--owner: there is no user '4294967295' here"); /* which would mean none */
-	refuse("0:18446744073709551616", "--owner: there is no group '18446744073709551616' here");
-	refuse("root:a:b", "--owner: there is no group 'a:b' here");
+	refuse("no-such-user", "--owner: unknown user 'no-such-user'");
+	refuse("no-such-user:root", "--owner: unknown user 'no-such-user'");
+	refuse("root:no-such-group", "--owner: unknown group 'no-such-group'");
+	refuse(UNKNOWN, "--owner: no user has the id " UNKNOWN ", so give a group too: " UNKNOWN ":GROUP");
+	refuse("-1:0", "--owner: unknown user '-1'");
+	refuse("+1:0", "--owner: unknown user '+1'");
+	refuse("12x:0", "--owner: unknown user '12x'");
+	refuse("4294967295:0", "--owner: unknown user '4294967295'"); /* which would mean none */
+	refuse("0:18446744073709551616", "--owner: unknown group '18446744073709551616'");
+	refuse("root:a:b", "--owner: unknown group 'a:b'");
 }
 
 static void another_form_is_refused(void **state)
 {
 	(void)state;
 	char text[400], sentence[480];
-	refuse(":", "--owner: ':' is no USER and no USER:GROUP");
-	refuse(":root", "--owner: ':root' is no USER and no USER:GROUP");
-	refuse("root:", "--owner: 'root:' is no USER and no USER:GROUP");
+	refuse(":", "--owner: invalid owner ':': expected USER or USER:GROUP");
+	refuse(":root", "--owner: invalid owner ':root': expected USER or USER:GROUP");
+	refuse("root:", "--owner: invalid owner 'root:': expected USER or USER:GROUP");
 	memset(text, 'x', sizeof text);
 	text[sizeof text - 1] = '\0';
-	snprintf(sentence, sizeof sentence, "--owner: '%s' is no USER and no USER:GROUP", text);
+	snprintf(sentence, sizeof sentence, "--owner: invalid owner '%s': expected USER or USER:GROUP", text);
 	refuse(text, sentence);
 }
 
@@ -95,7 +95,8 @@ static void modes_are_octal(void **state)
 		struct clog_error err = {0};
 		char sentence[128];
 		assert_int_equal(owner_parse_mode(wrong[i], "CLOG_MODE", &mode, &err), -EINVAL);
-		snprintf(sentence, sizeof sentence, "CLOG_MODE: '%s' is no mode in octal of at most 666, such as 640",
+		snprintf(sentence, sizeof sentence,
+		         "CLOG_MODE: invalid mode '%s': expected octal permissions of at most 666, such as 640",
 		         wrong[i]);
 		assert_string_equal(err.text, sentence);
 	}

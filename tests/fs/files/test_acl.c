@@ -74,7 +74,7 @@ static void a_wrong_list_is_refused_and_its_line_told(void **state)
 	struct mounted *m = *state;
 	assert_int_equal(put(m, "p, alice, log, *\np, bob, log, write\n"), EINVAL);
 	assert_true(
-		mounted_told(m, "event=admin_refused file=acl size=36 uid=0 reason=\"line 2: the action is none of "));
+		mounted_told(m, "event=admin_refused file=acl size=36 uid=0 reason=\"line 2: invalid action: "));
 	assert_int_equal(put_bytes(m, "p, a\0b, log, *\n", 15), EINVAL);
 	assert_int_equal(m->fake->commands, 0);
 	assert_text(m, "acl", "");
@@ -125,7 +125,7 @@ static void after_a_refused_piece_nothing_of_the_list_counts(void **state)
 	fd = open_at(m, "acl", O_WRONLY | O_TRUNC);
 	assert_int_equal(write(fd, "p, bob, log, prod", 17), 17);
 	assert_int_equal(ERRNO(close(fd)), EINVAL);
-	assert_true(mounted_told(m, "event=admin_refused file=acl size=17 uid=0 reason=\"line 1: the action is none"));
+	assert_true(mounted_told(m, "event=admin_refused file=acl size=17 uid=0 reason=\"line 1: invalid action"));
 	assert_text(m, "acl", LIST);
 }
 
@@ -172,7 +172,7 @@ static void a_writer_that_is_killed_leaves_the_old_list(void **state)
 	assert_int_equal(read(ends[0], &byte, 1), 1);
 	kill(pid, SIGKILL);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_true(mounted_told(m, "the program that wrote it was killed before it had closed the file"));
+	assert_true(mounted_told(m, "the writing program was killed before it closed the file"));
 	assert_text(m, "acl", LIST);
 	close(ends[0]);
 	close(ends[1]);
@@ -205,7 +205,7 @@ static void nothing_is_added_to_a_list(void **state)
 	close(fd);
 	assert_text(m, "acl", LIST);
 	assert_true(
-		mounted_told(m, "reason=\"a list is written whole, from its beginning, and nothing is added to one\""));
+		mounted_told(m, "reason=\"cannot append to the access list; write the whole list with >\""));
 }
 
 static void while_the_settings_are_not_known_it_cannot_be_read(void **state)

@@ -106,7 +106,7 @@ static void a_retention_is_taken_as_people_and_their_programs_save_it(void **sta
 	                             8)),
 	                 EINVAL);
 	close(fd);
-	assert_true(mounted_told(m, "text=\"(too long, or with NUL bytes, as UTF-16 has)\""));
+	assert_true(mounted_told(m, "text=\"(the text is too long, or contains NUL bytes as UTF-16 does)\""));
 }
 
 static void what_is_malformed_is_refused_and_told(void **state)
@@ -138,8 +138,9 @@ static void what_is_malformed_is_refused_and_told(void **state)
 	close(fd);
 	assert_int_equal(m->fake->commands, 0);
 	assert_true(mounted_told(
-		m, "event=admin_refused file=log/retention text=\"bytes=10Gb\" uid=0 allowed=\"bytes=N, "));
-	assert_true(mounted_told(m, " reason=\"bytes=: 'Gb' may mean bits: write GB\""));
+		m, "event=admin_refused file=log/retention text=\"bytes=10Gb\" uid=0 allowed=\"bytes=SIZE "));
+	assert_true(
+		mounted_told(m, " reason=\"invalid value for 'bytes': 'Gb' could mean bits; write 'GB' for bytes\""));
 	assert_true(mounted_told(m, "event=admin_refused file=cluster/one/role text=Leader uid=0 allowed=\"voter, "));
 }
 

@@ -95,18 +95,24 @@ static void health_is_ok_or_a_sentence(void **state)
 	struct mounted *m = *state;
 	assert_text(m, "status/health", "ok\n");
 	m->fake->clock_ahead_s = 3600;
-	assert_text(m, "status/health", "this member's clock is 3600 s ahead of the others': it does not lead\n");
+	assert_text(m, "status/health",
+	            "this member's clock is 3600 seconds ahead of the other members' clocks, so it will not act as "
+	            "leader\n");
 	m->fake->clock_ahead_s = -61;
-	assert_text(m, "status/health", "this member's clock is 61 s behind the others': it does not lead\n");
+	assert_text(
+		m, "status/health",
+		"this member's clock is 61 seconds behind the other members' clocks, so it will not act as leader\n");
 	m->fake->disk_full = true;
 	assert_text(m, "status/health",
-	            "a disk is full, here or at a majority: appends may be refused until there is room\n");
+	            "the disk is full on this member or on a majority of voters; appends may fail until you free some "
+	            "space\n");
 	m->fake->leader = 0;
-	assert_text(m, "status/health", "there is no leader: appends wait for one; reads here may be behind\n");
+	assert_text(m, "status/health",
+	            "the cluster has no leader; appends will wait until one is elected; reads may be stale\n");
 	m->fake->removed = true;
-	assert_text(m, "status/health", "this member was removed from the cluster: nothing can be appended here\n");
+	assert_text(m, "status/health", "this member was removed from the cluster and no longer accepts appends\n");
 	m->fake->failure = -EIO;
-	assert_text(m, "status/health", "appends are refused here since a failure: Input/output error\n");
+	assert_text(m, "status/health", "this member refuses appends after a fatal error: Input/output error\n");
 }
 
 static void status_tells_version_config_term_and_commit(void **state)

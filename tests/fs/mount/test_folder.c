@@ -136,7 +136,7 @@ static void a_folder_where_something_is_mounted_is_refused(void **state)
 	struct mounted *m = *state;
 	assert_int_equal(mount("something", m->folder, "tmpfs", 0, ""), 0);
 	assert_int_equal(mounted_start(m, NULL), -EBUSY);
-	assert_non_null(strstr(m->err->text, "something (tmpfs) is mounted there"));
+	assert_non_null(strstr(m->err->text, "already a mount point of something (tmpfs)"));
 	assert_int_equal(umount2(m->folder, 0), 0);
 }
 
@@ -168,7 +168,7 @@ static void another_s_dead_mount_is_left_alone(void **state)
 	struct mounted *m = *state;
 	assert_int_equal(dead_mount(m->folder, "fuse.other"), 0);
 	assert_int_equal(mounted_start(m, NULL), -EBUSY);
-	assert_non_null(strstr(m->err->text, "somebody (fuse.other) is mounted there"));
+	assert_non_null(strstr(m->err->text, "already a mount point of somebody (fuse.other)"));
 	assert_true(mounted_is(m));
 	assert_int_equal(umount2(m->folder, MNT_DETACH), 0);
 }
@@ -232,7 +232,7 @@ static void where_the_guard_cannot_be_had_an_append_still_makes_no_file(void **s
 	}
 	assert_int_equal(touch(m, "other"), 0);
 	assert_int_equal(mounted_start(m, &guarded), -ENOTEMPTY);
-	assert_non_null(strstr(m->err->text, "it has \"other\" in it"));
+	assert_non_null(strstr(m->err->text, "it contains \"other\""));
 	snprintf(m->folder, sizeof m->folder, "%s/mount", m->base);
 	assert_int_equal(umount2(m->folder, 0), 0);
 }
@@ -243,7 +243,7 @@ static void an_append_beneath_is_named_by_the_next_start(void **state)
 	assert_int_equal(touch(m, "append"), 0);
 	assert_int_equal(mounted_start(m, &guarded), -ENOTEMPTY);
 	assert_non_null(strstr(m->err->text, m->folder));
-	assert_non_null(strstr(m->err->text, "\"append\" was written there while the log was not mounted"));
+	assert_non_null(strstr(m->err->text, "'append' was written here while nothing was mounted"));
 }
 
 /* What is mounted from here on, this process alone sees. */

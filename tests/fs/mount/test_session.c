@@ -292,7 +292,7 @@ static void a_second_mount_at_the_same_folder_is_refused(void **state)
 	int rc = mounted_start(&second, NULL);
 	fake_destroy(second.fake);
 	assert_int_equal(rc, -EBUSY);
-	assert_non_null(strstr(second.err->text, "is mounted there"));
+	assert_non_null(strstr(second.err->text, "already a mount point"));
 	assert_non_null(strstr(second.err->text, m->folder));
 	assert_text(m, "status/health", "ok\n");
 }
