@@ -21,6 +21,7 @@
 #include "cmd/daemon/places.h"
 #include "cmd/daemon/preflight.h"
 #include "cmd/daemon/renew.h"
+#include "cmd/daemon/running.h"
 #include "cmd/daemon/tracing.h"
 #include "cmd/lifecycle/background.h"
 #include "cmd/lifecycle/notify.h"
@@ -451,6 +452,15 @@ static int print(const char *text)
 	return fputs(text, stdout) >= 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+static int detach(const struct clogd *clogd, struct clog_error *err)
+{
+	if (clogd->places.handover.applied >= 0) /* after a hand-over it is in the background already */
+		return 0;
+	if (clogd->options.mount_count > 0)
+		running_await_stop(clogd->options.data, clogd->options.mounts[0]);
+	return background_begin_member(err);
+}
+
 int main(int argc, char *argv[])
 {
 	static struct clogd clogd;
@@ -459,10 +469,8 @@ int main(int argc, char *argv[])
 	process_keep_buffers();
 	handover_begin(&clogd.places.handover, argv);
 	int status = options_read(&clogd.options, argc, argv, options_environment, NULL, &err);
-	/* After a hand-over the process is in the background already. */
-	if (status == 0 && clogd.options.action == OPTIONS_RUN && clogd.options.background &&
-	    clogd.places.handover.applied < 0)
-		status = background_begin_member(&err);
+	if (status == 0 && clogd.options.action == OPTIONS_RUN && clogd.options.background)
+		status = detach(&clogd, &err);
 	observe_start();
 	if (status == 0 && clogd.options.action == OPTIONS_HELP)
 		return print(options_help);

@@ -5,10 +5,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
+#include <linux/magic.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define PROC_PATH_SIZE 64u
@@ -139,4 +143,17 @@ static bool has_target(const char *link, const void *target)
 bool running_has_open(pid_t pid, const char *target)
 {
 	return pid > 0 && any_descriptor(pid, has_target, target);
+}
+
+void running_await_stop(const char *data, const char *mount)
+{
+	struct statfs filesystem;
+	const pid_t holder = running_holder(data);
+	if (holder == 0 || statfs(mount, &filesystem) != 0 || filesystem.f_type == FUSE_SUPER_MAGIC)
+		return;
+	const int process = (int)syscall(SYS_pidfd_open, holder, 0); /* readable once it has ended */
+	if (process < 0)
+		return;
+	(void)poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, RUNNING_STOP_MS);
+	close(process);
 }

@@ -10,6 +10,7 @@ import subprocess
 
 import clogd
 import member
+from wait import until
 
 
 class Told(clogd.ClogdTest):
@@ -60,6 +61,15 @@ class Told(clogd.ClogdTest):
         self.assertEqual(member.mounts(self.member.mount), [])
         self.member.options = ["--background", "--data", self.member.data, "--mount", self.member.data]
         self.assert_refused(2, "cannot be the same folder")
+
+    def test_in_the_background_it_can_start_right_after_an_umount(self):
+        self.member.options += ["--background"]
+        script = 'for i in 0 1 2 3 4; do "$@" 2>> said && echo $i >> mnt/append && umount mnt || exit; done'
+        last = self.run_program(["sh", "-c", script, "sh", *self.member.command()]).split()[-1]
+        self.member.options.pop()
+        until(lambda: self.member.told().count("event=stopped") == 5, what=f"process {last} stops")
+        self.member.start()
+        self.assert_log([b"%d\n" % i for i in range(5)])
 
     def test_abbreviations_of_released_options_keep_their_meaning(self):
         self.member.options += ["--check", "--b=no", "--l", "split"]

@@ -56,7 +56,7 @@ static void a_refused_mkdir_is_explained(void **state)
 	m->fake->command_failure = -EPROTONOSUPPORT;
 	m->fake->end = 7;
 	assert_int_equal(ERRNO(mkdir(at(m, "other"), 0755)), EPROTONOSUPPORT);
-	assert_true(mounted_told(m, "member one runs a version"));
+	assert_true(mounted_told(m, "member 'one' runs an old version"));
 }
 
 static bool has_missed(const struct fake *fake)

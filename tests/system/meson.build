@@ -100,6 +100,7 @@ timeouts = {
   'http_curl': 120,
   'cluster_admin': 180,
   'dashboard': 120,
+  'dashboard_views': 180,
   'dashboard_waiting': 120,
   'recovery': 120,
   'receipts': 120,
@@ -198,7 +199,7 @@ foreach name, tests : {'watched_keys': 'AtAMember', 'watched_logs': 'AtAMember'}
 endforeach
 test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_service'])
-test('mount_locks_unit_user', python, args: ['-B', files('mount_locks.py'), clogd, 'AtAMember'],
+test('mount_locks_unit_user', python, args: ['-B', files('mount_locks.py'), clogd, 'AtAMember', 'BelowLevel5'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_locks'])
 test('mount_jobs_unit_user', python, args: ['-B', files('mount_jobs.py'), clogd, 'Waiting'],
   env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_jobs'])

@@ -120,7 +120,7 @@ class AtAMember(Settings):
                  "echo x > $R/skip": "log/readers/billing/skip: the text contains something other than offsets",
                  "echo 99999 > $R/skip": "log/readers/billing/skip: the log has no record at that offset",
                  "echo x > $L/due/soon": "log/due: invalid due time 'soon'",
-                 "echo x > $L/keys/a@b": "log/keys/a@b: invalid condition",
+                 "echo x > $L/keys/a@b@": "log/keys/a@b%40: invalid condition",
                  "echo 'p, x' > $L/../acl": "acl: line 1: invalid rule",
                  r"mkdir $L/../$'a\nb'": r"a\x0ab: a log name must be",
                  "mkdir $L/../c; echo on > $L/../c/compact; echo x >> $L/../c/append": "c/append: a compacted log"}

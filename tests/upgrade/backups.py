@@ -42,11 +42,11 @@ class Backups(from_040.From040):
         self.back_up(OLD, "old")
         self.take(b"first", b"retry")
         self.back_up(OLD, "old")
-        self.assert_told(self.member, "does not back up the attempts and pauses of failed jobs")
+        self.assert_told(self.member, "too old to back up the attempt counts and retry times of failed jobs")
         before = read(self.member.folder + "/old/state")
         self.take(b"third", b"release 1h")
         self.back_up(OLD, "old", status=1)
-        self.assertIn("jobs were put off, and this client's backup would run them early", self.complaint)
+        self.assertIn("too old to back up postponed jobs, so they would run early", self.complaint)
         self.assertEqual(read(self.member.folder + "/old/state"), before)
 
         self.back_up(NEW, "old")

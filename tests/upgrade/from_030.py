@@ -22,7 +22,7 @@ class UnderLoad(under_load.UnderLoad):
         self.assertEqual(status["level"], 3)
         old = "|".join(one.name for one in self.members if one.version == OLD)
         if answering.version == NEW and old:
-            self.assertRegex(status["level_text"], f"^cannot be raised to 5 .*: member ({old}) runs 0.3.0")
+            self.assertRegex(status["level_text"], f"^cannot be raised to 5: member ({old}) runs clog 0.3.0")
         else:
             self.assertNotIn("cannot", status["level_text"] or "")
 
@@ -33,12 +33,12 @@ class Levels(under_load.Serving):
         command = [program(NEW), "--server", self.servers(8400, [last])]
         self.assertIn(b"\nlevel    1\n", self.run_program([*command, "status"]))
         self.run_program([*command, "cluster", "raise"], status=1)
-        self.assertIn("has no command to raise the level: upgrade it", self.complaint)
+        self.assertIn("does not support raising the level; upgrade it", self.complaint)
         self.hand_over(last, NEW)
         self.assertIs(self.leading(), self.member)
         self.run_program([*command, "cluster", "raise"], status=1)
         self.assertIn("nothing was changed", self.complaint)
-        self.assertIn(b"no way back to 0.2.0", self.run_program([*command, "cluster", "raise", "3"]))
+        self.assertIn(b"no longer downgrade to 0.2.0", self.run_program([*command, "cluster", "raise", "3"]))
         self.assertEqual(read(last.path("status/level")), b"3\n")
         listed = self.run_program([program(NEW), "member", "list", "--json", "--mount", self.member.mount])
         self.assertEqual([json.loads(line)["version"] for line in listed.splitlines()], [None] * 3)

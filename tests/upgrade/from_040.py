@@ -194,7 +194,7 @@ class Clients(From040):
         self.assertEqual(self.shell("k=far/cfg/keys/colour; flock $k sh -c \"flock -n $k true || echo green > $k\";"
                                     "cat mnt/cfg/keys/colour"), b"green\n")
         self.run_program([program(NEW), "--server", SERVER, "--log", "cfg", "key", "locks"], status=1)
-        self.assertIn("has no locks: upgrade it", self.complaint)
+        self.assertIn("does not support locks; upgrade it", self.complaint)
 
     def test_a_program_that_was_built_for_its_library_runs_with_either(self):
         source, printed, symbols = released.source("0.4.0"), [], []

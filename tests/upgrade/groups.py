@@ -36,7 +36,7 @@ class Mixed(Versions):
             asked = CreateTopicsRequest[1]([("c", partitions, 1, [], [("cleanup.policy", "compact")])], 0, False)
             (_, code, reason), = raw.ask(asked).topic_errors
             self.assertEqual(code, 44)
-            self.assertIn("member n3 runs a version of clog that has no compaction", reason)
+            self.assertIn("member 'n3' runs an old version of clog that does not support compaction", reason)
             self.assertFalse({"c", "c@1", "c@2"} & set(os.listdir(self.members[1].mount)))
 
     def test_rosters_last_among_new_members_and_end_when_an_old_one_leads(self):

@@ -56,7 +56,7 @@ class Level3(UpgradeTest):
         """The old member must not append the record without its key, either."""
         for member in self.members:
             self.append_key(member, status=1)
-            self.assertIn("refused, and not appended: it needs a newer version", self.complaint)
+            self.assertRegex(self.complaint, "nothing was appended: .* a member runs an older version")
 
     def assert_producers_are_refused(self):
         """A plain one fails at once. An idempotent one asks for its id until it gives up; the member says why."""
@@ -64,28 +64,28 @@ class Level3(UpgradeTest):
         self.run_program(command, status=1)
         self.assertIn("Message format on broker does not support request", self.complaint)
         waiting = self.spawn([*command, "-X", "enable.idempotence=true"], stderr=subprocess.DEVNULL)
-        sentence = "member n3 runs a version of clog that has no Kafka producers"
+        sentence = "member 'n3' runs an old version of clog that does not support Kafka producers"
         until(lambda: any(sentence in member.told() for member in self.members), 30, "a member says why")
         waiting.kill()
         waiting.wait(30)
 
     def assert_held_back(self):
         """The member of 0.2.0 prevents the higher levels, and not the level that the cluster has."""
-        cause = "member n3 runs 0.2.0, and level 5 needs 0.5.0 or later: upgrade it"
+        cause = "member n3 runs clog 0.2.0, but level 5 needs 0.5.0 or later; upgrade it"
         status = self.status_at(self.member.grpc)
         self.assertEqual((status["level"], [one["version"] for one in status["members"] if one["name"] != "n3"]),
                          (2, [NUMBERS[NEW]] * 2))
-        self.assertRegex(status["level_text"], "^cannot be raised to 5 for work queues.*: " + cause)
+        self.assertRegex(status["level_text"], "^cannot be raised to 5: " + cause)
         command = [program(NEW), "--server", self.member.grpc, "cluster", "raise"]
         self.run_program(command, status=1)
         self.assertIn(cause, self.complaint)
-        self.assertIn(b"no way back to 0.1.0", self.run_program([*command, "2"]))
+        self.assertIn(b"no longer downgrade to 0.1.0", self.run_program([*command, "2"]))
 
     def assert_no_way_back(self, member):
         """0.2.0 can neither join nor open a data folder, and harms nothing."""
         late = self.add_member(4)
         late.launch()
-        until(lambda: re.search("n4 runs a version of clogd that has no .*keys", late.told()), 30, "it is told why")
+        until(lambda: re.search("'n4' runs an older clogd that has no .*keys", late.told()), 30, "it is told why")
         late.kill()
         self.members.pop().close()
         self.assert_old_refuses_data(member)

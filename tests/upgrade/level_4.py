@@ -11,7 +11,7 @@ import versions
 from versions import NEW, OLD, Installed, UpgradeTest, program, read, until
 
 QUEUE = "jobs/readers/r/"
-OLD_MEMBER = "member n3 runs a version of clog that has no retries, delays, pauses and skips: upgrade it"
+OLD_MEMBER = "member 'n3' runs an old version of clog that does not support retry=, delay=, pause or skip; upgrade it"
 
 
 class Serving(Installed):
@@ -72,10 +72,10 @@ class Level4(UpgradeTest):
         for words in ("delivery", "r", "in_flight=2", "retry=1s"), ("pause", "r"), ("skip", "r", waiting.decode()):
             for member in new, self.members[2]:
                 self.clog(NEW, member, "reader", *words, status=1)
-                self.assertRegex(self.complaint, "runs a version of clog that .*: upgrade it")
+                self.assertRegex(self.complaint, "runs an old version of clog that .*; upgrade it")
         for words in "retain --compact yes", "key get k", "key list", "key put k v --if-absent":
             self.clog(NEW, self.members[2], *words.split(), status=1)
-            self.assertRegex(self.complaint, "runs a version of clog that .*: upgrade it|is not compacted")
+            self.assertRegex(self.complaint, "runs an old version of clog that .*; upgrade it|is not compacted")
         for name, text in ("status/compression", b"zstd"), ("jobs/retention", b"cap=1GiB"):
             with self.assertRaises(OSError) as refusal:
                 self.add(new, name, text)
@@ -83,7 +83,7 @@ class Level4(UpgradeTest):
         for words in "compression zstd", "--log jobs retain --cap 1GiB", "--log jobs retain --age 9d --cap 1GiB":
             for member in new, self.members[2]:
                 self.run_program([program(NEW), "--server", member.grpc, *words.split()], status=1)
-                self.assertRegex(self.complaint, "runs a version of clog that .*: upgrade it")
+                self.assertRegex(self.complaint, "runs an old version of clog that .*; upgrade it")
         self.clog(NEW, new, "reader", "move", "r", "end")
         self.assertEqual(read(new.path("status/level")), b"3\n")
 
@@ -94,7 +94,7 @@ class Level4(UpgradeTest):
     def assert_old_programs_lose_nothing(self):
         folder = self.member.folder
         self.clog(OLD, self.member, "backup", "-", status=1)
-        self.assertIn("which this client would lose: upgrade it", self.complaint)
+        self.assertIn("too old to back up a reader's retry=, delay= or paused state", self.complaint)
         self.clog(NEW, self.member, "backup", folder + "/jobs")
         self.assert_is_newer(program(OLD), "verify", folder + "/jobs")
         self.assert_is_newer(program(OLD), "restore", folder + "/jobs", folder + "/never", "--name", "n1")

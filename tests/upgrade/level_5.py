@@ -36,9 +36,9 @@ class Members(under_load.Serving):
             self.assertEqual(outcome(write, new.path("acl"), AFTER), errno.EPROTONOSUPPORT)
             for words in "acl set -", "token create viewer --grant read":
                 self.clog(leader, words, feed=AFTER, status=1)
-                self.assertRegex(self.complaint, "the action is none of|upgrade it")
+                self.assertRegex(self.complaint, "the action is none of|does not support the right 'read'")
             self.assert_all_show("acl", BEFORE)
-        self.assert_told(new, "member n3 runs a version of clog that has no read-only right: upgrade it", 2)
+        self.assert_told(new, "member 'n3' runs an old version of clog that does not support the right 'read'; upgrade", 2)
         self.assertNotIn("access_failed", last.told())
 
         for version in NEW, OLD, NEW:
@@ -64,7 +64,7 @@ class Members(under_load.Serving):
         self.addCleanup(raw.close)
         topic = ("t", 2, 1, [], [("cleanup.policy", "compact"), week[::2]])
         self.assertEqual(raw.ask(CreateTopicsRequest[0]([topic], 0)).topic_errors, [("t", 0)])
-        self.assert_told(first, "delete.retention.ms was accepted, but not stored: member n3 runs a version")
+        self.assert_told(first, "delete.retention.ms was accepted, but not stored: member 'n3' runs an old version")
         for leader in last, first:
             self.let_lead(leader)
             self.assertEqual(raw.edit("t", large), (0, None))
@@ -148,6 +148,7 @@ class Founding(versions.UpgradeTest):
             self.add_member(number, *options)
         self.member = self.members[0]
         self.member.put(NEW)
+        self.member.level = None
         self.count = 3
 
     def assert_forms_at(self, level):

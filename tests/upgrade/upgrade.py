@@ -160,14 +160,14 @@ class Upgrade(UpgradeTest):
         self.let_lead(leader)
         self.end_writers(self.writers(self.members, f".refused.{len(self.written)}"))  # it has heard all
         names = "|".join(member.name for member in self.members if member.version == OLD)
-        sentence = f"member ({names}) runs a version of clog that has only one log"
+        sentence = f"member '({names})' runs an old version of clog that does not support multiple logs"
         told = len(self.member.told())
         self.assertRaises(OSError, os.mkdir, self.member.path("orders"))
         until(lambda: re.search(sentence, self.member.told()[told:]), 30, "it says why")
         self.clog(NEW, self.member, "log", "create", "orders", status=1)
         self.assertRegex(self.complaint, sentence)
         self.clog(NEW, self.member, "cluster", "raise", "2", status=1)
-        self.assertRegex(self.complaint, f"member ({names}) runs 0.1.0, and level 2 needs 0.2.0 or later")
+        self.assertRegex(self.complaint, f"member ({names}) runs clog 0.1.0, but level 2 needs 0.2.0 or later")
 
     def create_first_log(self):
         """Under load. Clients of the first release go on with their log."""
@@ -183,7 +183,7 @@ class Upgrade(UpgradeTest):
         """The first release can neither join nor open a data folder, and harms nothing."""
         late = self.add_member(4)
         late.launch()
-        until(lambda: "n4 runs a version of clogd that has only one log" in late.told(), 30, "it is told why")
+        until(lambda: "'n4' runs an older clogd that has only one log" in late.told(), 30, "it is told why")
         late.kill()
         self.assertNotIn("n4", os.listdir(self.member.path("cluster")))
         self.assert_old_refuses_data(member)

@@ -28,6 +28,7 @@ class Installed(Member):
     def __init__(self, name, *options):
         super().__init__(name, *options)
         self.program = self.folder + "/clogd"
+        self.level = 1  # a cluster that the new version creates can then go back, too
         self.put(OLD)
 
     def put(self, version):

@@ -40,7 +40,7 @@ class Mixed(under_load.Serving):
         self.let_lead(old)
         self.assertEqual([hand_back("retry").status for _ in range(3)], [204] * 3)
         self.assertEqual([failing("from=0"), failing("limit=2")], [([0, 1, 2], None), ([0, 1], 2)])
-        self.assertIn(b"has no pages of failing records: upgrade it", door.get(READER + "/failing?from=2").body)
+        self.assertIn(b"support paged listings of failing records", door.get(READER + "/failing?from=2").body)
         self.assertEqual(door.get(READER).json["waiting"], 3)
         for answer in door.get(READER + "/waiting"), door.ask("POST", READER + "/wake", "all"), hand_back("release"):
             self.assertEqual((answer.status, answer.json["error"]["code"]), (409, "EPROTONOSUPPORT"), answer.body)

@@ -151,7 +151,7 @@ class WaitingJobs(under_load.Serving):
                 self.clog(member, words, feed=b"job\n", status=1)
                 self.assertRegex(self.complaint, "upgrade it|runs an older version")
         self.clog(new, "cluster raise", status=1)
-        self.assertRegex(self.complaint, "member n3 runs 0.4.0, .*: upgrade it")
+        self.assertRegex(self.complaint, "member n3 runs clog 0.4.0, .*; upgrade it")
         self.assertEqual(read(new.path("probe/next")), end)
         write(new.path("probe/append"), b"job\n")
         for word, status in (b"release 100ms", errno.EPROTONOSUPPORT), (b"ok", 0):

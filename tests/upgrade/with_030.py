@@ -52,7 +52,7 @@ class Clients(Served):
             far = self.far(version)
             self.assertEqual([outcome(append, f"{far}/{log}/append") for log in ("capped", "keyed", "log")], errors)
         self.script("echo more | $old --log capped append", status=1)
-        self.assertIn("has reached its cap", self.complaint)
+        self.assertIn("has reached its size cap", self.complaint)
 
     def test_a_worker_runs_no_job_before_its_delay(self):
         self.script("mkdir mnt/log/readers/r; echo first >> mnt/append")
@@ -61,7 +61,7 @@ class Clients(Served):
         self.script("echo delay=1h > mnt/log/readers/r/delivery")
         self.assertEqual(running.wait(20), 1)
         self.assertEqual(self.script("echo job >> mnt/append; $old read --reader r --exec cat", status=1), b"")
-        self.assertIn("upgrade it, or add --jobs 1", self.complaint)
+        self.assertIn("upgrade the client, or add --jobs 1", self.complaint)
         self.assertEqual(outcome(read, self.far("0.3.0") + "/log/readers/r/pending"), errno.EINVAL)
         self.assertEqual(read(self.far("0.4.0") + "/log/readers/r/pending"), b"job\n")
         self.assertEqual(self.script("echo delay=1ms > mnt/log/readers/r/delivery\n"

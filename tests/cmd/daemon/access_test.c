@@ -254,7 +254,7 @@ static void keys_are_taken_anew_when_their_files_change(void **state)
 	issuer_write(".", "wrong.pem", "no key", 6);
 	access_look(&other);
 	access_look(&other);
-	assert_int_equal(count_said("event=jwt_keys_kept folder=. reason=\"./wrong.pem: no public key in PEM\""), 1);
+	assert_int_equal(count_said("event=jwt_keys_kept folder=. reason=\"./wrong.pem: contains no public key"), 1);
 	access_finish(&other);
 	folder_leave(folder);
 }
