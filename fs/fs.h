@@ -1,7 +1,16 @@
 /* fs: a log as files, by FUSE's low-level interface on the libuv loop.
  *
  * docs/reference/mount.md has the tree. One thread: everything here belongs to the loop's. The loop must never touch its own
- * mount: what asks for a file in it waits for the loop to answer. */
+ * mount: what asks for a file in it waits for the loop to answer.
+ *
+ * The kernel dictates these details:
+ * - The mount asks for 256 pages a request, whatever their size. libfuse asks for 1 MiB, so with pages of 64 KiB the
+ *   kernel would cut a writev after 16 buffers.
+ * - The write of a process that is being killed fails with EINTR at once: the kernel reports only the first signal,
+ *   and then not even SIGKILL ends the wait.
+ * - The kernel may have 65,535 background requests, not 12: the last close is one, and a later flock(2) must not
+ *   overtake it.
+ * - Dead mounts are found with AT_STATX_FORCE_SYNC, because stat(2) answers from the kernel's cache. */
 #ifndef CLOG_FS_FS_H
 #define CLOG_FS_FS_H
 

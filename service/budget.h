@@ -13,7 +13,12 @@
  *
  * There is no deadlock, because memory in a budget never waits for that budget: a request waits for room for its
  * answer, and an answer only for its client. Copies wait for nothing: the least recently used ones are evicted at once,
- * and are read again. */
+ * and are read again.
+ *
+ * A reader asks again when a read comes back from the disk, and drops the records if the budget has filled
+ * meanwhile. So a read that waits reserves nothing, and cannot hold up cached ones; only eight wait with buffers. A
+ * network client that stalls is closed, because half of an answer cannot be taken back. An open file only loses its
+ * copy. */
 #ifndef CLOG_SERVICE_BUDGET_H
 #define CLOG_SERVICE_BUDGET_H
 

@@ -21,7 +21,14 @@
  *
  * Leases only decide when a holder hears that its lock is lost. A member's lease runs from the sending of a report, if
  * a majority has confirmed the leader's term after its arrival. So it ends before the leader's, and before any later
- * leader's grace. */
+ * leader's grace.
+ *
+ * The first lock sets the floor, and a lease without locks clears it, so a cluster without locks has no grace. A
+ * member that started less than a lease ago cannot end the grace, since its holders may still come back. A grant is
+ * mixed with the cluster's id, so it is void after a restore or a recovery. A change with an unknown token waits
+ * until the floor has risen, because a refusal is final and the change may also be on its way through another
+ * member. A shared lock waits behind an earlier exclusive waiter, so readers cannot starve a writer. Locks never
+ * raise the level: released scripts call flock on keys, and must not prevent a downgrade. */
 #ifndef CLOG_CLUSTER_LOCKS_LOCKS_H
 #define CLOG_CLUSTER_LOCKS_LOCKS_H
 

@@ -2,7 +2,13 @@
  * the results of its last batches.
  *
  * The leader judges each batch by this table, and the entry has the verdict: a batch that is not to be appended has a
- * void run. Members only note the batches whose runs are not void, so a table never refuses a well-formed entry. */
+ * void run. Members only note the batches whose runs are not void, so a table never refuses a well-formed entry.
+ *
+ * A batch with a sequence above 0 and no row gets EILSEQ if its producer cannot have lost a row, since it has then
+ * overtaken the first batch; otherwise ENOKEY. A frame of only void runs is dropped, and a majority confirms the
+ * term instead. A member forwards one frame of producers at a time, so no batch overtakes another. A new id is the
+ * time of day or the last id, whichever is higher, plus a random step, and ids that were never issued are accepted:
+ * a recovery or a restore loses the last ids, while their clients may still run. */
 #ifndef CLOG_CLUSTER_MACHINE_PRODUCERS_H
 #define CLOG_CLUSTER_MACHINE_PRODUCERS_H
 

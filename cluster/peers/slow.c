@@ -1,6 +1,10 @@
 /* Links that hold messages up. All messages to a member share one connection, so a lease's renewal or an answer may
  * wait for seconds behind records. The receiver can tell that from silence: records keep arriving while the sender's
- * MESSAGE_ALIVE is overdue. */
+ * MESSAGE_ALIVE is overdue.
+ *
+ * While that lasts, the sender's leases do not age, for up to an append's deadline. Also, small messages overtake
+ * records that are not yet on the connection, and a follower asks whether an unanswered batch has arrived before it
+ * sends it again. */
 #include "cluster/state.h"
 
 #include <sys/param.h>

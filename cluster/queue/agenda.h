@@ -11,7 +11,12 @@
  * 5. A new leader loads the agenda before it adopts takes or hands out records.
  * 6. A repeated `release TIME` never shortens a wait, and a wake never lengthens one.
  * 7. A job is early by at most the difference between the leaders' clocks. Within a term, durations run on the clock
- *    that never leaps. */
+ *    that never leaps.
+ *
+ * The timetable has the time of a failure, not the end of its pause, so a change of retry= applies at once and
+ * writes nothing. When dead slips outnumber live ones, the leader writes the live ones again and trims the rest. The
+ * catalog has the counts of waiting and failing jobs, so that every member can show them. Waking all jobs is one
+ * offset in the catalog. The leader reads ahead for due times only in logs that have had one. */
 #ifndef CLOG_CLUSTER_QUEUE_AGENDA_H
 #define CLOG_CLUSTER_QUEUE_AGENDA_H
 

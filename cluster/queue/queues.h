@@ -20,7 +20,22 @@
  * LEASE_AT_MEMBER of a message that the leader has answered. The leader takes a record back only after LEASE_AT_LEADER
  * of silence. A reader's timeout is measured by the worker's own member.
  *
- * Only that member can say that an attempt has failed. The leader never concludes it from silence. */
+ * Only that member can say that an attempt has failed. The leader never concludes it from silence.
+ *
+ * Further rules, with their reasons:
+ * - The next record goes out before the last acknowledgement is synced, except with in_flight=1: only order needs
+ *   the wait.
+ * - While a process waits to hold the reader, takes get no new records. If it still waits after 10 s, takes resume
+ *   for 10 s, then pause and resume for 20 s each, and so on. After a hold, waiting takes have priority for 1 s. So
+ *   neither starves.
+ * - If a dead letter cannot be read or has no room, the leader tries again each second, so nothing is dropped. On a
+ *   full disk, dead letters use the reserve one at a time, and most of it only if retention waits for that record.
+ * - A forward move is written as a new place, so that every version keeps the marks above it.
+ * - A reader's dead-letter log cannot be removed, so the error comes at the removal and not at the next bad record.
+ * - A take's token lives only in the leader's memory, so a new leader must trust the offset in a receipt. After a
+ *   recovery, a restore or a recreated reader, that offset may name another record. So a receipt also has a hash of
+ *   the cluster's and the reader's ids (over HTTP, in 20 bits of the token). One without it counts only if the
+ *   leader knows the token, or if none of these events has happened. */
 #ifndef CLOG_CLUSTER_QUEUE_QUEUES_H
 #define CLOG_CLUSTER_QUEUE_QUEUES_H
 

@@ -15,7 +15,16 @@
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold
  *
- * May use: mount/, files/readers.c and files/xattr.c. */
+ * May use: mount/, files/readers.c and files/xattr.c.
+ *
+ * A failed handler's children do not keep its record. The attempt fails once the handler has exited with an error
+ * and left processes behind, the opener has closed the file and has exited or opened take again, and none of those
+ * left behind was the last to read or write. The mount watches for this if a shell opens take, or a program that has
+ * let another process read an earlier one.
+ *
+ * stat(2) of another process's open take must not wait. Where /proc hides the caller's open files, the opener and
+ * its descendants wait; lsof and the like, ls, find, stat, du, and root at another user's file do not; any other
+ * caller waits, since it may have got the file through a socket. */
 #ifndef CLOG_FS_JOBS_JOB_H
 #define CLOG_FS_JOBS_JOB_H
 

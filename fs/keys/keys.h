@@ -19,7 +19,10 @@
  *     move.c         unlink and rename
  *     temporary.c    recognises temporary files, and expires them
  *     watched.c      what inotify/ needs from the table of nodes
- *     calls.c        reads and changes on their way through the service */
+ *     calls.c        reads and changes on their way through the service
+ *
+ * Two versions can share a node (visits.h). fstat(2) and fgetxattr(2) then answer for the process's locked or newest
+ * file of that key. */
 #ifndef CLOG_FS_KEYS_KEYS_H
 #define CLOG_FS_KEYS_KEYS_H
 

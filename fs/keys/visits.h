@@ -11,7 +11,11 @@
  *
  * A key's st_ino depends on its node's *generation*. That changes only while a reader has an older version open, so
  * that tail -F and nginx notice. A thread that opens a name just after stat(2) gets the generation that it has seen,
- * because cp and vim give up otherwise. */
+ * because cp and vim give up otherwise.
+ *
+ * With a node for each version, bind mounts would stay old; with one for each lookup, watches would multiply. A
+ * writer takes an idle node unless other threads are looking at it, because the retry more than doubles an open's
+ * requests. */
 #ifndef CLOG_FS_KEYS_VISITS_H
 #define CLOG_FS_KEYS_VISITS_H
 

@@ -1,7 +1,10 @@
 /* Trimming the head: what is below an offset is hidden at once; whole segments go by chores, the lowest first.
  *
  * The file LOG_BASE is durable before a store is deleted: it tells a start where the log begins. Of the last segment
- * that went the index stays: its footer has the state of the log's user where the log begins. */
+ * that went the index stays: its footer has the state of the log's user where the log begins.
+ *
+ * The state at the new base is also copied to a .state file beforehand. A segment whose state is lost is deleted
+ * only together with a later one that has its state. */
 #include "log/writing/base.h"
 #include "log/writing/job.h"
 

@@ -1,7 +1,12 @@
 /* record_json: a record as JSON, for HTTP and for clog. docs/reference/attributes.md has the fields.
  *
  * The reader accepts every record that the writer writes, in both of its modes, and gives the same value and
- * attributes. It ignores "offset" and "time", which the log assigns, if they are as the writer has them. */
+ * attributes. It ignores "offset" and "time", which the log assigns, if they are as the writer has them.
+ *
+ * Beyond the modes, `clog append --json` and HTTP differ on input that the writer never prints. clog treats a
+ * field's name in other letter case as unknown, and an offset of "7" or 7.0 as malformed; HTTP accepts both. As a
+ * producer's time, clog also reads the number 20261218 as a date and a negative one as an age; HTTP counts every
+ * number from 1970. */
 #ifndef CLOG_SERVICE_RECORD_JSON_RECORD_JSON_H
 #define CLOG_SERVICE_RECORD_JSON_RECORD_JSON_H
 

@@ -1,6 +1,13 @@
 /* trial: liveness. Once a cluster has settled, one fault begins and lasts, while users keep every member busy. The
  * healthy majority must make progress within a bound, and each member's health must agree with what its users get. Then
- * the fault ends, and the cluster has to settle again. */
+ * the fault ends, and the cluster has to settle again.
+ *
+ * hang, full, one_way and stop strike a minority; in replace a voter rejoins on a slower disk. Every healthy member
+ * must acknowledge an append every 10 s, and commands, readers and reclaim must progress within 30 s. In crawl,
+ * syncs take 0.3 to 2.5 s, and appends must commit within 10 s plus 15 syncs; readers are not checked, since no
+ * lease outlasts such a commit. In narrow, an append takes most of its deadline to cross a link: it is sent once,
+ * and no lease or term ends. In tight, one log fills all disks: a trim or a reader's progress must commit, and
+ * appends resume within 10 s. The leader changes at most three times, plus once for each faulty voter. */
 #ifndef CLOG_TESTS_SIM_TRIAL_H
 #define CLOG_TESTS_SIM_TRIAL_H
 

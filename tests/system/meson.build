@@ -171,7 +171,8 @@ timeouts = {
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
   'http_curl', 'kafka_clients']
-slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_waiting', 'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
+slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard_waiting',
+  'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first

@@ -9,7 +9,15 @@
  *   offsets_fetch.c  OffsetFetch
  *   group_admin.c    ListGroups, DescribeGroups, DeleteGroups
  *
- * May use: no other sub-folder. */
+ * May use: no other sub-folder.
+ *
+ * - A commit is valid only in the coordinator's term, and is never forwarded or repeated, so it cannot overwrite
+ *   that of a partition's next owner. Unchanged offsets need no entry.
+ * - The catalog names the group as a reader's holder, so takes and holds wait for it, also after an election.
+ * - The catalog counts a reader's idle hours, so no wrong clock can expire it early.
+ * - A commit's metadata is a field of its reader, so it cannot outlive its offset.
+ * - A static leader that returns assigns again, because only a client that has assigned watches for new partitions.
+ * - A newcomer is refused if the group's leader may not see its topic: that client would silently leave it out. */
 #ifndef CLOG_NET_KAFKA_GROUPS_COORDINATOR_H
 #define CLOG_NET_KAFKA_GROUPS_COORDINATOR_H
 
