@@ -114,7 +114,7 @@ class Crowded(GapTest):
         self.assertEqual(self.complaint.count("the backup holds too many logs"), 2)
         self.shell("cd mnt && echo c > 1/lines && seq 2 > log/lines && echo 4 > log/first")
         self.assertRegex(self.backup(status=1), b"^1 records copied; the backup has 5 records in 10001 logs")
-        self.assertIn("log was not copied past a gap", self.complaint)
+        self.assertIn("the log 'log' was not copied past a gap", self.complaint)
         self.assertIn(b"3 records in 10001 logs", self.backup("--trim"))
 
 

@@ -179,7 +179,7 @@ class Logs(ManyLogsTest):
             self.assertIn(sentence, self.clog("verify", data, status=1))
         self.member.process.send_signal(signal.SIGCONT)
         self.assertIn(b"3 records in 4 logs", self.clog("backup", self.folder, status=1))
-        self.assertIn("record 10 of orders cannot be read", self.complaint)
+        self.assertIn("cannot read record 10 of the log 'orders'", self.complaint)
         self.assertEqual(self.member.stop(), 0)
         self.assertIn(b"warning: 1 files of old records are damaged", self.clog("recover", data))
         os.remove(pack)
