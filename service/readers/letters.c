@@ -126,7 +126,7 @@ const char *service_redrive_reason(struct service *service, const struct service
 	switch (status) {
 	case -ENOENT:
 		return service_redrive_source(service, command, &log) == -ENOENT
-		               ? "the reader has no dead_letter setting; specify the log that holds its dead letters"
+		               ? "the reader has no dead_letter setting, and no dead-letter log was given"
 		               : "the dead-letter log does not exist, or you have no access to it";
 	case -EINVAL:
 		return "the dead-letter log cannot be the reader's own log";

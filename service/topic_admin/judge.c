@@ -148,8 +148,7 @@ static void judge_partitions(struct change *change)
 		else if (service_log_find(change->service, lane->name, &log) != 0)
 			continue;
 		else if (command->kind == SERVICE_REMOVE_LOG && service_log_start(&log) < log.next_offset)
-			judge_fail(lane, -ENOTEMPTY,
-			           "the partition is not empty; use the 'force' option to delete its records too");
+			judge_fail(lane, -ENOTEMPTY, "the partition is not empty");
 		else if (command->kind == SERVICE_TRIM && service_log_spares_keys(&log))
 			judge_fail(lane, -EPERM, NULL);
 	}

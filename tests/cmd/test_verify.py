@@ -90,7 +90,8 @@ class Verify(member.MemberTest):
         for source in (other.data, self.digest(other.data, "other")):
             status, said = self.verify(self.member.data, source)
             self.assertEqual(status, 1, said)
-            self.assertRegex(said, r"belong to different clusters \(\d+ and \d+\), so they were not compared; see --any-cluster\n$")
+            self.assertRegex(said, r"belong to different clusters \(\d+ and \d+\), so they were not compared; "
+                                   r"see --any-cluster\n$")
             self.assertNotIn("the same", said)
 
         status, said = self.verify("--any-cluster", self.member.data, other.data)
@@ -121,7 +122,8 @@ class Verify(member.MemberTest):
         for name in "identity", "vote":
             path = f"{self.copy}/{name}"
             whole = member.read(path)
-            for text, sentence in ((b"X" + whole[1:], f"{path} is damaged; clogd's background check (scrub) will repair it"),
+            for text, sentence in ((b"X" + whole[1:],
+                                    f"{path} is damaged; clogd's background check (scrub) will repair it"),
                                    (bytes(len(whole)), f"clogd would not start: {path}: corrupt"),
                                    (None, f"clogd would not start: {path}: No such file")):
                 os.remove(path)

@@ -146,7 +146,8 @@ static void voters_that_cannot_be_reached_are_told_with_what_may_yet_be_lost(voi
 	set_member(6, SERVICE_SPARE, SERVICE_UNREACHABLE);
 	expect(&service, "ok", "ok");
 	members[1].state = SERVICE_UNREACHABLE;
-	expect(&service, "voter_unreachable", "the voter n2 cannot be reached; appends will stop if 2 more voters fail");
+	expect(&service, "voter_unreachable",
+	       "the voter n2 cannot be reached; appends will stop if 2 more voters fail");
 	members[3].state = SERVICE_UNREACHABLE;
 	expect(&service, "voter_unreachable",
 	       "the voters n2, n4 cannot be reached; appends will stop if 1 more voter fails");

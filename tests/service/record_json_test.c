@@ -204,7 +204,8 @@ static void a_refusal_names_its_cause(void **state)
 		{"{'offset':0,'value':'','key_text':1}", "'key_text' must be a string"},
 		{"{'offset':0,'value':'','headers':{}}", "'headers' must be an array"},
 		{"{'offset':0,'value':'','headers':[{'name':''},{'value':''}]}", "header 2: expected an object"},
-		{"{'offset':0,'value':'','headers':[{'name':'','value':'?'}]}", "header 1: 'value' is not valid base64"},
+		{"{'offset':0,'value':'','headers':[{'name':'','value':'?'}]}",
+	         "header 1: 'value' is not valid base64"},
 		{"{'offset':0,'value':'','producer_time':1.5}", "'producer_time' must be a string"},
 		{"{'value':null,'newline':true}", "'newline' must be"},
 	};

@@ -179,7 +179,8 @@ class Keys(member.MemberTest):
             file.write("no key")
         self.member.process.send_signal(signal.SIGHUP)
         until(lambda: "event=jwt_keys_kept" in self.member.told(), what="the keys are kept")
-        self.assertRegex(self.member.told(), r"event=jwt_keys_kept folder=\S+ reason=\"\S+/two.pem: contains no public key in PEM format\"")
+        self.assertRegex(self.member.told(),
+                         r"event=jwt_keys_kept folder=\S+ reason=\"\S+/two.pem: contains no public key in PEM format\"")
         self.assertEqual(self.produce(bob), ("OK", ""))
         self.assert_told(self.member, "event=denied")
         for part in bob.split("."):

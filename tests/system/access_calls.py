@@ -111,7 +111,7 @@ RAISING = {
 }
 ROWS = {
     "see a log or topic in listings, with its ends and settings": Row(
-        mount=[("ls", "LOG")], http=get("", f"/v1/logs /v1/topics {L} {T}"),
+        mount=[("ls", "LOG")], http=get("", f"/v1/logs /v1/topics /v1/dead-letters {L} {T}"),
         grpc=[log("FindLog"), ("ListLogs", {}), topic("LIST"), topic("SHOW"), topic("COUNT")],
         kafka=[("topic", "LOG"), (admin.DescribeConfigsRequest[0], [(2, "LOG", None)]), ("log_dirs",)],
         clog=["log list", "topic list", "topic show LOG"]),

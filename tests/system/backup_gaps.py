@@ -132,7 +132,8 @@ class Damage(GapTest):
         self.damage("orders", 0, 3, 4, 7)
         for copied in b"5 records", b"0 records":
             self.assertRegex(self.backup(status=1), b"^" + copied + b" copied; the backup has 5 records in 4 logs")
-            gaps = re.findall(r"cannot read record (\d) of the log 'orders'(?:, or the records up to (\d))?", self.complaint)
+            gaps = re.findall(r"cannot read record (\d) of the log 'orders'(?:, or the records up to (\d))?",
+                              self.complaint)
             self.assertEqual(gaps, [("0", ""), ("3", "4"), ("7", "")])
         shutil.copytree(self.folder, self.folder + "-damaged")
         for number in 0, 3, 4, 7:

@@ -230,7 +230,8 @@ class Waiting(JobsBackupTest):
             self.assertRegex(self.clog("verify", data, other, feed=digest), b"^[^\n]* 5 records compared, the same\n$")
         pack, = (path for path in glob.glob(data + "/log/*.pack") if b"the mail server" in read(path))
         os.rename(pack, self.folder + "/aside")
-        self.assertIn(b"records 0 to 3 in the waiting-job data of jobs are damaged", self.clog("verify", data, status=1))
+        self.assertIn(b"records 0 to 3 in the waiting-job data of jobs are damaged",
+                      self.clog("verify", data, status=1))
         self.assertIn(b"warning: the retry times and attempt counts of waiting jobs are missing for 1 readers",
                       self.clog("recover", data))
         os.rename(self.folder + "/aside", pack)

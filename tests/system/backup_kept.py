@@ -235,7 +235,7 @@ class Damage(KeptTest):
         self.assertRegex(self.clog("verify", self.member.data, status=1),
                          rb"1 of the records 0 to 6 in the compacted part of cfg are damaged")
         self.backup(status=1)
-        self.assertEqual(re.findall(r"offsets (\d+) to (\d+)", self.complaint), [("102", "102"), ("108", "108")])
+        self.assertEqual(re.findall(r"offsets (\d+) and (\d+)", self.complaint), [("102", "102"), ("108", "108")])
         self.replace(self.folder)
         self.assert_lacks_only(102, 108)
 

@@ -114,7 +114,8 @@ class Logs(ManyLogsTest):
         self.clog("backup", self.folder)
         self.shell("echo 20 > mnt/empty/first && rmdir mnt/empty")
         self.assertIn(b"5014 records in 4 logs", self.clog("backup", self.folder))
-        for script, sentence in (("echo > mnt/log/lines && echo 4 > mnt/log/first", "records 3 to 3 of the log 'log' were trimmed"),
+        for script, sentence in (("echo > mnt/log/lines && echo 4 > mnt/log/first",
+                                  "records 3 to 3 of the log 'log' were trimmed"),
                                  ("mkdir mnt/empty", "'empty' was removed and replaced by a new log")):
             self.shell(script)
             self.clog("backup", self.folder, status=1)

@@ -120,7 +120,8 @@ class Exec(ExecTest):
                 printed = self.work(command, "--token-file", token.name, prefix=prefix, preexec_fn=open_device,
                                     program=f"/dev/fd/{program.fileno()}", pass_fds=[program.fileno()])
                 self.assertTrue(printed.endswith(2 * record + b"%d\n1\n" % len(record)), printed)
-                self.assertRegex(self.said, b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
+                self.assertRegex(self.said,
+                                 b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
 
     @root_only
     def test_a_run_whose_plain_stdin_may_be_spoiled_is_never_acknowledged(self):

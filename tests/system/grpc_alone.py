@@ -89,8 +89,8 @@ class Alone(MemberTest):
         self.client.produce(b"a")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "/log.v1.Log/Nothing", self.call, "/log.v1.Log/Nothing")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "unknown method '/" + "x" * 90, self.call, "/" + "x" * 1000)
-        self.assert_fails(StatusCode.INVALID_ARGUMENT, "not a valid ProduceRequest", self.call, "/log.v1.Log/Produce", b"\xff" * 9,
-                          outcome="refused")
+        self.assert_fails(StatusCode.INVALID_ARGUMENT, "not a valid ProduceRequest", self.call, "/log.v1.Log/Produce",
+                          b"\xff" * 9, outcome="refused")
         self.assert_fails(StatusCode.INVALID_ARGUMENT, "ConsumeRequest", self.call, "/log.v1.Log/Consume", b"\x08")
         self.assert_fails(StatusCode.UNIMPLEMENTED, "compressed", self.client.log.Produce, request(b"z" * 1000),
                           timeout=10, compression=grpc.Compression.Gzip, outcome="refused")

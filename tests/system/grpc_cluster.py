@@ -68,7 +68,7 @@ class Cluster(ServedTest):
                 stranger.Produce(request(b"stranger"), timeout=10)
             self.assertIn(caught.exception.code(), codes)
         until(lambda: "event=rpc_refused" in self.members[0].told(), 10, "it is told")
-        self.assert_told(self.members[0], "its certificate is not trusted")
+        self.assert_told(self.members[0], "the peer's certificate is not trusted")
         self.assertEqual(self.clients[0].produce(b"friend"), 0)
         # A member's certificate does as well.
         self.assertEqual(self.client(1, "n2").produce(b"member"), 1)

@@ -154,7 +154,8 @@ class Logs(ServedTest):
         shop.clog.RemoveLog(named("own"))
         answers = shop.produce_all(request(b"x", log=name) for name in ("orders", "secret"))
         self.assertEqual(next(answers).offset, 0)
-        self.assertEqual(self.refused(denied, next, answers)["said"], "the certificate 'shop' lacks the right 'produce' on the log 'secret'")
+        self.assertEqual(self.refused(denied, next, answers)["said"],
+                         "the certificate 'shop' lacks the right 'produce' on the log 'secret'")
         # Streams end with the right on their own log, though one on another log is left.
         requests = queue.Queue()
         self.addCleanup(requests.put, None)

@@ -55,13 +55,15 @@ class Subscription:
         return list(self.stream)
 
 
-class Readers(ServedTest):
+class ReadersTest(ServedTest):
     def setUp(self):
         super().setUp()
         self.admin = self.clients[0].clog
         for number in range(6):
             self.clients[0].produce(b"%d\n" % number)
 
+
+class Readers(ReadersTest):
     def test_calls_take_turns_within_their_windows(self):
         self.admin.CreateReader(named())
         first = Subscription(self.clients[1], window=2)
@@ -109,6 +111,24 @@ class Readers(ServedTest):
             client.produce(b"x")
         self.assertLess(next(count for count, state in enumerate(watch) if state.next_offset == 106), 60)
 
+    def test_a_hold_outlives_its_server(self):
+        self.admin.CreateReader(named())
+        gate = self.folder("gate")
+        os.mkfifo(gate)
+        command = [clog(), "--server", ",".join(map(self.served, (1, 2, 3))), "--tls", self.folder("app")]
+        with self.spawn([*command, "read", "--reader=r", "--exec", f"cat; [ $CLOG_OFFSET != 2 ] || cat {gate}"],
+                        stdout=subprocess.PIPE) as holder:
+            with open(gate, "wb"):
+                self.leading().kill()
+                self.run_program([*command, "append"], b"late")
+            # Under a new grant record 2 would come again.
+            self.assertEqual((holder.stdout.read(), holder.wait(30)), (b"0\n1\n2\n3\n4\n5\n", 0))
+        self.assertEqual(self.run_program([*command, "read", "--reader=r"]), b"late")
+
+
+class FirstLevel(ReadersTest):
+    level = 1  # only admin may create the reader that raises it
+
     def test_rights(self):
         self.cert("client", self.folder("ca"), "shop", "--out", self.folder("shop"))
         self.set("acl", b"p, cert:app, *, admin\np, cert:app, *, consume\np, cert:shop, log, consume\n")
@@ -136,20 +156,6 @@ class Readers(ServedTest):
                           code(shop.RemoveReader, named(reader_id=hidden))], [StatusCode.NOT_FOUND] * 2)
         self.assertEqual(code(shop.CreateReader, named("x" * 300)), StatusCode.INVALID_ARGUMENT)
         self.assertEqual(Subscription(client).take(1), [0])
-
-    def test_a_hold_outlives_its_server(self):
-        self.admin.CreateReader(named())
-        gate = self.folder("gate")
-        os.mkfifo(gate)
-        command = [clog(), "--server", ",".join(map(self.served, (1, 2, 3))), "--tls", self.folder("app")]
-        with self.spawn([*command, "read", "--reader=r", "--exec", f"cat; [ $CLOG_OFFSET != 2 ] || cat {gate}"],
-                        stdout=subprocess.PIPE) as holder:
-            with open(gate, "wb"):
-                self.leading().kill()
-                self.run_program([*command, "append"], b"late")
-            # Under a new grant record 2 would come again.
-            self.assertEqual((holder.stdout.read(), holder.wait(30)), (b"0\n1\n2\n3\n4\n5\n", 0))
-        self.assertEqual(self.run_program([*command, "read", "--reader=r"]), b"late")
 
 
 if __name__ == "__main__":

@@ -93,7 +93,8 @@ class Alone(MemberTest):
                 result = call()
                 list(result if hasattr(result, "cancel") else [])
             self.assertEqual(caught.exception.code(), grpc.StatusCode.UNAUTHENTICATED)
-            self.assertEqual(caught.exception.details(), "authentication required: present a token or a client certificate")
+            self.assertEqual(caught.exception.details(),
+                             "authentication required: present a token or a client certificate")
 
 
 if __name__ == "__main__":

@@ -48,7 +48,8 @@ class Tokens(ServedTest):
             self.assertEqual(user.check(), stubs.SERVING)
             self.assertEqual(len(user.servers()), 3)
             said = self.assert_code(StatusCode.PERMISSION_DENIED, user.clog.Command, clog_pb2.CommandRequest(kind=TRIM))
-            self.assertEqual((said["said"], said["clog-errno"]), ("the token 'ci' lacks the right 'admin'" + ON_LOG, "EACCES"))
+            self.assertEqual((said["said"], said["clog-errno"]),
+                             ("the token 'ci' lacks the right 'admin'" + ON_LOG, "EACCES"))
             self.assert_code(StatusCode.PERMISSION_DENIED, user.clog.GetSettings, clog_pb2.GetSettingsRequest())
             self.assert_code(StatusCode.OK, user.clog.Command, clog_pb2.CommandRequest(kind=END))
         # Nobody, and who has a token that is none, whatever certificate he shows.

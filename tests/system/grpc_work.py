@@ -252,7 +252,8 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
     def test_a_server_without_work_queues(self):
         error, sentence, _ = self.outcome()
         self.assertEqual((error, sentence.split(": ", 1)[1]),
-                         (errno.EPROTONOSUPPORT, "the server runs an old version of clog that does not support work queues; upgrade it"))
+                         (errno.EPROTONOSUPPORT,
+                          "the server runs an old version of clog that does not support work queues; upgrade it"))
 
     def test_what_was_not_answered_is_repeated(self):
         record = {"record": {"value": b"x"}}
