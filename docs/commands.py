@@ -434,7 +434,9 @@ def reference(table: Table, text: str) -> str:
     mark = re.compile(r"^(<!-- docs/commands\.py (forms|options|common)(?:: (.*))? -->\n\n)(?:.+\n)+", re.M)
     beginnings = [words for match in mark.finditer(text) if match[3] for words in match[3].split(", ")]
     forms_left = [form for command in table.commands for form in command.forms]
-    options_left = list(dict.fromkeys(option for command in table.commands for option in command.options))
+    # The page's section on JSON covers the options that only refer to it.
+    options_left = list(dict.fromkeys(option for command in table.commands for option in command.options
+                                      if "[JSON](#json)" not in option.description))
     homes = {form: max(["", *(words for words in beginnings if f"{form.words} ".startswith(f"{words} "))], key=len)
              for form in forms_left}
 

@@ -67,7 +67,7 @@ class Words(ClogTest):
                 ("unknown option '--sing'", "cert", "init", "--sing"),
                 ("--cluster needs a value", "cert", "init", "ca", "--cluster"),
                 ("unexpected argument 'x'", "cert", "init", "ca", "x", "--cluster", "prod"),
-                ("'.' is no name for a cluster", "cert", "init", "ca", "--cluster", "."),
+                ("'.' is not a valid cluster name", "cert", "init", "ca", "--cluster", "."),
                 ("invalid --days '0': expected 1 to 36500", "cert", "init", "ca", "--cluster", "prod", "--days", "0"),
                 ("invalid --days '36h'", "cert", "init", "ca", "--cluster", "prod", "--days", "36h"),
                 ("does not accept --out or --host", "cert", "init", "ca", "--cluster", "prod", "--out", "x"),
@@ -123,20 +123,20 @@ class Certificates(ClogTest):
         self.assertEqual(sorted(os.listdir(self.path("ca"))), ["ca-key.pem", "ca.pem"])
 
     def test_an_authority_is_not_replaced(self):
-        self.refused(1, "ca/ca.pem is there: an authority is not replaced", "cert", "init", "ca", "--cluster", "prod")
+        self.refused(1, "ca/ca.pem already exists; refusing to overwrite", "cert", "init", "ca", "--cluster", "prod")
 
     def test_an_authority_that_a_crash_left_unfinished_is_made(self):
         os.unlink(self.path("ca", "ca.pem"))
         self.done("cert", "init", "ca", "--cluster", "prod", said="created a CA for the cluster 'prod' in ca")
 
     def test_a_host_with_a_port_is_refused(self):
-        self.refused(2, "'n1:7400': a host is given without a port", "cert", "member", "ca", "n1", "--host", "n1:7400",
+        self.refused(2, "host 'n1:7400': give it without a port", "cert", "member", "ca", "n1", "--host", "n1:7400",
                      "--out", "n1")
         self.assertFalse(os.path.exists(self.path("n1")))
 
     def test_what_is_not_there_is_named(self):
         self.refused(1, "nowhere/ca.pem: No such file", "cert", "client", "nowhere", "c1", "--out", "c1")
-        self.refused(1, "a/b: the folder cannot be made", "cert", "client", "ca", "c1", "--out", "a/b")
+        self.refused(1, "a/b: cannot create the folder", "cert", "client", "ca", "c1", "--out", "a/b")
 
 
 class Members(ClogTest):

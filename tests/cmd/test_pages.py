@@ -63,7 +63,7 @@ class Example(unittest.TestCase):
 
     def test_it_has_a_key_for_every_option(self):
         keys = re.findall(r"^#?([a-z][a-z0-9-]*):", self.example, re.M)
-        known = listed(CLOGD) - {"--check", "--config", "--help", "--reload", "--version"}
+        known = listed(CLOGD) - {"--background", "--check", "--config", "--help", "--reload", "--version"}
         self.assertEqual(sorted("--" + key for key in keys), sorted(known))
 
     def test_clogd_takes_all_of_it(self):
@@ -74,7 +74,7 @@ class Example(unittest.TestCase):
             # It looks at the folders after the options, and before it touches anything.
             refused = subprocess.run([CLOGD, "--config", file.name, "--data", "/nowhere", "--mount", "/nowhere"],
                                      stderr=subprocess.PIPE, timeout=30, text=True, check=False)
-        self.assertIn("the data and the mount need a folder each", refused.stderr)
+        self.assertIn("--data and --mount cannot be the same folder", refused.stderr)
 
 
 class Pages(unittest.TestCase):

@@ -68,7 +68,7 @@ class Current(LogsTest):
         self.assertRegex(self.clog("log", "list"), rb"\norders +1 +103 +10004  bytes=1000000 age=3600s\n")
         self.clog("--log", "orders", "retain", "--all", quiet=False)
         self.assertEqual(self.logs()["orders"][3:], [0, 0])
-        self.fails("log remove orders", "trim it to its end first")
+        self.fails("log remove orders", "trim all its records first")
         with self.begin("--log", "orders", "tail", "-fn1", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as follower:
             follower.stdout.read(100)
             self.clog("--log", "orders", "append", feed=b"new\n")
@@ -80,7 +80,7 @@ class Current(LogsTest):
         self.assertEqual(list(self.logs()), ["log"])
 
     def test_mistakes_are_named(self):
-        self.fails("log create orders", "there is a log of that name already")
+        self.fails("log create orders", "a log with that name already exists")
         self.fails("log remove log", "cannot be removed")
         self.fails("log remove none", "no such log 'none'")
         self.fails("--log none append", "no such log 'none'")
@@ -180,8 +180,8 @@ class Current(LogsTest):
                     path.write_text(f"{on}\n")
                     self.assertEqual(get(reader, flag), on)
                 self.assertEqual((lib.clog_set_flag(log, reader, flag.encode(), 0), path.read_text()), (0, "0\n"))
-        for reader, flag, status, sentence in ((None, "keep", errno.EINVAL, b"a log has: whole_parts compact"),
-                                               (b"r", "compact", errno.EINVAL, b"a reader has: keep paused"),
+        for reader, flag, status, sentence in ((None, "keep", errno.EINVAL, b"flags of a log are: whole_parts compact"),
+                                               (b"r", "compact", errno.EINVAL, b"flags of a reader are: keep paused"),
                                                (b"none", "keep", errno.ENOENT, b"no such reader")):
             self.assertEqual((get(reader, flag), lib.clog_set_flag(log, reader, flag.encode(), 1)), (-status, -status))
             self.assertIn(sentence, lib.clog_sentence(log))
@@ -213,7 +213,7 @@ class Old(LogsTest):
         server.start()
         self.addCleanup(lambda: server.stop(0).wait())
         for words in ("read 0", "trim 0", "trim --all", "retain --age 1s", "append"):
-            self.fails("--log orders " + words, "has only one log: upgrade it")
+            self.fails("--log orders " + words, "does not support multiple logs or named readers; upgrade it")
         self.assertIn("nothing was appended", self.complaint)
         self.fails("log create other", "upgrade it")
         self.fails("--log other append", "no such log 'other'")

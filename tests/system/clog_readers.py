@@ -48,7 +48,8 @@ class Readers(LogsTest):
         self.assertIn(b"reader 'r' lost 30002 records", self.merged("trim", "30002"))
         self.assertEqual(json.loads(self.clog("reader", "list", "--json"))["skipped"], 30002)
         self.assertEqual(self.merged("read", "--reader", "r", "--offsets"),
-                         b"clog: the records before 30002 were trimmed before they were read\n30002\t29999\n")
+                         b"clog: the records before offset 30002 were trimmed before they could be read\n"
+                         b"30002\t29999\n")
 
     def test_places_times_and_settings(self):
         self.clog("append", feed=b"late")
@@ -71,7 +72,7 @@ class Readers(LogsTest):
         run = "read --reader r --exec "
         for words, sentence in (("reader create r", "already"), ("reader move r 4", "past the end"),
                                 ("reader remove x", "no reader 'x'"), ("read --reader x", "no reader 'x'"),
-                                (run + "true --dead-letter x", "no log 'x'"), (run + "/nowhere", "cannot be run")):
+                                (run + "true --dead-letter x", "no such log 'x'"), (run + "/nowhere", "cannot run")):
             self.fails(words, sentence)
         for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"), ("reader keep r 2", "yes|no"),
                                 ("reader create a/b/c", "1 to 255"), ("read --since soon", "--since 'soon': "),
@@ -96,7 +97,7 @@ class Readers(LogsTest):
         self.assertEqual(self.clog(*words, status=1), b"0.1 a\n1.1 1.2 ")
         self.clog("log", "create", "failed")
         self.assertRegex(self.merged(*words, "--dead-letter=failed"),
-                         rb"^1.1 .*\n1.2 .*attempt 2 failed with status 1\n.*moved aside.*\n2.1 \$\(exit 1\)\n$")
+                         rb"^1.1 .*\n1.2 .*attempt 2 failed with status 1\n.*was moved to the dead.*\n2.1 \$\(exit 1\)\n$")
         self.assertEqual((self.clog("--log=failed", "read", "0.."), self.readers()["r"][0]), (b"b\n", 3))
 
     def test_a_signal_lets_the_command_finish(self):
@@ -125,11 +126,11 @@ class Readers(LogsTest):
         self.clog("log", "create", "failed")
         self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
-        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "no setting"),
+        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "unknown setting"),
                                    ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "usage:"),
                                    ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 255")):
             self.fails("reader delivery r " + settings, sentence, 2)
-        self.fails("reader delivery r attempts=1 dead_letter=x", "no log 'x'")
+        self.fails("reader delivery r attempts=1 dead_letter=x", "no such log 'x'")
         self.fails("reader delivery r attempts=1 dead_letter=log", "own")
         self.assertEqual(self.clog("reader", "delivery", "r"),
                          b"in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
@@ -158,7 +159,7 @@ class Readers(LogsTest):
         self.assertRegex(self.merged("read", "--reader=r", "--jobs=2", "--exec", command),
                          rb"^.*exceeds the reader's in_flight=1.*\n3\n4\n.*attempt 1 failed.*\n5\n$")
         self.assertEqual(self.readers()["r"], [3, 3, False])
-        self.fails("read --reader r --jobs 1 --exec /nowhere", "cannot be run")
+        self.fails("read --reader r --jobs 1 --exec /nowhere", "cannot run")
         self.assertEqual(self.clog("read", "--reader=r", "--jobs=1", "--attempts=2", "--exec",
                                    "echo $CLOG_ATTEMPT; false", status=1), b"1\n2\n")
 
@@ -166,14 +167,14 @@ class Readers(LogsTest):
         self.clog("log", "create", "failed")
         words = ("read", "--reader=r", "--attempts=1", "--dead-letter=failed", "--exec", "grep -v b || kill -9 $PPID")
         self.assertEqual(self.clog(*words, status=-signal.SIGKILL), b"a\n")
-        self.assertRegex(self.merged(*words), rb"^clog: record 1 was moved aside.*\n\$\(exit 1\)\n$")
+        self.assertRegex(self.merged(*words), rb"^clog: record 1 was moved to the dead-letter log.*\n\$\(exit 1\)\n$")
         self.assertEqual(self.clog("--log=failed", "read", "0.."), b"b\n")
 
     def test_a_hung_command_loses_its_record_and_the_readers_attempts_count(self):
         self.clog("log", "create", "failed")
         self.clog(*"reader delivery r timeout=1s attempts=1 dead_letter=failed".split())
         command = f"[ $CLOG_OFFSET != 0 ] || {clog()} --server {ADDRESS} --log failed tail --from 0 -f | head -1"
-        self.assertRegex(self.merged("read", "--reader=r", "--exec", command), rb"record 0 may come again: .*timeout")
+        self.assertRegex(self.merged("read", "--reader=r", "--exec", command), rb"record 0 may be delivered again: .*timeout")
         self.assertEqual((self.clog("--log=failed", "read", "0"), self.readers()["r"][0]), (b"a\n", 3))
 
     def test_only_takes_raise_the_level_and_they_need_admin_for_it(self):
@@ -183,7 +184,7 @@ class Readers(LogsTest):
         for name, grant in ("reads", "consume"), ("works", "consume,produce"):
             self.clog("token", "create", name, "--grant", grant, "--out", f"{self.member.folder}/{name}")
         run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
-        self.fails(run + "reads", "dead-letter log cannot be used")
+        self.fails(run + "reads", "cannot use the dead-letter log")
         self.fails(run + "works --jobs 1", "raises its format")
         self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this process counts the attempts")
         self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")

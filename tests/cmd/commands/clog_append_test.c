@@ -101,7 +101,7 @@ static void refused_and_unknown_are_told_apart(void **state)
 		int failure;
 		const char *part;
 	} all[] = {{-EHOSTUNREACH, "nothing was appended: timed out waiting for a server or a leader"},
-	           {-ENOSPC, "nothing was appended: No space left"},
+	           {-ENOSPC, "nothing was appended: it says so"},
 	           {-EACCES, "nothing was appended: permission denied: it says so"},
 	           {-ETIMEDOUT, "unknown (the record may still appear in the log): the request timed out"},
 	           {-ECONNABORTED, "unknown (the record may still appear in the log): the connection was lost"}};

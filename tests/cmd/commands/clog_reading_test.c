@@ -249,7 +249,7 @@ static void wrong_words_are_named(void **state)
 	(void)state;
 	static const char *const ranges[] = {"", "x", "-1", "5..3", "..5", "1...2", "1..x", "18446744073709551614"};
 	for (size_t i = 0; i < sizeof ranges / sizeof ranges[0]; i++) {
-		const struct outcome outcome = RUN(clog_read, "", "--", ranges[i]);
+		const struct outcome outcome = RUN(clog_read, "", "--", "log", ranges[i]);
 		assert_failed(&outcome, CLOG_USAGE, "invalid offset or range");
 	}
 	struct outcome outcome = RUN(clog_read, "");

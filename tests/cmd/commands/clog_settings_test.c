@@ -177,7 +177,7 @@ static void wrong_words_are_named(void **state)
 		{{"list", "x"}, "expected 'create NAME'"},
 		{{"sing", "x"}, "expected 'create NAME'"},
 		{{"create", "x"}, "missing --grant"},
-		{{"create", "x", "--grant", "everything"}, "what is granted is one or more of"},
+		{{"create", "x", "--grant", "everything"}, "invalid rights: expected"},
 		{{"create", "x", "--grant=admin", "--ttl", "soon"}, "invalid --ttl 'soon'"},
 		{{"create", "a/b", "--grant", "admin"}, "invalid token name 'a/b'"},
 		{{"create", ".a", "--grant", "admin"}, "invalid token name '.a'"},
