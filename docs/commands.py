@@ -29,7 +29,7 @@ ALL_LOGS = "copy only this log (`CLOG_LOG` is ignored)"
 LISTED = {"log": "log", "reader": "reader", "member": "member", "transfer": "member", "token": "token",
           "topic": "topic", "group": "topic", "--log": "log", "--dead-letter": "log", "--reader": "reader"}
 TITLE = "clog: a replicated commit log that is used as files"
-MANUAL = "The manual is in /usr/share/doc/clog (share/doc/clog in the tarball)."
+MANUAL = "Manual: README.md in /usr/share/doc/clog (share/doc/clog in the tarball)"
 
 
 # ---- The table ----
@@ -257,6 +257,7 @@ def help_page(table: Table, command: Command, verb: Verb | None) -> list[str]:
         options = []
     details = [line for paragraph in about.details.splitlines() for line in wrapped(paragraph, "", "")]
     details += wrapped(command.details.split(". ")[-1], "", "") if verb and "NAME" in forms[0].words else []
+    details += [MANUAL] if "docs/" in about.details else []
     asks = command.remote or any(form.subcommand for form in forms)
     common = [*(table.server if asks else []), *([table.log] if command.logs == "ONE_LOG" else []), table.quiet]
     names = ", ".join(option.spellings[0] for option in common)

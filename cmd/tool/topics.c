@@ -62,7 +62,7 @@ static int explain(struct remote *remote, const struct service_topic_request *re
 		                           : "the request failed",
 		                   err);
 	clog_error_set(err, status, "%s%s", sentence,
-	               status == -ENOTEMPTY && !request->force ? "; use --force to drop its records, too" : "");
+	               status == -ENOTEMPTY && !request->force ? " (--force)" : "");
 	return CLOG_FAILED;
 }
 

@@ -109,7 +109,7 @@ class Renew(CertTest):
         os.rename(self.path("n1/key.pem"), self.path("kept"))
         self.done("cert", "renew", "ca", "n1")
         shutil.copy(self.path("app/key.pem"), self.path("n1"))
-        self.refused(1, "n1/key.pem is not the key of the certificate", "cert", "renew", "ca", "n1")
+        self.refused(1, "n1/key.pem does not match the certificate", "cert", "renew", "ca", "n1")
         os.rename(self.path("kept"), self.path("n1/key.pem"))
         self.assert_usable("n1")
 
@@ -128,7 +128,7 @@ class Renew(CertTest):
             # The key fits, and the certificate does not.
             status, _, said = self.run_clog("cert", *words.split(), preexec_fn=lambda: limit_files(400))
             self.assertEqual(status, 1)
-            self.assertIn("it cannot be written", said)
+            self.assertIn("cannot write the file", said)
             self.assert_replaced("n1", before)
 
     def test_what_an_interrupted_run_left_is_no_obstacle(self):
@@ -149,11 +149,11 @@ class Renew(CertTest):
         self.warned("cert", "init", "other", "--cluster", "test")
         self.warned("cert", "init", "new")
         before = self.files("n1")
-        self.refused(1, "n1 is for the cluster prod, and the authority for the cluster test", "cert", "renew", "other",
+        self.refused(1, "n1 is for the cluster 'prod', but the CA is for the cluster 'test'", "cert", "renew", "other",
                      "n1", "--new-key")
-        self.refused(1, "n1/ca.pem does not have this authority", "cert", "renew", "new", "n1", "--new-key")
+        self.refused(1, "n1/ca.pem does not contain this CA's", "cert", "renew", "new", "n1", "--new-key")
         self.put("n1/ca.pem", self.text("ca/ca.pem", "new/ca.pem"))
-        self.refused(1, "takes --new-key", "cert", "renew", "new", "n1")
+        self.refused(1, "use --new-key to move", "cert", "renew", "new", "n1")
         self.assert_replaced("n1", before)
         self.done("cert", "renew", "new", "n1", "--new-key")
         self.openssl("verify -CAfile new/ca.pem n1/cert.pem")
@@ -178,7 +178,7 @@ class Renew(CertTest):
         self.assertIn("because the CA expires then; replace the CA", self.warned("cert", "renew", "short", "c"))
         self.assertEqual(self.openssl("x509 -in c/cert.pem -noout -enddate"),
                          self.openssl("x509 -in short/ca.pem -noout -enddate"))
-        self.refused(1, "already lasts as long as the authority", "cert", "renew", "short", "c")
+        self.refused(1, "already valid until the CA expires", "cert", "renew", "short", "c")
 
     def test_links_stay_and_so_do_the_names_of_a_secret(self):
         os.mkdir(self.path("links"))
@@ -191,14 +191,14 @@ class Renew(CertTest):
         self.assertEqual([os.path.islink(path) for path in glob.glob(self.path("links/*"))], [True] * 3)
         if os.geteuid() == 0:
             os.lchown(self.path("links/tls.crt"), 1234, 1234)
-            self.refused(1, "one user's link to another user's file", "cert", "renew", "ca", "links")
+            self.refused(1, "symbolic link to another user's file", "cert", "renew", "ca", "links")
 
     def test_a_secret_of_kubernetes_is_left_to_it(self):
         os.mkdir(self.path("secret"))
         os.rename(self.path("app"), self.path("secret/..data"))
         for name in ("ca.pem", "cert.pem", "key.pem"):
             os.symlink("..data/" + name, self.path("secret", name))
-        self.refused(1, "belongs to a secret of Kubernetes", "cert", "renew", "ca", "secret")
+        self.refused(1, "is part of a Kubernetes secret", "cert", "renew", "ca", "secret")
 
 
 class Install(CertTest):
@@ -250,13 +250,13 @@ class Install(CertTest):
         self.done("cert", "renew", "ca", "n1", "--new-key")
         whole = self.text("n1/cert.pem", "n1/key.pem")
         for text, sentence in (("", "is empty"), ("kafka: n1:9092\n", "no certificate in PEM"),
-                               (whole[:-60], "cut short"), (whole[:300], "cut short"),
-                               ("x" * (256 * 1024 + 1), "more than 262144 bytes"),
+                               (whole[:-60], "truncated"), (whole[:300], "truncated"),
+                               ("x" * (256 * 1024 + 1), "at most 262144 bytes"),
                                (self.text("n1/key.pem"), "a key without its certificate"),
                                (whole + self.text("app/key.pem"), "one key"),
-                               (whole + self.text("app/cert.pem"), "more than one certificate"),
-                               (self.text("n1/cert.pem"), "is not the key of the certificate"),
-                               (self.text("app/cert.pem", "app/key.pem"), "for app of prod now, and not for n1"),
+                               (whole + self.text("app/cert.pem"), "than one member or client"),
+                               (self.text("n1/cert.pem"), "does not match the certificate"),
+                               (self.text("app/cert.pem", "app/key.pem"), "'app' in the cluster 'prod', but it must be for 'n1'"),
                                (self.text("new/ca.pem"), "would not load: etc/cert.pem")):
             status, said = self.install(text)
             self.assertEqual(status, 1, sentence)
@@ -266,7 +266,7 @@ class Install(CertTest):
 
 class Names(CertTest):
     def test_a_new_authority_is_for_the_cluster_that_is_there(self):
-        self.assertIn("for the cluster prod, like ./ca", self.warned("cert", "init", "new"))
+        self.assertIn("cluster name 'prod' from ./ca", self.warned("cert", "init", "new"))
         self.assertIn("URI:clog://prod\n", self.openssl("x509 -in new/ca.pem -noout -ext subjectAltName"))
         self.done("cert", "init", "same", "--cluster", "prod")
         self.assertIn("will reject certificates for 'clog'", self.warned("cert", "init", "other", "--cluster", "clog"))
@@ -275,8 +275,8 @@ class Names(CertTest):
         self.warned("cert", "init", "other", "--cluster", "test")
         said = self.warned(*"cert member other n2 --host N1.example --host ::1 --out n1".split()).splitlines()
         self.assertEqual(len(said), 4, said)
-        for line, words in zip(said, ("was for the cluster prod, and is now for test", "now for the member n2",
-                                      "is no longer valid for the host '10.0.0.1'", "n1/clogd.yaml would replace")):
+        for line, words in zip(said, ("was for the cluster 'prod' and is now for 'test'", "now for the member 'n2'",
+                                      "is no longer valid for the host '10.0.0.1'", "n1/clogd.yaml would overwrite")):
             self.assertIn(words, line)
 
     def test_a_restore_takes_the_names_of_the_member_whose_folder_it_fills(self):

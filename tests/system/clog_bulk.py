@@ -53,7 +53,7 @@ class Bulk(AttributesTest):
                     file.seek(at)
                     file.write(bytes([records[damaged][0] ^ 1]))
         self.assertTrue(self.clog("read", "0..", status=1) == b"".join(records[:damaged]))
-        self.assertIn(f"record {damaged} cannot be read", self.complaint)
+        self.assertIn(f"cannot read record {damaged}:", self.complaint)
         self.assertEqual(len(self.clog("read", "0..", "--json", status=1).splitlines()), damaged)
         self.clog("backup", "saved", status=1)
         self.assertIn(f"{len(records) - 1} records", self.clog("verify", "saved").decode())

@@ -108,9 +108,9 @@ class Alone(ClientTest, MemberTest):
         self.clog("status", target=("--server", ADDRESS, "--tls", "/nowhere"), status=1)
         self.assertIn("/nowhere", self.complaint)
         authority = self.member.folder + "/ca"
-        self.run_program([cluster.clog(), "cert", "init", authority, "--cluster", "test"])
+        self.run_program([cluster.clog(), "--quiet", "cert", "init", authority, "--cluster", "test"])
         self.clog("append", feed=b"x", target=("--server", ADDRESS, "--tls", authority), status=1)
-        self.assertIn(f"{ADDRESS}: it does not speak TLS: --tls is set here, and not there", self.complaint)
+        self.assertIn(f"{ADDRESS}: the peer does not use TLS", self.complaint)
 
     def test_a_pipe_is_appended_as_it_comes_and_followed_as_it_grows(self):
         follower = self.begin("tail", "-f", "--from", "0", stdout=subprocess.PIPE)
@@ -261,14 +261,14 @@ class Many(ClientTest, cluster.ClusterTest):
         self.clog("transfer", "n3", *by_mount, target=(), status=1)
         self.assertIn("nothing was changed: 'n3' is a standby, and only a voter can", self.complaint)
         self.clog("transfer", "n4", *by_mount, target=(), status=1)
-        self.assertIn("there is no such member", self.complaint)
+        self.assertIn("no such member", self.complaint)
         self.clog("transfer", "n4", status=1)
-        self.assertIn("n4: there is no such member", self.complaint)
+        self.assertIn("n4: no such member", self.complaint)
         self.clog("transfer", "n2")  # it leads already
         self.clog("member", "remove", "n3")
         until(lambda: b"n3 " not in self.clog("member", "list"), 20, "n3 is gone")
         self.clog("member", "remove", "n3", status=1)
-        self.assertIn("there is no such member", self.complaint)
+        self.assertIn("no such member", self.complaint)
 
 
 if __name__ == "__main__":

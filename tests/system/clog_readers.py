@@ -15,7 +15,7 @@ from member import main, mounts
 from wait import until
 
 
-class Readers(LogsTest):
+class ReadersTest(LogsTest):
     def setUp(self):
         super().setUp()
         self.member.options = ("--grpc", ADDRESS)
@@ -36,6 +36,8 @@ class Readers(LogsTest):
         self.addCleanup(process.stdout.close)
         return process
 
+
+class Readers(ReadersTest):
     def test_a_reader_goes_on_where_it_stopped(self):
         many = b"".join(b"%d\n" % number for number in range(30000))
         self.assertEqual(self.clog("read", "--reader", "r"), b"a\nb\n$(exit 1)\n")
@@ -127,7 +129,7 @@ class Readers(LogsTest):
         self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
         for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "unknown setting"),
-                                   ("timeout=5", "unit"), ("attempts=1", "go together"), ("default --json", "usage:"),
+                                   ("timeout=5", "unit"), ("attempts=1", "set together"), ("default --json", "usage:"),
                                    ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 255")):
             self.fails("reader delivery r " + settings, sentence, 2)
         self.fails("reader delivery r attempts=1 dead_letter=x", "no such log 'x'")
@@ -177,18 +179,6 @@ class Readers(LogsTest):
         self.assertRegex(self.merged("read", "--reader=r", "--exec", command), rb"record 0 may be delivered again: .*timeout")
         self.assertEqual((self.clog("--log=failed", "read", "0"), self.readers()["r"][0]), (b"a\n", 3))
 
-    def test_only_takes_raise_the_level_and_they_need_admin_for_it(self):
-        self.clog("log", "create", "failed")
-        self.clog("read", "--reader=r", "--attempts=2", "--exec", "true")
-        self.clog("reader", "move", "r", "0")
-        for name, grant in ("reads", "consume"), ("works", "consume,produce"):
-            self.clog("token", "create", name, "--grant", grant, "--out", f"{self.member.folder}/{name}")
-        run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
-        self.fails(run + "reads", "cannot use the dead-letter log")
-        self.fails(run + "works --jobs 1", "raises its format")
-        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this process counts the attempts")
-        self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")
-
     def test_a_mount_over_the_network_has_readers_parts_and_times(self):
         far = self.member.folder + "/far"
         mount = self.begin("mount", far, stderr=subprocess.DEVNULL)
@@ -232,6 +222,22 @@ class Readers(LogsTest):
         names, each = [], ctypes.CFUNCTYPE(ctypes.c_int, ctypes.POINTER(ctypes.c_char_p), ctypes.c_void_p)
         lib.clog_reader_list(log, each(lambda info, _: names.append(info[0]) or 0), None)
         self.assertEqual(names, [b"b", b"z"])
+
+
+class LowLevel(ReadersTest):
+    level = 1
+
+    def test_only_takes_raise_the_level_and_they_need_admin_for_it(self):
+        self.clog("log", "create", "failed")
+        self.clog("read", "--reader=r", "--attempts=2", "--exec", "true")
+        self.clog("reader", "move", "r", "0")
+        for name, grant in ("reads", "consume"), ("works", "consume,produce"):
+            self.clog("token", "create", name, "--grant", grant, "--out", f"{self.member.folder}/{name}")
+        run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
+        self.fails(run + "reads", "cannot use the dead-letter log")
+        self.fails(run + "works --jobs 1", "upgrades the cluster's data format")
+        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this process will count the attempts")
+        self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")
 
 
 if __name__ == "__main__":

@@ -15,10 +15,10 @@ REFUSED = {
     "cluster/n3/role": [b"king\n", b"Voter\n", b"voter#\n", b"voter\nvoter\n", b"follower\n", b"voter" * 40],
 }
 ALLOWED = {
-    "log/first": 'allowed="the lowest offset to keep, in decimal, up to what log/next says"',
-    "log/retention": """allowed="bytes=N, such as bytes=10GB, and age=N, such as age=7d, one or both, """
-                     """or with none for N; or all; cap=N may be added" reason="bytes=: 'Gb' may mean bits: write GB\"""",
-    "cluster/n3/role": 'allowed="voter, standby, spare, or leader"',
+    "log/first": 'allowed="the lowest offset to keep, as a decimal number no higher than the log\'s \'next\'"',
+    "log/retention": """allowed="bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), """
+                     """or 'all'; optionally with cap=SIZE" reason="bytes=: 'Gb' could mean bits; write 'GB'""",
+    "cluster/n3/role": 'allowed="voter, standby, spare or leader"',
 }
 
 
@@ -98,7 +98,8 @@ class ClusterAdmin(ClusterTest):
             if text != "voter\n":
                 self.assertEqual(errno.errorcode.get(self.put(role, b"leader\n")), "EINVAL")
         self.assert_told(self.follower, f"event=admin_failed file={role} text=leader uid=0 error=\"Invalid argument\" "
-                                        "reason=\"only a voter can lead, and it is a standby or a spare\"", 3)
+                                        "reason=\"only a voter can become the leader, and that member is a standby or a "
+                                        "spare\"", 3)
         self.assertEqual(self.put(f"cluster/{self.follower.name}/role", b"leader\n"), 0)
         until(lambda: all(self.leader(member) == self.follower.name for member in self.members), 30, "it leads")
         self.assertEqual(self.text("self/state"), "leader\n")
@@ -136,7 +137,7 @@ class ClusterAdmin(ClusterTest):
             with self.assertRaises(OSError) as failed, open(other.path(name), "xb" if "/0" in name else "ab", 0) as file:
                 file.write(b"x\n")
             self.assertEqual(errno.errorcode.get(failed.exception.errno), "EHOSTUNREACH")
-        self.assert_told(other, 'reason="appends are refused here: this member was removed from the cluster"', 1)
+        self.assert_told(other, 'reason="this member was removed from the cluster and no longer accepts appends"', 1)
         self.assertEqual(self.text("log/next"), "0\n")
 
 

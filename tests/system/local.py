@@ -62,10 +62,22 @@ class Local(member.MemberTest):
     def await_voters(self, count):
         until(lambda: self.clog("member", "list", status=None).count("voter") == count, 60, "all vote")
 
+    def test_status_says_what_a_new_member_is_waiting_for(self):
+        def status():
+            return subprocess.run(["clog", "--server", "local/n1", "status"], env=self.environment, text=True,
+                                  capture_output=True, timeout=60, check=True)
+        self.clog("cluster", "init", "--portable", *HOSTS[:2])
+        self.clogd("--config", "n1/clogd.yaml")
+        self.assertIn("it is waiting for the members listed in 'join'", status().stderr)
+        self.assertIn('"leader":null', self.clog("status", "--json"))
+        self.clogd("--config", "n2/clogd.yaml")
+        self.await_voters(2)
+        self.assertEqual(status().stderr, "")
+
     def test_a_member_without_grpc_answers_by_the_callers_user_and_over_a_hand_over(self):
         daemon = self.clogd("--data", "d", "--name", "n1", "--allow-other", "--owner", "0:4242", "--mode", "660")
         self.assertEqual(self.clog("append", feed="one\n"), "0\n")  # it waits for the start
-        self.assertIn("user:65534 may do nothing", self.clog("read", "0", status=1, user=NOBODY + ["--clear-groups"]))
+        self.assertIn("user 65534 has no rights", self.clog("read", "0", status=1, user=NOBODY + ["--clear-groups"]))
         grouped = NOBODY + ["--groups", "4242"]
         self.assertEqual(self.clog("read", "0", user=grouped), "one\n")
         self.assertIn("permission denied", self.clog("acl", "show", status=1, user=grouped))
@@ -93,7 +105,7 @@ class Local(member.MemberTest):
         os.seteuid(65534)
         false.listen()
         os.seteuid(0)
-        self.assertIn("no such member", self.notice("status", "--server", "local/n1"))
+        self.assertIn("no matching clogd is running", self.notice("status", "--server", "local/n1"))
         self.clogd("--data", "ours", "--name", "n1")
         self.assertEqual(self.clog("append", feed="ours\n"), "0\n")
         self.assertEqual(self.clog("read", "0"), "ours\n")
@@ -106,7 +118,7 @@ class Local(member.MemberTest):
         self.clog("token", "create", "box", "--grant", "produce", "--out", "token")
         hide, processes = "mount -t tmpfs none srv", ("--pid", "--fork", "--mount-proc")
         for container in sandbox(hide), sandbox(f"{hide}; mkdir 'srv/my data'", *processes):
-            self.assertIn("in another container or sandbox", self.clog("acl", "show", status=1, user=container))
+            self.assertIn("in a different container or sandbox", self.clog("acl", "show", status=1, user=container))
             self.clog("append", "--server", "local", "--token-file", "token", feed="a\n", user=container)
         os.mkdir(self.folder + "/volume")
         for friend in sandbox("mount -t tmpfs none /run"), sandbox(f"mount --bind srv volume; {hide}", *processes):
@@ -144,7 +156,7 @@ class Local(member.MemberTest):
         self.assertIn("127.0.0.1:1:", self.notice("status"))
         self.assertIn("127.0.0.1:2:", self.notice("status", CLOG_SERVER="127.0.0.1:2"))
         for text, fault in (("# a\n\nsever: x\n", "line 3: sever is not a known key"), ("tls: [a]", "line 1: tls needs"),
-                            ("tls: a\ntls: b\n", "line 2: tls is given twice"), ("tls: a\n\tb: c", "line 2: not YAML"),
+                            ("tls: a\ntls: b\n", "line 2: tls is given twice"), ("tls: a\n\tb: c", "line 2: invalid YAML"),
                             ("n1", "line 1: expected KEY: VALUE"), ("#" * 16385, "File too large")):
             self.configure(text)
             self.assertIn(fault, self.clog("status", status=2))
@@ -154,7 +166,7 @@ class Local(member.MemberTest):
                       ("../n=h",), ("n1", "--cluster", "a b"), [f"n{i}" for i in range(17)]):
             self.clog("cluster", "init", *words, status=2)
         os.mkdir(self.folder + "/n2")
-        self.assertIn("./n2 exists", self.clog("cluster", "init", "n1", "n2", status=1))
+        self.assertIn("./n2 already exists", self.clog("cluster", "init", "n1", "n2", status=1))
         self.assertFalse({"ca", "n1"} & set(os.listdir(self.folder)))
 
     def test_init_gives_members_on_one_host_ports_of_their_own(self):
@@ -163,7 +175,7 @@ class Local(member.MemberTest):
         settings = "".join(member.read(f"{self.folder}/m{port}/clogd.yaml").decode() for port in ports)
         chosen = set(map(int, re.findall(r'^(?:peer|grpc|http|kafka): "\[::1]:(\d+)"$', settings, re.M)))
         self.assertEqual((len(chosen), min(chosen) >= 1024, max(chosen)), (4 * len(ports), True, 65535))
-        for brokers, fault in (("a:1,b'c:2", "ca/kafka: b'c:2"), ("a:1," * 1100, "more than 4351 bytes"),
+        for brokers, fault in (("a:1,b'c:2", "ca/kafka: b'c:2"), ("a:1," * 1100, "too long (at most 4351 bytes)"),
                                (" " * (256 << 10) + "a:1", "ca/kafka: File too large")):
             with open(self.folder + "/ca/kafka", "w", encoding="ascii") as file:
                 file.write(brokers)

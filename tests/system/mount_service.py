@@ -80,7 +80,7 @@ class Fstab(Served):
                          f"{source} fuse.clog\n1234:56 640\n")
         events = self.events()
         self.shell(f"mount -T fstab {self.far}", status=32)
-        self.assertIn("(fuse.clog) is mounted there", self.complaint)
+        self.assertIn("already a mount point of", self.complaint)
         self.shell(f"mount -T fstab -o remount,ro {self.far}", status=32)
         self.assertIn("remounting is not supported", self.complaint)
         with open(self.far + "/append", "wb", buffering=0) as file:
@@ -150,10 +150,10 @@ class Fstab(Served):
         with open(self.far + "/file", "wb"):
             pass
         for words, cause in ((f"-o colour=red {ADDRESS}", "unknown option '--colour=red'"),
-                             ("-o wait=yes 127.0.0.1:1", "the folder is not empty"),
+                             ("-o wait=yes 127.0.0.1:1", "the mount point is not empty"),
                              (f"-o guard=maybe {ADDRESS}", "': expected yes or no"),
                              (f"""-o 'tls="/no,where"' {ADDRESS}""", "/no,where"),
-                             ("nonsense", "nonsense"), (ADDRESS, "the folder is not empty")):
+                             ("nonsense", "nonsense"), (ADDRESS, "the mount point is not empty")):
             self.shell(f"mount -t fuse.clog {words} far", status=32)
             self.assertIn(cause, self.complaint)
         self.assertEqual(mounts(self.far), [])
@@ -379,8 +379,8 @@ class Service(Served):
         self.run_program(command("ExecReload"), env=environment)
         until(lambda: hears("STATUS=ok") and hears("WATCHDOG=1"), what="it reports its health, and that it lives")
         self.member.stop()
-        until(lambda: hears("STATUS=no server can be reached: " + ADDRESS), what="it misses its server")
-        self.assertIn(b"no server can be reached: " + ADDRESS.encode(), read(self.far + "/status/health"))
+        until(lambda: hears("STATUS=cannot reach any server: " + ADDRESS), what="it misses its server")
+        self.assertIn(b"cannot reach any server: " + ADDRESS.encode(), read(self.far + "/status/health"))
         heard.clear()
         self.member.start()
         until(lambda: hears("STATUS=ok"), what="it has its server back")

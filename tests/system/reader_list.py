@@ -81,7 +81,7 @@ class Listings(LogsTest):
         self.assertEqual([(row["log"], row["name"], row["dead"]) for row in self.listed("--all")],
                          [("audit", "archive", 0), ("log", "z", 0), ("mail", "send", 1)])
         self.fails("reader list --all --log mail", "--all cannot be used together with a log name", 2)
-        self.fails("reader holders z --all", "takes holders", 2)
+        self.fails("reader holders z --all", "usage: clog reader holders", 2)
         rules = f"p, user:{os.getuid()}, *, *\np, user:{STRANGER}, mail, consume\np, user:{STRANGER}, audit, produce\n"
         self.assertEqual(self.door.ask("PUT", "/v1/acl", rules).status, 200)
         stranger = ["setpriv", f"--reuid={STRANGER}", f"--regid={STRANGER}", "--clear-groups"]

@@ -33,7 +33,7 @@ class Recovery(ClusterTest):
         self.append(lost, b"before\n")
         self.wait_for_equal_logs()  # the majority that has committed it need not include the one that is left
         until(lambda: os.path.exists(self.left.data + "/heard"), 20, "it is written down that there is a leader")
-        self.assertIn("clogd is running on this data folder", self.recover(status=1))
+        self.assertIn("the data folder is in use by clogd", self.recover(status=1))
         for member in self.members[:-1]:
             member.kill()
         self.assertEqual(self.left.stop(), 0)
@@ -84,7 +84,7 @@ class Restore(ClusterTest):
         self.run_program([clog(), "restore", added.folder + "/copy", added.data, "--name", added.name])
         added.launch()
         self.assertNotEqual(added.process.wait(20), 0)
-        self.assertIn("To serve its records, remove the setting join", added.told())
+        self.assertIn("To serve its records, remove the 'join' setting", added.told())
         self.assertNotIn("empty", added.told())
 
         usual, at = added.options, added.options.index("--join")

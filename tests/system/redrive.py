@@ -85,11 +85,11 @@ class Alone(Queue, LogsTest):
 
         self.clog("--log", "jobs", "reader", "create", "other")
         for words, sentence, status in (("r 3", "3 is past the end", 1), ("other", "--dead-letter LOG", 1),
-                                        ("r --dead-letter jobs", "another than the reader's own", 1),
+                                        ("r --dead-letter jobs", "cannot be the reader's own log", 1),
                                         ("r --dead-letter none", "no such log 'none'", 1),
                                         ("r 2..1", "invalid offset or range", 2)):
             self.fails("--log jobs reader redrive " + words, sentence, status)
-        self.fails("--log jobs reader remove r --unlabelled", "takes remove NAME", 2)
+        self.fails("--log jobs reader remove r --unlabelled", "usage: clog reader remove", 2)
         self.assertIn(b"sent 1 ", self.redrive("other", "--dead-letter", "failed"))
         self.shell(f"{clog()} --server {ADDRESS} --log jobs read --reader other --attempts 1 --dead-letter failed "
                    "--exec 'grep -v old' > /dev/null 2>&1")
@@ -133,7 +133,7 @@ class Alone(Queue, LogsTest):
         self.shell("{ cat > /dev/null; echo fail >&0; } <> mnt/jobs/readers/r/take")
         self.assert_told(self.member, "offset=0 attempts=1 dead_letter=failed")
         self.assertIn(b"sent 0 ", self.redrive("r", quiet=False))
-        self.assertIn("left 1 outdated dead letter", self.complaint)
+        self.assertIn("skipped 1 outdated dead letter", self.complaint)
         self.assertEqual(self.post(None)[1]["outdated"], 1)
         if not sanitized():
             lib = ctypes.CDLL(os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0"))
@@ -145,7 +145,7 @@ class Alone(Queue, LogsTest):
         self.assertEqual(self.clog("--log", "jobs", "key", "get", "price"), b"new")
         self.clog("--log", "failed", "reader", "create", "own")
         self.clog(*"--log failed read --reader own --attempts 1 --dead-letter jobs --exec cat".split(), quiet=False)
-        self.assertIn("the log jobs is compacted", self.complaint)
+        self.assertIn("the log 'jobs' is compacted", self.complaint)
 
     def test_it_takes_rights_on_both_logs(self):
         self.add_letters(1)

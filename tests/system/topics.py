@@ -61,7 +61,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(read(self.member.path("t@2/whole_parts")), b"1\n")
         self.clog("topic create t --partitions 5")
         self.assertEqual(self.rows("topic show t")[1], ["t", "5", "9", "36", "bytes=1000000"])
-        self.assertIn("cannot shrink", self.clog("topic create t --partitions 2", 1).stderr)
+        self.assertIn("cannot be reduced", self.clog("topic create t --partitions 2", 1).stderr)
         for words in "read 0..", "tail", "status", "reader list", "reader create r", "read --reader r", "trim 0":
             self.assertIn("only to partition 0 of the topic 't', which has 5", self.clog("--log t " + words).stderr)
         self.assertEqual(self.clog("--log t@1 read 0..").stderr, "")
@@ -69,18 +69,18 @@ class Alone(MemberTest, Steps):
         self.put("t/retention", "age=2d")
         until(lambda: "partition_changed" in str(self.member.told()), 30, "the mount has warned")
 
-        self.assertIn("nothing was changed: t@2: the partition still has", self.clog("topic remove t", 1).stderr)
+        self.assertIn("nothing was changed: t@2: the partition is not empty", self.clog("topic remove t", 1).stderr)
         self.assertIn("will no longer see the later ones", self.clog("log remove t@3").stderr)
         self.assertEqual([row[:2] for row in self.rows("topic list t")[1:]], [["t", "3"], ["t@4", "1"]])
         self.clog("reader create jobs")
         self.clog("reader delivery jobs attempts=1 dead_letter=t@1")
-        self.assertIn("dead-letter log", self.clog("topic remove t --force", 1).stderr)
+        self.assertIn("sends its dead letters to this topic", self.clog("topic remove t --force", 1).stderr)
         self.assertEqual(self.door.get("/v1/topics/t").json["records"], 9)
         self.clog("reader remove jobs")
         self.clog("topic create t2")
         self.clog("topic remove t --force")
         self.assertEqual(self.logs(), ["log", "t2"])
-        self.assertIn("there is no topic t", self.clog("topic show t", 1).stderr)
+        self.assertIn("the topic 't' does not exist", self.clog("topic show t", 1).stderr)
 
     def test_a_group_moves_in_all_partitions_but_not_while_it_runs(self):
         self.fill_topic(3)
@@ -93,7 +93,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(self.rows("group list")[1:], [["t", "g", "2", "3", "1", "stable"]])
         self.assertEqual(self.rows("group show t g")[-1][1:], ["till%1B%221", "/127.0.0.1", "0,1,2"])
         for words in "move t g first", "remove t g", "pause t g":
-            self.assertIn("nothing was changed: the group g is running", self.clog("group " + words, 1).stderr)
+            self.assertIn("nothing was changed: the group 'g' is active", self.clog("group " + words, 1).stderr)
         self.assertIn("its next commit will undo this", self.clog("--log t reader move g 3").stderr)
         consumer.close()
         self.clog("--log t@2 reader remove g")
@@ -112,7 +112,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(self.door.ask("DELETE", "/v1/topics/t/groups/g").status, 409)
         stranger.leave()
         self.clog("group remove t g")
-        self.assertIn("has no group g", self.clog("group move t g end", 1).stderr)
+        self.assertIn("has no group 'g'", self.clog("group move t g end", 1).stderr)
 
     def test_a_compacted_topic_grows_replays_its_kept_records_and_is_removed(self):
         topic, ask = "/v1/topics/t", self.door.ask
@@ -134,7 +134,7 @@ class Alone(MemberTest, Steps):
             self.assertEqual(self.offsets(), [offset, 0, offset])
         self.assertEqual(self.door.get(topic + "/groups/g").json["offsets"][0]["lag"], 3)
         ask("PUT", "/v1/logs/t@2/expire_keys", "true")
-        self.assertIn("nothing was changed: t: the log is compacted", self.clog("topic trim t --all", 1).stderr)
+        self.assertIn("nothing was changed: t: trimming a compacted log", self.clog("topic trim t --all", 1).stderr)
         self.assertEqual(ask("DELETE", topic).status, 409)
         self.assertEqual(ask("DELETE", topic + "?force=true").json["changed"], 3)
         self.assertEqual(self.logs(), ["log"])
@@ -154,7 +154,7 @@ class Alone(MemberTest, Steps):
         self.assertIn("nothing was changed: t: ", self.strange("group move t g end", 1).stderr)
         self.assertEqual(self.offsets(), [0, 0, 0])
         for words in "topic show secret", "topic show missing", "topic retain t --age 1s", "topic remove t --force":
-            self.assertIn(f"user:{STRANGER} may ", self.strange(words, 1).stderr)
+            self.assertRegex(self.strange(words, 1).stderr, f"user {STRANGER} (lacks the right|has no rights)")
 
     def strange(self, words, status=0):
         return self.clog(words, status, user=STRANGER)
@@ -181,7 +181,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual([row[0] for row in self.rows("topic show t")[4:]], ["t", *(f"t@{i}" for i in range(1, 1001))])
         self.assertEqual([log["name"] for log in self.door.get("/v1/topics/t?from=9&limit=2").json["logs"]],
                          ["t@9", "t@10"])
-        self.assertIn("10,000 logs", self.clog("topic create u --partitions 9000", 1).stderr)
+        self.assertIn("too many logs (at most 10,000", self.clog("topic create u --partitions 9000", 1).stderr)
         self.assertEqual(self.door.ask("PUT", "/v1/topics/u?partitions=10001").status, 400)
         self.assertEqual(self.door.get("/v1/topics").json["count"], 2)
 
