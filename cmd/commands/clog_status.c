@@ -15,6 +15,7 @@
 #include <string.h>
 
 #define FOUNDING_MS 5000u
+#define CALM_MS 1500u /* without a new entry, after which the first members are taken to have joined */
 #define LOOK_MS 20u
 
 static const char *name_of(const struct service_member *members, size_t count, uint64_t id)
@@ -107,17 +108,19 @@ static bool has_members(const struct remote *remote)
 	return service_members(remote->service, members, SERVICE_MEMBERS_MAX) > 0;
 }
 
-/* Members that have just been started need a moment to found their cluster and to elect its first leader. */
+/* Members that have just been started need a moment to found their cluster, elect a leader and join it. */
 static void await_founding(struct remote *remote)
 {
 	struct service_state state;
 	service_state(remote->service, &state);
 	if (has_members(remote) && state.commit > 1)
 		return;
-	for (unsigned waited_ms = 0; state.leader == 0 && waited_ms < FOUNDING_MS; waited_ms += LOOK_MS) {
+	for (unsigned waited_ms = 0, calm_ms = 0; calm_ms < CALM_MS && waited_ms < FOUNDING_MS; waited_ms += LOOK_MS) {
+		const uint64_t commit = state.commit;
 		uv_sleep(LOOK_MS);
 		remote_send(remote);
 		service_state(remote->service, &state);
+		calm_ms = state.leader != 0 && state.commit == commit ? calm_ms + LOOK_MS : 0;
 	}
 }
 

@@ -10,6 +10,8 @@ from cluster import clog
 from member import main
 from wait import until
 
+COMPLETION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "clog.bash")
+
 
 class Usage(BackupTest):
     count = 1
@@ -89,6 +91,16 @@ class Usage(BackupTest):
         self.assertEqual(self.ends(), {"log": (1, 1), "1": (0, 1), "orders": (2, 8)})
         self.assertEqual(self.objects("status", "orders")[0]["next"], 8)
         self.assertEqual([(row["name"], row["offset"]) for row in self.objects("reader", "list", "orders")], [("r", 5)])
+
+    def test_bash_completes_a_log_as_an_argument(self):
+        self.clog("log", "create", "orders")
+        self.clog("reader", "create", "orders/billing")
+        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _clog; echo "${COMPREPLY[@]}"'
+        for words, offered in (("tail or", b"orders"), ("retain --compact yes or", b"orders"),
+                               ("reader list or", b"orders"), ("reader pause orders/b", b"orders/billing"),
+                               ("read --reader orders/", b"orders/billing")):
+            self.assertEqual(self.run_program(["bash", "-c", script, COMPLETION, clog(), f"--server={self.net}.1:8400",
+                                               *words.split()]), offered + b"\n", words)
 
     def test_each_change_is_reported_unless_clog_is_quiet(self):
         self.shell("cd mnt && seq 3 > log/lines")

@@ -49,7 +49,7 @@ class Recovery(ClusterTest):
         self.assertEqual(read(self.left.path("log/stream")), b"before\nafter\n")
 
         lost.launch()
-        until(lambda: "separated by clog recover" in lost.told(), 20, "an old member is refused, and says why")
+        until(lambda: "split by 'clog recover'" in lost.told(), 20, "an old member is refused, and says why")
         lost.kill()
         self.assertEqual(self.voters(self.left), 1)
 
