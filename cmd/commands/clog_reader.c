@@ -120,10 +120,11 @@ static int take_delivery(struct words *words, struct clog_error *err)
 	if (size >= sizeof text)
 		return clog_refuse(err, "the list of settings is too long");
 	clog_warn_of_amounts(text);
+	clog_command = "reader delivery"; /* its help lists the settings */
 	unsigned *const kept = words->change ? &words->command.kept : NULL;
 	return service_delivery_parse(&words->command.delivery, words->dead_letter, kept, text, &reason) == 0
 	               ? CLOG_OK
-	               : clog_refuse(err, "%s; expected " SERVICE_DELIVERY_SYNTAX, reason.text);
+	               : clog_refuse(err, "%s", reason.text);
 }
 
 /* ---- Showing ---- */

@@ -167,7 +167,8 @@ class Renew(CertTest):
         self.done("cert", "renew", "ca", "n1", "--days", "1825")
         self.done("cert", "renew", "ca", "app", "--days", "7")
         self.assertEqual(self.warned("cert", "renew", "ca", "n1", "app"),
-                         "clog: the certificate in app now lasts 365 days instead of 7; use --days to choose the lifetime\n")
+                         "clog: the certificate in app now lasts 365 days instead of 7; "
+                         "use --days to choose the lifetime\n")
         self.done("cert", "renew", "ca", "n1", "app", "--new-key")
         self.assertEqual((days("n1"), days("app")), (1825, 365))
         self.assertIn("earlier than the old one", self.warned(*"cert member ca n1 --host n1 --out n1".split()))
@@ -256,7 +257,8 @@ class Install(CertTest):
                                (whole + self.text("app/key.pem"), "one key"),
                                (whole + self.text("app/cert.pem"), "than one member or client"),
                                (self.text("n1/cert.pem"), "does not match the certificate"),
-                               (self.text("app/cert.pem", "app/key.pem"), "'app' in the cluster 'prod', but it must be for 'n1'"),
+                               (self.text("app/cert.pem", "app/key.pem"),
+                                "'app' in the cluster 'prod', but it must be for 'n1'"),
                                (self.text("new/ca.pem"), "would not load: etc/cert.pem")):
             status, said = self.install(text)
             self.assertEqual(status, 1, sentence)

@@ -85,11 +85,14 @@ class Current(LogsTest):
         self.fails("log remove none", "no such log 'none'")
         self.fails("--log none append", "no such log 'none'")
         self.fails("--log orders trim 5", "past the end")
-        for words, sentence in (("log create a/b", "1 to 255"), ("--log .a tail", "1 to 255"), ("log", "expected 'list"),
-                                ("log create status", "are reserved"), ("--log orders acl show", "does not accept --log"),
+        for words, sentence in (("log create a/b", "1 to 255"), ("--log .a tail", "1 to 255"),
+                                ("log", "expected 'list"),
+                                ("log create status", "are reserved"),
+                                ("--log orders acl show", "does not accept --log"),
                                 ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x y", "invalid offset"),
                                 ("retain", "or --all to keep"), ("retain --bytes 0", "keep no records"),
-                                ("retain --age 5", "invalid --age '5': "), ("retain --all --age 1d", "or --all to keep")):
+                                ("retain --age 5", "invalid --age '5': "),
+                                ("retain --all --age 1d", "or --all to keep")):
             self.fails(words, sentence, 2)
         self.assertEqual(self.logs(), {"log": [0] * 5, "orders": [0] * 5})
 

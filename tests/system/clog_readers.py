@@ -76,11 +76,13 @@ class Readers(ReadersTest):
                                 ("reader remove x", "no reader 'x'"), ("read --reader x", "no reader 'x'"),
                                 (run + "true --dead-letter x", "no such log 'x'"), (run + "/nowhere", "cannot run")):
             self.fails(words, sentence)
-        for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"), ("reader keep r 2", "yes|no"),
+        for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"),
+                                ("reader keep r 2", "yes|no"),
                                 ("reader create a/b/c", "1 to 255"), ("read --since soon", "--since 'soon': "),
                                 ("read 0 --reader r", "only one of"), ("read 0 --exec true", "needs --reader"),
                                 ("read 0 -f", "open-ended range"), ("read --reader r --attempts 1", "need --exec"),
-                                (run + "true --attempts 0", "at least 1"), (run + "true --dead-letter log", "being read"),
+                                (run + "true --attempts 0", "at least 1"),
+                                (run + "true --dead-letter log", "being read"),
                                 (run + "true --jobs 1025", "1 to 1024"), ("read --reader r --jobs 1", "need --exec"),
                                 ("retain --whole-parts=2", "yes or no")):
             self.fails(words, sentence, 2)
@@ -99,7 +101,8 @@ class Readers(ReadersTest):
         self.assertEqual(self.clog(*words, status=1), b"0.1 a\n1.1 1.2 ")
         self.clog("log", "create", "failed")
         self.assertRegex(self.merged(*words, "--dead-letter=failed"),
-                         rb"^1.1 .*\n1.2 .*attempt 2 failed with status 1\n.*was moved to the dead.*\n2.1 \$\(exit 1\)\n$")
+                         rb"^1.1 .*\n1.2 .*attempt 2 failed with status 1\n"
+                         rb".*was moved to the dead-letter log.*\n2.1 \$\(exit 1\)\n$")
         self.assertEqual((self.clog("--log=failed", "read", "0.."), self.readers()["r"][0]), (b"b\n", 3))
 
     def test_a_signal_lets_the_command_finish(self):
@@ -128,7 +131,8 @@ class Readers(ReadersTest):
         self.clog("log", "create", "failed")
         self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
-        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"), ("x=1", "unknown setting"),
+        for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"),
+                                   ("x=1", "unknown setting"),
                                    ("timeout=5", "unit"), ("attempts=1", "set together"), ("default --json", "usage:"),
                                    ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 255")):
             self.fails("reader delivery r " + settings, sentence, 2)
@@ -176,7 +180,8 @@ class Readers(ReadersTest):
         self.clog("log", "create", "failed")
         self.clog(*"reader delivery r timeout=1s attempts=1 dead_letter=failed".split())
         command = f"[ $CLOG_OFFSET != 0 ] || {clog()} --server {ADDRESS} --log failed tail --from 0 -f | head -1"
-        self.assertRegex(self.merged("read", "--reader=r", "--exec", command), rb"record 0 may be delivered again: .*timeout")
+        self.assertRegex(self.merged("read", "--reader=r", "--exec", command),
+                         rb"record 0 may be delivered again: .*timeout")
         self.assertEqual((self.clog("--log=failed", "read", "0"), self.readers()["r"][0]), (b"a\n", 3))
 
     def test_a_mount_over_the_network_has_readers_parts_and_times(self):
