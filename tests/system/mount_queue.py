@@ -334,7 +334,7 @@ class Rights(QueueTest):
                 file.write(b"ok")
         os.chmod(self.member.folder, 0o755)
         os.mkdir(self.member.path("failed"))
-        self.append(b"a", b"b", b"c", b"d")
+        self.append(b"a", b"b", b"c", b"d", b"e")
         rules = b"p, user:%d, log, consume\np, user:%d, log, produce\n" % (users.MATE, users.STRANGER)
         write(self.member.path("acl"), rules)
         self.assertEqual(users.IN_GROUP.outcomes([(work, "take"), (work, "pending")]), [0, 0])
@@ -346,10 +346,10 @@ class Rights(QueueTest):
         as_mate = ["setpriv", "--reuid", str(users.MATE), "--regid", str(users.GROUP), "--clear-groups"]
         worker = self.spawn([*as_mate, "dash", "-c", f"{{ cat; read go <&3; echo ok >&0; }} 3<&0 <> {TAKE}"],
                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
-        self.assertEqual(worker.stdout.read(1), b"d")
+        self.assertEqual(worker.stdout.read(1), b"e")
         write(self.member.path("acl"), b"p, user:%d, log, produce\n" % users.MATE)
         worker.communicate(b"\n")
-        self.assertEqual((worker.returncode, self.place()), (1, 3))
+        self.assertEqual((worker.returncode, self.place()), (1, 4))
 
 
 @member.default_only
