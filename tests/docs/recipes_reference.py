@@ -59,7 +59,7 @@ class Clog(machines.MachinesTest):
             clog token create reader --grant consume --out secrets/clog-token
             cp ~/.config/clog/ca.pem other/clog
             echo {shlex.quote(client)} > other/clog/config.yaml""")
-        self.assertEqual(said, "")
+        self.assertEqual(said, "clog: created the token 'reader' and wrote it to secrets/clog-token\n")
         script = "XDG_CONFIG_HOME=$PWD/other clog tail -n 1 || true"
         until(lambda: self.machines["admin"].shell(script) == "hello\n", 30, "the token is valid at every member")
 
@@ -115,7 +115,7 @@ class Grpc(member.MemberTest):
         self.assertEqual((record.offset, record.value), (1, b"red"))
 
     def test_a_lock(self):
-        self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact; echo 5 > mnt/status/level")
+        self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact")
         self.example("LockRequest")
         self.assertEqual(self.shell("cat mnt/cfg/keys/nightly"), b"done")
 
