@@ -56,7 +56,7 @@ class Level3(UpgradeTest):
         """The old member must not append the record without its key, either."""
         for member in self.members:
             self.append_key(member, status=1)
-            self.assertRegex(self.complaint, "nothing was appended: .* a member runs an older version")
+            self.assertRegex(self.complaint, "nothing was appended: .* runs an old(er)? version of clog")
 
     def assert_producers_are_refused(self):
         """A plain one fails at once. An idempotent one asks for its id until it gives up; the member says why."""
