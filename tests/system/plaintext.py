@@ -180,7 +180,7 @@ class Plaintext(MemberTest):
             self.assert_curl(401, "authentication required", "https://" + host, "--cacert", "app/ca.pem")
         self.remote(clog(), "--server", LISTED + ":8400", "--tls", "app", "log", "create", "by-certificate")
         self.remote(clog(), "--server", f"plaintext://{LISTED}:8400", "--tls", "app", "status", status=2)
-        self.assertIn("plaintext:// excludes TLS", self.complaint)
+        self.assertIn("plaintext:// cannot be used together with TLS", self.complaint)
         self.configure(None)
         self.member.hand_over()
         self.assert_curl(400, "TLS is required on this port", LISTED)
