@@ -46,6 +46,7 @@ def ended(connection):
 
 
 class Hostile(WritingTest):
+    level = 1  # hello() announces no level, so a higher one would refuse it as an old member
     limit_s = 120
 
     def setUp(self):

@@ -276,7 +276,8 @@ class Hostile(Listener):
             other.socket.sendall(data)
             self.assertTrue(other.is_closed(), data[:30])
         self.assertEqual(self.raw.topic("t")[0], 0)
-        self.assert_told(self.member, 'reason="version 12 of request 3 (Metadata) is not supported"')
+        self.assert_told(self.member,
+                         'reason="unsupported version 12 of the Kafka request with API key 3 (Metadata)"')
 
     def test_a_request_may_come_byte_by_byte(self):
         request = produce_request("t", batch(record(b"slow")))
