@@ -28,6 +28,9 @@ mode: 660
 #join: n2:7400,n3:7400
 #bootstrap: no
 
+# The level of a new cluster, if members of an older version must be able to join it. Default: the highest.
+#level: 4
+
 # The folder that contains ca.pem, cert.pem and key.pem. Without it, clogd listens only on loopback by default.
 #tls: /etc/clog
 #tls-min: 1.3
