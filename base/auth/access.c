@@ -146,7 +146,7 @@ int auth_setting_check(const struct auth_setting *setting, struct clog_error *er
 	if (strncmp(setting->key, AUTH_TOKEN_KEY, prefix) != 0 ||
 	    token_decode(&token, setting->key + prefix, setting->value, setting->size) == 0)
 		return 0;
-	return clog_error_set(err, -EINVAL, "invalid value: not a stored token");
+	return clog_error_set(err, -EINVAL, "invalid token data: unrecognized format");
 }
 
 int auth_setting_level(const struct auth_setting *setting)
@@ -201,7 +201,8 @@ static int check_web_token(const struct auth_access *access, const char *text, s
 	uint64_t until_s;
 	if (access->keys == NULL || access->keys->count == 0)
 		return clog_error_set(err, -EACCES,
-		                      "JSON Web Tokens are not accepted: this member has no keys to verify them");
+		                      "JSON Web Tokens are not accepted: no verification keys are configured on this "
+		                      "member");
 	const int status = web_token_check(access->keys, text, size, now_s(), name, &until_s, err);
 	if (status == 0)
 		*principal = (struct auth_principal){.kind = AUTH_JWT, .name = name, .until_s = until_s};
@@ -216,7 +217,7 @@ int auth_access_bearer(const struct auth_access *access, const char *text, size_
 	if (access == NULL)
 		return clog_error_set(err, -EACCES, "this member does not accept tokens");
 	if (size > AUTH_BEARER_SIZE_MAX)
-		return clog_error_set(err, -EACCES, "the token is malformed: it is longer than %u bytes",
+		return clog_error_set(err, -EACCES, "the token is malformed: too long (at most %u bytes)",
 		                      AUTH_BEARER_SIZE_MAX);
 	if (size == AUTH_TOKEN_SIZE - 1 && memcmp(text, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0)
 		return check_token(access, text, size, name, principal, err);

@@ -100,7 +100,7 @@ static int read_subject(struct acl *acl, struct rule *rule, const char *text, un
 	if (strcmp(text, AUTH_ANONYMOUS_NAME) == 0)
 		rule->kind = AUTH_ANONYMOUS;
 	if (rule->kind == AUTH_TOKEN)
-		return fail(line, "a rule cannot name a token: a token's rights are fixed when it is created", err);
+		return fail(line, "rules cannot apply to tokens: a token's rights are fixed when it is created", err);
 	if (!found && strchr(text, ':') != NULL)
 		return fail(line, "unknown kind of subject: expected user:, cert: or jwt:", err);
 	if (!is_any_or_name(rule->name))

@@ -81,7 +81,7 @@ char *auth_refusal_on(const struct auth_policy *policy, const struct auth_princi
 	if (log != NULL && strcmp(log, "log") != 0)
 		snprintf(where, sizeof where, " on the log '%.255s'", log);
 	if (is_shut_out(policy, principal))
-		advice = ": clogd runs without --allow-other, so other users have no access";
+		advice = ": clogd was started without --allow-other, so other users have no access";
 	else if (principal->kind == AUTH_ANONYMOUS)
 		advice = "; send a token, or add a rule for 'anonymous' to the access list";
 	snprintf(text, AUTH_REFUSAL_SIZE, "%s %s%s%s", describe(principal, name), lack, where, advice);

@@ -96,7 +96,7 @@ static int judge_header(const json_t *header, const struct keys *keys, const str
 		return refuse(err, kid != NULL ? "is signed with an unknown key (kid)" : "has no key ID (kid)");
 	return strcmp((*key)->algorithm, algorithm) == 0
 	               ? 0
-	               : refuse(err, "names an algorithm (alg) that does not match its key");
+	               : refuse(err, "specifies an algorithm (alg) that does not match the signing key");
 }
 
 /* ---- The signature ---- */

@@ -193,7 +193,7 @@ int channel_admit(const char *service, const char *listen, bool guarded, struct 
 	if (channel_is_loopback((struct sockaddr *)address))
 		return 0;
 	return clog_error_set(err, -EACCES,
-	                      "%s is reachable from other machines, which requires certificates (--tls DIR); without "
+	                      "%s is reachable from other machines, so it requires certificates (--tls DIR); without "
 	                      "them, %s can listen only on 127.0.0.1 or [::1]",
 	                      listen, service);
 }

@@ -107,13 +107,13 @@ int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
 const char *local_refusal(int status)
 {
 	if (status == -EXDEV)
-		return "a certificate or token is required, because this process runs in a different container or "
-		       "sandbox than clogd and its data folder";
+		return "cannot authenticate locally from outside clogd's container or sandbox; use a certificate or "
+		       "token";
 	if (status == -ESRCH)
-		return "a certificate or token is required, because hidepid or ProtectProc= hides this process from "
-		       "clogd";
-	return "a certificate or token is required, because clogd cannot check whether this process runs in a "
-	       "container or sandbox";
+		return "cannot authenticate locally: hidepid or ProtectProc= hides this process from clogd; use a "
+		       "certificate or token";
+	return "cannot authenticate locally: clogd cannot tell whether this process is in a container or sandbox; use "
+	       "a certificate or token";
 }
 
 /* ---- Addresses ---- */

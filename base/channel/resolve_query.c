@@ -179,7 +179,7 @@ static void on_records(void *arg, int status, int timeouts, unsigned char *answe
 	size_t count = choose(lookup, replies, records);
 	if (count == 0) {
 		lookup->status = -ENOENT;
-		snprintf(lookup->sentence, sizeof lookup->sentence, "%s: the SRV records do not name any host",
+		snprintf(lookup->sentence, sizeof lookup->sentence, "%s: the SRV records do not point to any host",
 		         query->host);
 	}
 	for (size_t i = 0; i < count; i++) {

@@ -262,8 +262,8 @@ int tls_context_check_identity(const struct tls_context *context, const struct t
 		return 0;
 	return clog_error_set(
 		err, -EACCES,
-		"%s: the new certificate is for '%s' in the cluster '%s', but it must be for '%s' in '%s'", folder,
-		found->name, found->cluster, wanted->name, wanted->cluster);
+		"%s: the new certificate was issued for '%s' in the cluster '%s'; expected '%s' in the cluster '%s'",
+		folder, found->name, found->cluster, wanted->name, wanted->cluster);
 }
 
 int tls_context_renew(struct tls_context **context, const char *folder, const struct fileset *files,

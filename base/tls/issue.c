@@ -212,7 +212,7 @@ int tls_issue_load_authority(struct tls_authority *authority, const char *folder
 	if (count > 1)
 		return clog_error_set(
 			err, -EBADMSG,
-			"%s/ca.pem contains %d certificates; to issue certificates, it must contain only the CA's own",
+			"%s/ca.pem contains %d certificates; expected only the certificate of the issuing CA",
 			folder, count);
 	rc = tls_pem_read_key(&(struct tls_source){folder}, "ca-key.pem", &authority->key, err);
 	if (rc == 0 && X509_check_private_key(authority->certificate, authority->key) != 1) {
@@ -297,7 +297,7 @@ static int check_hosts(const struct tls_issue *issue, struct clog_error *err)
 	for (size_t i = 0; i < issue->host_count; i++) {
 		size_t size = strlen(issue->hosts[i]);
 		if (strpbrk(issue->hosts[i], ":[]") != NULL && !is_address_6(issue->hosts[i]))
-			return clog_error_set(err, -EINVAL, "invalid host '%s': give it without a port or brackets",
+			return clog_error_set(err, -EINVAL, "invalid host '%s': specify it without a port or brackets",
 			                      issue->hosts[i]);
 		if (size == 0 || size >= TLS_HOST_SIZE || strspn(issue->hosts[i], allowed) != size)
 			return clog_error_set(err, -EINVAL, "invalid host '%s': expected a host name or an IP address",

@@ -95,11 +95,11 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 	                                                                                                 TLS_KEY);
 	if (X509_verify(old, X509_get0_pubkey(authority->certificate)) != 1)
 		return clog_error_set(err, -EACCES,
-		                      "%s/%s was issued by a different CA; use --new-key to move it to this one",
+		                      "%s/%s was issued by a different CA; use --new-key to reissue it from this CA",
 		                      folder, name);
 	if (ASN1_TIME_compare(X509_get0_notAfter(old), X509_get0_notAfter(authority->certificate)) >= 0)
 		return clog_error_set(err, -ERANGE,
-		                      "cannot extend %s/%s: it is already valid until the CA expires; replace the CA",
+		                      "cannot extend %s/%s: a certificate cannot outlive its CA; replace the CA first",
 		                      folder, name);
 	EVP_PKEY *key = NULL;
 	struct clog_error why;
@@ -173,7 +173,7 @@ static int check_parts(const struct tls_parts *parts, const char *folder, struct
 	struct tls_summary old;
 	int rc = tls_context_try(&context, folder, parts, &why);
 	if (rc != 0)
-		return clog_error_set(err, rc, "nothing was installed, because the new files would not load: %s",
+		return clog_error_set(err, rc, "nothing was installed because the new files cannot be loaded: %s",
 		                      why.text);
 	/* A certificate that cannot be read is being repaired. */
 	if (tls_folder_certified(folder) && tls_folder_summary(&old, folder, NULL) == 0)
@@ -181,7 +181,7 @@ static int check_parts(const struct tls_parts *parts, const char *folder, struct
 	tls_context_unref(context);
 	return rc == 0 ? 0
 	               : clog_error_set(err, rc,
-	                                "nothing was installed, because the certificate's name would change: %s",
+	                                "nothing was installed because the name in the certificate would change: %s",
 	                                why.text);
 }
 

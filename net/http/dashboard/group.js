@@ -60,8 +60,8 @@ function zoneOf(time) {
 async function moveGroup() {
   const [name, to, time] = [groupName, at('move-to').value, at('move-time').value.trim()], {signal} = life;
   const place = {first: 'the first record', end: 'the end'}[to] ?? `the first record since ${time}${zoneOf(time)}`;
-  if (!await confirmed(`Move group ${name}?`, `It will continue from ${place} in all of ${topicName}. Unread records ` +
-    'before that point are skipped, and later ones are read again. Its current offsets will be lost.', 'Move')) return;
+  if (!await confirmed(`Move group ${name}?`, `It will continue from ${place} in every partition of ${topicName}. Unread records ` +
+    'before that point will be skipped, and later ones will be read again. Its current offsets will be lost.', 'Move')) return;
   await change({
     path: groupPath(name, '/offset' + (to === 'time' ? '?since=' + encodeURIComponent(time) : '')),
     method: 'PUT', text: to === 'time' ? undefined : to, doing: 'Moving…', failed: 'The group was not moved.',

@@ -167,10 +167,10 @@ at('keys-show').addEventListener('click', () => {
 
 // What turning each flag off and on does.
 const FLAG_EFFECTS = {
-  compact: ['Trims will delete current values, too. If the retention has spared them so far, it will be removed.',
-    'The log will refuse records without a key, and delete values that newer ones have replaced.'],
-  expire_keys: ['Current values will be kept forever. The retention will only limit their history.',
-    'The retention and trims will delete current values, too. Deleted values cannot be restored.'],
+  compact: ['Trimming will also delete current values. If the current retention preserves them, it will be removed.',
+    'The log will refuse records without a key and delete superseded values.'],
+  expire_keys: ['Current values will be kept forever. Retention will apply only to older values.',
+    'Retention and trimming will also delete current values. Deleted values cannot be restored.'],
 };
 
 // Like the retention, a flag is set for the whole topic. The box changes when the member says so.
@@ -192,7 +192,7 @@ for (const flag in FLAG_EFFECTS) {
 }
 at('compact-now').addEventListener('click', async () => {
   if (await confirmed(`Compact ${logName} now?`,
-    "Values that newer ones have replaced will be deleted. A reader skips any unread records, unless it has 'keep' set.",
+    "Superseded values will be deleted. Readers without 'keep' will skip any records they have not read yet.",
     'Compact'))
     changeKeys({path: logPath(`/compaction?id=${compaction.id}`), method: 'POST', doing: 'Compacting…',
       done: ({done, cut}) => done ? `The log is compacted below offset ${cut}.` : 'Compaction continues in the background.',

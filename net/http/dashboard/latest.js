@@ -54,7 +54,7 @@ async function findLatest(signal) {
   announce('latest-scope', failures[0] ?? (!at('latest').firstChild ? `No records${which && ' in ' + which}.`
     : partitionTable.items.length === 1 ? 'Newest first.'
     : `Newest first, up to ${depth} from each ${which ? 'of the ' + which : 'partition'}. ` +
-      'Open a partition to search it, or to see older records.'));
+      'Open a partition to search it or see older records.'));
 }
 
 function failLatest(error, message = reasonOf(error)) {

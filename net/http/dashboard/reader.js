@@ -77,7 +77,7 @@ async function findDetails(signal) {
     announce('reader-delivery', deliveryWords(delivery));
     announce('reader-holders', holderNames(holders));
     announce('reader-dead', !attempts ? 'no dead-letter log' : log ? `${figure(reader.dead)} in`
-      : 'in a log that you cannot access');
+      : 'in a log you cannot access');
     announce('reader-dead-log', log);
     at('reader-dead-log').href = address(log);
     at('reader-dead-log').hidden = !log;
@@ -117,7 +117,7 @@ async function act({rest, ...request}) {
 
 async function skipRecord({name: offset}) {
   if (!await confirmed(`Skip job ${offset}?`,
-    `The reader ${readerName} will not deliver it again. It stays in the log, and does not become a dead letter.`,
+    `The reader ${readerName} will not deliver it again. It will stay in the log and will not become a dead letter.`,
     'Skip')) return;
   await act({method: 'POST', rest: '/skip', json: Number(offset), doing: 'Skipping…',
     done: () => `Job ${offset} was skipped.`, failed: `Job ${offset} was not skipped.`});

@@ -24,8 +24,8 @@ async function openRetention() {
     return;
   }
   at('keep-title').textContent = `Retention of ${retained.name}`;
-  at('keep-scope').textContent = (retained.partitions > 1 ? `It applies to each of the ${retained.partitions} partitions. ` : '') +
-    (retained.mixed_retention ? 'Their limits differ at present, and the highest are shown. ' : '') +
+  at('keep-scope').textContent = (retained.partitions > 1 ? `These limits apply to each of the ${retained.partitions} partitions. ` : '') +
+    (retained.mixed_retention ? 'The partitions currently have different limits; the highest are shown. ' : '') +
     'Leave a field empty for no limit.';
   for (const limit in LIMITS) at('keep-' + limit).value = limitText(limit, retained);
   report('keep-told', true, '');

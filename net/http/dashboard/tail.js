@@ -152,7 +152,7 @@ async function findPlace(signal, place) {
   const start = Math.max(first, next - await depth(signal));
   if (!filter && place.next < 0 && first === next) announce('scope', 'No records. New ones will appear here.');
   if (filter && place.next < 0)
-    announce('scope', `Matches from record ${start} on, newest first.` +
+    announce('scope', `Matches from record ${start} onward, newest first.` +
       (start > first ? ' To search older records, jump to a time.' : ''));
   if (place.next >= 0) add({text: `(${start - place.next} records not shown)`});
   place.next = start;
