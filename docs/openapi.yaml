@@ -14,13 +14,13 @@ security: [{token: []}, {}]
 paths:
   /:
     get:
-      summary: Returns the record whose offset is in the body, as in the book Distributed Services with Go.
+      summary: Returns the record whose offset is in the body, for compatibility with the book "Distributed Services with Go".
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
       responses:
         "200": {description: The record., content: {application/json: {schema: {$ref: "#/components/schemas/BookRecord"}}}}
         default: {$ref: "#/components/responses/Error"}
     post:
-      summary: Appends a record, as in the book Distributed Services with Go.
+      summary: Appends a record, for compatibility with the book "Distributed Services with Go".
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/BookRecord"}}}}
       responses:
         "200": {description: The record is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Offset"}}}}
@@ -41,7 +41,7 @@ paths:
         - {name: limit, in: query, schema: {$ref: "#/components/schemas/Number"}}
       responses:
         "200":
-          description: One line of JSON per record, or all their bytes joined. If the response is cut short, its last chunk is missing; over HTTP/1.0 the connection ends with an error.
+          description: One line of JSON per record, or the records' bytes concatenated. A truncated response lacks its final chunk; over HTTP/1.0, the connection ends with an error.
           headers:
             Clog-First-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}
@@ -71,7 +71,7 @@ paths:
         "201": &appended
           description: The records are committed, starting at this offset.
           headers:
-            Clog-Warning: {required: false, schema: {type: string}, description: "The input was accepted, but may not mean what you intended."}
+            Clog-Warning: {required: false, schema: {type: string}, description: "The input was accepted but may not mean what you intended."}
             Location: {schema: {type: string}}
             Clog-Offset: {schema: {$ref: "#/components/schemas/Number"}}
           content: {application/json: {schema: {$ref: "#/components/schemas/Appended"}}}
@@ -81,7 +81,7 @@ paths:
       parameters:
         - {name: below, in: query, required: true, schema: {$ref: "#/components/schemas/Number"}}
       responses:
-        "200": {description: The records are deleted., content: {application/json: {schema: {$ref: "#/components/schemas/Trimmed"}}}}
+        "200": {description: The records have been deleted., content: {application/json: {schema: {$ref: "#/components/schemas/Trimmed"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/lines:
     post: &lines
@@ -137,7 +137,7 @@ paths:
         - {name: Last-Event-ID, in: header, schema: {$ref: "#/components/schemas/Number"}}
       responses:
         "200": {description: An event for each record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/event-stream: {schema: {$ref: "#/components/schemas/Record"}}}}
-        "101": {description: A WebSocket with a text for each record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}}
+        "101": {description: A WebSocket with one text message per record., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/members:
     get:
@@ -153,7 +153,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/history:
     get:
-      summary: Returns this member's samples of the last five minutes, one every 2 seconds, oldest first.
+      summary: Returns this member's statistics for the last five minutes, sampled every 2 seconds, oldest first.
       parameters:
         - {name: log, in: query, description: Counts only this log's records., schema: {type: string}}
         - {name: topic, in: query, description: Counts only this topic's records., schema: {type: string}}
@@ -162,12 +162,12 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /v1/level:
     get:
-      summary: Returns the cluster's level, which is the version of its data format.
+      summary: Returns the cluster's format level (the version of its data format).
       responses:
         "200": {description: The level., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Raises the cluster's level, after which you cannot downgrade to a version that lacks it. Fails with 400 for an unknown level, and with 409 if a member is too old or unreachable.
+      summary: Raises the cluster's format level. Afterwards you cannot downgrade to a version that does not support it. Fails with 400 for an unknown level and with 409 if a member is too old or unreachable.
       requestBody: {required: true, content: {application/json: {schema: {type: integer, minimum: 1}}}}
       responses:
         "200": {description: The cluster's new level., content: {application/json: {schema: {$ref: "#/components/schemas/Level"}}}}
@@ -180,7 +180,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
     put:
       summary: Switches compression on or off.
-      description: If no other member can repair it, one flipped bit loses up to 256 KiB of compressed records.
+      description: One flipped bit destroys up to 256 KiB of compressed records unless another member can repair them.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
       responses:
         "200": {description: The new setting., content: {application/json: {schema: {$ref: "#/components/schemas/Compression"}}}}
@@ -198,7 +198,7 @@ paths:
         "200": {description: The new limits., content: {application/json: {schema: {$ref: "#/components/schemas/Retained"}}}}
         default: {$ref: "#/components/responses/Error"}
     patch: &change_retention
-      summary: Changes the given limits, and keeps the others. 0 or null removes a limit.
+      summary: Changes only the specified limits. 0 or null removes a limit.
       requestBody:
         required: true
         content:
@@ -236,7 +236,7 @@ paths:
         "200": {description: Success., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Topic"}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Creates a topic, or adds partitions to it.
+      summary: Creates a topic or adds partitions to it.
       parameters:
         - {name: partitions, in: query, schema: {type: integer, minimum: 1, maximum: 10000}}
       responses:
@@ -251,7 +251,7 @@ paths:
   /v1/topics/{topic}/records:
     parameters: [{$ref: "#/components/parameters/Topic"}]
     delete:
-      summary: Deletes all records of a topic. Requires force=true, and fails with 403 if the topic has compact without expire_keys.
+      summary: Deletes all records of a topic. Requires force=true. Fails with 403 if the topic is compacted and expire_keys is off.
       parameters: [{$ref: "#/components/parameters/Force"}]
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -265,7 +265,7 @@ paths:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
         default: {$ref: "#/components/responses/Error"}
     patch:
-      summary: Changes the given limits in each partition, and keeps the others.
+      summary: Changes only the specified limits in each partition.
       requestBody: {required: true, content: {application/json: {schema: {type: object, properties: {bytes: {type: integer, minimum: 0, nullable: true}, seconds: {type: integer, minimum: 0, nullable: true}, cap: {type: integer, minimum: 0, nullable: true}}}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -326,7 +326,7 @@ paths:
   /v1/topics/{topic}/groups/{reader}/offset:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Moves a group in each partition. Fails with 409 while the group is running.
+      summary: Resets a group's offset in each partition. Fails with 409 while the group is running.
       parameters: [{$ref: "#/components/parameters/Since"}]
       requestBody: {required: false, content: {text/plain: {schema: {type: string, enum: [first, end]}}}}
       responses:
@@ -335,7 +335,7 @@ paths:
   /v1/topics/{topic}/groups/{reader}/keep:
     parameters: [{$ref: "#/components/parameters/Topic"}, {$ref: "#/components/parameters/Reader"}]
     put:
-      summary: Sets keep for a group's readers.
+      summary: Sets whether retention keeps the records that the group has not handled.
       requestBody: {required: true, content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The change has been applied to all partitions., content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
@@ -371,7 +371,7 @@ paths:
         "201": {description: Its name and id., content: {application/json: {schema: {$ref: "#/components/schemas/Log"}}}}
         default: {$ref: "#/components/responses/Error"}
     delete:
-      summary: Removes a log, which must be trimmed to its end. To trim a compacted log, turn compact off first.
+      summary: Removes a log, which must first be emptied by trimming. To trim a compacted log, turn compact off first.
       parameters: [{$ref: "#/components/parameters/LogId"}]
       responses:
         "200": {description: Removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -398,12 +398,12 @@ paths:
   /v1/logs/{log}/whole_parts:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether trims stop at the beginning of a part.
+      summary: Whether trimming removes only whole parts (the files in the log's parts/ folder).
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets whether trims stop at the beginning of a part.
+      summary: Sets whether trimming removes only whole parts (the files in the log's parts/ folder).
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -424,12 +424,12 @@ paths:
   /v1/logs/{log}/expire_keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether the retention and trims of a compacted log drop current values, too.
+      summary: Whether retention and trimming may delete a key's current value in a compacted log.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets whether the retention and trims of a compacted log drop current values, too.
+      summary: Sets whether retention and trimming may delete a key's current value in a compacted log.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -437,12 +437,12 @@ paths:
   /v1/logs/{log}/append_time:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
-      summary: Whether Kafka's clients see and search the time of the append, and not the producer's.
+      summary: Whether Kafka clients see and search by the append time instead of the producer's timestamp.
       responses:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets whether Kafka's clients see and search the time of the append, and not the producer's.
+      summary: Sets whether Kafka clients see and search by the append time instead of the producer's timestamp.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -450,13 +450,13 @@ paths:
   /v1/logs/{log}/compaction:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     post:
-      summary: Compacts the log up to its last record or its slowest reader, and waits for the result.
+      summary: Compacts the log up to its last record or its slowest reader and waits for the result.
       parameters:
         - {name: below, in: query, schema: {$ref: "#/components/schemas/Number"}, description: Compacts only the records before this offset.}
         - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the compaction to finish.}
       responses:
         "200": {description: The compaction has finished., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
-        "202": {description: "The compaction is still running. To wait for it, repeat the request with its cut as ?below=N.", content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
+        "202": {description: "The compaction is still running. To wait for it, repeat the request with ?below= set to the response's cut field.", content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/locks:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -482,8 +482,8 @@ paths:
       - {$ref: "#/components/parameters/Log"}
       - {$ref: "#/components/parameters/LogId"}
       - {name: key, in: path, required: true, schema: {type: string}, description: "Any bytes, percent-encoded. For the empty key and the keys . and .., send the same requests to /keys/?name=KEY. In a query, + stands for a space."}
-      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}, description: "A tag, a list of tags, or *. A weak tag never matches."}
-      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}, description: "A tag, a list of tags, or *. Conditions on dates are ignored, because values have no Last-Modified."}
+      - {name: If-Match, in: header, schema: {type: string, maxLength: 255}, description: "An ETag, a list of ETags, or *. A weak ETag never matches."}
+      - {name: If-None-Match, in: header, schema: {type: string, maxLength: 255}, description: "An ETag, a list of ETags, or *. Date conditions are ignored because values have no Last-Modified."}
     get:
       summary: A key's current value.
       parameters: [{$ref: "#/components/parameters/Stale"}]
@@ -502,9 +502,9 @@ paths:
         "304": {description: The client has this version.}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets a key to the body, whatever the Content-Type. Without a condition or upsert, it works on any log.
+      summary: Sets a key's value to the request body, regardless of Content-Type. Without a condition or upsert, it works on any log.
       parameters:
-        - {name: upsert, in: query, schema: {type: boolean}, description: "Looks the key up first, and returns 201 if it is new. Requires a compacted log and the right read."}
+        - {name: upsert, in: query, schema: {type: boolean}, description: "Looks up the key first and returns 201 if it is new. Requires a compacted log and the 'read' right."}
         - {name: Clog-Headers, in: header, schema: {$ref: "#/components/schemas/ClogHeaders"}}
         - {name: Clog-Producer-Time, in: header, schema: {$ref: "#/components/schemas/ClogProducerTime"}}
       requestBody: {required: true, content: {"*/*": {schema: {type: string, format: binary}}}}
@@ -589,7 +589,7 @@ paths:
         "200": {description: The setting., content: {application/json: {schema: {type: boolean}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Pauses the reader, so that no consumer gets new records, or resumes it.
+      summary: Pauses or resumes the reader. While it is paused, no consumer gets new records.
       requestBody: {content: {application/json: {schema: {type: boolean}}}}
       responses:
         "200": {description: The setting has been changed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -597,7 +597,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/next:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Acknowledges the previous response, and waits for the next records. Records that workers have acknowledged are left out.
+      summary: Acknowledges the previous response and waits for the next records. Records that workers have acknowledged are left out.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, default: 1}}
@@ -605,7 +605,7 @@ paths:
         - {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 5}, description: "Seconds to keep the reader after the response, limited by the reader's timeout."}
       responses:
         "200":
-          description: One line of JSON per record, or all their bytes joined. If the response is cut short, its last chunk is missing; over HTTP/1.0 the connection ends with an error.
+          description: One line of JSON per record, or the records' bytes concatenated. A truncated response lacks its final chunk; over HTTP/1.0, the connection ends with an error.
           headers:
             Clog-Receipt: {schema: {type: string}}
             Clog-Trimmed: {schema: {$ref: "#/components/schemas/Number"}}
@@ -624,10 +624,10 @@ paths:
   /v1/logs/{log}/readers/{reader}/release:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: With ack, acknowledges the previous response and frees the reader. With receipt, returns a job without counting an attempt.
+      summary: With ack, acknowledges the previous response and frees the reader. With receipt, hands a job back without counting an attempt.
       parameters:
         - {$ref: "#/components/parameters/Ack"}
-        - {name: receipt, in: query, schema: {type: string}, description: The Clog-Receipt of a take.}
+        - {name: receipt, in: query, schema: {type: string}, description: The Clog-Receipt header returned by /take.}
       requestBody:
         description: Only with receipt. Postpones the job. If the pause cannot be stored, the request fails, but the job is still returned and may be delivered early.
         content:
@@ -672,7 +672,7 @@ paths:
               schema: {type: object, additionalProperties: false, properties: {lifted: {$ref: "#/components/schemas/Lifted"}}}
         default: {$ref: "#/components/responses/Error"}
     patch:
-      summary: Changes the given settings, and keeps the others. 0 or null resets a setting.
+      summary: Changes only the specified settings. 0 or null resets a setting.
       requestBody: *delivery
       responses: *delivered
   /v1/logs/{log}/readers/{reader}/holders:
@@ -685,7 +685,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/redrive:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Appends the reader's dead letters to its log again, each once. Safe to repeat.
+      summary: Requeues the reader's dead letters by appending them to its log. Safe to repeat; none is requeued twice.
       requestBody:
         required: false
         content:
@@ -737,7 +737,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/wake:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Ends the wait of the job at an offset, or of all jobs whose last attempt failed.
+      summary: Makes the job at an offset due now, or does so for all jobs whose last attempt failed.
       requestBody:
         required: true
         content: {application/json: {schema: {oneOf: [{$ref: "#/components/schemas/Number"}, {type: string, enum: [all]}]}}}
@@ -789,7 +789,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/working:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Starts a new lease, and restarts the reader's timeout.
+      summary: Renews the lease and restarts the reader's timeout.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
         - {$ref: "#/components/parameters/Lease"}
@@ -799,7 +799,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/retry:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Returns a job, and counts a failed attempt.
+      summary: Hands a job back and counts a failed attempt.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       requestBody:
@@ -817,7 +817,7 @@ paths:
   /v1/logs/{log}/readers/{reader}/fail:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}, {$ref: "#/components/parameters/Reader"}]
     post:
-      summary: Returns a job, and counts a failed attempt. With final, it is the last attempt.
+      summary: Hands a job back and counts a failed attempt. With final, it is the last attempt.
       parameters:
         - {$ref: "#/components/parameters/Receipt"}
       requestBody:
@@ -839,9 +839,9 @@ paths:
         "200": {description: Its text., headers: {Clog-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}}, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Error"}
     put:
-      summary: Sets the access list; the body is its text, whatever the Content-Type.
+      summary: Sets the access list; the body is its text, regardless of Content-Type.
       parameters:
-        - {name: force, in: query, schema: {type: boolean}, description: Makes the change even if the caller loses the right admin.}
+        - {name: force, in: query, schema: {type: boolean}, description: Makes the change even if the caller would lose the 'admin' right.}
       requestBody: {required: true, content: {text/plain: {schema: {type: string, minLength: 1, maxLength: 32768}}}}
       responses:
         "200": {description: The change is committed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
@@ -849,7 +849,7 @@ paths:
     delete:
       summary: Removes the access list.
       parameters:
-        - {name: force, in: query, schema: {type: boolean}, description: Makes the change even if the caller loses the right admin.}
+        - {name: force, in: query, schema: {type: boolean}, description: Makes the change even if the caller would lose the 'admin' right.}
       responses:
         "200": {description: The access list has been removed., content: {application/json: {schema: {$ref: "#/components/schemas/Nothing"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -915,7 +915,7 @@ paths:
                         log: {type: string}
                         reader: {type: string}
                         dead_letter: {type: string, description: The name of the dead-letter log.}
-                        dead: {type: integer, description: Its records that have not been redriven. Readers that share the log show the same number.}
+                        dead: {type: integer, description: The number of dead letters that have not been redriven. Readers that share the log show the same number.}
         default: {$ref: "#/components/responses/Error"}
 components:
   parameters:
@@ -929,7 +929,7 @@ components:
     Reader: {name: reader, in: path, required: true, schema: {type: string, maxLength: 255, pattern: "^(?![.])([A-Za-z0-9._-]|%[0-9A-F]{2})+$"}}
     Since: {name: since, in: query, schema: {type: string, maxLength: 64}, description: "Instead of from: an age such as 1h, ISO 8601, or seconds since 1970."}
     Ack: {name: ack, in: query, schema: {type: string}, description: The Clog-Receipt of the last response that you have handled.}
-    Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt of the take.}
+    Receipt: {name: receipt, in: query, required: true, schema: {type: string}, description: The Clog-Receipt header returned by /take.}
     Lease: {name: lease, in: query, schema: {type: integer, minimum: 0, maximum: 600}, description: "Seconds to hold the job; by default the reader's timeout, or 60 without one. If the member fails, the worker keeps the job for about 3 more seconds, and can continue on another member."}
   headers:
     Unconfirmed:
@@ -958,7 +958,7 @@ components:
     ClogHeaders: {type: string, description: "With application/octet-stream: NAME=VALUE, separated by commas and percent-encoded. %null is a null value."}
     ClogProducerTime: {type: string, format: date-time, description: "With application/octet-stream: the producer's time."}
     ClogNull: {type: string, enum: ["true", "false"], description: "With application/octet-stream: the value is null, and the body is empty."}
-    ClogNewline: {type: string, enum: ["true", "false"], description: "With application/octet-stream: joined views show a newline after the value."}
+    ClogNewline: {type: string, enum: ["true", "false"], description: "With application/octet-stream: a newline is added after the value when records are concatenated."}
     Offset: {type: object, required: [offset], properties: {offset: {$ref: "#/components/schemas/Number"}}, additionalProperties: false}
     BookRecord:
       type: object
@@ -980,7 +980,7 @@ components:
       oneOf:
         - $ref: "#/components/schemas/Base64"
         - type: object
-          description: Every line that a range or `clog read --json` prints is valid here. Give bytes in base64 or as text, not both.
+          description: Every line that a range or `clog read --json` prints is valid here. Specify bytes in base64 or as text, not both.
           anyOf: [{required: [value]}, {required: [text, offset]}]
           additionalProperties: false
           properties:
@@ -994,7 +994,7 @@ components:
               maxItems: 64
               items:
                 type: object
-                description: A header without value and text has a null value.
+                description: A header with neither value nor text has a null value.
                 oneOf: [{required: [name]}, {required: [name_base64]}]
                 additionalProperties: false
                 properties:
@@ -1057,7 +1057,7 @@ components:
         mixed_compaction: {type: boolean, description: Present if the partitions differ in compact or expire_keys.}
         settings:
           type: array
-          description: The settings that Kafka's clients have stored. Absent in lists, and if there are none.
+          description: The settings stored by Kafka clients. Absent in lists or if there are none.
           items:
             type: object
             required: [name, value, effect]
@@ -1078,7 +1078,7 @@ components:
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
     Group:
       type: object
-      description: The readers with the same name in a topic's partitions. Lists omit members and offsets. state and member_count describe only Kafka's consumers.
+      description: The readers with the same name in a topic's partitions. Lists omit members and offsets. state and member_count describe only Kafka consumers.
       required: [topic, name, lag, partitions, failing, paused, kafka, state, member_count]
       additionalProperties: false
       properties:
@@ -1091,7 +1091,7 @@ components:
         kafka: {type: boolean}
         state: {type: string, enum: [stable, rebalancing, empty, unknown]}
         member_count: {$ref: "#/components/schemas/Number"}
-        workers: {type: integer, minimum: 0, description: The workers of a group that is not Kafka's. Only the leader reports it.}
+        workers: {type: integer, minimum: 0, description: The number of workers in a non-Kafka group. Only the leader reports it.}
         members: {type: array, items: {$ref: "#/components/schemas/GroupMember"}}
         offsets: {type: array, items: {$ref: "#/components/schemas/GroupOffset"}}
     GroupMember:
@@ -1126,7 +1126,7 @@ components:
     Cap:
       type: integer
       minimum: 0
-      description: The size in bytes at which the log refuses appends. An answer omits this field if the log has no cap. In a request, omit it to keep the cap, or send 0 to remove the cap.
+      description: The size in bytes at which the log refuses appends. A response omits this field if the log has no cap. In a request, omit it to keep the cap, or send 0 to remove the cap.
     Compression: {type: string, enum: [zstd, none]}
     Retained:
       type: object
@@ -1168,7 +1168,7 @@ components:
             count: {type: integer, minimum: 1}
             max_lag: {$ref: "#/components/schemas/Number"}
             slowest: {type: string, description: The name of a reader with that lag.}
-            failing: {type: integer, minimum: 0, description: Records of all its readers that have failed and are not done.}
+            failing: {type: integer, minimum: 0, description: "The number of failed, unfinished jobs across all its readers."}
             paused: {type: integer, minimum: 0, description: How many of its readers are paused.}
     Pass:
       type: object
@@ -1365,7 +1365,7 @@ components:
         match: {$ref: "#/components/schemas/Number"}
         lag: {$ref: "#/components/schemas/Number"}
         version: {type: string, nullable: true, description: The version in the member's last message; null if none has arrived since this member started.}
-    Level: {type: integer, minimum: 1, nullable: true, description: Null on a spare member that does not know it.}
+    Level: {type: integer, minimum: 1, nullable: true, description: Null on a spare member that does not know the format level.}
     History:
       type: object
       required: [samples]
@@ -1424,7 +1424,7 @@ components:
         started: {type: string, format: date-time}
         health_text: {type: string, description: A sentence that explains health.}
         level: {$ref: "#/components/schemas/Level"}
-        level_text: {type: string, nullable: true, description: "Whether the level can be raised, and what that gains; null at the highest."}
+        level_text: {type: string, nullable: true, description: "Whether the level can be raised, and which features that enables; null at the highest."}
     Error:
       type: object
       required: [error]

@@ -14,7 +14,7 @@
 #include <uv.h>
 
 #define EVENTS_PER_S 10u
-#define UNLISTED "TLS is required, because clogd's --plaintext-from does not include the client's address"
+#define UNLISTED "TLS is required: the client's address is not listed in clogd's --plaintext-from"
 
 /* ---- Refusing ---- */
 
@@ -30,7 +30,7 @@ bool acceptor_refuse_failed(struct acceptor_client *client, int status, const ch
 	if (status != -EACCES && status != -EPROTO)
 		return false;
 	if (client->acceptor->options.plaintext.count == 0 && strcmp(sentence, CHANNEL_NO_TLS) == 0)
-		sentence = CHANNEL_NO_TLS ", and clogd runs without --plaintext-from";
+		sentence = CHANNEL_NO_TLS ", and clogd was started without --plaintext-from";
 	refuse(client, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
 	return true;
 }
@@ -54,8 +54,8 @@ static const char *identify(struct acceptor_client *client, const struct channel
 	struct auth_principal user = {.kind = AUTH_USER, .uid = (uid_t)-1, .gid = (gid_t)-1}; /* TCP reveals no group */
 	switch (client->transport) {
 	case ACCEPTOR_UNLISTED:
-		client->outsider = "a token is required: with --plaintext-from, clogd recognizes local users only on "
-		                   "its local socket and its mount";
+		client->outsider = "a token is required: when --plaintext-from is set, clogd does not authenticate "
+		                   "local users over TCP";
 		break;
 	case ACCEPTOR_LISTED:
 	case ACCEPTOR_TLS:
@@ -71,7 +71,7 @@ static const char *identify(struct acceptor_client *client, const struct channel
 	case ACCEPTOR_LOOPBACK: {
 		const int rc = channel_peer_uid(channel_socket(channel), &user.uid);
 		if (rc != 0)
-			return rc == -ENOENT ? "cannot identify the local user: the client has disconnected, or is not "
+			return rc == -ENOENT ? "cannot identify the local user: the client has disconnected or is not "
 			                       "on this machine"
 			                     : "cannot identify the local user: the kernel did not report who owns the "
 			                       "connection";
@@ -159,7 +159,7 @@ static void admit(struct acceptor *acceptor, struct acceptor_client *client, str
 		struct acceptor_client *oldest = acceptor->strangers;
 		while (oldest->next != NULL)
 			oldest = oldest->next;
-		refuse(oldest, OBSERVE_CROWDED, "too many connections are waiting to log in, and this was the oldest");
+		refuse(oldest, OBSERVE_CROWDED, "too many connections are waiting to log in; closing the oldest");
 	}
 }
 

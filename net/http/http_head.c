@@ -85,7 +85,8 @@ static int take_condition(struct http_request *request, const struct http_lines 
 	for (size_t i = 0; i < sizeof headers / sizeof headers[0]; i++) {
 		const int rc = copy(lines, headers[i].name, headers[i].text);
 		if (rc == -EINVAL && !headers[i].saves)
-			return clog_error_set(err, rc, "the %s header is repeated or longer than %d bytes",
+			return clog_error_set(err, rc,
+			                      "the %s header appears more than once or is longer than %d bytes",
 			                      headers[i].name, HTTP_WORD_SIZE - 1);
 		request->conditional |= rc == 0;
 		/* An empty list has no tag that could match. It must not pass for no condition. */
@@ -100,7 +101,9 @@ static int take_words(struct http_request *request, const struct http_lines *lin
 	char text[HTTP_WORD_SIZE];
 	int rc = copy(lines, "content-type", request->content_type);
 	if (rc == -EINVAL)
-		return clog_error_set(err, rc, "the Content-Type header is repeated or too long");
+		return clog_error_set(err, rc,
+		                      "the Content-Type header appears more than once or is longer than %d bytes",
+		                      HTTP_WORD_SIZE - 1);
 	/* A long list of what is accepted ends with what is accepted least. */
 	(void)copy(lines, "accept", request->accept);
 	rc = take_condition(request, lines, err);
@@ -139,11 +142,13 @@ static int take_host(const struct http_lines *lines, char host[HTTP_WORD_SIZE], 
 {
 	const int rc = copy(lines, "host", host);
 	if (rc == -EINVAL)
-		return clog_error_set(err, -EINVAL, "the Host header is repeated or too long");
+		return clog_error_set(err, -EINVAL, "the Host header appears more than once or is longer than %d bytes",
+		                      HTTP_WORD_SIZE - 1);
 	if (rc == -ENOENT && !lines->old)
 		return clog_error_set(err, -EINVAL, "missing Host header");
 	if (lines->authority != NULL && strlen(lines->authority) >= HTTP_WORD_SIZE)
-		return clog_error_set(err, -EINVAL, "the host name in the request URL is too long");
+		return clog_error_set(err, -EINVAL, "the host name in the request URL is too long (at most %d bytes)",
+		                      HTTP_WORD_SIZE - 1);
 	if (lines->authority != NULL)
 		memcpy(host, lines->authority, strlen(lines->authority) + 1);
 	return rc == 0 || lines->authority != NULL;
@@ -159,7 +164,9 @@ static int check_origin(struct http_request *request, const struct http_lines *l
 	if (hosts < 0)
 		return hosts;
 	if (origin_rc == -EINVAL)
-		return clog_error_set(err, -EACCES, "the Origin header is repeated or too long");
+		return clog_error_set(err, -EACCES,
+		                      "the Origin header appears more than once or is longer than %d bytes",
+		                      HTTP_WORD_SIZE - 1);
 	/* A page may link here: what is only read by a navigation, no page of another site gets to see. */
 	const bool judged = site_rc != -ENOENT && request->method != HTTP_GET && request->method != HTTP_HEAD;
 	return http_origin_check(&place, hosts > 0 ? host : NULL, origin_rc == 0 ? origin : NULL, judged ? site : NULL,
@@ -177,7 +184,7 @@ static int take_upgrade(struct http_request *request, const struct http_lines *l
 	if (request->target.route->handler != http_tail_run || request->method != HTTP_GET || !request->whole)
 		return clog_error_set(
 			err, -EINVAL,
-			"cannot upgrade to a WebSocket: only a GET of /tail without a body can be upgraded");
+			"cannot upgrade to a WebSocket: only GET requests to /tail with no body can be upgraded");
 	if (http_parse_header(lines, "sec-websocket-version", &version) != 0 || strcmp(version, "13") != 0 ||
 	    http_parse_header(lines, "sec-websocket-key", &key) != 0 ||
 	    http_websocket_key(key, request->accept_key) != 0)
@@ -194,8 +201,9 @@ static int check_cluster(const struct http_request *request, struct clog_error *
 		return clog_error_set(err, -EHOSTUNREACH, "this member has not joined a cluster yet");
 	return state.cluster == request->target.cluster
 	               ? 0
-	               : clog_error_set(err, -EREMCHG,
-	                                "this member belongs to a different cluster than the one given in ?cluster=");
+	               : clog_error_set(
+				 err, -EREMCHG,
+				 "this member belongs to a different cluster than the one specified in ?cluster=");
 }
 
 static int take_lines(struct http_request *request, struct http_lines *lines, struct clog_error *err)
@@ -216,10 +224,11 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 
 static void refuse(struct http_request *request, int rc, const char *sentence)
 {
-	const char *const advice =
-		rc == -ENOENT   ? "check the path against the HTTP reference; OPTIONS lists the methods of a valid path"
-		: rc == -EACCES ? "use the member's address, or a host name that clogd was given with --http-name"
-				: NULL;
+	const char *const advice = rc == -ENOENT ? "check the path against the HTTP reference; an OPTIONS request "
+	                                           "shows which methods a path supports"
+	                           : rc == -EACCES
+	                                   ? "use the member's address, or a host name listed in clogd's --http-name"
+	                                   : NULL;
 	http_answer_advice(request, http_status_of(rc)->http, NULL, rc, sentence, advice);
 }
 

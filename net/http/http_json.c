@@ -68,7 +68,8 @@ static int bound(const char *text, size_t size, struct clog_error *err)
 		}
 		quoted = text[i] == '"';
 		if ((text[i] == '[' || text[i] == '{') && ++depth > HTTP_JSON_DEPTH_MAX)
-			return clog_error_set(err, -EINVAL, "the JSON is nested more than %d levels deep, at byte %zu",
+			return clog_error_set(err, -EINVAL,
+			                      "the JSON is nested too deeply (at most %d levels) at byte %zu",
 			                      HTTP_JSON_DEPTH_MAX, i);
 		if ((text[i] == ']' || text[i] == '}') && depth > 0)
 			depth--;
@@ -294,7 +295,7 @@ int http_json_retention(const char *text, size_t size, struct service_retention 
 	    !take_limit(seconds, kept != NULL, UINT64_C(1000000000), &retention->time_ns))
 		rc = clog_error_set(err, -EINVAL,
 		                    "invalid retention: expected {\"bytes\":SIZE,\"seconds\":TIME} and optionally "
-		                    "\"cap\":SIZE, with 0 for no limit; use PATCH to change only one");
+		                    "\"cap\":SIZE (0 means no limit); use PATCH to change a single limit");
 	if (cap != NULL && retention->cap == 0)
 		retention->cap = SERVICE_CAP_NONE;
 	if (kept != NULL)
@@ -323,8 +324,8 @@ int http_json_word(const char *text, size_t size, struct service_word *word, str
 			      : "\"pause_ms\" (a number from 0 to 9223372036854, or a duration such as \"30s\")");
 	} else if (releases && pause_ms == 0 && (pause == NULL || reason_size > 0)) {
 		rc = clog_error_set(err, -EINVAL,
-		                    "invalid body: a release needs either no body or \"pause_ms\", which must be above "
-		                    "0 if you give a \"reason\"");
+		                    "invalid body: \"pause_ms\" is required and must be above 0 if \"reason\" is set; "
+		                    "to release the job immediately, send no body");
 	} else if (releases) {
 		word->pause_ns = (uint64_t)pause_ms * 1000000;
 		service_failure_copy(word->reason, reason, reason_size);

@@ -29,7 +29,7 @@ static void refuse(struct http_request *request, int status)
 		observe_refused_appends(status == -ENOENT ? -EIDRM : status, 1);
 	if (status == -ENOENT)
 		http_answer_advice(request, 404, NULL, status, "no such log",
-		                   "GET /v1/logs lists the logs, and PUT /v1/logs/NAME creates one");
+		                   "list the logs with GET /v1/logs, or create one with PUT /v1/logs/NAME");
 	else
 		http_answer_error(request, status, NULL);
 }

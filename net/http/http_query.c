@@ -107,7 +107,8 @@ static void take_prefix(struct parameter *parameter)
 {
 	const char *const value = take_value(parameter, "prefix", &parameter->target->has_prefix);
 	if (value != NULL && !copy_name(parameter->target, value))
-		REFUSE(parameter, "invalid query parameter 'prefix': longer than the longest possible log name");
+		REFUSE(parameter, "invalid query parameter 'prefix': too long (at most %d bytes)",
+		       SERVICE_LOG_NAME_SIZE - 1);
 }
 
 static void take_scope(struct parameter *parameter, const char *name, enum http_scope scope)
@@ -116,9 +117,10 @@ static void take_scope(struct parameter *parameter, const char *name, enum http_
 	if (value == NULL)
 		return;
 	if (parameter->target->scope != HTTP_OF_CLUSTER)
-		REFUSE(parameter, "the query can name only one log or one topic");
+		REFUSE(parameter, "specify only one 'log' or 'topic' query parameter");
 	else if (!copy_name(parameter->target, value))
-		REFUSE(parameter, "the name in the query is too long");
+		REFUSE(parameter, "the %s name in the query is too long (at most %d bytes)", name,
+		       SERVICE_LOG_NAME_SIZE - 1);
 	parameter->target->scope = scope;
 }
 
@@ -202,14 +204,14 @@ static int refuse_unknown(const struct http_target *target, const char *text, st
 	/* A guess such as key=NAME deserves the list of parameters rather than an alarm. */
 	if (is_secret(text) && !(http_target_is_keys(target) && strncmp(text, "key", strlen("key")) == 0))
 		return clog_error_set(err, -EINVAL,
-		                      "do not put secrets in the URL, because URLs get logged; replace this one, and "
+		                      "do not put secrets in the URL, where they may be logged; rotate this secret and "
 		                      "send tokens in the Authorization header");
 	const char *more = takes_id(target) ? ", id" : "";
 	if (*query == '\0')
 		more = takes_id(target) ? "id" : "none";
 	return clog_error_set(
 		err, -EINVAL, "unknown or repeated query parameter; valid parameters: %s%s%s", query, more,
-		http_route_has(target->route, "{key}") ? " (and name, if the path ends with /keys/)" : "");
+		http_route_has(target->route, "{key}") ? " (also 'name' if the path ends with /keys/)" : "");
 }
 
 int http_query_take(struct http_target *target, struct service_bytes text, struct clog_error *err)

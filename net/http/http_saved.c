@@ -39,7 +39,7 @@ int http_saved_take(struct http_saved *saved, const char *text, size_t size, str
 	if (letter < 0)
 		return 0;
 	if (size % 2 != 0)
-		return clog_error_set(err, -EINVAL, "the body is truncated UTF-16; send UTF-8");
+		return clog_error_set(err, -EINVAL, "the body looks like UTF-16 but is truncated; send UTF-8");
 	saved->made = malloc(size / 2);
 	if (saved->made == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");

@@ -46,7 +46,8 @@ static int take_route(struct http_target *target, const struct http_route *route
 		return clog_error_set(err, -EINVAL, "invalid offset in the path: expected a number from 0 to 2^63 - 1");
 	if (http_route_has(route, "{name}") &&
 	    snprintf(target->name, sizeof target->name, "%s", text) >= (int)sizeof target->name)
-		return clog_error_set(err, -EINVAL, "the name in the path is too long");
+		return clog_error_set(err, -EINVAL, "the name in the path is too long (at most %d bytes)",
+		                      SERVICE_LOG_NAME_SIZE - 1);
 	if (http_route_has(route, "{key}") && *text != '\0')
 		target->key = (struct service_bytes){text, (uint32_t)strlen(text)};
 	return 0;

@@ -35,7 +35,8 @@
 #define HTTP_REMOVED "removed"
 /* For a trim that a compacted log refuses. */
 #define HTTP_TRIM_ADVICE                                                                                               \
-	"POST to the log's /compaction to drop old values, or PUT true to its /expire_keys and try again"
+	"to delete only superseded values, POST to the log's /compaction; to allow trimming, PUT true to its "         \
+	"/expire_keys"
 
 #define HTTP_CONNECTIONS_MAX 1024         /* at a time; others wait to be accepted */
 #define HTTP_BODY_SIZE_MAX (12u << 20)    /* bytes of the body of a batch */

@@ -340,7 +340,7 @@ static void check_times(struct connection *connection, uint64_t now_ms)
 		conn_close(connection, OBSERVE_CROWDED, SERVICE_EVICTED);
 	else if (connection->incoming != NULL && !is_blocked(connection) &&
 	         now_ms > connection->used_ms + KAFKA_ARRIVAL_MS)
-		conn_close(connection, OBSERVE_LATE, "timed out after a minute waiting for the rest of a request");
+		conn_close(connection, OBSERVE_LATE, "timed out waiting for the rest of a request (after 60 seconds)");
 	else if (listener_stopping(kafka) ? (idle && channel_backlog(connection->channel) == 0) ||
 	                                            now_ms > kafka->acceptor.stop_ms + ACCEPTOR_DRAIN_MS
 	                                  : idle && now_ms > connection->used_ms + KAFKA_IDLE_MS)

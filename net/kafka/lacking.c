@@ -53,11 +53,13 @@ struct lacked {
 #define SCRAM KAFKA_UNSUPPORTED_VERSION, "clients authenticate with certificates or tokens"
 #define TOKENS KAFKA_DELEGATION_TOKEN_AUTH_DISABLED, "use 'clog token' to manage tokens"
 #define QUOTAS KAFKA_UNSUPPORTED_VERSION, "quotas are not implemented"
-#define PLACING KAFKA_UNSUPPORTED_VERSION, "every member stores all partitions, and one member leads them all"
+#define PLACING                                                                                                        \
+	KAFKA_UNSUPPORTED_VERSION,                                                                                     \
+		"every member stores all partitions, and the cluster's leader is the leader of every partition"
 #define TRANSACTIONS KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "transactions are not implemented"
 #define OTHER                                                                                                          \
 	KAFKA_UNSUPPORTED_VERSION,                                                                                     \
-		"it implements the client protocol of Kafka 2.8, without the brokers' internal requests"
+		"only the Kafka 2.8 client protocol is implemented, not newer or inter-broker requests"
 
 static void refuse(struct request *request);
 

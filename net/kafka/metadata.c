@@ -92,15 +92,14 @@ static void add_broker(struct request *request, struct answer *answer, const str
 	if (!metadata_broker(request, member->id, broker)) {
 		if (member->role == SERVICE_VOTER && service_kafka_address(request->kafka->service, member->id) != NULL)
 			warn(request->kafka, member,
-			     "this member runs without --kafka, so it cannot serve Kafka clients if the other members "
-			     "fail");
+			     "--kafka is not set on this member, so it cannot take over Kafka clients in a failover");
 		return;
 	}
 	for (const struct broker *other = answer->brokers.items; other < broker; other++) {
 		if (other->id == broker->id) {
 			warn(request->kafka, member,
-			     "this member has the same Kafka broker ID (the low 24 bits of its member ID) as another "
-			     "member; replace it");
+			     "this member has the same Kafka broker ID as another member; replace this member so that "
+			     "it gets a new ID");
 			return;
 		}
 	}
@@ -331,7 +330,7 @@ static void describe_cluster(struct request *request)
 		.operations = apis_operations(request, asked->with_operations, APIS_CLUSTER, NULL)};
 	if (asked->endpoints != OF_BROKERS) {
 		description->error = KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
-		description->message = "unsupported endpoint type: clog has only brokers and no separate controllers";
+		description->message = "unsupported endpoint type: clog has only brokers, not separate controllers";
 	} else if (REQUEST_ARRAY(request, description->nodes, answer.brokers.count)) {
 		for (uint32_t i = 0; i < answer.brokers.count; i++) {
 			const struct broker *broker = &answer.brokers.items[i];

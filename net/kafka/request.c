@@ -97,8 +97,8 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 	request->correlation = header.correlation;
 	request->client_id = header.client_id;
 	if (api == NULL || header.version < api->oldest || (header.version > api->newest && api != &apis_versions)) {
-		snprintf(text, SERVICE_REASON_SIZE, "unsupported version %d of the Kafka request with API key %d (%s)",
-		         header.version, header.key, api != NULL ? api->name : "unknown");
+		snprintf(text, SERVICE_REASON_SIZE, "unsupported version %d of Kafka API key %d (%s)", header.version,
+		         header.key, api != NULL ? api->name : "unknown");
 		return text;
 	}
 	const char *const outsider = request->connection->client.outsider;

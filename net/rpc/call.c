@@ -369,7 +369,8 @@ static void refuse_compression(struct call *call)
 	if (call->request.encoded)
 		call_finish(call, STATUS_UNIMPLEMENTED, "compressed messages are not supported");
 	else
-		call_finish(call, STATUS_INTERNAL, "the message is compressed, but grpc-encoding names no compression");
+		call_finish(call, STATUS_INTERNAL,
+		            "the message is compressed, but grpc-encoding does not specify an algorithm");
 }
 
 /* The first message, when it is there and may be taken: 1. */

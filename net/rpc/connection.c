@@ -137,7 +137,7 @@ void connection_chatter(struct connection *connection, bool ping)
 	if (!spend(&connection->chatter, rpc_now(connection->rpc), RPC_CHATTER_MAX, RPC_CHATTER_PER_S))
 		connection_refuse(connection, NGHTTP2_ENHANCE_YOUR_CALM,
 		                  ping ? "too_many_pings"
-		                       : "the client sent too many HTTP/2 frames that carry no request");
+		                       : "the client sent too many HTTP/2 frames without making a request");
 }
 
 void connection_reset(struct connection *connection)

@@ -45,7 +45,7 @@ static void refuse(struct http_request *request, int status)
 	struct service_log log;
 	const char *const reason = service_log_reason(request->http->service, command, status, text);
 	if (status == -EEXIST)
-		http_answer_advice(request, 409, NULL, status, reason, "use the existing one, or choose another name");
+		http_answer_advice(request, 409, NULL, status, reason, "use the existing one or choose another name");
 	else if (status == -EMLINK && command->kind == SERVICE_CREATE_READER)
 		http_answer_advice(request, 507, NULL, status, reason, "remove a reader, then try again");
 	else if (status == -EBUSY &&
@@ -55,9 +55,9 @@ static void refuse(struct http_request *request, int status)
 		http_answer_advice(request, 403, NULL, status, reason, HTTP_TRIM_ADVICE);
 	else if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
 	         service_log_spares_keys(&log))
-		http_answer_advice(
-			request, 409, NULL, status, reason,
-			"PUT false to the log's /compact, DELETE its records below next_offset, then try again");
+		http_answer_advice(request, 409, NULL, status, reason,
+		                   "turn off compaction (PUT false to /v1/logs/NAME/compact), delete all records "
+		                   "(DELETE /v1/logs/NAME/records?below=NEXT_OFFSET), then try again");
 	else if (status == -EPERM)
 		http_answer_advice(request, 403, NULL, status, reason, "trim the log instead");
 	else if (status == -EINVAL && command->kind == SERVICE_TRIM)
@@ -258,7 +258,7 @@ void http_admin_acl(struct http_request *request)
 	const bool put = request->method == HTTP_PUT;
 	int rc = put ? auth_acl_check(request->body, request->body_size, &err) : 0;
 	if (rc == 0 && put && request->body_size == 0)
-		rc = clog_error_set(&err, -EINVAL, "the access list is empty; to remove the list, use DELETE");
+		rc = clog_error_set(&err, -EINVAL, "the access list must not be empty; to remove it, use DELETE");
 	if (rc != 0) {
 		http_answer_error(request, rc, err.text);
 		return;
@@ -324,7 +324,7 @@ void http_admin_level(struct http_request *request)
 	if (request->method != HTTP_PUT) {
 		tell_level(request, state.level);
 	} else if (http_number(http_body_word(request), &level) != 0) {
-		http_answer_error(request, -EINVAL, "invalid body: expected a level number, such as 3");
+		http_answer_error(request, -EINVAL, "invalid body: expected a format level number, such as 3");
 	} else if (http_admin_create(request, SERVICE_RAISE) != NULL) {
 		request->admin->command.level = level;
 		http_admin_start(request, NULL);

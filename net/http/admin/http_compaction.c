@@ -22,7 +22,7 @@ static void refuse(struct http_request *request, int status)
 	stop_waiting(request);
 	if (status == -ENOSPC)
 		http_answer_advice(request, 507, NULL, status,
-		                   "cannot compact the log: not enough disk space to copy the records that it keeps",
+		                   "cannot compact the log: not enough disk space to rewrite the remaining records",
 		                   "free up disk space, then try again");
 	else
 		http_answer_error(request, status,

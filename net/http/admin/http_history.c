@@ -98,7 +98,7 @@ void http_history_run(struct http_request *request)
 	size_t size = 0;
 	if (count_records(request, records) != 0) {
 		http_answer_advice(request, 404, NULL, -ENOENT, "no such log or topic on this member",
-		                   "GET /v1/logs lists the logs");
+		                   "list the logs with GET /v1/logs");
 		return;
 	}
 	FILE *file = open_memstream(&text, &size);

@@ -121,7 +121,7 @@ static void make(struct http_request *request, const struct auth_token *token)
 		return;
 	if (found > 0) {
 		http_answer_advice(request, 409, NULL, -EEXIST, "a token with that name already exists",
-		                   "delete it first, or choose another name");
+		                   "delete it first or choose another name");
 		return;
 	}
 	admin->command.set.key = admin->key;
@@ -159,7 +159,7 @@ void http_tokens_remove(struct http_request *request)
 	if (found < 0)
 		return;
 	if (found == 0) {
-		http_answer_advice(request, 404, NULL, -ENOENT, "no such token", "GET /v1/tokens lists the tokens");
+		http_answer_advice(request, 404, NULL, -ENOENT, "no such token", "list the tokens with GET /v1/tokens");
 		return;
 	}
 	admin->command.set.key = admin->key;

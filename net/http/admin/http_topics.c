@@ -30,7 +30,7 @@ static int take_body(struct http_request *request, struct service_topic_request 
 	if (asked->kind == SERVICE_TOPIC_TRIM && !asked->force)
 		return clog_error_set(
 			err, -EINVAL,
-			"this deletes all records in all partitions of the topic; add ?force=true to confirm");
+			"this would delete all records in all partitions of the topic; add ?force=true to confirm");
 	return request->body_size == 0 || !service_topic_changes(asked)
 	               ? 0
 	               : clog_error_set(err, -EINVAL, "this request must not have a body");
@@ -39,13 +39,14 @@ static int take_body(struct http_request *request, struct service_topic_request 
 static void give(struct http_request *request, struct topic_answer *answer)
 {
 	const int code = answer->error.code;
-	const char *const advice = code == -ENOENT  ? "GET /v1/topics lists the topics, and GET /v1/groups the groups"
-	                           : code == -EBUSY ? "try again once it is no longer in use"
+	const char *const advice = code == -ENOENT
+	                                   ? "list the topics with GET /v1/topics or the groups with GET /v1/groups"
+	                           : code == -EBUSY        ? "try again once it is no longer in use"
 	                           : code == -ENOTEMPTY    ? "stop the writers, then try again with ?force=true"
 	                           : code == -EPERM        ? HTTP_TRIM_ADVICE
 	                           : code == -EMSGSIZE     ? "request fewer items with ?limit="
-	                           : service_unknown(code) ? "try again: this request is safe to repeat"
-	                           : code == -EHOSTUNREACH ? "try again: this request is safe to repeat"
+	                           : service_unknown(code) ? "try again; this request is safe to repeat"
+	                           : code == -EHOSTUNREACH ? "try again; this request is safe to repeat"
 	                                                   : NULL;
 	if (code == 0)
 		http_answer(request, 200, "application/json", NULL, answer->json, answer->size);

@@ -129,7 +129,7 @@ void http_answer(struct http_request *request, int status, const char *type, con
 	if (status == 200 && request->method == HTTP_GET && request->connection != NULL &&
 	    !service_share_fits(&request->connection->share, size)) {
 		free(body);
-		http_answer_error(request, -EAGAIN, "too much response data is waiting to be read by clients");
+		http_answer_error(request, -EAGAIN, "the server is busy: too much response data is waiting to be sent");
 		return;
 	}
 	int rc = put_head(request, status, type, headers);

@@ -115,7 +115,7 @@ static int parse_header(struct http_lines *lines, char *line, struct clog_error 
 	char *value = cut(line, ':');
 	const size_t name_size = token_size(line);
 	if (line[0] == ' ' || line[0] == '\t')
-		return clog_error_set(err, -EINVAL, "headers folded over several lines are not supported");
+		return clog_error_set(err, -EINVAL, "multi-line (folded) headers are not supported");
 	if (value == NULL || name_size == 0 || line[name_size] != '\0')
 		return clog_error_set(err, -EINVAL, "malformed header name");
 	if (lines->header_count == HTTP_HEADERS_MAX)

@@ -19,10 +19,10 @@ static void answer(struct http_request *request, int status)
 	if (status == 0)
 		http_answer_text(request, 200, "application/json", service_redrive_json(&admin->redrive, text));
 	else
-		http_answer_advice(
-			request, http_status_of(status)->http, NULL, status,
-			service_log_reason(service, &admin->command, status, reason),
-			"some dead letters may already have been requeued; try again, and none will be requeued twice");
+		http_answer_advice(request, http_status_of(status)->http, NULL, status,
+		                   service_log_reason(service, &admin->command, status, reason),
+		                   "some dead letters may already have been requeued; it is safe to try again, as none "
+		                   "will be requeued twice");
 }
 
 static void done(struct service_command *command, void *arg)

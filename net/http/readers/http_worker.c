@@ -58,21 +58,22 @@ static void answer(struct http_request *request, int status)
 	else if (status == -ECANCELED)
 		http_answer_advice(
 			request, 409, NULL, -EBUSY,
-			"this worker no longer holds the job: its lease expired, or the receipt was already used",
-			"take the next job; an unfinished job is delivered again");
+			"this worker no longer holds the job: the lease expired or the receipt was already used",
+			"take the next job; this one will be redelivered if it is still unfinished");
 	else if (status == -EIDRM)
 		http_answer_advice(request, 410, NULL, status, "the reader was removed",
 		                   "create the reader again if you need it");
 	else if (status == -ETIMEDOUT)
 		http_answer_advice(request, 504, NULL, status,
 		                   "the outcome is unknown: timed out waiting for the job's result to be committed",
-		                   "take the next job; an unfinished job is delivered again");
+		                   "take the next job; this one will be redelivered if it is still unfinished");
 	else if (puts_off && (status == -ENOSPC || status == -EPROTONOSUPPORT))
-		http_answer_advice(
-			request, service_error(status)->http, NULL, status,
-			status == -ENOSPC ? "cannot postpone the job: not enough space to store the delay"
-					  : "cannot postpone the job: a member runs an older version or is unreachable",
-			"take the next job; this one will be delivered again, possibly too early");
+		http_answer_advice(request, service_error(status)->http, NULL, status,
+		                   status == -ENOSPC
+		                           ? "cannot postpone the job: not enough space to store its new due time"
+		                           : "cannot postpone the job: a member is unreachable or is running an older "
+		                             "version of clog",
+		                   "take the next job; this one will be redelivered, possibly earlier than requested");
 	else
 		http_answer_error(request, status, NULL);
 }
@@ -223,7 +224,7 @@ void http_worker_run(struct http_request *request)
 		                  "/take returned");
 	else if (!takes && receipt->reader != reader->id)
 		http_answer_advice(request, 410, NULL, -EIDRM,
-		                   "the receipt belongs to a different reader, or to one that was removed",
+		                   "the receipt belongs to a different reader or to one that was removed",
 		                   "take the next job");
 	else if (http_allow_verdict(request, gate_take(&request->caller, http_request_log(request))))
 		rc = create(request, reader, words > 0 ? &word : NULL);

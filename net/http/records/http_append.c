@@ -146,8 +146,8 @@ static int decode_records(const struct http_request *request, const char *body, 
 {
 	if (request->attributes != NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "headers such as Clog-Key require application/octet-stream; in JSON, give each "
-		                      "record its own \"key\", \"headers\" and \"producer_time\"");
+		                      "headers such as Clog-Key require application/octet-stream; with JSON, set "
+		                      "\"key\", \"headers\" and \"producer_time\" in each record instead");
 	if (request->target.route->body == HTTP_BODY_BOOK)
 		return http_json_produce(body, size, builder, err);
 	return (http_request_is_type(request, "application/json") ? http_json_list : http_json_lines)(body, size,

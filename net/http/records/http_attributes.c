@@ -98,12 +98,12 @@ static int take_one(struct service_attributes *attributes, const struct http_lin
 		                      "unknown header: send a record's headers as 'Clog-Headers: NAME=VALUE,...'");
 	else if (strcasecmp(name, "omitted") == 0)
 		return clog_error_set(err, -EINVAL,
-		                      "the Clog-Omitted header means that this record's key or headers were left out; "
-		                      "copy the record as JSON instead");
+		                      "cannot append an incomplete record: Clog-Omitted shows that its key or headers "
+		                      "are missing; fetch and send it as JSON instead");
 	else
 		return 0;
 	if (rc == 0 && http_parse_header(lines, header->name, &text) != 0)
-		return clog_error_set(err, -EINVAL, "the %s header is repeated", header->name);
+		return clog_error_set(err, -EINVAL, "the %s header appears more than once", header->name);
 	return rc;
 }
 

@@ -87,7 +87,8 @@ int http_keys_take(struct http_request *request, const struct http_lines *lines,
 		                      "without the trailing slash");
 	if (request->method == HTTP_POST && target->to.data == NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "missing query parameter 'to': POST renames a key; to set its value, use PUT");
+		                      "missing query parameter 'to': use POST with ?to=NAME to rename a key, or PUT to "
+		                      "set its value");
 	if (request->expected != SERVICE_ANYWHERE)
 		return clog_error_set(err, -EINVAL, "Clog-Expected-Offset cannot be used with keys; use If-Match");
 	request->keys = calloc(1, sizeof *request->keys + target->key.size + target->prefix.size + target->to.size);
@@ -113,7 +114,7 @@ static void refuse(struct http_request *request, int status)
 {
 	if (status == -ENOENT)
 		http_answer_advice(request, 404, NULL, status, service_key_reason(status),
-		                   "GET /v1/logs/NAME/keys lists the keys, and PUT sets one");
+		                   "list the keys with GET /v1/logs/NAME/keys, or set this one with PUT");
 	else
 		http_answer_error(request, status,
 		                  reads(request) ? NULL : service_reason(request->http->service, status));
@@ -295,7 +296,7 @@ static void refuse_condition(struct http_request *request, uint64_t version)
 	}
 	snprintf(headers, sizeof headers, "ETag: %s\r\nClog-Offset: %" PRIu64 "\r\n",
 	         tag_of(request, version, false, tag), version);
-	snprintf(sentence, sizeof sentence, "precondition failed: the key exists, and its ETag is %s", tag);
+	snprintf(sentence, sizeof sentence, "precondition failed: the key exists and its ETag is %s", tag);
 	http_answer_advice(request, 412, headers, -EEXIST, sentence,
 	                   "GET the key's current value, then decide whether to try again");
 }
@@ -320,7 +321,7 @@ static void judge(struct http_request *request, uint64_t version, uint32_t size)
 		                   "choose another name, or omit replace=false to overwrite it");
 	} else if (keys->tries >= SERVICE_KEY_TRIES_MAX) {
 		http_answer_error(request, -EAGAIN,
-		                  "cannot change the key: other writers keep changing it at the same time");
+		                  "cannot change the key: too many conflicts with concurrent writers");
 	} else if (renames && !http_request_count(request, size)) {
 		http_answer_error(request, -EAGAIN, NULL);
 	} else {

@@ -26,8 +26,8 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 	const char *const format = parse_compression(text, size);
 	if (format != NULL)
 		return clog_error_set(err, -EMEDIUMTYPE,
-		                      "the body is compressed with %s; send plain text, or gzip it once and set "
-		                      "Content-Encoding: gzip",
+		                      "the body is compressed with %s; send plain text, or compress it only once, with "
+		                      "gzip, and set Content-Encoding: gzip",
 		                      format);
 	if (parse_is_utf16(text, size))
 		return clog_error_set(err, -EMEDIUMTYPE, "the body is in UTF-16; send UTF-8");
@@ -44,8 +44,8 @@ static int add(struct output *output, char *line, size_t size)
 	if (size >= SERVICE_RECORD_SIZE_MAX && !output->cuts)
 		return clog_error_set(output->err, -EMSGSIZE,
 		                      "line %" PRIu32
-		                      " is too long (at most %u bytes with its newline); clogd --long-lines split "
-		                      "accepts such lines, except in a compacted log",
+		                      " is too long (at most %u bytes with its newline); to split long lines, start "
+		                      "clogd with --long-lines split (not available for compacted logs)",
 		                      number, SERVICE_RECORD_SIZE_MAX);
 	const char behind = line[size];
 	line[size] = '\n';
@@ -142,7 +142,7 @@ static int refuse_json(const struct output *output)
 {
 	return clog_error_set(output->err, -EINVAL,
 	                      "invalid JSON at value %" PRIu32
-	                      ": expected a sequence of objects or one array; send other lines as text/plain",
+	                      ": expected a sequence of objects or a single array; send anything else as text/plain",
 	                      output->line_count + 1);
 }
 

@@ -38,7 +38,7 @@ bool admin_begin(struct request *request, unsigned action, bool anywhere)
 	else if (!request->confirmed)
 		admin_refuse(request, admin->elsewhere, "this member cannot reach the leader");
 	else if (listener_stopping(request->kafka) || (!anywhere && !listener_leads(request->kafka)))
-		admin_refuse(request, admin->elsewhere, "this member is not the leader, or is shutting down");
+		admin_refuse(request, admin->elsewhere, "this member is not the leader or is shutting down");
 	return *admin->now.error == KAFKA_OK;
 }
 

@@ -129,7 +129,7 @@ static int create(struct request *request, uint32_t first, int64_t count, bool o
 	if (count <= first)
 		return admin_refuse(
 			request, KAFKA_INVALID_PARTITIONS,
-			"the topic already has at least that many partitions, and the number cannot be reduced");
+			"the topic already has at least that many partitions; the count can only be increased");
 	if (only_check)
 		return SERVICE_DONE;
 	const bool compact = (now->cleanup.policy & SERVICE_POLICY_COMPACT) != 0;

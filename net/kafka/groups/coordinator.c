@@ -176,10 +176,12 @@ static struct answer find(struct request *request)
 		return refusal(KAFKA_CLUSTER_AUTHORIZATION_FAILED, reason);
 	}
 	if (asked->kind != OF_GROUP)
-		return refusal(KAFKA_INVALID_REQUEST, "only consumer groups have a coordinator");
+		return refusal(KAFKA_INVALID_REQUEST,
+		               "unsupported coordinator type: only group coordinators are supported");
 	if (!group_name_encode(asked->key, name))
-		return refusal(KAFKA_INVALID_GROUP_ID, "invalid group ID: expected 1 to 255 bytes, where each byte "
-		                                       "other than A-Z a-z 0-9 . _ - counts as three");
+		return refusal(KAFKA_INVALID_GROUP_ID,
+		               "invalid group ID: expected 1 to 255 bytes after percent-encoding (all but A-Z, a-z, "
+		               "0-9, '.', '_' and '-' take 3 bytes)");
 	const int16_t code = check_right(request);
 	if (code == KAFKA_GROUP_AUTHORIZATION_FAILED)
 		return refusal(code, request->connection->caller.refusal);
@@ -187,7 +189,7 @@ static struct answer find(struct request *request)
 	if (code != KAFKA_OK || !metadata_broker(request, state.leader, &broker))
 		return refusal(
 			KAFKA_COORDINATOR_NOT_AVAILABLE,
-			"no coordinator is available: the cluster has no leader, or the leader runs without --kafka");
+			"no coordinator is available: the cluster has no leader, or --kafka is not set on the leader");
 	return (struct answer){.id = broker.id, .host = broker.host, .port = broker.port};
 }
 

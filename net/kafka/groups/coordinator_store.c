@@ -66,8 +66,8 @@ static void tell_unstored(struct group *group, int status)
 	if (group->refusal != status)
 		observe_event(OBSERVE_WARNING, "group_not_stored", OBSERVE_TEXT("group", group->name),
 		              OBSERVE_TEXT("reason", status == -ENOSPC ? "the disk is full"
-		                                                       : "the metadata and assignments of the group's "
-		                                                         "members are too large to store"));
+		                                                       : "the group's member metadata and partition "
+		                                                         "assignments are too large to store"));
 	group->refusal = status;
 }
 

@@ -95,18 +95,20 @@ static const char *refusal_of(int status)
 	case ERANGE:
 		return "cannot commit the group's offset: it is past the end of the partition";
 	case EBUSY:
-		return "cannot commit the group's offset: its reader is in use by another process or by workers";
+		return "cannot commit the group's offset: another consumer or worker is using the clog reader that "
+		       "stores it";
 	case ENOSPC:
 		return "cannot commit the group's offset: the disk is full";
 	case EMLINK:
-		return "cannot commit the group's offset: it needs a new reader, and the cluster has too many (at most "
-		       "10,000)";
+		return "cannot commit the group's offset: too many readers in the cluster (at most 10,000; a group "
+		       "needs one per partition)";
 	case EINVAL:
 		return "the offset commit lists the same partition twice";
 	case EPROTONOSUPPORT:
-		return "cannot commit the cluster's first group offset until all members are running and upgraded";
+		return "cannot commit the group's offset: all members must be online and upgraded the first time "
+		       "consumer groups are used";
 	default:
-		return "cannot commit the group's offset: data on the disk is corrupt";
+		return "cannot commit the group's offset: the data on disk is corrupt";
 	}
 }
 
@@ -117,8 +119,8 @@ static int16_t code_of_row(struct request *request, const char *topic, int statu
 		return coordinator_code(status != 0 ? status : request->command.status);
 	if (status == -EMSGSIZE) {
 		conn_tell(request->connection, topic,
-		          "the metadata of an offset commit is larger than 4,096 bytes, or there is no space left to "
-		          "store it");
+		          "cannot commit the group's offset: its metadata is larger than 4,096 bytes, or there is no "
+		          "space left to store it");
 		return KAFKA_OFFSET_METADATA_TOO_LARGE;
 	}
 	if (status == -EIDRM || status == -EACCES || status == -EKEYREJECTED)
@@ -151,8 +153,8 @@ static void on_committed(struct service_command *command, void *arg)
 			const bool stored_bare = row++->metadata == NULL && *error == KAFKA_OK;
 			if (stored_bare && has_metadata(asked, &asked->topics.items[i].partitions.items[k]))
 				conn_tell(request->connection, topic->name,
-				          "the offset was committed without its metadata, which cannot be stored until "
-				          "all members are running and upgraded");
+				          "the offset was committed without its metadata; to store metadata, all "
+				          "members must be online and upgraded");
 		}
 	}
 	request_reply(request);
@@ -295,8 +297,8 @@ static int16_t add_deletion(struct request *request, const char *topic, const st
 	if (service_reader_find(request->kafka->service, log.id, name, &reader) == 0 &&
 	    !service_reader_resets(&reader)) {
 		conn_tell(request->connection, topic,
-		          "cannot delete the group's offset: its reader was created or configured by hand; use 'clog "
-		          "group remove'");
+		          "cannot delete the group's offset: it is stored in a clog reader that was created or "
+		          "configured manually; use 'clog group remove'");
 		return KAFKA_POLICY_VIOLATION;
 	}
 	return offsets_add(request, topic, partition->index, (struct service_commit){.offset = SERVICE_COMMIT_RESET});

@@ -103,7 +103,7 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record in the batch is malformed");
 	if (overflows || (time_ms != -1 && __builtin_mul_overflow(time_ms, MS_NS, &attributes.time_ns)))
 		return refuse(unpacker, KAFKA_INVALID_TIMESTAMP,
-		              "invalid record timestamp: it is before 1970 or after 2554");
+		              "invalid record timestamp: the year must be between 1970 and 2554");
 	/* 0 would mean that it has none. */
 	attributes.time_ns += time_ms == 0;
 	attributes.null = value.data == NULL;
@@ -193,8 +193,7 @@ int16_t batch_unpack(struct batch_unpacker *unpacker, struct service_bytes batch
 	const int64_t count = schema_load(head + AT_COUNT, 4);
 	code = unpack_records(unpacker, records, schema_load(head + AT_FIRST_TIME, 8));
 	if (code == KAFKA_OK && (count == 0 || count != unpacker->records.batch.count))
-		return refuse(unpacker, KAFKA_INVALID_RECORD,
-		              "the record batch is empty, or its record count is wrong");
+		return refuse(unpacker, KAFKA_INVALID_RECORD, "the record batch is empty or its record count is wrong");
 	return code;
 }
 

@@ -166,8 +166,8 @@ static void on_appended(struct service_append *append, void *arg)
 		const struct rewind_batch refused = arrival_of(request, part);
 		rewind_watch(&request->kafka->rewinds, &refused, listener_now(request->kafka));
 		conn_tell(request->connection, part->topic->name,
-		          "the leader does not know this producer's earlier batches; the producer can continue once it "
-		          "resends its oldest pending batch");
+		          "batch rejected: the leader has no record of this producer's earlier batches; the producer "
+		          "must resend its oldest pending batch");
 	}
 	if (append->status == 0 && part->stat != NULL)
 		end_with_time(part);

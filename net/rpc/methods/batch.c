@@ -29,7 +29,7 @@ const char *batch_check(const Log__V1__ProduceRequest *request)
 		return "invalid request: 'null_value' cannot be used together with 'value' or 'newline'";
 	if (request->n_locks > SERVICE_APPEND_LOCKS || (request->n_locks > 0 && request->locks[0] == 0) ||
 	    (request->n_locks > 1 && request->locks[1] == 0))
-		return "invalid request: 'locks' takes at most two tokens, which must not be 0";
+		return "invalid request: 'locks' must contain at most two tokens, and none may be 0";
 	if (request->session == 0 && (request->session_key != 0 || request->sequence != 0))
 		return "invalid request: 'session_key' and 'sequence' require 'session'";
 	if (request->session != 0 && (request->session_key == 0 || request->sequence == 0))

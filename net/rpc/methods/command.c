@@ -413,7 +413,7 @@ static bool about_reader(struct call *call, const void *data, size_t size)
 	const enum service_subject subject = request->reader[0] != '\0' || request->reader_id != 0 ? SERVICE_OF_READER
 	                                                                                           : SERVICE_OF_LOG;
 	if (call->method == &command_flag && !service_flag_find(subject, request->flag, &command->command.kind)) {
-		call_refuse(call, -EINVAL, "unknown flag");
+		call_refuse(call, -EINVAL, "unknown setting name in the 'flag' field");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))

@@ -70,7 +70,7 @@ static bool take_condition(struct call *call, const Log__V1__KeyCondition *condi
 	if (condition == NULL)
 		return true;
 	if (condition->base.n_unknown_fields > 0)
-		call_refuse(call, -EINVAL, "this member does not support the condition's test; upgrade it");
+		call_refuse(call, -EINVAL, "this member is too old to support this type of condition; upgrade clogd");
 	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_EXISTS)
 		*version = condition->exists ? SERVICE_VERSION_SOME : SERVICE_VERSION_NONE;
 	else if (condition->test_case == LOG__V1__KEY_CONDITION__TEST_TAG && condition->tag / SERVICE_TAG_BASE != 1)
@@ -113,7 +113,7 @@ static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__Key
 	if (own->waits)
 		call_keep(call);
 	else if (rc == -EINVAL && change->action == SERVICE_KEY_RENAME)
-		call_refuse(call, rc, "'key' and 'new_key' are the same");
+		call_refuse(call, rc, "cannot rename the key: 'key' and 'new_key' are the same");
 	else
 		answer(call, rc < 0 ? rc : change->status);
 }
@@ -124,8 +124,9 @@ static bool take_headers(struct call *call, const Log__V1__PutKeyRequest *reques
 	struct key_call *own = call->state;
 	Log__V1__Attributes message;
 	if (request->append) {
-		call_refuse(call, -EINVAL,
-		            "headers cannot be set together with 'append', which keeps the key's existing headers");
+		call_refuse(
+			call, -EINVAL,
+			"'headers' and 'append' cannot be used together: appending keeps the key's existing headers");
 		return false;
 	}
 	log__v1__attributes__init(&message);

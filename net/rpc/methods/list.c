@@ -232,22 +232,22 @@ const char *list_backup_loss(struct service *service, const struct service_comma
 	if (service_flags_level(SERVICE_OF_LOG, service_log_flags(&log)) > level)
 		return "this client is too old to back up one of the log's settings; upgrade the client";
 	if (level < SERVICE_AGENDA_LEVEL && log.has_due)
-		return "this client is too old to back up due times, so restored jobs would run early; upgrade the "
-		       "client";
+		return "this client is too old to back up the due times of scheduled jobs (they would run early after "
+		       "a restore); upgrade the client";
 	if (level < SERVICE_AGENDA_LEVEL && command->many_marks)
-		return "this client is too old to back up so many waiting jobs, and would lose acknowledgements; "
-		       "upgrade the client";
+		return "this client is too old to back up a reader with this many waiting jobs (acknowledgements would "
+		       "be lost); upgrade the client";
 	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);) {
 		const unsigned needed = MAX(service_flags_level(SERVICE_OF_READER, service_reader_flags(&reader)),
 		                            service_delivery_level(&reader.delivery));
 		if (needed > level)
-			return "this client is too old to back up one of a reader's settings; upgrade the client";
+			return "this client is too old to back up some reader settings; upgrade the client";
 		if (level < SERVICE_AGENDA_LEVEL && reader.put_off > 0)
-			return "this client is too old to back up postponed jobs, so they would run early after a "
-			       "restore; upgrade the client";
+			return "this client is too old to back up postponed jobs (they would run early after a "
+			       "restore); upgrade the client";
 		if (!with_pauses && needed > SERVICE_QUEUE_LEVEL)
-			return "this client is too old to back up a reader's retry=, delay= or paused state; upgrade "
-			       "the client";
+			return "this client is too old to back up a reader that is paused or has retry= or delay= set; "
+			       "upgrade the client";
 	}
 	return NULL;
 }

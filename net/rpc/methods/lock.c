@@ -194,7 +194,7 @@ static const char *flaw_of(const Clog__V1__LockRequest *request)
 	if ((unsigned)request->action > ACTION(CHECK) || (unsigned)request->mode > SERVICE_LOCK_CREATION)
 		return "unknown lock action or mode";
 	if (request->token == 0 && request->action != ACTION(CHECK))
-		return "missing lock token: expected a random number other than 0";
+		return "missing lock token: expected a random non-zero number";
 	if (request->key.len > SERVICE_LOCK_KEY_MAX)
 		return "the lock's key is too long (at most 255 bytes)";
 	return lookup_flaw(lookup_or_default(request->log));
@@ -244,7 +244,7 @@ void lock_tick(struct rpc *rpc, uint64_t now_ms)
 		struct locker *locker = call->state;
 		next = call->waiting_next;
 		if (connection_silent(call->connection, now_ms)) {
-			call_refuse(call, -EHOSTUNREACH, "the client did not answer a ping; retry the call");
+			call_refuse(call, -EHOSTUNREACH, "the client did not answer a keepalive ping; retry the call");
 		} else if (now_ms >= locker->judged_ms + RPC_ALLOW_MS) {
 			locker->judged_ms = now_ms;
 			judge_again(call);

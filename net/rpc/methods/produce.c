@@ -105,7 +105,9 @@ static void take_answer(struct call *call, const struct sent *sent)
 	if (status == 0)
 		acknowledge(call, sent);
 	else if (status == -EEXIST && ((const struct produce *)call->state)->batch.by_key)
-		fail(call, status, "a record with one of these keys may have been appended since the expected offset");
+		fail(call, status,
+		     "conditional append refused: a record with one of these keys may have been written since the "
+		     "expected offset");
 	else
 		fail(call, status,
 		     status == -EINVAL ? "wrong session key, or some of these sequence numbers were already used for "

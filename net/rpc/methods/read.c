@@ -177,7 +177,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "malformed request: not a valid ReadRequest");
 	} else if (!serves(call, request->kind)) {
-		call_refuse(call, -EINVAL, "unknown kind of read");
+		call_refuse(call, -EINVAL, "invalid request: unsupported value for 'kind'");
 	} else if (request->kind != SERVICE_STAT && request->kind != SERVICE_RECORD &&
 	           request->size > SERVICE_READ_SIZE_MAX) {
 		call_refuse(call, -EINVAL, "read size too large (at most 1048576 bytes)");

@@ -39,7 +39,8 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_refuse(call, -EINVAL, "malformed request: not a valid GetSettingsRequest");
 	} else if (!state.settings_known && state.settled && state.leader == state.self && state.voters == 1) {
 		call_refuse(call, -EUCLEAN,
-		            "cannot read the cluster's settings, because data on the only member's disk is corrupt");
+		            "cannot read the cluster settings: the data on disk is corrupt and there is no other "
+		            "member to repair it from; restore from a backup");
 	} else if (!state.settings_known) {
 		call->error = -EAGAIN;
 		call_finish(call, STATUS_UNAVAILABLE,

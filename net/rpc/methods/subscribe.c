@@ -88,7 +88,7 @@ static void on_hold(struct service_hold *hold, void *arg)
 		call_fail(call, hold->status);
 	else if (hold->grant != own->grant)
 		call_finish(call, STATUS_ABORTED,
-		            "the reader was moved, or another consumer took it over; retry the call");
+		            "the reader was moved to another offset or taken over by another consumer; retry the call");
 	else
 		advance(call);
 }
@@ -125,7 +125,9 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "malformed request: not a valid ConsumeReaderRequest");
 	} else if (request->next_offset > own->consume.cursor.offset) {
-		call_refuse(call, -EINVAL, "'next_offset' acknowledges a record that this call has not delivered");
+		call_refuse(
+			call, -EINVAL,
+			"invalid 'next_offset': cannot acknowledge a record that has not been delivered on this call");
 	} else if (!own->holding) {
 		return subscribe(call, request);
 	} else if (request->next_offset > own->acknowledged) {
@@ -149,7 +151,7 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 			own->healthy_ms = now_ms;
 		if (connection_silent(call->connection, now_ms))
 			call_finish(call, STATUS_ABORTED,
-			            "the client did not answer a ping, so the reader was released");
+			            "the client did not answer a keepalive ping, so the reader was released");
 		else if (now_ms >= own->healthy_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH,
 			            "the reader's timeout expired, or this member cannot serve the reader right now; "

@@ -37,7 +37,7 @@ static const char *take_request(struct service_topic_request *request, const Clo
 		return "topic or group name too long (at most 255 bytes)";
 	if (request->kind == SERVICE_TOPIC_FLAG &&
 	    !service_flag_find(from->group[0] != '\0' ? SERVICE_OF_READER : SERVICE_OF_LOG, from->flag, &request->flag))
-		return "unknown flag";
+		return "unknown setting name in the 'flag' field";
 	return NULL;
 }
 

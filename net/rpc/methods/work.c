@@ -139,11 +139,12 @@ static bool message(struct call *call, const void *data, size_t size)
 	if (request == NULL) {
 		call_refuse(call, -EINVAL, "malformed request: not a valid WorkRequest");
 	} else if (request->take > (request->token != 0 ? 1 : WORK_TAKES_MAX)) {
-		call_refuse(call, -EINVAL, "'take' must be at most 4096, or at most 1 if 'token' is set");
+		call_refuse(call, -EINVAL,
+		            "invalid request: 'take' must be at most 4096 (at most 1 if 'token' is set)");
 	} else if (has_stray_field(request)) {
 		call_refuse(call, -EINVAL,
-		            "'reason', 'pause_ns' and 'final' require 'failed'; 'unseen' allows only 'pause_ns', "
-		            "optionally with 'reason'");
+		            "invalid request: 'final' requires 'failed'; 'pause_ns' requires 'failed' or 'unseen'; "
+		            "'reason' requires 'failed' or 'pause_ns'");
 	} else if (work->reader != 0 || start(call, request)) {
 		if (request->pid != 0)
 			work->worker.pid = request->pid;
@@ -180,7 +181,7 @@ void work_tick(struct rpc *rpc, uint64_t now_ms)
 		const bool silent = connection_silent(call->connection, now_ms);
 		work->hung = silent && channel_delivery(call->connection->channel) == CHANNEL_PROMPT;
 		if (silent)
-			call_refuse(call, -EHOSTUNREACH, "the client did not answer a ping; retry the call");
+			call_refuse(call, -EHOSTUNREACH, "the client did not answer a keepalive ping; retry the call");
 		else if (now_ms >= work->led_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH, "this member cannot reach a leader; retry the call");
 		else
