@@ -317,12 +317,12 @@ int loop_check_certificates(const struct identity *own, const struct cluster_net
 	if (identity == NULL || (identity->kind == TLS_MEMBER && strcmp(identity->name, own->name) == 0 &&
 	                         strcmp(identity->cluster, own->cluster) == 0))
 		return 0;
-	return clog_error_set(
-		err, -EACCES,
-		"%s: the certificate is for %s '%s' of cluster '%s', but this is member '%s' of cluster '%s'; to keep "
-	        "its records, create the certificates with --cluster %s, or else move the data folder aside",
-		network->tls_folder, identity->kind == TLS_MEMBER ? "member" : "client", identity->name,
-		identity->cluster, own->name, own->cluster, own->cluster);
+	return clog_error_set(err, -EACCES,
+	                      "%s: the certificate is for %s '%s' of cluster '%s', but this is member '%s' of cluster "
+	                      "'%s'; create the certificates with --cluster %s to keep the existing records, or move "
+	                      "the data folder aside to start over",
+	                      network->tls_folder, identity->kind == TLS_MEMBER ? "member" : "client", identity->name,
+	                      identity->cluster, own->name, own->cluster, own->cluster);
 }
 
 int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network *network, struct clog_error *err)

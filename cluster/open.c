@@ -164,10 +164,11 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	if (rc != 0)
 		return rc;
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
-		return clog_error_set(err, -EINVAL,
-		                      "%s: the data folder belongs to member '%s', not '%s'; to keep its records, keep "
-		                      "its name (clog cluster init %s=HOST ...), or else move the folder aside",
-		                      cluster->data, cluster->identity.name, options->name, cluster->identity.name);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: the data folder belongs to member '%s', not '%s'; use the old name to keep the records "
+		        "(clog cluster init %s=HOST ...), or move the folder aside to start over",
+			cluster->data, cluster->identity.name, options->name, cluster->identity.name);
 	return 0;
 }
 
@@ -234,12 +235,12 @@ int open_check_log(const struct log *log, const struct vote *vote, const char *d
 	if (tail.entry == 0 && vote->has_log)
 		return clog_error_set(
 			err, -EBADMSG,
-			"%s/log: the log is lost: it is empty, although this member has voted in Raft term %llu", data,
-			(unsigned long long)vote->term);
+			"%s/log: the log has been lost: it is empty, but this member has run before (Raft term %llu)",
+			data, (unsigned long long)vote->term);
 	if (tail.term > vote->term)
 		return clog_error_set(err, -EBADMSG,
-		                      "%s/vote: the file is at Raft term %llu, but the log has entries of term %llu; "
-		                      "if 'clog recover' was interrupted, run it again",
+		                      "%s/vote: the file is out of date: it has Raft term %llu, but the log has "
+		                      "entries from term %llu; if 'clog recover' was interrupted, run it again",
 		                      data, (unsigned long long)vote->term, (unsigned long long)tail.term);
 	return 0;
 }
@@ -341,8 +342,8 @@ static int begin_without_vote(struct cluster *cluster, bool known, struct clog_e
 	log_tail(cluster->log, &tail);
 	if (tail.entry <= 1 && birth_generation(cluster->host->disk, cluster->data) != 0)
 		return clog_error_set(err, -EBADMSG,
-		                      "%s/vote: the file is missing, although this member has run here before; to "
-		                      "start afresh, move the data folder aside",
+		                      "%s/vote: the file is missing, although this member has run here before; move "
+		                      "the data folder aside to start over",
 		                      cluster->data);
 	if (known && tail.entry == 0) {
 		cluster->identity.id = 0;

@@ -109,12 +109,10 @@ static bool take_retry(struct cluster *cluster)
 	    next.stage != scrub->at.stage || next.number != scrub->at.number)
 		return false;
 	tell_damage(cluster);
-	observe_event(
-		OBSERVE_ERROR, "file_unreadable", OBSERVE_TEXT("path", scrub->retry.path),
-		OBSERVE_TEXT(
-			"advice",
-			"check the disk; the file is kept and may prevent space from being freed. If no other member "
-	                "repairs it, trim its records or see 'Unreadable files' in the manual (operate/disks.md)"));
+	observe_event(OBSERVE_ERROR, "file_unreadable", OBSERVE_TEXT("path", scrub->retry.path),
+	              OBSERVE_TEXT("advice", "check the disk. The file stays in place and may keep disk space from "
+	                                     "being freed. If it cannot be repaired from another member, trim its "
+	                                     "records or see 'Unreadable files' in the manual (operate/disks.md)"));
 	return true;
 }
 

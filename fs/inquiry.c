@@ -220,7 +220,7 @@ static bool await_facts(struct fs *fs, const struct fuse_buf *request, uid_t use
 		return true;
 	}
 	if (!fs->draining)
-		report(fs, question->caller, user, "too many requests are waiting for /proc");
+		report(fs, question->caller, user, "too many requests are waiting for process information from /proc");
 	process_guess(question->caller, &facts);
 	process_learn(&facts);
 	return false;

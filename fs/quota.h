@@ -12,8 +12,7 @@
 #include <sys/types.h>
 
 #define QUOTA_POOL_SIZE (128U << 20) /* bytes */
-#define QUOTA_REASON                                                                                                   \
-	"this user's open and temporary files have used up their share of the mount's memory (at most 64 MiB)"
+#define QUOTA_REASON "this user has reached the mount's memory quota for open and temporary files (at most 64 MiB)"
 #define QUOTA_BUCKETS 256U
 
 enum quota_use {

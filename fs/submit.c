@@ -10,7 +10,9 @@
 /* Appends wait, and none was acknowledged for so long: it may be an outage. */
 #define OUTAGE_MS 250u
 #define EXPLAIN_MS 1000u /* between two events about refused appends */
-#define TOO_OLD "a member is unreachable, or runs a version without due times; start or upgrade it"
+#define TOO_OLD                                                                                                        \
+	"cannot append with a due time: a member is unreachable or too old to support it; start or upgrade that "      \
+	"member"
 #define KEYLESS "a compacted log accepts only records with a key; write to a file in keys/"
 
 void submit_set_timeout(struct fs *fs, uint64_t timeout_ms)

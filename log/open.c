@@ -88,7 +88,7 @@ static int add_store(struct log *log, const struct log_tail *begin, uint64_t fir
 	else if (rc != 0)
 		failed(err, path, rc);
 	else if (base.entry + 1 != first_entry)
-		rc = corrupt(err, path, "the first entry in the segment's header does not match the file name");
+		rc = corrupt(err, path, "the segment's header and its file name disagree on where it starts");
 	struct log_segment *segment = rc == 0 ? segment_create(&base) : NULL;
 	if (rc == 0)
 		rc = segment == NULL ? -ENOMEM : log_add_segment(log, segment);
@@ -132,7 +132,7 @@ static int read_store(struct log *log, struct log_segment *segment, struct recov
 	if (rc == -EBADMSG)
 		return clog_error_set(
 			err, rc,
-			"%s: corrupt at byte %llu: entry %llu is damaged, but the file should continue to entry %llu",
+			"%s: corrupt at byte %llu: entry %llu is damaged (the file should contain entries up to %llu)",
 			path, (unsigned long long)recovery->position, (unsigned long long)recovery->tail.entry + 1,
 			(unsigned long long)recovery->goal.entry);
 	if (rc != 0)
@@ -263,7 +263,7 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 		return rc;
 	rc = settled == 0 ? end_judge(log, segment, mark, lost) : settled;
 	if (rc == -EBADMSG)
-		return corrupt(err, path, "its first page is unreadable, and later entries are damaged too");
+		return corrupt(err, path, "the start of the file is unreadable and later entries are also damaged");
 	if (rc == 0 && !log->read_only)
 		rc = settle_end(log, segment, mark, lost);
 	return rc == 0 ? 0 : failed(err, path, rc);

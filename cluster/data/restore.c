@@ -51,8 +51,8 @@ static int expect_empty(struct cluster_restore *restore, struct clog_error *err)
 		return clog_error_set(err, rc, "%s: %s", restore->data, strerror(-rc));
 	if (found[0] != '\0')
 		return clog_error_set(err, -ENOTEMPTY,
-		                      "%s is not empty (it contains '%s'); restore into an empty folder, and empty it "
-		                      "again after an interrupted restore",
+		                      "%s is not empty (it contains '%s'); restore into an empty folder (if a restore "
+		                      "was interrupted, delete its files first)",
 		                      restore->data, found);
 	return 0;
 }

@@ -181,14 +181,15 @@ static void warn_of_times(struct cluster *cluster, const struct hold_claim *clai
 	if (log == NULL || (row->reader.delivery.delay_ns == 0 && !log->log.has_due))
 		return;
 	*next_ms = now_ms + WARN_MS;
-	observe_event(OBSERVE_WARNING, "holder_ignores_times", OBSERVE_TEXT("log", log->log.name),
-	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
-	              OBSERVE_NUMBER("pid", claim->hold->worker.pid),
-	              OBSERVE_TEXT("advice", row->reader.delivery.delay_ns != 0
-	                                             ? "this consumer gets records early, because delay= applies only "
-	                                               "to workers; read from the 'take' file instead"
-	                                             : "this consumer gets records early, because due times apply only "
-	                                               "to workers; read from the 'take' file instead"));
+	observe_event(
+		OBSERVE_WARNING, "holder_ignores_times", OBSERVE_TEXT("log", log->log.name),
+		OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
+		OBSERVE_NUMBER("pid", claim->hold->worker.pid),
+		OBSERVE_TEXT("advice", row->reader.delivery.delay_ns != 0
+	                                       ? "this consumer gets records without the delay: delay= applies only to "
+	                                         "workers; read from the reader's 'take' file instead"
+	                                       : "this consumer gets records before they are due: due times apply only "
+	                                         "to workers; read from the reader's 'take' file instead"));
 }
 
 static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim *claim)

@@ -61,7 +61,7 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	                     : !whole ? "the end of this member's log is missing"
 	                     : !sure  ? "the end of this member's log is unreadable, so records may be missing"
 	                     : cluster->vote.rebuilt
-	                             ? "the file 'vote' with this member's Raft term and vote is unreadable"
+	                             ? "cannot read the file 'vote', which stores this member's Raft term and vote"
 	                             : NULL;
 	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
 	/* If that fails, the next start comes here again. */
@@ -92,10 +92,10 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 	if ((!later && !longer) || (probation_on(cluster) && !later) || votes_alone(cluster) || MUTANT(NO_PROBATION))
 		return;
 	if (!probation_on(cluster))
-		tell(cluster,
-		     later ? "the data folder is an old copy: another member has seen a more recent run of this member"
-		           : "the data folder is an old copy: it lacks entries that this member had confirmed to the "
-		             "leader");
+		tell(cluster, later ? "the data folder is an old copy: according to another member, this member has "
+		                      "run since the copy was made"
+		                    : "the data folder is an old copy: it is missing entries that this member had "
+		                      "already acknowledged to the leader");
 	begin(cluster, later ? told->your_start : cluster->start);
 }
 

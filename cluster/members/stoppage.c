@@ -26,15 +26,14 @@ static const char *limit_of(const struct catalog *table, const struct readers_ro
 		return NULL;
 	if (table->level < SERVICE_AGENDA_LEVEL)
 		return lacks_marks(table, row)
-		               ? "the cluster's level allows no more waiting jobs; run 'clog cluster raise'"
+		               ? "the cluster's format level is too low for more waiting jobs; run 'clog cluster raise'"
 		               : NULL;
 	if (row->reader.waiting > 0 && row->reader.waiting + all_waiting >= SERVICE_WAITING_MAX)
-		return "it has reached its limit of waiting jobs";
+		return "the limit on waiting jobs has been reached";
 	if (!marks_admit(table, row, (struct marks_need){.slips = true}))
-		return "it has reached its limit of jobs that were acknowledged out of order";
+		return "too many jobs were acknowledged out of order";
 	if (row->agenda == 0 && lacks_marks(table, row))
-		return "storing more waiting jobs needs an internal log, but the cluster has too many logs or too "
-		       "little disk space";
+		return "cannot create an internal log for more waiting jobs (too many logs, or out of disk space)";
 	return NULL;
 }
 
@@ -58,6 +57,6 @@ void stoppage_describe(const struct catalog *table, char text[SERVICE_HEALTH_SIZ
 	text[0] = '\0';
 	if (worst != NULL)
 		snprintf(text, SERVICE_HEALTH_SIZE,
-		         "reader '%.128s' of log '%.128s' hands out no new jobs until earlier ones are done: %s",
+		         "reader '%.128s' of log '%.128s' is not delivering new jobs until earlier ones finish: %s",
 		         worst->name, catalog_known(table, worst->log)->log.name, cause);
 }

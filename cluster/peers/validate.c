@@ -39,7 +39,7 @@ static const char *check_leader(const struct cluster *cluster, const struct mess
 	if (message->term < core_term(cluster->core))
 		return NULL;
 	if (message->term == core_term(cluster->core) && core_role(cluster->core) == CORE_LEADER)
-		return "the sender claims to lead a Raft term in which this member is the leader";
+		return "the sender claims to be the leader, but this member is the leader for that Raft term";
 	return contradicts(cluster, entry, entry_term) ? "the message conflicts with a committed entry" : NULL;
 }
 
@@ -62,7 +62,7 @@ static const char *check_install(const struct cluster *cluster, const struct mes
 	const struct log_tail *base = &message->install.base;
 	const char *flaw = check_leader(cluster, message, base->entry, base->term);
 	if (flaw != NULL || base->entry == 0)
-		return flaw != NULL ? flaw : "the snapshot has the invalid entry number 0";
+		return flaw != NULL ? flaw : "the snapshot has an invalid entry number (0)";
 	if (base->entry > cluster->applied.entry &&
 	    (base->next_offset < cluster->applied.next_offset || base->stream_size < cluster->applied.stream_size))
 		return "the snapshot has fewer records than this member has committed";
@@ -70,7 +70,7 @@ static const char *check_install(const struct cluster *cluster, const struct mes
 	log_begin(cluster->log, &first_offset, &stream_begin);
 	if (base->entry > core_base(cluster->core) && core_term_of(cluster->core, base->entry) != base->term &&
 	    base->next_offset < first_offset)
-		return "the snapshot ends before the oldest record that this member keeps";
+		return "the snapshot ends before the oldest record stored on this member";
 	bool past = message->install.first_offset > base->next_offset;
 	if (past ? message->install.first_stream < base->stream_size
 	         : message->install.first_stream > base->stream_size)
@@ -88,7 +88,7 @@ const char *validate_message(const struct cluster *cluster, const struct message
 	case MESSAGE_VOTE:
 		return is_place(message->vote.last_entry, message->vote.last_term, message->term)
 		               ? NULL
-		               : "the sender reports an invalid number or Raft term for its last entry";
+		               : "the sender's last log entry has an invalid index or Raft term";
 	case MESSAGE_VOTE_RESULT:
 		/* A vote is for the term that this member has, and one before the vote for the next. */
 		return message->vote_result.granted && message->term > term + message->vote_result.pre
@@ -103,7 +103,7 @@ const char *validate_message(const struct cluster *cluster, const struct message
 	case MESSAGE_TIMEOUT_NOW:
 		return is_place(message->timeout_now.last_entry, message->timeout_now.last_term, message->term)
 		               ? NULL
-		               : "the sender reports an invalid number or Raft term for its last entry";
+		               : "the sender's last log entry has an invalid index or Raft term";
 	default:
 		return NULL;
 	}
@@ -159,7 +159,7 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 		return "the message would overwrite entries that were already committed and trimmed";
 	for (size_t i = first; i < count; i++) {
 		if (!log_frame_follows(frames[i], &tail))
-			return "the message's entries do not continue this member's log";
+			return "the entries in the message do not follow on from this member's log";
 		entries_tail_after(frames[i], &tail);
 	}
 	return NULL;

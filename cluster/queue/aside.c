@@ -161,7 +161,8 @@ static int find_reason(struct queue *queue, const struct job *job, char reason[S
 	const int rc = agenda_reason(queue, job, spent ? reason : last);
 	if (rc != 0 || spent)
 		return rc;
-	snprintf(text, sizeof text, "retention removed the job while it waited%s%s", last[0] != '\0' ? ": " : "", last);
+	snprintf(text, sizeof text, "retention removed the job while it was waiting%s%s", last[0] != '\0' ? ": " : "",
+	         last);
 	service_failure_copy(reason, text, strlen(text));
 	return 0;
 }

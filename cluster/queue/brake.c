@@ -26,8 +26,10 @@ static void report_full(struct queue *queue, uint64_t now_ms)
 {
 	const struct cluster *cluster = queue->cluster;
 	const struct readers_row *row = complains(queue, now_ms);
-	const char *advice = slips_are_possible(queue) ? "wake or skip some of the waiting jobs"
-	                                               : "free up disk space on the members";
+	const char *advice =
+		slips_are_possible(queue)
+			? "run or drop some of the waiting jobs with 'clog reader wake' or 'clog reader skip'"
+			: "free up disk space on the members";
 	if (cluster->machine.logs.level < SERVICE_AGENDA_LEVEL)
 		advice = "run 'clog cluster raise' to allow up to a million waiting jobs";
 	if (row != NULL)

@@ -28,9 +28,10 @@ static bool trusts_clock(struct cluster *cluster)
 	if (clock_steady(cluster) || MUTANT(AGE_BY_ANY_CLOCK))
 		return !cluster->clock.far && cluster->clock.time_ns >= CLOCK_SET_NS;
 	if (expiry->told_steady_ms != cluster->clock.steady_ms)
-		observe_event(OBSERVE_INFO, "retention_waits",
-		              OBSERVE_TEXT("reason", "records from before the last start or clock jump are not trimmed "
-		                                     "by age until the clock has been steady for an hour"));
+		observe_event(
+			OBSERVE_INFO, "retention_waits",
+			OBSERVE_TEXT("reason", "clogd has just started or the clock has jumped; existing records will "
+		                               "not be trimmed by age until the clock has been stable for an hour"));
 	expiry->told_steady_ms = cluster->clock.steady_ms;
 	return false;
 }

@@ -52,8 +52,8 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 	if (hello->cluster != 0 && self->cluster != 0 && !origin_agrees(own, other))
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
 		         "'%s' and '%s' belong to different clusters (created separately, or split by 'clog recover'), "
-		         "which cannot be merged; to move a member over, set its data folder aside, keep it, and start "
-		         "with an empty one and --join",
+		         "which cannot be merged; to switch clusters, move the data folder to a safe place and restart "
+		         "with --join",
 		         hello->name, self->name);
 	else if (origin_is_recovered(self->cluster) && hello->level == 0)
 		snprintf(
@@ -62,8 +62,8 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 			hello->name);
 	else if (hello->level < self->needed_level)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "member '%s' runs an older clogd that has %s, but this cluster is at level %u; upgrade it to "
-		         "the version that '%s' runs, " CLOG_VERSION,
+		         "member '%s' runs an older clogd that has %s, but this cluster is at format level %u; upgrade "
+		         "it to match '%s', which runs " CLOG_VERSION,
 		         hello->name,
 		         service_level(hello->level < CATALOG_LEVEL ? CATALOG_LEVEL : hello->level + 1)->lack,
 		         self->needed_level, self->name);
@@ -89,7 +89,7 @@ static bool is_refused(struct guest *guest, const struct wire_hello *hello, cons
 		return true;
 	if (hello->wanted != 0 && hello->wanted != self->member) {
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "this address belongs to member '%s', but the caller expected a different member", self->name);
+		         "this address belongs to member '%s', not to the member that was expected there", self->name);
 		return true;
 	}
 	return transport_knows_other(transport, hello->member, hello->name, sentence);
@@ -174,8 +174,8 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 		memcpy(guest->release, hello.release, sizeof guest->release);
 		if (hello.member == welcome.member)
 			snprintf(welcome.refused, sizeof welcome.refused,
-			         "the connecting member has the same id as '%s': it connected to itself, or runs on a "
-			         "copy of its data folder",
+			         "the connecting member has the same id as '%s': either the member connected to "
+			         "itself, or one data folder is a copy of the other",
 			         welcome.name);
 		else if (!is_refused(guest, &hello, &welcome, welcome.refused))
 			is_twin(guest, &hello, &welcome);
@@ -262,7 +262,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	         rc == -ENOMEM         ? "out of memory while receiving a message"
 	         : rc == -EMSGSIZE     ? "the peer sent a message that is too large"
 	         : rc == WIRE_IMPOSTOR ? "the peer asked to join under another member's identity"
-	                               : "the peer sent data that is not valid in the protocol between members");
+	                               : "protocol error: the peer sent invalid data");
 	destroy(guest);
 }
 

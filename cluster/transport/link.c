@@ -141,7 +141,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	struct link *link = arg;
 	int rc = wire_reader_take(&link->reader, data, size, take_welcome, link);
 	if (rc != 0 && rc != WIRE_CLOSING)
-		fail(link, "the peer sent data that is not valid in the protocol between members");
+		fail(link, "protocol error: the peer sent invalid data");
 }
 
 static void on_drained(void *arg)

@@ -38,7 +38,7 @@ static int take_address(struct transport *transport, const struct sockaddr_stora
 static int admit(const char *listen, bool advertised, bool tls, struct sockaddr_storage *address,
                  struct clog_error *err)
 {
-	const int widened = channel_admit("the protocol between members", listen, tls, address, err);
+	const int widened = channel_admit("--peer", listen, tls, address, err);
 	if (widened == 0 && !advertised && is_any((const struct sockaddr *)address))
 		return clog_error_set(err, -EINVAL,
 		                      "%s is a wildcard address, which other members cannot connect to; pass "

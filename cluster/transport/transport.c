@@ -31,7 +31,7 @@ bool transport_trusts(const struct transport *transport, const struct channel *c
 	const char *own = tls_context_identity(transport->tls)->cluster;
 	if (identity->kind != TLS_MEMBER)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "expected a member's certificate, but got that of the client '%s'", identity->name);
+		         "expected a member certificate, but got a client certificate (for '%s')", identity->name);
 	else if (strcmp(identity->cluster, own) != 0)
 		snprintf(sentence, WIRE_REFUSAL_SIZE, "the certificate is for cluster '%s', not for '%s'",
 		         identity->cluster, own);
@@ -51,7 +51,7 @@ bool transport_knows_other(const struct transport *transport, uint64_t member, c
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		if (members[i].id != member || strcmp(members[i].name, name) == 0)
 			continue;
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "'%s' uses the member id that belongs to '%s'", name,
+		snprintf(sentence, WIRE_REFUSAL_SIZE, "'%s' is using the member id that belongs to '%s'", name,
 		         members[i].name);
 		return true;
 	}

@@ -101,8 +101,8 @@ struct service_log *backup_gap_add(struct copy *copy, const struct service_log *
 	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
 		backup_gap_report(copy,
-		                  "the log '%s' was not copied past a gap: the backup holds too many logs, counting "
-		                  "old ones; use --trim, or start in an empty folder",
+		                  "the log '%s' was copied only up to a gap in its records: the backup holds too many "
+		                  "logs, including removed ones; use --trim or back up into an empty folder",
 		                  like->name);
 	return made;
 }
@@ -197,7 +197,7 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 		if (rc != 0)
 			snprintf(more, sizeof more, ", so its backup ends there");
 		else if (lost.next_offset > lost.offset + 1)
-			snprintf(more, sizeof more, ", or the records up to %" PRIu64, lost.next_offset - 1);
+			snprintf(more, sizeof more, " or the following records up to %" PRIu64, lost.next_offset - 1);
 		backup_gap_report(copy,
 		                  "cannot read record %" PRIu64 " of the log '%s'%s: no member has an intact copy",
 		                  lost.offset, source->log.name, more);

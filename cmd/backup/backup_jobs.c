@@ -72,8 +72,8 @@ static int list_slips(struct copy *copy, const struct service_reader *reader)
 	if (rc != -EIO && rc != -EUCLEAN)
 		return rc == -EIDRM || rc == -ENOENT ? 0 : rc; /* it was removed */
 	backup_gap_report(copy,
-	                  "the waiting jobs of the reader '%s' of the log '%s' are unreadable because of disk "
-	                  "corruption; they may run early after a restore",
+	                  "reader '%s' of the log '%s': cannot back up the list of waiting jobs because it is corrupt "
+	                  "on disk; those jobs may run early after a restore",
 	                  reader->name, copy->sources[reader->log % SERVICE_LOG_SLOTS].log.name);
 	return 0;
 }

@@ -155,18 +155,17 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 {
 	const uint64_t damaged = *offset;
 	if (source->continues && damaged < source->following.log.next_offset) {
-		backup_gap_report(
-			copy,
-			"no member has an intact copy of a record of the log '%s', so the backup keeps the previous "
-		        "run's copy of that log; back up into an empty folder to skip the damaged record",
-			source->log.name);
+		backup_gap_report(copy,
+		                  "the backup of the log '%s' was not updated: no member has an intact copy of one of "
+		                  "its records; back up into an empty folder to skip the damaged record",
+		                  source->log.name);
 		return -ECANCELED;
 	}
 	const int rc = backup_fetch_kept_damage(&copy->fetch, source->log.id, offset, end);
 	if (rc == 0)
 		backup_gap_report(copy,
 		                  "no member has an intact copy of a record of the log '%s' between offsets %" PRIu64
-		                  " and %" PRIu64 "; in the backup, its key has an older value or none",
+		                  " and %" PRIu64 "; that record's key will be outdated or missing in the backup",
 		                  source->log.name, damaged, *offset - 1);
 	return rc;
 }

@@ -42,8 +42,8 @@ static int check_rights(struct copy *copy)
 	if (rc != -EACCES)
 		return remote_fail(copy->fetch.remote, rc, "cannot list the logs", copy->fetch.err);
 	clog_error_set(copy->fetch.err, rc,
-	               "nothing was copied, because this client may not see every log; grant it 'read' on all logs (*) "
-	               "in the access list, or use --permitted-only");
+	               "nothing was copied: this client does not have access to every log; grant it 'read' on all logs "
+	               "(*) in the access list, or use --permitted-only");
 	return CLOG_FAILED;
 }
 
@@ -203,7 +203,7 @@ int backup_list(struct copy *copy)
 		return CLOG_FAILED;
 	const int rc = state->size > 0 ? cluster_saved_decode(state->data, state->size, keep_readers, copy) : 0;
 	if (rc != 0) {
-		clog_error_set(copy->fetch.err, rc, "cannot keep the readers that exist only in the backup %s: %s",
+		clog_error_set(copy->fetch.err, rc, "%s: cannot carry over the readers from the previous backup: %s",
 		               copy->fetch.backup.path, rc == -EOVERFLOW ? "too many waiting jobs" : strerror(-rc));
 		return CLOG_FAILED;
 	}

@@ -28,9 +28,9 @@ static struct source *source_of(struct copy *copy, const struct service_log *kep
 static int refuse_record(const struct copy *copy, const struct service_log *kept)
 {
 	clog_error_set(copy->fetch.err, -EINVAL,
-	               "%s: the backup has record %" PRIu64
-	               " of the log '%s', but this cluster does not (it is a different cluster, or lost records in a "
-	               "restore or recovery); nothing was changed; use another folder",
+	               "%s: nothing was changed: the backup has record %" PRIu64
+	               " of the log '%s', but this cluster does not. Either it is a different cluster, or it lost "
+	               "records in a restore or recovery; use another folder",
 	               copy->fetch.backup.path, kept->next_offset - 1, kept->name);
 	return CLOG_FAILED;
 }
@@ -92,8 +92,8 @@ static int check_cluster(struct copy *copy)
 	if (same)
 		return CLOG_OK;
 	clog_error_set(copy->fetch.err, -EINVAL,
-	               "%s: this looks like a backup of a different cluster (no members or records in common); nothing "
-	               "was changed; use another folder, or pass --same-cluster if you are sure",
+	               "%s: nothing was changed: this looks like a backup of a different cluster (no members or "
+	               "records in common); use another folder, or pass --same-cluster if you are sure",
 	               copy->fetch.backup.path);
 	return CLOG_FAILED;
 }
@@ -152,8 +152,8 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 static void leave_out(struct copy *copy, struct source *source)
 {
 	backup_gap_report(copy,
-	                  "the log '%s' was not copied: the backup holds too many logs, counting old ones; use --trim, "
-	                  "or start in an empty folder",
+	                  "the log '%s' was not copied: the backup holds too many logs, including removed ones; use "
+	                  "--trim or back up into an empty folder",
 	                  source->log.name);
 	source->log.name[0] = '\0';
 }
@@ -265,7 +265,7 @@ static void add_dead_letters(struct copy *copy)
 		const struct service_log *const log = backup_log(state, reader->log);
 		if (log->id == reader->log && !add_dead_letter(copy, &reader->delivery))
 			fprintf(stderr,
-			        "clog: the reader '%s' of the log '%s' is saved without attempts= and dead_letter=, "
+			        "clog: the reader '%s' of the log '%s' was saved without attempts= and dead_letter= "
 			        "because its dead-letter log is not in the backup; back up all logs to keep these "
 			        "settings\n",
 			        reader->name, log->name);
@@ -278,8 +278,8 @@ int backup_match(struct copy *copy)
 	if (backup_each(copy, check_log) != CLOG_OK || check_cluster(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	if (copy->unclean)
-		backup_gap_report(copy, "the backup may be missing records, logs and readers, because data on the only "
-		                        "member's disk is corrupt");
+		backup_gap_report(copy, "the backup may be missing records, logs and readers: the data on disk is "
+		                        "corrupt and there is no other member to repair it from");
 	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
 		if (backup_each(copy, steps[i]) != CLOG_OK)
 			return CLOG_FAILED;

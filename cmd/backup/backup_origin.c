@@ -39,7 +39,7 @@ void backup_print_fragments(const struct backup_state *state, const char *prefix
 		const bool exists = origin->id == id && !backup_is_fragment(state, origin);
 		fprintf(file, "%s: the log '%s' holds records %" PRIu64 " to %" PRIu64 " of %s%s\n", prefix, log->name,
 		        log->first_offset, log->next_offset - 1, exists ? origin->name : "a removed log",
-		        exists ? ", from before a gap" : "");
+		        exists ? ", which precede a gap in that log" : "");
 	}
 }
 

@@ -104,7 +104,8 @@ void backup_stand_in(struct backup_state *state, const struct service_log *log)
 	                              .stream_begin = log->stream_begin,
 	                              .stream_end = log->stream_begin};
 	memcpy(empty->name, log->name, sizeof empty->name);
-	fprintf(stderr, "clog: the dead-letter log '%s' is included, but without its records and settings\n",
+	fprintf(stderr,
+	        "clog: the dead-letter log '%s' is included as an empty log, without its records and settings\n",
 	        log->name);
 }
 

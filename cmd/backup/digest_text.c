@@ -122,7 +122,8 @@ static int read_text(struct digest *digest, FILE *file, const char *source, stru
 	if (rc == -ENOMEM)
 		return clog_error_set(err, rc, "%s: the digest is too large to load", source);
 	if (rc != 0 || getc(file) != EOF)
-		return clog_error_set(err, -EBADMSG, "%s: the digest is truncated or corrupt after range %zu", source,
+		return clog_error_set(err, -EBADMSG,
+		                      "%s: the digest file is truncated or corrupt (%zu checksums were read)", source,
 		                      count);
 	return 0;
 }

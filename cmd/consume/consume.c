@@ -108,7 +108,7 @@ static int hold(struct jobs_source *source)
 	if ((source->error != 0 && !goes_on) || rc == -EIDRM)
 		return explain(source, rc == -EIDRM ? rc : source->error);
 	struct clog_error notice = {0};
-	clog_error_set(goes_on ? &notice : source->err, rc, "the last records may be delivered again: %s",
+	clog_error_set(goes_on ? &notice : source->err, rc, "the most recent records may be delivered again: %s",
 	               rc == -ECANCELED ? "the reader was moved, or another consumer took it over"
 	                                : remote_meaning(rc));
 	if (goes_on)
@@ -139,9 +139,8 @@ static int take(struct jobs_source *source)
 		return status;
 	if (!may_hold_instead(source))
 		return explain(source, source->error);
-	fprintf(stderr, "clog: this process will %s itself, because the cluster cannot: %s\n",
-	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "time the delay of 'release'"
-	                                                         : "count the attempts",
+	fprintf(stderr, "clog: %s locally because the cluster cannot do it: %s\n",
+	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "timing the 'release' delay" : "counting attempts",
 	        client_sentence(source->remote->clients[0]));
 	source->lacks_takes = true;
 	return CLOG_OK;

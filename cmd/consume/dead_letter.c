@@ -54,7 +54,7 @@ static int delegate(struct jobs *jobs, uint32_t log)
 	rc = set_delivery(jobs, delivery);
 	if (rc == 0)
 		fprintf(stderr,
-		        "clog: the disks are full, so the cluster must write the dead letters: setting "
+		        "clog: the disks are full, so only the cluster itself can write dead letters; setting "
 		        "attempts=%" PRIu32 " dead_letter=%s on the reader until clog exits\n",
 		        delivery.attempts, jobs->source->dead_letter.log);
 	return rc;
@@ -102,7 +102,7 @@ static int append(struct job *job, struct remote *remote, uint64_t attempts, boo
 	*delegated = rc == -ENOSPC && source->consumer == NULL && delegate(job->jobs, remote->log) == 0;
 	if (rc == 0)
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " was moved to the dead-letter log '%s', at offset %" PRIu64 "\n",
+		        "clog: record %" PRIu64 " was moved to the dead-letter log '%s' at offset %" PRIu64 "\n",
 		        read->record.offset, source->dead_letter.log, offset);
 	else if (!*delegated)
 		return remote_fail(remote, rc,

@@ -62,7 +62,7 @@ static bool fetch(struct job *job)
 	if (same && acknowledged)
 		fprintf(stderr,
 		        "clog: record %" PRIu64 " is being delivered again: the reader was moved, or this process lost "
-		                                "it (for example after a timeout)\n",
+		                                "its hold on the reader (for example after a timeout)\n",
 		        read.record.offset);
 	job->attempt = same && !acknowledged ? source->answer.attempt : 1;
 	job->read = read;

@@ -79,14 +79,14 @@ static void report(const struct job *job)
 	if (has_lost_time(job))
 		fprintf(stderr,
 		        "clog: record %" PRIu64
-		        " may be redelivered early: cannot store the time given to 'release', because %s\n",
+		        " may be redelivered early: cannot store the delay for 'release' because %s\n",
 		        take->offset,
 		        take->status == -ENOSPC ? "the cluster is out of space"
 		                                : "a member runs an old version of clog");
 	else if (take->status == -EPROTONOSUPPORT)
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " will be retried after the usual pause: the server is too old to "
-		                                "support 'retry TIME' and 'fail'\n",
+		        "clog: record %" PRIu64 " will be retried after the normal retry delay: the server is too old "
+		                                "to support 'retry TIME' and 'fail'\n",
 		        take->offset);
 	else if (take->status != 0)
 		fprintf(stderr, "clog: record %" PRIu64 " may be delivered again: %s\n", take->offset,

@@ -93,7 +93,7 @@ static void check_for_hang(struct job *job)
 		job->due_ms = MIN(job->due_ms, limit_ms);
 		return;
 	}
-	fprintf(stderr, "clog: record %" PRIu64 ": killing the command, because it exceeded the reader's timeout\n",
+	fprintf(stderr, "clog: record %" PRIu64 ": killing the command because it exceeded the reader's timeout\n",
 	        job->read.record.offset);
 	handler_kill(&job->handler);
 }

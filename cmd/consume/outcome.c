@@ -96,15 +96,15 @@ void outcome_of_garbled(struct job *job)
 	const uint64_t offset = job->read.record.offset;
 	if (input_fs_insist(&jobs->source->handlers->inputs.fs)) {
 		fprintf(stderr,
-		        "clog: record %" PRIu64 ": running the command again with separate input and replies, because "
-		                                "it wrote a reply to stdin before reading the record\n",
+		        "clog: record %" PRIu64 ": the command wrote a reply to stdin before reading the record; "
+		                                "running it again with replies kept separate from its input\n",
 		        offset);
 	} else {
 		clog_error_set(
 			jobs->source->err, -ENOTSUP,
 			"record %" PRIu64
-			" stays unacknowledged: the command wrote a reply to stdin before reading all of it, which "
-		        "corrupts the input when FUSE is unavailable; write replies to \"$CLOG_WORDS\" instead",
+			" stays unacknowledged: the command wrote a reply to stdin before reading the whole record. "
+		        "Without FUSE, this corrupts the input; write replies to \"$CLOG_WORDS\" instead",
 			offset);
 		jobs->status = CLOG_FAILED;
 	}
@@ -155,7 +155,7 @@ static bool is_general(struct job *job, int result)
 	if (result > 0 && blames_record(job))
 		return false;
 	clog_error_set(err, -ENOEXEC, "cannot run the command: %s",
-	               result == -EPIPE ? "the helper process 'exec-stderr', which forwards its stderr, has exited"
+	               result == -EPIPE ? "the helper process that forwards stderr ('exec-stderr') has exited"
 	                                : strerror(result < 0                    ? -result
 	                                           : result == HANDLER_NOT_FOUND ? ENOENT
 	                                                                         : EACCES));

@@ -411,11 +411,10 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	if (clogd->options.mount_count == 0)
 		observe_event(OBSERVE_INFO, "not_mounted", OBSERVE_TEXT("reason", "no --mount was given"));
 	if (clogd->options.plaintext_from != NULL)
-		observe_event(
-			OBSERVE_WARNING, "plaintext_allowed", OBSERVE_TEXT("networks", clogd->options.plaintext_from),
-			OBSERVE_TEXT(
-				"reason",
-				"because of --plaintext-from, records and tokens cross these networks unencrypted"));
+		observe_event(OBSERVE_WARNING, "plaintext_allowed",
+		              OBSERVE_TEXT("networks", clogd->options.plaintext_from),
+		              OBSERVE_TEXT("reason", "--plaintext-from is set, so records and tokens are sent "
+		                                     "unencrypted on these networks"));
 	notify_ready(&clogd->notify, cluster_service(clogd->cluster));
 	background_ready();
 	return 0;

@@ -78,8 +78,7 @@ static int compare_mounts(const char *mount, char *mount_path, const char *other
 	squeeze(mount_path);
 	squeeze(other_path);
 	if (is_within(mount_path, other_path) || is_within(other_path, mount_path))
-		return clog_error_set(err, -EINVAL,
-		                      "%s and %s: two mounts cannot share a folder, or lie inside each other", mount,
+		return clog_error_set(err, -EINVAL, "%s and %s: mount points cannot be the same or nested", mount,
 		                      other);
 	return 0;
 }

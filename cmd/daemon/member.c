@@ -42,8 +42,8 @@ static int take_certificate(const struct tls_context *tls, const char *folder, s
 	const struct tls_identity *const identity = tls_context_identity(tls);
 	if (identity->kind != TLS_MEMBER)
 		return clog_error_set(err, -EACCES,
-		                      "%s: this is the certificate of the client '%s'; clogd needs a member "
-		                      "certificate (see 'clog cert member')",
+		                      "%s: this is a client certificate (for '%s'); clogd needs a member certificate "
+		                      "(see 'clog cert member')",
 		                      folder, identity->name);
 	if (options->name != NULL && strcmp(options->name, identity->name) != 0)
 		return clog_error_set(err, -EACCES,
@@ -112,8 +112,8 @@ static struct log_disk *choose_disk(const char *data)
 	if (disk == &cow.calls && access(folder, F_OK) != 0)
 		observe_event(OBSERVE_WARNING, "copy_on_write", OBSERVE_TEXT("data", data),
 		              OBSERVE_TEXT("reason",
-		                           "on Btrfs, this member may stop when the disk fills up, if a snapshot "
-		                           "includes the data folder or metadata space runs out; prefer ext4 or XFS"));
+		                           "the data folder is on Btrfs, where a full disk can stop this member (if "
+		                           "the folder has snapshots or metadata space runs out); prefer ext4 or XFS"));
 	return disk;
 }
 

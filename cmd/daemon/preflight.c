@@ -64,7 +64,8 @@ static int check_listener(const char *service, const char *listen, const struct 
 		return status;
 	status = channel_admit(service, listen, options->tls != NULL || options->plaintext.count > 0, &port->address,
 	                       &why);
-	return status < 0 ? clog_error_set(err, status, "%s, unless --plaintext-from names its clients' networks",
+	return status < 0 ? clog_error_set(err, status,
+	                                   "%s. To allow unencrypted clients, list their networks in --plaintext-from",
 	                                   why.text)
 	                  : 0;
 }
@@ -88,8 +89,8 @@ static int check_successor(const struct options *options, pid_t asker, pid_t run
 	struct sockaddr_storage address;
 	if (asker != 0 && asker != running)
 		return clog_error_set(err, -EINVAL,
-		                      "%s is not the data folder of the running clogd (process %d): changing it needs "
-		                      "a restart, not a reload",
+		                      "%s is not the data folder of the running clogd (process %d): changing the data "
+		                      "folder requires a restart, not a reload",
 		                      options->data, (int)asker);
 	if (asker != 0 && options->peer != NULL && peer->address.ss_family == AF_UNSPEC)
 		return channel_look_up(options->peer, &address, err);

@@ -160,7 +160,7 @@ static void exited(uv_process_t *process, int64_t status, int signal_number)
 	if (status == 0 && signal_number == 0)
 		check->accepted(check->arg);
 	else
-		refuse(check->handover, "the new program rejects these options; it has printed the reason to stderr");
+		refuse(check->handover, "the new binary rejected the configuration; see stderr for the reason");
 }
 
 /* The arguments with --check as the last option, in a list that the caller frees. NULL: no memory. */
@@ -215,7 +215,8 @@ void handover_postpone(struct handover *handover)
 {
 	handover->postponed = true;
 	observe_event(OBSERVE_WARNING, "handover_postponed",
-	              OBSERVE_TEXT("reason", "writes are waiting for an outage to end"));
+	              OBSERVE_TEXT("reason", "writes are waiting for the cluster to become available, and reloading "
+	                                     "now would make them fail"));
 }
 
 void handover_cancel(struct handover *handover)

@@ -157,7 +157,7 @@ static int refuse(cyaml_err_t status, const struct complaint *complaint, unsigne
 		return clog_error_set(err, -EINVAL, "%s: invalid YAML: %s", place,
 		                      after(complaint->reason, "libyaml: "));
 	case CYAML_ERR_UNEXPECTED_EVENT:
-		return clog_error_set(err, -EINVAL, "%s: %s is given twice", place, complaint->key);
+		return clog_error_set(err, -EINVAL, "%s: %s is set more than once", place, complaint->key);
 	case CYAML_ERR_ALIAS:
 		return clog_error_set(err, -EINVAL, "%s: YAML aliases are not supported", place);
 	case CYAML_ERR_OOM:
@@ -203,10 +203,10 @@ static int parse(struct config *config, const char *path, const char *text, size
 		config->mount_count = 1;
 	/* What a program makes of 0644 that takes it for a number, and writes it anew. Others like it are no modes in octal. */
 	if (status == CYAML_OK && strcmp(config->mode, "420") == 0)
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: 'mode: 420' looks like 0644 converted to decimal; write 644, or 0420 if you mean that",
-			path);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: 'mode: 420' looks like 0644 converted to decimal; write 644 (or 0420 if you "
+		                      "really mean octal 420)",
+		                      path);
 	/* The one warning there is tells that what follows the first document was passed over. */
 	if (status == CYAML_OK && complaint.reason[0] == '\0')
 		return 0;

@@ -30,10 +30,10 @@ static const struct {
 	{"\u202f", ANYWHERE, INVISIBLE}, /* a narrow one */
 	{"\u200b", ANYWHERE, INVISIBLE}, /* one without width */
 	{"\ufeff", ANYWHERE, INVISIBLE}, /* a byte-order mark */
-	{";", LAST, "the line ends with a semicolon; remove it, or quote the value if it belongs there"},
+	{";", LAST, "the line ends with a semicolon; remove it, or quote the value if the semicolon is part of it"},
 	{"~/", FIRST, "~ is not expanded here; write the full path"},
 	{"$", FIRST, "shell variables are not expanded here; write out the value"},
-	{", /", ANYWHERE, "write several folders as a list: [/one, /two]"},
+	{", /", ANYWHERE, "to specify several folders, use a list: [/one, /two]"},
 };
 
 static bool has(const char *value, const char *text, enum place place)

@@ -184,10 +184,10 @@ static int check(enum key key, const char *text, const char *label, struct clog_
 	    !is_address(text, strlen(text)))
 		return clog_error_set(err, -EINVAL, "%s: invalid address '%s': expected HOST:PORT", label, text);
 	if (key == KAFKA_ADVERTISE && options_is_everywhere(text))
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: clients cannot connect to the wildcard address '%s'; give a host name or a real address",
-			label, text);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: clients cannot connect to the wildcard address '%s'; specify a host name or "
+		                      "a reachable address",
+		                      label, text);
 	const unsigned max = key == LEVEL ? SERVICE_LEVEL_MAX : KAFKA_PARTITIONS_MAX;
 	if ((key == KAFKA_PARTITIONS || key == LEVEL) && number_of(text, max) == 0)
 		return clog_error_set(err, -EINVAL, "%s must be a number from 1 to %u, not '%s'", label, max, text);
@@ -465,7 +465,7 @@ int options_read(struct options *options, int argc, char *argv[], options_lookup
 	if (options->bootstrap && (options->join == NULL || strstr(options->join, "dns:") != NULL))
 		return clog_error_set(
 			err, -EINVAL,
-			"--bootstrap needs --join with the HOST:PORT of every initial member, including this one");
+			"--bootstrap needs --join with the HOST:PORT of every initial member, including this member");
 	if (options->jwt_keys == NULL && (options->jwt_audience != NULL || options->jwt_issuer != NULL))
 		return clog_error_set(err, -EINVAL, "--jwt-%s needs --jwt-keys DIR",
 		                      options->jwt_audience != NULL ? "audience" : "issuer");

@@ -45,8 +45,10 @@ static int find_user(const char *name, bool group_needed, const char *label, uid
 	if (found == NULL)
 		found = getpwuid(*user);
 	if (found == NULL && group_needed)
-		return clog_error_set(err, -EINVAL, "%s: no user has the id %s, so give a group too: %s:GROUP",
-		                      label, name, name);
+		return clog_error_set(
+			err, -EINVAL,
+			"%s: no user has the id %s, so there is no default group; specify one as %s:GROUP", label, name,
+			name);
 	if (found != NULL) {
 		*user = found->pw_uid;
 		*group = found->pw_gid;

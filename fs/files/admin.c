@@ -21,7 +21,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define NOT_A_TEXT "the text is too long, or contains NUL bytes as UTF-16 does"
+#define NOT_A_TEXT "the text is longer than 511 bytes or contains NUL bytes; is it UTF-16?"
 
 struct admin_command {
 	struct command command;
@@ -48,11 +48,11 @@ static const char *reason_for(const struct admin_command *admin, int status, cha
 	const struct service_command *command = &admin->command.command;
 	/* What is wrong with a list itself is found before it is given to the service. */
 	if (command->kind == SERVICE_SET && status == -EINVAL)
-		return "this access list would take away your own right 'admin'; use 'clog acl set --force' to set it "
+		return "this access list would revoke your own 'admin' right; use 'clog acl set --force' to set it "
 		       "anyway";
 	const char *const reason = service_member_reason(command->kind, status);
 	if (status == -EINVAL && (command->kind == SERVICE_TRIM || command->kind == SERVICE_MOVE_READER))
-		return "the offset is past the end of the log; the log's file 'next' shows the highest valid one";
+		return "the offset is past the end of the log; read the log's 'next' file for the highest valid offset";
 	return reason != NULL ? reason : service_log_reason(admin->caller.service, command, status, text);
 }
 
@@ -234,7 +234,7 @@ static bool parse(const struct write *write, const char *text, struct service_co
 		command->kind = SERVICE_MOVE_READER;
 		return records_offset(text, &command->offset);
 	case NODE_LEVEL:
-		*allowed = "the number of the level to raise the cluster to";
+		*allowed = "the cluster's new format level, as a number";
 		command->kind = SERVICE_RAISE;
 		return records_offset(text, &command->level);
 	case NODE_COMPRESSION:

@@ -277,8 +277,9 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	if (draft->spoiled)
 		rc = clog_error_set(&err, -EINVAL, "an earlier write to this access list was refused");
 	else if (write->position != 0 && (uint64_t)write->position != draft->text.size)
-		rc = clog_error_set(&err, -EINVAL,
-		                    "cannot append to the access list; write the whole list with >");
+		rc = clog_error_set(
+			&err, -EINVAL,
+			"cannot append to the access list; write the whole list at once (use > instead of >>)");
 	else
 		rc = draft_add(draft, write, AUTH_ACL_SIZE_MAX);
 	if (rc == -EMSGSIZE)

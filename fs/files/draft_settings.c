@@ -131,7 +131,7 @@ static bool refuses(struct draft *draft, const struct write *write)
 	if (!draft->spoiled && !(is_pending(draft) && write->size > TEXT_SIZE_MAX - draft->text.size))
 		return false;
 	draft_refuse(draft, write->size,
-	             draft->spoiled ? "an earlier line of these settings was refused"
+	             draft->spoiled ? "not applied because an earlier line of the settings was refused"
 	                            : "the settings are too long (at most 511 bytes)");
 	draft->spoiled = true;
 	reply_error(write->req, draft->refusal != 0 ? draft->refusal : -EINVAL); /* bash reports only the last one */

@@ -30,14 +30,14 @@ const char *skip_text_parse(struct skip_list *list, uint64_t *cut, const char *t
 		gap = at < size ? separator_size(text, size, at) : 1;
 		if (gap == 0) {
 			if (!isdigit((unsigned char)text[at]) || offset >= NODE_NUMBER_MAX / 10)
-				return "the text contains something other than offsets";
+				return "the text contains something that is not a valid offset";
 			offset = offset * 10 + (uint64_t)(text[at] - '0');
 			in_number = true;
 		} else if (in_number && at == size && size % BUFFER_UNIT == 0) {
 			*cut = offset + 1;
 		} else if (in_number) {
 			if (list->count == SKIP_OFFSETS_MAX)
-				return "too many offsets in one write";
+				return "too many offsets in one write (at most 4096)";
 			list->offsets[list->count++] = offset;
 			offset = 0;
 			in_number = false;

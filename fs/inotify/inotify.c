@@ -182,7 +182,8 @@ static void fail(struct inotify *inotify, int error)
 {
 	if (++inotify->failures == FAILURES_QUICK)
 		inotify_warn(inotify->fs,
-		             error == -EXDEV ? "the mount has been moved or covered by another one" : strerror(-error));
+		             error == -EXDEV ? "the mount has been moved, or another file system was mounted over it"
+		                             : strerror(-error));
 	if (inotify->log != NULL)
 		inotify_queue(inotify->log);
 	else
@@ -309,8 +310,8 @@ void inotify_start(struct fs *fs, bool wanted)
 	struct inotify *const inotify = possible ? calloc(1, sizeof *inotify) : NULL;
 	if (wanted && inotify == NULL)
 		inotify_warn(fs, possible ? "out of memory"
-		                          : "--owner is not the user running clogd, so the owner must be in a group "
-		                            "that --mode allows to read");
+		                          : "when --owner is not the user running clogd, inotify requires --mode to "
+		                            "give that owner read access through the group or other bits");
 	fs->inotify = inotify;
 	if (inotify != NULL) {
 		inotify->fs = fs;

@@ -227,7 +227,8 @@ static bool make_room(struct watched_log *log)
 			return true;
 		}
 	if (!inotify->told_full)
-		inotify_warn(inotify->fs, "too many stream files of one log are open or watched");
+		inotify_warn(inotify->fs, "too many stream files are open or watched in one log; additional ones will "
+		                          "not get inotify events");
 	inotify->told_full = true;
 	return false;
 }

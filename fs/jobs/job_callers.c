@@ -251,8 +251,8 @@ static bool look_at_handler(struct job *job)
 		tell_of_child(job, "the handler failed, so the job will be delivered again");
 		job_take_give_up(job, SERVICE_TAKE_FAILED);
 	} else {
-		tell_of_child(job, "clogd cannot see the handler's exit status, so the child process keeps the job; "
-		                   "reply 'retry' after a failure");
+		tell_of_child(job, "clogd cannot see the handler's exit status, so the job stays in progress while its "
+		                   "child process runs; have the handler reply 'retry' when it fails");
 		fs->told_of_child = true;
 	}
 	return false;
@@ -301,11 +301,10 @@ static void tell_of_starvation(const struct job *job)
 		return;
 	job->handle.fs->told_starved = opener_of(job);
 	job_path(job, path);
-	observe_event(
-		OBSERVE_WARNING, "worker_starved", OBSERVE_TEXT("file", path),
-		OBSERVE_NUMBER("pid", (uint64_t)opener_of(job)),
-		OBSERVE_TEXT("advice", "all of the worker's threads are blocked on 'take', so none can read the job it "
-	                               "was given; open 'take' with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
+	observe_event(OBSERVE_WARNING, "worker_starved", OBSERVE_TEXT("file", path),
+	              OBSERVE_NUMBER("pid", (uint64_t)opener_of(job)),
+	              OBSERVE_TEXT("advice", "the worker cannot read its job because all of its threads are blocked on "
+	                                     "'take'; open 'take' with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
 }
 
 static bool look_at_pool(struct job *job, uint64_t now_ms)

@@ -219,11 +219,14 @@ static int decline(struct job *job)
 	if (puts_off && (rc == -ENOSPC || rc == -EPROTONOSUPPORT))
 		return job_words_refuse(
 			job, rc,
-			rc == -ENOSPC ? "the disk is too full to store the time, so the job may be delivered early"
-				      : "a member runs an older version, so the job may be delivered early");
+			rc == -ENOSPC
+				? "cannot store the delay because the disk is full; the job may be delivered early"
+				: "cannot store the delay because a member runs an older version of clog; the job may "
+		                  "be delivered early");
 	if (rc != -EPROTONOSUPPORT)
 		return rc;
-	return job_words_refuse(job, rc, "a member runs an older version that does not support this reply");
+	return job_words_refuse(job, rc,
+	                        "a member runs an old version of clog that does not support this reply; upgrade it");
 }
 
 bool job_take_is_unanswered(const struct job *any)

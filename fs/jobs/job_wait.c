@@ -179,11 +179,11 @@ static void note_ok(const struct job_wait *wait)
 	if (wait->position <= handle->kept->counted && (kept->flags & (JOB_MANY | JOB_WARNED)) == JOB_MANY) {
 		kept->flags |= JOB_WARNED;
 		job_path(wait->job, path);
-		observe_event(
-			OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
-			OBSERVE_NUMBER("pid", handle->kept->pid),
-			OBSERVE_TEXT("advice", "a plain 'ok' also acknowledges records that the program has only "
-		                               "buffered, so a crash would lose them; write 'ok 1' after each line"));
+		observe_event(OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
+		              OBSERVE_NUMBER("pid", handle->kept->pid),
+		              OBSERVE_TEXT("advice",
+		                           "a plain 'ok' also acknowledges records that the program has buffered but "
+		                           "not yet handled, which a crash would lose; write 'ok 1' after each line"));
 	}
 	handle->kept->counted = MAX(handle->kept->counted, wait->position);
 }

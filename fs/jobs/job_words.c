@@ -95,13 +95,13 @@ static int refuse_decline(struct job *job, const struct write *write)
 	struct service_word word;
 	if (service_word_parse(&word, write->data, write->size, NULL) != 0 || word.kind != SERVICE_WORD_RELEASE ||
 	    word.pause_ns == 0)
-		return job_words_refuse(
-			job, -EINVAL,
-			"'release', 'retry' and 'fail' work only on 'take'; close 'pending' to return its records");
+		return job_words_refuse(job, -EINVAL,
+		                        "'release', 'retry' and 'fail' work only on 'take'; close 'pending' to have "
+		                        "its records delivered again");
 	job_kept(job)->flags |= JOB_DECLINED;
-	return job_words_refuse(
-		job, -EINVAL,
-		"only 'take' can postpone a record; this open 'pending' no longer accepts 'ok', so close it");
+	return job_words_refuse(job, -EINVAL,
+	                        "'release TIME' works only on 'take', not on 'pending'; close and reopen 'pending' "
+	                        "before replying 'ok'");
 }
 
 static int read_decline(struct job *job, const struct write *write, uint64_t position, enum job_saying *saying)
@@ -124,7 +124,7 @@ static int read_decline(struct job *job, const struct write *write, uint64_t pos
 	if (job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0 && !(kept->flags & JOB_SHOWN))
 		return job_words_refuse(job, -ENODATA, "cannot reply 'release TIME' before reading a job");
 	if (job->word.kind == SERVICE_WORD_FAIL && find_progress(job, write, &position) != 0)
-		return job_words_refuse(job, -ENODATA, "cannot reply 'fail' before reading the job");
+		return job_words_refuse(job, -ENODATA, "cannot reply 'fail' before reading a job");
 	*saying = kept->flags & JOB_SHOWN ? JOB_SAYS_DECLINE : JOB_SAYS_NOTHING;
 	return 0;
 }

@@ -158,8 +158,8 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 	int rc = kind == TEMPORARY_PROBE ? -EPERM : open_check(query, &opening, status);
 	if (rc == -EMEDIUMTYPE)
 		calls_report(fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
-		             "a name like KEY@VERSION is a conditional write, which needs a compacted log; write a "
-		             "literal @ as %40");
+		             "conditional writes (KEY@VERSION) require a compacted log; if the @ is part of the key, "
+		             "write it as %40");
 	if (rc == 0 && exclusive && opening.blind && is_noclobber(req, query))
 		rc = -EACCES;
 	if (rc != 0)

@@ -14,7 +14,8 @@
 #include <linux/fuse.h>
 #include <string.h>
 
-#define IRREVOCABLE "the file has already been appended as a record, and keys can be changed only in a compacted log"
+#define IRREVOCABLE                                                                                                    \
+	"cannot change the key: the file has already been appended as a record, and the log is not compacted"
 
 static void report(struct fs *fs, fuse_req_t req, const struct key_change *change, int status)
 {
@@ -98,10 +99,10 @@ static void settled(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	const bool is_over = status == 0 || status == -EEXIST || status == -EIDRM;
 	const bool repeats = !is_over && !fs->draining && is_worth_repeating(status);
 	if (!is_over && !(repeats && mover->state.has_failed))
-		calls_report(
-			fs, mover->state.log, keys_key(&mover->state.name), mover->state.uid, status,
-			repeats ? "a program deleted the key, but the deletion is not committed yet; clogd keeps trying"
-				: "a program deleted the key, but the deletion failed");
+		calls_report(fs, mover->state.log, keys_key(&mover->state.name), mover->state.uid, status,
+		             repeats ? "a program deleted the key, but the deletion is not committed yet; clogd will "
+		                       "keep trying"
+		                     : "a program deleted the key's file, but the deletion could not be committed");
 	mover->change = NULL;
 	mover->state.has_failed = true;
 	mover->state.due_ms = uv_now(fs->poll.loop) + MOVE_HOLD_MS;

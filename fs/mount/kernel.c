@@ -57,7 +57,7 @@ uint32_t kernel_patience_ms(void)
 		return 0;
 	observe_event(OBSERVE_WARNING, "requests_time_out", OBSERVE_TEXT("setting", by_most ? longest : of_all),
 	              OBSERVE_NUMBER("seconds", timeout_s),
-	              OBSERVE_TEXT("effect", "after half of this timeout, a waiting read of 'follow' fails with EINTR "
-	                                     "and a waiting flock with ENOLCK; set it to 0"));
+	              OBSERVE_TEXT("effect", "blocking calls will fail after half of this FUSE timeout (reading "
+	                                     "'follow' with EINTR, flock with ENOLCK); set the timeout to 0"));
 	return timeout_s * 1000 / 2;
 }

@@ -153,8 +153,8 @@ static int check_install(const struct log *log, const struct log_install *instal
 		                      install->state_size, LOG_STATE_SIZE_MAX);
 	if (base->entry <= before.entry || base->next_offset < stat.first_offset)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: cannot install a snapshot at entry %llu: the log already starts after entry "
-		                      "%llu, at offset %llu",
+		                      "%s: cannot install a snapshot at entry %llu: it is too old (the log starts "
+		                      "after entry %llu, at offset %llu)",
 		                      log->path, (unsigned long long)base->entry, (unsigned long long)before.entry,
 		                      (unsigned long long)stat.first_offset);
 	if (base->entry <= log->tail.entry && log_term(log, base->entry) == base->term)
