@@ -24,7 +24,7 @@ WIDTH = 100
 SPELLING = r"(?<![\w-])--?[a-z][a-z-]*"
 LITERAL = r"(?<![\w-])[a-z][a-z_-]*=?"  # a word that is typed as it stands
 BUILT_IN = ("--help", "--version")  # cmd/commands/clog.c handles these before any parser runs
-ALL_LOGS = "copy only this log (`CLOG_LOG` is ignored)"
+ALL_LOGS = "include only this log (`CLOG_LOG` is ignored)"
 # The commands and options that take the name of something, and the command that lists such names.
 LISTED = {"log": "log", "reader": "reader", "member": "member", "transfer": "member", "token": "token",
           "topic": "topic", "group": "topic", "--log": "log", "--dead-letter": "log", "--reader": "reader"}
@@ -204,8 +204,16 @@ def between_marks(text: str, comment: str, parts: dict[str, list[str]]) -> str:
 
 # ---- clog help ----
 
+def quoted(markdown: str) -> str:
+    """Quotes code that could be taken for words of the sentence. Options, numbers and paths stay bare."""
+    def replace(match: re.Match[str]) -> str:
+        return f"'{match[1]}'" if re.fullmatch(r"[a-z][a-z_-]*( .*)?|-", match[1]) else match[1]
+
+    return re.sub("`([^`]*)`", replace, unlinked(markdown))
+
+
 def wrapped(markdown: str, first: str, rest: str) -> list[str]:
-    return textwrap.wrap(unlinked(markdown).replace("`", ""), WIDTH, initial_indent=first, subsequent_indent=rest,
+    return textwrap.wrap(quoted(markdown), WIDTH, initial_indent=first, subsequent_indent=rest,
                          break_long_words=False, break_on_hyphens=False)
 
 
@@ -231,15 +239,15 @@ def help_overview(table: Table) -> list[str]:
         group = command.group
     names = ", ".join(option.spellings[0] for option in table.common.values())
     return [*lines, "", f"Options: {names}, --version",
-            "See 'clog help COMMAND' for details and examples, and 'clog help options'.", MANUAL]
+            "See 'clog help COMMAND' for details and examples, and 'clog help options' for the options.", MANUAL]
 
 
 def help_common(table: Table) -> list[str]:
-    return ["Common options, before or after the command [and their environment variables]:",
+    return ["Common options go before or after the command. Their environment variables are in brackets.",
             *help_options(list(table.common.values()), whole=True), "",
             "You can also set server, tls and token-file in ~/.config/clog/config.yaml.",
-            "A SIZE is written like 50MiB or 10GB, and a TIME like 90s, 12h or 7d.",
-            "A switch accepts yes/no, true/false, on/off or 1/0. Without a value it means yes.",
+            "SIZE is a size such as 50MiB or 10GB. TIME is a duration such as 90s, 12h or 7d.",
+            "Options marked [yes|no] also accept true/false, on/off and 1/0. No value means yes.",
             "Exit status: 0 on success, 1 on failure, 2 for invalid arguments."]
 
 

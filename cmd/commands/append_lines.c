@@ -223,12 +223,14 @@ static void warn_of_format(const struct lines *lines)
 	const char *const format = parse_compression(lines->data, lines->size);
 	struct clog_error warning;
 	if (format != NULL)
-		clog_error_set(&warning, 0,
-		               "%.200s looks like %s data, so its lines will be unreadable; decompress it first",
-		               lines->input->name, format);
+		clog_error_set(
+			&warning, 0,
+			"%.200s looks like %s data, so the appended records will be unreadable; decompress it first",
+			lines->input->name, format);
 	else if (parse_is_utf16(lines->data, lines->size))
 		clog_error_set(&warning, 0,
-		               "%.200s looks like UTF-16, so its lines will be unreadable; convert it to UTF-8 first",
+		               "%.200s looks like UTF-16, so the appended records will be unreadable; convert it to "
+		               "UTF-8 first",
 		               lines->input->name);
 	else
 		return;
@@ -284,8 +286,8 @@ int append_lines_fail(const struct remote *remote, int status, uint64_t expected
 	}
 	if (status == -ENODATA) {
 		clog_error_set(err, status,
-		               "%s: the log is compacted, so every record needs a key; use --key KEY, --json with a "
-		               "key in each line, or 'clog key put'",
+		               "%s: the log is compacted, so every record needs a key; use --key KEY or 'clog key "
+		               "put', or --json with a key on each line",
 		               what);
 		return CLOG_FAILED;
 	}
@@ -300,7 +302,7 @@ static int conclude(struct lines *lines)
 		const struct clog_error wrong = *lines->err;
 		clog_error_set(lines->err, wrong.code,
 		               "%s: line %" PRIu64
-		               " is not a valid record: %s. It and the following lines were not appended. " JSON_HINT,
+		               " is not a valid record (%s), so nothing was appended from that line on. " JSON_HINT,
 		               lines->input->name, lines->line_count + lines->blank_count + 1, wrong.text);
 		return CLOG_FAILED;
 	}
@@ -308,8 +310,9 @@ static int conclude(struct lines *lines)
 		return lines->status;
 	if (lines->unknown_count > 0)
 		snprintf(what, sizeof what,
-		         "%.80s: %" PRIu64 " lines were appended; the outcome is unknown for the lines up to %" PRIu64
-		         ", and later ones were not sent",
+		         "%.80s: %" PRIu64
+		         " lines were appended; the outcome is unknown for the following lines up to line %" PRIu64
+		         ", and the rest were not sent",
 		         lines->input->name, lines->line_count, lines->line_count + lines->unknown_count);
 	else
 		snprintf(what, sizeof what, "%.80s: %" PRIu64 " lines were appended, but the rest were refused",

@@ -45,7 +45,7 @@ const char *cert_notes_cluster(const char *authority, const char *told, char fou
 		else if (strcmp(told, found) != 0)
 			fprintf(stderr,
 			        "clog: %s belongs to the cluster '%s', whose members will reject certificates for "
-			        "'%s'; to create a new CA for the existing cluster, leave out --cluster\n",
+			        "'%s'; omit --cluster to create a new CA for the existing cluster\n",
 			        folder, found, told);
 		return told != NULL ? told : found;
 	}
@@ -95,8 +95,8 @@ void cert_notes_member(const char *data, const char **name, const char **cluster
 	*member = summary.identity;
 	if (*name == NULL || *cluster == NULL)
 		fprintf(stderr,
-		        "clog: the certificate in %s is for the member '%s' of the cluster '%s'; these names are the "
-		        "defaults\n",
+		        "clog: the certificate in %s is for the member '%s' of the cluster '%s'; using these names as "
+		        "the defaults\n",
 		        folder, member->name, member->cluster);
 	take_name(name, member->name, "member", folder);
 	take_name(cluster, member->cluster, "cluster", folder);
@@ -185,8 +185,8 @@ void cert_notes_lifetime(const char *folder, const struct tls_summary *before)
 		        folder, date_of(now, after.end_s), date_of(was, before->end_s));
 	else if (after.identity.kind == TLS_CLIENT && lifetime_days(&after) > lifetime_days(before) + 1)
 		fprintf(stderr,
-		        "clog: the certificate in %s now lasts %d days instead of %d; use --days to choose the "
-		        "lifetime\n",
+		        "clog: the certificate in %s is now valid for %d days instead of %d; use --days to set a "
+		        "different lifetime\n",
 		        folder, (int)lifetime_days(&after), (int)lifetime_days(before));
 }
 
@@ -198,8 +198,8 @@ void cert_notes_authority(const char *authority, const char *folder, unsigned da
 	if (tls_folder_summary(&issuer, authority, NULL) == 0 && tls_folder_summary(&issued, folder, NULL) == 0 &&
 	    issued.end_s == issuer.end_s && issued.end_s < (int64_t)time(NULL) + ((int64_t)days - 1) * DAY_S)
 		fprintf(stderr,
-		        "clog: the certificate in %s expires on %s, because the CA expires then; replace the CA before "
-		        "that date\n",
+		        "clog: the certificate in %s expires early, on %s, because the CA expires then; replace the CA "
+		        "before that date\n",
 		        folder, date_of(date, issued.end_s));
 }
 
@@ -208,7 +208,7 @@ void cert_notes_configuration(const char *folder)
 	char path[PATH_MAX];
 	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) < (int)sizeof path && access(path, F_OK) == 0)
 		fprintf(stderr,
-		        "clog: copy only the .pem files to the member, because %s would overwrite its configuration; "
-		        "to renew a certificate, use 'clog cert renew' and 'clog cert install'\n",
+		        "clog: copy only the .pem files: %s would overwrite the member's configuration. To renew a "
+		        "certificate, use 'clog cert renew' and 'clog cert install'\n",
 		        path);
 }

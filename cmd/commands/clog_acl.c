@@ -76,8 +76,8 @@ static int set(const struct target *target, const char *path, bool force, struct
 		               AUTH_ACL_SIZE_MAX);
 	else if (size == 0)
 		clog_error_set(err, -EINVAL,
-		               "%s is empty; to remove the access list, run 'clog acl unset', or to grant no rights, "
-		               "use a file with only a comment",
+		               "%s is empty; to remove the access list, run 'clog acl unset'. To deny all access, use "
+		               "a file that contains only a comment",
 		               input.name);
 	else if (auth_acl_check(text, (size_t)size, &wrong) != 0)
 		clog_error_set(err, wrong.code, "%s: %s", input.name, wrong.text);

@@ -121,10 +121,10 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	if (attributes_size < 0)
 		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);
 	if (words->json && attributes_size > 0)
-		return clog_refuse(err, "--json cannot be used with --key, --header, --time, --due or --null: each "
-		                        "JSON line sets these itself");
+		return clog_refuse(err, "--json cannot be used with --key, --header, --time, --due or --null: these "
+		                        "values are read from each JSON line");
 	if (words->cuts && (!words->lines || words->json))
-		return clog_refuse(err, "--split needs --lines, and cannot be used with --json");
+		return clog_refuse(err, "--split needs --lines and cannot be used with --json");
 	if (words->attributes.null && (words->lines || words->path != NULL))
 		return clog_refuse(
 			err, "--null cannot be used with --lines or a file: it appends one record without a value");

@@ -47,15 +47,15 @@ static int begin(struct copy *copy)
 	const int status = settings_read(fetch->remote, save, copy, fetch->err);
 	/* Older members do not say that it is damage. */
 	if (fetch->err->code == -EUCLEAN || (fetch->err->code == -EHOSTUNREACH && copy->unclean)) {
-		backup_gap_report(copy, "cannot read the access list and the tokens because of damage; the backup has "
-		                        "those of an earlier run, if any, so set them again after a restore");
+		backup_gap_report(copy, "cannot read the access list and the tokens: the data is corrupt. They are "
+		                        "outdated or missing in this backup, so set them again after a restore");
 		*fetch->err = (struct clog_error){0};
 		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 	}
 	if (fetch->err->code == -EACCES)
 		clog_error_set(fetch->err, -EACCES,
-		               "nothing was copied: backing up the access list and the tokens needs the right 'admin'; "
-		               "use --records-only to copy only the records");
+		               "nothing was copied: you need the right 'admin' to back up the access list and the "
+		               "tokens; use --records-only to copy only the records");
 	return status;
 }
 
@@ -80,7 +80,7 @@ static int tell(const struct copy *copy)
 	if (copy->reports == 0 || status != CLOG_OK)
 		return status;
 	clog_error_set(copy->fetch.err, -ENODATA,
-	               "the backup has the gaps reported above; everything else was saved, and it can be restored");
+	               "the backup has the gaps reported above; everything else was saved and can be restored");
 	return CLOG_FAILED;
 }
 
@@ -113,8 +113,8 @@ static int copy_rounds(struct copy *copy)
 			return CLOG_OK;
 	}
 	clog_error_set(fetch->err, -EAGAIN,
-	               "cannot finish the backup: compaction dropped records before they were copied, %u times in a "
-	               "row; increase the retention of the busiest compacted logs",
+	               "cannot finish the backup after %u attempts: compaction keeps deleting records before they can "
+	               "be copied; increase the retention of the busiest compacted logs",
 	               ROUNDS_MAX);
 	return CLOG_FAILED;
 }
@@ -198,8 +198,8 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 		return status;
 	if (copy.trim && !copy.trim_topic && copy.only != NULL &&
 	    service_topic_partitions(remote.service, copy.only) > 1)
-		fprintf(stderr, "clog: all partitions are copied, but --trim applies only to partition 0; use "
-		                "--trim-topic for all of them\n");
+		fprintf(stderr, "clog: backing up all partitions, but --trim applies only to partition 0; use "
+		                "--trim-topic to trim all of them\n");
 	status = run_into(&copy, argv[optind]);
 	progress_end();
 	backup_close(&copy.fetch.backup);

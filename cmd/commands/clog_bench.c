@@ -8,6 +8,7 @@
 #include "cmd/tool/syntax.h"
 #include "cmd/tool/target.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -61,9 +62,11 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 		if (most[found] == 0)
 			continue;
 		struct clog_error reason = {0};
-		if (!read_number(found, optarg, &words->numbers[found], &reason))
-			return clog_refuse(err, "invalid --%s '%s': expected 1 to %" PRIu64 "%s%s", syntax_name(found),
-			                   optarg, most[found], reason.text[0] != '\0' ? ": " : "", reason.text);
+		if (read_number(found, optarg, &words->numbers[found], &reason))
+			continue;
+		if (reason.text[0] == '\0')
+			clog_error_set(&reason, -EINVAL, "expected 1 to %" PRIu64, most[found]);
+		return clog_refuse(err, "invalid --%s '%s': %s", syntax_name(found), optarg, reason.text);
 	}
 	if (words->read && words->numbers[OPTION_BENCH_SIZE] != 0)
 		return clog_refuse(err, "--size and --read cannot be used together");

@@ -35,8 +35,10 @@ static int take_days(const char *text, unsigned *days, struct clog_error *err)
 	if (!numbers_read(text, UINT64_MAX, &number) && numbers_read_span(text, &seconds, NULL) && seconds % DAY_S == 0)
 		number = seconds / DAY_S;
 	if (number == 0 || number > TLS_DAYS_MAX) {
-		clog_error_set(err, -EINVAL, "invalid --days '%s': expected 1 to %u whole days, such as 90, 90d or 2y",
-		               text, TLS_DAYS_MAX);
+		clog_error_set(
+			err, -EINVAL,
+			"invalid --days '%s': expected a whole number of days from 1 to %u, such as 90, 90d or 2y",
+			text, TLS_DAYS_MAX);
 		return CLOG_USAGE;
 	}
 	*days = (unsigned)number;
@@ -62,7 +64,7 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 		return CLOG_OK;
 	case OPTION_CERT_HOST:
 		if (words->host_count == TLS_HOSTS_MAX)
-			return clog_refuse(err, "too many --host options");
+			return clog_refuse(err, "too many --host options (at most %u)", TLS_HOSTS_MAX);
 		words->hosts[words->host_count++] = optarg;
 		return CLOG_OK;
 	default:
@@ -140,7 +142,7 @@ static int issue(int argc, char *argv[], enum tls_kind kind, struct clog_error *
 			err,
 			"--cluster works only with 'clog cert init': certificates get the cluster's name from the CA");
 	if (kind == TLS_MEMBER && words.host_count == 0)
-		return clog_refuse(err, "missing --host HOST, the name or address at which others reach the member");
+		return clog_refuse(err, "missing --host HOST, the member's host name or IP address");
 	if (kind == TLS_CLIENT && words.host_count > 0)
 		return clog_refuse(err, "--host works only with 'clog cert member'");
 	const struct tls_issue wanted = {.kind = kind,
@@ -177,8 +179,8 @@ static int renew(int argc, char *argv[], struct clog_error *err)
 	if (status != CLOG_OK)
 		return status;
 	if (words.cluster != NULL || words.out != NULL || words.host_count > 0)
-		return clog_refuse(err, "'clog cert renew' does not accept --cluster, --host or --out: it keeps each "
-		                        "certificate's cluster and hosts");
+		return clog_refuse(err, "'clog cert renew' does not accept --cluster, --host or --out: a renewed "
+		                        "certificate keeps its cluster name and hosts");
 	const int count = words.other_count - 1;
 	int failed = 0;
 	hold_signals();

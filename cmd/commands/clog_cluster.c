@@ -59,8 +59,8 @@ static int parse_member(struct member *member, const char *word, struct clog_err
 		return CLOG_USAGE;
 	const unsigned number = (unsigned)strtoul(port, NULL, 10);
 	if (number == 0 || number > UINT16_MAX - GRPC_ABOVE)
-		return clog_refuse(err, "invalid port in '%s': expected 1 to %u, because the gRPC port is %u higher",
-		                   word, UINT16_MAX - GRPC_ABOVE, GRPC_ABOVE);
+		return clog_refuse(err, "invalid port in '%s': expected 1 to %u (gRPC uses this port plus %u)", word,
+		                   UINT16_MAX - GRPC_ABOVE, GRPC_ABOVE);
 	if (member->host[strspn(member->host, "0.:")] == '\0')
 		return clog_refuse(err, "invalid address '%s': the other members cannot connect to a wildcard address",
 		                   word);
@@ -74,14 +74,12 @@ static int parse_member(struct member *member, const char *word, struct clog_err
 	snprintf(member->name, sizeof member->name, "%.*s", (int)length, word);
 	if (length >= sizeof member->name || !tls_name_ok(member->name))
 		return clog_refuse(err,
-		                   "invalid member name in '%s': use 1 to %d of the characters A-Z a-z 0-9 . _ - and "
-		                   "do not start with a dot",
+		                   "invalid member name in '%s': expected 1 to %d characters (letters, digits, '.', "
+		                   "'_' or '-'), not starting with a dot",
 		                   word, TLS_NAME_SIZE - 1);
 	if (strcmp(member->name, AUTHORITY) == 0 || strcmp(member->name, ADMIN) == 0)
-		return clog_refuse(
-			err,
-			"the name '%s' is reserved for another folder; give this member a different name with NAME=%s",
-			member->name, place);
+		return clog_refuse(err, "the name '%s' is reserved; choose a different member name with NAME=%s",
+		                   member->name, place);
 	return CLOG_OK;
 }
 
@@ -141,7 +139,8 @@ static int take_words(struct plan *plan, int argc, char *argv[], struct clog_err
 		else if (found != OPTION_CLUSTER_LEVEL)
 			return clog_refuse_option(found, argv, err);
 		else if (!numbers_read(optarg, SERVICE_LEVEL_MAX, &plan->level) || plan->level == 0)
-			return clog_refuse(err, "invalid level '%s': expected 1 to %u", optarg, SERVICE_LEVEL_MAX);
+			return clog_refuse(err, "invalid format level '%s': expected 1 to %u", optarg,
+			                   SERVICE_LEVEL_MAX);
 	}
 	if (argc - optind < 2 || strcmp(argv[optind], "init") != 0)
 		return clog_refuse(err,
@@ -229,7 +228,7 @@ static int check_absent(const char *folder, struct clog_error *err)
 	if (lstat(folder, &found) != 0)
 		return 0;
 	return clog_error_set(err, -EEXIST,
-	                      "./%s already exists, and will not be overwritten; run this command in an empty folder",
+	                      "./%s already exists and will not be overwritten; run this command in an empty folder",
 	                      folder);
 }
 
@@ -280,9 +279,9 @@ static int print_dashboards(const struct plan *plan, struct clog_error *err)
 
 static int print_steps(const struct plan *plan, struct clog_error *err)
 {
-	int status = output_print(err, "%s, in any order:\n",
-	                          plan->portable ? "Copy each member's folder to its machine, and start it there"
-	                                         : "Copy each member's files and start it");
+	int status = output_print(err, "%s (in any order):\n",
+	                          plan->portable ? "Copy each member's folder to its machine and start clogd there"
+	                                         : "Copy each member's files to its machine and start clogd there");
 	for (size_t i = 0; i < plan->count && status == CLOG_OK; i++) {
 		const struct member *const member = &plan->members[i];
 		status = plan->portable ? output_print(err, "  clogd --config %s/clogd.yaml\n", member->name)
@@ -295,14 +294,14 @@ static int print_steps(const struct plan *plan, struct clog_error *err)
 		status = print_dashboards(plan, err);
 	if (status == CLOG_OK && plan->kafka)
 		status = output_print(err, "For Kafka clients, " ADMIN
-		                           "/ has librdkafka.json, java.properties and a script. Try: " ADMIN
+		                           "/ contains librdkafka.json, java.properties and a kcat wrapper. Try: " ADMIN
 		                           "/kcat.sh -L\n");
 	if (status == CLOG_OK)
 		status = output_print(err,
 		                      "To use the cluster from another machine, copy " ADMIN
 		                      "/ to ~/.config/clog there.\nKeep " AUTHORITY
-		                      "/ safe: you need it to renew the certificates, which last %u days, and anyone "
-		                      "who has it can get access.\n",
+		                      "/ safe: anyone who has it can access the cluster. You will need it to renew the "
+		                      "certificates, which expire in %u days.\n",
 		                      TLS_LEAF_DAYS);
 	return status == CLOG_OK ? output_flush(err) : status;
 }

@@ -280,7 +280,7 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 		clog_refuse(err, "'clog key %s' does not accept --%s", verb->name,
 		            first_option(words->given & ~verb->options));
 	else if (verb->run == rename_key && count > 2 && strcmp(rest[1], rest[2]) == 0)
-		clog_refuse(err, "the old and the new key are the same");
+		clog_refuse(err, "the old and new keys are the same");
 	else
 		return verb;
 	return NULL;

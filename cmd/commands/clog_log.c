@@ -49,7 +49,8 @@ static int take_limit(struct words *words, bool bytes, struct clog_error *err)
 		return CLOG_OK;
 	if ((bytes ? service_parse_bytes : service_parse_time)(optarg, strlen(optarg), limit, &reason) != 0)
 		return clog_refuse(err, "invalid %s '%.64s': %s", option, optarg, reason.text);
-	return *limit != 0 ? CLOG_OK : clog_refuse(err, "%s 0 would keep no records; for no limit, use 'none'", option);
+	return *limit != 0 ? CLOG_OK
+	                   : clog_refuse(err, "%s 0 would delete every record; for no limit, use 'none'", option);
 }
 
 static int take_cap(struct words *words, struct clog_error *err)
@@ -101,7 +102,7 @@ static int take_words(struct words *words, int argc, char *argv[], enum syntax_c
 			return CLOG_USAGE;
 		if (found == OPTION_TOPIC_PARTITIONS &&
 		    (!numbers_read(optarg, SERVICE_PARTITIONS_MAX, &words->partitions) || words->partitions == 0))
-			return clog_refuse(err, "invalid --partitions: expected a number from 1 to %u",
+			return clog_refuse(err, "invalid --partitions '%s': expected a number from 1 to %u", optarg,
 			                   SERVICE_PARTITIONS_MAX);
 		words->json = words->json || found == OPTION_LOG_JSON || found == OPTION_TOPIC_JSON;
 		words->all = words->all || found == OPTION_TRIM_ALL || found == OPTION_RETAIN_ALL ||
@@ -125,14 +126,16 @@ static int check_trim(struct remote *remote, const struct service_command *comma
 	const bool fell_short = log.whole_parts && log.first_offset < command->offset;
 	if (fell_short && log.first_offset == before->first_offset) {
 		clog_error_set(err, -EINVAL,
-		               "nothing was trimmed: the log drops only whole parts, and no part ends at or below "
+		               "nothing was trimmed: --whole-parts is on, and no file in parts/ ends at or before "
 		               "offset %" PRIu64 "; use --all, or run 'clog retain %s --whole-parts no' first",
 		               command->offset, log.name);
 		return CLOG_FAILED;
 	}
 	report_command(remote, command, before);
 	if (fell_short)
-		fprintf(stderr, "clog: trimmed only below offset %" PRIu64 ", because the log drops only whole parts\n",
+		fprintf(stderr,
+		        "clog: trimming stopped at offset %" PRIu64
+		        " because --whole-parts is on: only whole files in parts/ are deleted\n",
 		        log.first_offset);
 	return CLOG_OK;
 }
@@ -175,7 +178,8 @@ static void warn_of_lifting(const struct service_log *before, const struct servi
 	const int lifted = service_retention_merge(
 		&merged, command->kept, &(struct service_retention){before->retain_bytes, before->retain_ns});
 	const bool by_omission = command->kept == 0 && (merged.bytes != 0 || merged.time_ns != 0);
-	const char *const advice = by_omission ? "; use --change to keep a limit that you leave out" : "";
+	const char *const advice =
+		by_omission ? " because it was not specified; use --change to update only the limits you specify" : "";
 	char size[SERVICE_SIZE_TEXT_SIZE], age[SERVICE_DURATION_TEXT_SIZE];
 	if ((lifted & SERVICE_RETAIN_BYTES) != 0)
 		fprintf(stderr, "clog: removed the size limit of %s%s\n",
@@ -188,9 +192,9 @@ static void warn_of_lifting(const struct service_log *before, const struct servi
 static int explain_spared_keys(const char *name, struct clog_error *err)
 {
 	clog_error_set(err, -EPERM,
-	               "nothing was trimmed: the log is compacted, and a trim would drop the current values of keys; "
-	               "'clog log compact %s' drops only old values. To trim anyway, first run 'clog retain' with "
-	               "--expire-keys yes or --compact no",
+	               "nothing was trimmed: the log is compacted, so trimming would delete the current values of "
+	               "keys. To delete only old values, run 'clog log compact %s'. To trim anyway, first run 'clog "
+	               "retain' with --expire-keys yes or --compact no",
 	               name);
 	return CLOG_FAILED;
 }
@@ -267,9 +271,11 @@ static int remove_with_records(struct remote *remote, struct clog_error *err)
 	if (rc == 0 || !trimmed)
 		return rc == 0 ? CLOG_OK : remote_explain(remote, &command, rc, err);
 	if (rc != -ENOTEMPTY)
-		return remote_fail(remote, rc, "the records were dropped, but the log may still exist", err);
+		return remote_fail(remote, rc, "the log's records were deleted, but the log itself may still exist",
+		                   err);
 	clog_error_set(err, rc,
-	               "the records were dropped, but new ones keep arriving; stop the log's writers, and try again");
+	               "the log was not removed: its records were deleted, but new ones keep arriving; stop the "
+	               "writers and try again");
 	return CLOG_FAILED;
 }
 
@@ -350,8 +356,8 @@ static int take_retention(const struct words *words, struct service_command *com
 	                                    .retain = {words->bytes, words->age_ns, words->cap},
 	                                    .kept = words->change || only_cap ? SERVICE_RETAIN_ALL & ~words->given : 0};
 	if ((words->all == (words->given != 0) && !only_cap) || (words->all && words->change))
-		return clog_refuse(err, "expected limits (--bytes SIZE, --age TIME, --cap SIZE), or --all to keep all "
-		                        "records, or a flag such as --compact");
+		return clog_refuse(err, "expected either limits (--bytes, --age, --cap), --all to keep all records, or "
+		                        "a flag such as --compact");
 	return CLOG_OK;
 }
 

@@ -124,8 +124,8 @@ static int write_members(FILE *out, const char *path, bool json, struct clog_err
 	const int count = folder < 0 ? -1 : scandirat(folder, ".", &members, is_member, alphasort);
 	int rc = 0;
 	if (count < 0)
-		rc = clog_error_set(err, -errno, "%s: %s (is clog mounted there? Name the mount with --mount DIR)",
-		                    path, strerror(errno));
+		rc = clog_error_set(err, -errno, "%s: %s (is clog mounted there? If not, use --mount DIR)", path,
+		                    strerror(errno));
 	if (!json)
 		fprintf(out, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
 	for (int i = 0; i < count; i++) {
@@ -236,7 +236,7 @@ int clog_member(const struct target *target, int argc, char *argv[], struct clog
 		return change(&words, words.others[1], NULL, err);
 	if (strcmp(command, "role") == 0 && words.count == 3) {
 		if (!is_role(words.others[2]))
-			return clog_refuse(err, "invalid role: expected voter, standby or spare");
+			return clog_refuse(err, "invalid role '%s': expected voter, standby or spare", words.others[2]);
 		return change(&words, words.others[1], words.others[2], err);
 	}
 	return clog_refuse(err, "expected 'list', 'remove NAME' or 'role NAME ROLE'");

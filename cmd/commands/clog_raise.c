@@ -31,7 +31,7 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	if (argc - optind > 1)
 		return clog_refuse_extra(argv[optind + 1], err);
 	if (optind < argc && (!numbers_read(argv[optind], SERVICE_LEVEL_MAX, &command.level) || command.level == 0))
-		return clog_refuse(err, "invalid level '%s': clog " CLOG_VERSION " supports levels 1 to %u",
+		return clog_refuse(err, "invalid format level '%s': clog " CLOG_VERSION " supports levels 1 to %u",
 		                   argv[optind], SERVICE_LEVEL_MAX);
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
@@ -45,7 +45,8 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	}
 	status = rc == 0 ? print(command.cluster_level, err) : remote_explain(&remote, &command, rc, err);
 	if (rc == 0 && before.level != 0 && command.cluster_level > before.level)
-		report_change("raised the cluster from level %u to %" PRIu64, before.level, command.cluster_level);
+		report_change("raised the cluster's format level from %u to %" PRIu64, before.level,
+		              command.cluster_level);
 	remote_close(&remote);
 	return status;
 }

@@ -195,7 +195,7 @@ static int check_read(const struct words *words, struct clog_error *err)
 {
 	const struct consume_options *const consume = &words->consume;
 	if (consume->command != NULL && (consume->reader == NULL || words->text != RECORD_TEXT_BYTES))
-		return clog_refuse(err, "--exec needs --reader, and cannot be used with --offsets or --json");
+		return clog_refuse(err, "--exec needs --reader and cannot be used with --offsets or --json");
 	if (consume->command == NULL && (consume->jobs != 0 || consume->attempts != 0 || consume->dead_letter != NULL))
 		return clog_refuse(err, "--jobs, --attempts and --dead-letter need --exec");
 	if (consume->command != NULL && words->count_told)
@@ -203,17 +203,16 @@ static int check_read(const struct words *words, struct clog_error *err)
 	if (words->until_told && (words->follow || consume->reader != NULL))
 		return clog_refuse(err, "--until cannot be used with --follow or --reader");
 	if (words->kept && consume->reader != NULL)
-		return clog_refuse(
-			err,
-			"--reader and --kept cannot be used together: readers do not see the compacted part of a log");
+		return clog_refuse(err, "--reader and --kept cannot be used together: a reader cannot read records "
+		                        "that have been compacted");
 	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
 		return clog_refuse(err, "the --until time is earlier than the --since time");
 	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
 	if (beginnings > 1)
-		return clog_refuse(err, "give only one of an offset, --since and --reader");
+		return clog_refuse(err, "OFFSET, --since and --reader cannot be used together");
 	if (beginnings == 0 && !words->until_told && !words->count_told && !words->kept)
 		return clog_refuse(err,
-		                   "missing offset, --since or --reader (to read everything, try 'clog read %s%s0..')",
+		                   "missing OFFSET, --since or --reader; to read everything, run 'clog read %s%s0..'",
 		                   words->log != NULL ? words->log : "", words->log != NULL ? " " : "");
 	return CLOG_OK;
 }

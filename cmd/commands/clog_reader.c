@@ -118,7 +118,7 @@ static int take_delivery(struct words *words, struct clog_error *err)
 		size += (size_t)snprintf(text + size, sizeof text - size, "%s%s", i > 0 ? " " : "",
 		                         words->arguments[i]);
 	if (size >= sizeof text)
-		return clog_refuse(err, "the list of settings is too long");
+		return clog_refuse(err, "the list of settings is too long (at most %zu bytes)", sizeof text - 1);
 	clog_warn_of_amounts(text);
 	clog_command = "reader delivery"; /* its help lists the settings */
 	unsigned *const kept = words->change ? &words->command.kept : NULL;
@@ -222,8 +222,10 @@ static int set_delivery(struct remote *remote, struct words *words, const struct
 	const bool by_omission = !words->change && strcasecmp(words->arguments[0], "default") != 0;
 	const int status = change(remote, words, reader, err);
 	if (status == CLOG_OK && lifted > 0)
-		fprintf(stderr, "clog: removed the settings %s%s\n", text,
-		        by_omission ? "; use --change to keep the settings that you leave out" : "");
+		fprintf(stderr, "clog: removed %s%s\n", text,
+		        by_omission
+		                ? " (omitted settings are reset); use --change to update only the settings you specify"
+		                : "");
 	return status;
 }
 
@@ -242,7 +244,7 @@ static int place(struct remote *remote, struct words *words, const struct servic
 	if (status == CLOG_OK && words->place == AT_TIME && command->kind == SERVICE_MOVE_READER &&
 	    command->offset > was)
 		fprintf(stderr,
-		        "clog: the reader skips records %" PRIu64 " to %" PRIu64
+		        "clog: the reader will skip records %" PRIu64 " to %" PRIu64
 		        "; to undo this, run 'clog reader move %s/%s %" PRIu64 "'\n",
 		        was, command->offset - 1, remote_log(remote).name, reader->name, was);
 	return status;
@@ -255,7 +257,7 @@ static int change_at(struct remote *remote, struct words *words, int index, cons
 	numbers_read(words->arguments[index], UINT64_MAX - 1, &words->command.offset);
 	if (give_command(remote, words, &cause) == CLOG_OK)
 		return CLOG_OK;
-	clog_error_set(err, cause.code, "%sat offset %" PRIu64 ", %s", index > 0 ? done : "", words->command.offset,
+	clog_error_set(err, cause.code, "%soffset %" PRIu64 ": %s", index > 0 ? done : "", words->command.offset,
 	               cause.text);
 	return CLOG_FAILED;
 }
@@ -264,7 +266,7 @@ static int skip(struct remote *remote, struct words *words, const struct service
 {
 	int status = CLOG_OK;
 	for (int i = 0; status == CLOG_OK && i < words->count; i++)
-		status = change_at(remote, words, i, "the earlier offsets were skipped, but ", err);
+		status = change_at(remote, words, i, "skipped the preceding jobs, but stopped at ", err);
 	if (status == CLOG_OK)
 		report_change("the reader '%s/%s' now counts %d job%s as done", remote_log(remote).name, reader->name,
 		              words->count, words->count == 1 ? "" : "s");
@@ -278,11 +280,12 @@ static int wake(struct remote *remote, struct words *words, const struct service
 	uint64_t woken = 0;
 	for (int i = 0; i < words->count; i++) {
 		const int status = all ? give_command(remote, words, err)
-		                       : change_at(remote, words, i, "the earlier offsets were woken, but ", err);
+		                       : change_at(remote, words, i, "woke the preceding jobs, but stopped at ", err);
 		if (status != CLOG_OK)
 			return status;
 		if (!all && command->woken_count == 0)
-			fprintf(stderr, "clog: record %" PRIu64 " was not waiting\n", command->offset);
+			fprintf(stderr, "clog: nothing to wake at offset %" PRIu64 ": that job is not waiting\n",
+			        command->offset);
 		woken += command->woken_count;
 	}
 	const int status = words->json ? output_print(err, "{\"woken\":%" PRIu64 "}\n", woken)

@@ -63,13 +63,13 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 	*doubts = (struct doubts){0};
 	if (remains->damaged_packs > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "%" PRIu32
-		         " files of old records are damaged, and after recovery no other member can repair them",
+		         "%" PRIu32 " files of old records are damaged; after recovery there will be no other member "
+		                    "to repair them from",
 		         remains->damaged_packs);
 	if (remains->lacking > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "records are missing from %" PRIu32
-		         " logs (the first is %s%s), and after recovery no other member can supply them",
+		         " logs (the first is %s%s); after recovery there will be no other member to copy them from",
 		         remains->lacking, remains->lacks_kept ? "the compacted part of " : "", remains->lacking_name);
 	if (remains->lacking_agendas > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
@@ -79,22 +79,23 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 	if (remains->damage > 0 && remains->log_count > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the logs are damaged between entries %" PRIu64 " and %" PRIu64
-		         ", and after recovery no other member can repair them; the counts above may be too low",
+		         ", so the counts above may be too low; after recovery there will be no other member to repair "
+		         "them from",
 		         remains->damage_first_entry, remains->damage_last_entry);
 	else if (remains->damage > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
 		         "the log is damaged between offsets %" PRIu64 " and %" PRIu64
-		         ", and after recovery no other member can repair it",
+		         "; after recovery there will be no other member to repair it from",
 		         remains->damage_first_offset, remains->damage_next_offset);
 	if (remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "the data folder was restored from a copy, or its log was truncated: records that %s "
-		         "acknowledged later may be missing",
+		         "records that %s had acknowledged may be missing: its data folder was restored from a copy, "
+		         "or its log was truncated",
 		         remains->name);
 	if (remains->self == remains->member_count)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "according to its own log, %s is not a member: it was removed, or had not yet received the "
-		         "whole log",
+		         "according to its own data, %s is not a member: it was either removed or had not finished "
+		         "joining",
 		         remains->name);
 	else if (remains->members[remains->self].role != SERVICE_VOTER)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
@@ -102,7 +103,7 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		         service_role_name(remains->members[remains->self].role));
 	else if (remains->member_count == 1 && !remains->unfinished && !remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "%s is already the only member of its cluster: just start clogd, no recovery is needed",
+		         "%s is already the only member of its cluster, so no recovery is needed; just start clogd",
 		         remains->name);
 }
 
@@ -183,7 +184,7 @@ static int recover(struct cluster_recovery *recovery, bool yes, bool force, stru
 	int status = print_remains(remains, err);
 	if (status == CLOG_OK && remains->unfinished)
 		status = output_print(err, "A recovery of this member was interrupted. clogd will not start until you "
-		                           "run it again with --yes.\n");
+		                           "run 'clog recover --yes' again.\n");
 	if (status == CLOG_OK && !force)
 		status = check(recovery, &doubts, err);
 	if (status != CLOG_OK || !yes)

@@ -115,11 +115,12 @@ static int fill_agendas(struct restoring *to, struct clog_error *err)
 		                      unwritten.code != 0 ? unwritten.text : strerror(-rc));
 	progress_erase();
 	if (to->lost_slips > 0)
-		(void)fprintf(stderr,
-		              "clog: %" PRIu64 " waiting jobs lose their retry times and attempt counts, and may run "
-		                               "early, because the backup has more logs or waiting jobs than a cluster "
-		                               "can hold; use --log to restore a single log\n",
-		              to->lost_slips);
+		(void)fprintf(
+			stderr,
+			"clog: %" PRIu64
+			" waiting jobs lost their retry times and attempt counts and may run early: the backup has "
+			"more logs or waiting jobs than a cluster can hold; use --log to restore a single log\n",
+			to->lost_slips);
 	return fill_finish(&to->fill, err);
 }
 

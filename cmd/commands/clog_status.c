@@ -144,8 +144,8 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 	status = print(&remote, json, err);
 	if (status == CLOG_OK && !json && !has_members(&remote))
 		clog_error_set(err, 0,
-		               "this member is not in a cluster yet: it is waiting for the members listed in 'join'; "
-		               "check that they are running and reachable");
+		               "this member has not joined a cluster yet; check that the members in its 'join' setting "
+		               "are running and reachable");
 	remote_close(&remote);
 	return status;
 }

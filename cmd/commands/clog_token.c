@@ -45,7 +45,7 @@ static int take_option(struct words *words, int found, char *const argv[], struc
 	case OPTION_TOKEN_TTL:
 		if (numbers_read_span(optarg, &words->ttl_s, &reason))
 			return CLOG_OK;
-		return clog_refuse(err, "invalid --ttl '%s' (try 30d, 12h or 90s): %s", optarg, reason.text);
+		return clog_refuse(err, "invalid --ttl '%s': %s", optarg, reason.text);
 	default:
 		return clog_refuse_option(found, argv, err);
 	}
@@ -71,7 +71,7 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	if (words->json && !lists)
 		return clog_refuse(err, "--json works only with 'clog token list'");
 	if (creates && words->grant == NULL)
-		return clog_refuse(err, "missing --grant: give one or more of produce, read, consume, observe and "
+		return clog_refuse(err, "missing --grant: specify one or more of produce, read, consume, observe and "
 		                        "admin, separated by commas");
 	if (!creates && (words->grant != NULL || words->out != NULL || words->ttl_s != 0))
 		return clog_refuse(err, "--grant, --ttl and --out work only with 'clog token create'");
@@ -87,10 +87,10 @@ static int check_name(const char *name, struct clog_error *err)
 {
 	if (parse_is_name(name, strlen(name), 64))
 		return CLOG_OK;
-	return clog_refuse(
-		err,
-		"invalid token name '%s': use 1 to 63 of the characters A-Z a-z 0-9 . _ - and do not start with a dot",
-		name);
+	return clog_refuse(err,
+	                   "invalid token name '%s': expected 1 to 63 characters (letters, digits, '.', '_' or '-'), "
+	                   "not starting with a dot",
+	                   name);
 }
 
 /* ---- Create ---- */
@@ -102,7 +102,7 @@ static int open_out(const char *path, int *file, struct clog_error *err)
 	if (*file >= 0)
 		return CLOG_OK;
 	clog_error_set(err, -errno, "%s: %s", path,
-	               errno == EEXIST ? "the file already exists, and will not be overwritten" : strerror(errno));
+	               errno == EEXIST ? "the file already exists and will not be overwritten" : strerror(errno));
 	return CLOG_FAILED;
 }
 
@@ -144,7 +144,7 @@ static int register_token(const struct target *target, struct words *words, cons
 	if (status != CLOG_OK && err->code == -EINVAL &&
 	    auth_setting_level(&(struct auth_setting){key, value, strlen(value)}) > 0)
 		clog_error_set(err, -EPROTONOSUPPORT,
-		               "the server's version of clog does not support the right 'read'; upgrade the server");
+		               "the server is too old to support the 'read' right; upgrade clogd");
 	remote_close(&remote);
 	return status;
 }
@@ -197,10 +197,10 @@ static int create(const struct target *target, struct words *words, struct clog_
 	if (take_back(target, words->name))
 		clog_error_set(err, -EIO, "cannot write the token to stdout, so it was revoked");
 	else
-		clog_error_set(
-			err, -EIO,
-			"the token was created, but cannot be written to stdout; remove it with 'clog token revoke %s'",
-			words->name);
+		clog_error_set(err, -EIO,
+		               "the token was created but could not be written to stdout; remove it with 'clog token "
+		               "revoke %s'",
+		               words->name);
 	return CLOG_FAILED;
 }
 

@@ -83,7 +83,8 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 	if (!whole && !folders) {
 		fprintf(report,
 		        "%s and %s: records %" PRIu64 " to %" PRIu64
-		        "%s were not compared: a digest can only be compared in complete ranges\n",
+		        "%s were not compared: a digest has one checksum per range of records, and the two sources "
+		        "cover this range differently\n",
 		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}
@@ -103,8 +104,8 @@ static bool compare_log(const struct source *a, const struct digest_log *log, co
 	/* Without a committed record, its creation may not be committed either. */
 	bool same = log->count == 0 || other->count == 0 || strcmp(log->name, other->name) == 0;
 	if (!same)
-		fprintf(report, "%s and %s differ in the name of a log: %s and %s\n", a->name, b->name, log->name,
-		        other->name);
+		fprintf(report, "%s and %s have different names for the same log: %s and %s\n", a->name, b->name,
+		        log->name, other->name);
 	for (size_t i = 0, j = 0; i < log->count && j < other->count;) {
 		const struct digest_range *const left = &log->ranges[i], *const right = &other->ranges[j];
 		const uint64_t one = left->first / DIGEST_RANGE, two = right->first / DIGEST_RANGE;
@@ -278,9 +279,8 @@ int clog_verify(const struct target *target, int argc, char *argv[], struct clog
 	}
 	const int count = argc - optind;
 	if (digest ? count != 1 || any_cluster || json : count < 1 || count > SOURCES_MAX)
-		return clog_refuse(
-			err, "expected 1 to %d sources to verify, or --digest with one folder and no other option",
-			SOURCES_MAX);
+		return clog_refuse(err, "expected either 1 to %d sources to verify, or only '--digest DIR'",
+		                   SOURCES_MAX);
 	for (int i = 0; i < count; i++)
 		sources[i].name = argv[optind + i];
 	report = stdout;

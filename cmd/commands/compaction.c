@@ -25,7 +25,7 @@ static int set_flag(struct remote *remote, uint32_t log, const char *name, enum 
 	remote_fail(remote, rc, what, err);
 	/* The removal replaces the server's sentence. It fails if somebody has appended meanwhile. */
 	struct clog_error undone = {0};
-	remote_fail(remote, rc, "the log was not created, because compaction could not be turned on", &undone);
+	remote_fail(remote, rc, "the log was not created because compaction could not be turned on", &undone);
 	if (!service_unknown(rc) &&
 	    remote_command(remote, &(struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log}) == 0)
 		*err = undone;
@@ -64,20 +64,23 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		/* A Kafka group reads kept records. Its reader is in the way only if something else uses it. */
 		if (reader.offset >= last || (reader.of_group && !reader.keep && reader.offset != log.first_offset))
 			continue;
-		fprintf(stderr, "clog: the reader '%s' %s, so compaction stops at offset %" PRIu64 "\n", reader.name,
+		fprintf(stderr, "clog: the reader '%s' %s, so compaction stopped at offset %" PRIu64 "\n", reader.name,
 		        reader.keep ? "has keep=yes" : "has unhandled records", MAX(reader.offset, log.first_offset));
 		any = true;
 	}
 	if (log.whole_parts)
 		fprintf(stderr,
-		        "clog: compaction stops early because the log drops only whole parts; to change that, run "
-		        "'clog retain %s --whole-parts no'\n",
+		        "clog: compaction stopped early because it can only remove whole files in parts/; to change "
+		        "that, run 'clog retain %s --whole-parts no'\n",
 		        log.name);
 	else if (!any)
-		fprintf(stderr, "clog: compaction stopped at offset %" PRIu64 " because a reader was behind\n",
+		fprintf(stderr,
+		        "clog: compaction stopped at offset %" PRIu64
+		        " because a reader had not yet handled the later records\n",
 		        log.first_offset);
-	fprintf(stderr, "clog: from that offset on, replaced and removed values can still be read%s\n",
-	        any ? "; let the readers catch up, or move or remove them, and run this again" : "");
+	fprintf(stderr,
+	        "clog: overwritten and removed values are still readable from the offset where compaction stopped%s\n",
+	        any ? "; try again after the readers have caught up, or move or remove them" : "");
 }
 
 static int explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
@@ -90,8 +93,8 @@ static int explain(struct remote *remote, const struct service_command *command,
 	else if (status == -EIO)
 		clog_error_set(err, status,
 		               "compaction stopped at offset %" PRIu64
-		               " because a record is damaged; no value was dropped, and it will continue after the "
-		               "repair. To find the record, run 'clog verify' on the leader's data folder",
+		               " because a record is damaged; no values were dropped. Compaction will resume once the "
+		               "record is repaired. To find the record, run 'clog verify' on the leader's data folder",
 		               log.first_offset);
 	else if (status == -EACCES || status == -EPROTONOSUPPORT)
 		remote_explain(remote, command, status, err);

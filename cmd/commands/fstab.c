@@ -158,10 +158,10 @@ int fstab_translate(int *argc, char ***argv, struct clog_error *err)
 		used += write_flag(flags + used, flags_size - used, option);
 	}
 	if (device >= 0 && !to.limits_reads && getpagesize() > SMALL_PAGE_SIZE)
-		return clog_error_set(
-			err, -EINVAL,
-			"%s: this kernel has pages larger than 4 KiB, so drop_privileges needs the option " MAX_READ,
-			to.folder);
+		return clog_error_set(err, -EINVAL,
+		                      "%s: this kernel's page size is larger than 4 KiB, so drop_privileges requires "
+		                      "the mount option " MAX_READ,
+		                      to.folder);
 	words[count] = owner_flag(&to, given[SERVERS]);
 	*argc = (int)count + (words[count] != NULL);
 	*argv = words;

@@ -270,6 +270,7 @@ int load_run(struct load *load, struct remote *remote, struct clog_error *err)
 	if (run.failure == 0)
 		return status;
 	char what[96];
-	snprintf(what, sizeof what, "stopped after %" PRIu64 " requests because one failed", run.done);
+	snprintf(what, sizeof what, "the benchmark stopped after %" PRIu64 " requests because a request failed",
+	         run.done);
 	return remote_fail(remote, run.failure, what, err);
 }

@@ -89,13 +89,12 @@ static int report(const struct remote *remote, const struct service_redrive *red
 		        plural(redrive->foreign));
 	if (redrive->outdated > 0)
 		fprintf(stderr,
-		        "clog: skipped %" PRIu64
-		        " outdated dead letter%s whose key has since been changed or removed\n",
+		        "clog: skipped %" PRIu64 " outdated dead letter%s: the key has since been changed or removed\n",
 		        redrive->outdated, plural(redrive->outdated));
 	if (redrive->unlabelled > 0)
 		fprintf(stderr,
 		        "clog: skipped %" PRIu64 " record%s without the headers clog.log and clog.reader; use "
-		                                 "--unlabelled to send such records to '%s', too\n",
+		        "--unlabelled to send such records to '%s' anyway\n",
 		        redrive->unlabelled, plural(redrive->unlabelled), log.name);
 	return CLOG_OK;
 }
@@ -107,8 +106,9 @@ static int explain(struct remote *remote, const struct service_command *command,
 	const uint64_t sent = command->redrive->sent;
 	const bool unknown = service_unknown(status);
 	if (sent > 0 || unknown)
-		snprintf(what, sizeof what, "stopped after %" PRIu64 "%s dead letter%s (it is safe to run this again)",
-		         sent, unknown ? " or more" : "", unknown ? "s" : plural(sent));
+		snprintf(what, sizeof what,
+		         "stopped after sending %" PRIu64 "%s dead letter%s (it is safe to run this again)", sent,
+		         unknown ? " or more" : "", unknown ? "s" : plural(sent));
 	/* Only the server knows which member is too old. */
 	const char *const reason = status == -EPROTONOSUPPORT
 	                                   ? client_sentence(remote->clients[0])
@@ -141,9 +141,9 @@ int redrive_run(struct remote *remote, const struct redrive_words *words, uint32
 		               " damaged dead letter%s; run this command again once the damage is repaired",
 		               redrive.damaged, plural(redrive.damaged));
 	else if (missing != NULL)
-		clog_error_set(
-			err, -ENOENT,
-			"%s is past the end of the dead-letter log; give offsets in that log, not in the reader's log",
-			missing);
+		clog_error_set(err, -ENOENT,
+		               "%s is past the end of the dead-letter log; specify offsets in the dead-letter log, not "
+		               "in the original log",
+		               missing);
 	return redrive.damaged > 0 || missing != NULL ? CLOG_FAILED : CLOG_OK;
 }

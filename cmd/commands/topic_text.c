@@ -159,7 +159,9 @@ static void warn_of_lifting(const json_t *before, const struct service_topic_req
 	const json_t *const limits = json_object_get(before, "retention");
 	const bool by_age = request->retention.time_ns != 0;
 	if (topics_number(limits, by_age ? "bytes" : "seconds") != 0)
-		fprintf(stderr, "clog: removed the %s limit; use --change to keep a limit that you leave out\n",
+		fprintf(stderr,
+		        "clog: removed the %s limit because it was not specified; use --change to update only the "
+		        "limits you specify\n",
 		        by_age ? "size" : "age");
 }
 

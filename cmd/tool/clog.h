@@ -45,7 +45,7 @@ void clog_warn_of_amounts(const char *text);
 
 /* The name of the command that runs, for hints at its help; "" before one does. */
 extern const char *clog_command;
-/* Says in err what is wrong with the words, and where help is. Gives CLOG_USAGE. */
+/* Says in err what is wrong with the words, and where help is unless it has advice. Gives CLOG_USAGE. */
 int clog_refuse(struct clog_error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Says in err that there is no such command, and names the nearest. Gives CLOG_USAGE. */
 int clog_refuse_command(const char *word, struct clog_error *err);

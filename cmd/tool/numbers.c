@@ -35,7 +35,7 @@ bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *e
 	*seconds = time_ns / SECOND_NS;
 	if (*seconds > 0 && *seconds <= SPAN_MAX_S)
 		return true;
-	clog_error_set(err, -EINVAL, "expected between 1 second and 36500 days");
+	clog_error_set(err, -EINVAL, "expected a duration between 1 second and 36500 days");
 	return false;
 }
 
@@ -62,8 +62,8 @@ static void warn(const char *option, const char *text, uint64_t time_ns, uint64_
 		return;
 	if (text[digits] == '\0' && digits < DATE_DIGITS && time_ns > 0)
 		fprintf(stderr,
-		        "clog: %s %s is read as seconds since 1970 (%s); write a date like 2026-12-18, or an age with "
-		        "a unit like 90s\n",
+		        "clog: %s %s is read as seconds since 1970 (%s); use a date such as 2026-12-18 or a duration "
+		        "such as 90s\n",
 		        option, text, local);
 	if (parts.tm_gmtoff != 0 && lacks_zone(text))
 		fprintf(stderr,
@@ -72,8 +72,8 @@ static void warn(const char *option, const char *text, uint64_t time_ns, uint64_
 		        option, text, local, zone);
 	/* A second's grace for the time of a record from a clock that is a little ahead. An end in the future hides nothing. */
 	if (time_ns > now_ns + SECOND_NS && strcmp(option, "--since") == 0)
-		fprintf(stderr, "clog: %s %s is in the future (%s), so the current end of the log is used\n", option,
-		        text, local);
+		fprintf(stderr, "clog: %s %s is in the future (%s), so clog will use the current end of the log\n",
+		        option, text, local);
 }
 
 bool numbers_read_when(const char *option, const char *text, uint64_t *time_ns, struct clog_error *err)

@@ -40,9 +40,8 @@ static void explain(const struct reader *reader, int status)
 	const struct service_log log = remote_log(reader->remote);
 	if (status == -ESTALE && reader->offset >= service_log_start(&log) && reader->offset < log.first_offset) {
 		clog_error_set(reader->err, status,
-		               "record %" PRIu64
-		               " is in the compacted part of the log, which ends before offset %" PRIu64
-		               "; use 'clog read --kept' to read the records that remain there",
+		               "cannot read record %" PRIu64 ": the log has been compacted below offset %" PRIu64
+		               "; use 'clog read --kept' to read the records that compaction kept",
 		               reader->offset, log.first_offset);
 	} else if (status == -ESTALE) {
 		clog_error_set(reader->err, status,

@@ -36,8 +36,12 @@ int clog_refuse(struct clog_error *err, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(sentence, sizeof sentence, format, arguments);
 	va_end(arguments);
-	clog_error_set(err, -EINVAL, "%s; see 'clog help%s%s'", sentence, clog_command[0] != '\0' ? " " : "",
-	               clog_command);
+	/* One piece of advice is enough. */
+	if (strstr(sentence, "; ") != NULL || strstr(sentence, "(did you mean ") != NULL)
+		clog_error_set(err, -EINVAL, "%s", sentence);
+	else
+		clog_error_set(err, -EINVAL, "%s; see 'clog help%s%s'", sentence, clog_command[0] != '\0' ? " " : "",
+		               clog_command);
 	return CLOG_USAGE;
 }
 

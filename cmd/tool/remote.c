@@ -402,9 +402,9 @@ const char *remote_meaning(int status)
 	case -EAGAIN:
 		return "too many requests in progress; try again";
 	case -EPROTONOSUPPORT:
-		return "this needs a newer version of clog";
+		return "this operation requires a newer version of clog";
 	case -EKEYEXPIRED:
-		return "the session has expired";
+		return "this client's session with the server has expired";
 	case -EIDRM:
 		return "the log was removed";
 	case -EREMCHG:

@@ -114,7 +114,7 @@ static void report_reader(const struct remote *remote, const struct service_comm
 	case SERVICE_DELIVERY:
 		service_delivery_print(&command->delivery, client_dead_letter(remote->clients[0], command->reader),
 		                       text);
-		report_change("set the delivery of %s to %s", subject, text);
+		report_change("set the delivery settings of %s to %s", subject, text);
 		break;
 	default:
 		report_flag(command->kind, command->on, subject);
@@ -132,7 +132,7 @@ void report_request(const struct service_topic_request *request, const struct se
 {
 	static const char *const places[] = {[SERVICE_AT_FIRST] = "the first record",
 	                                     [SERVICE_AT_END] = "the end",
-	                                     [SERVICE_AT_TIME] = "the given time"};
+	                                     [SERVICE_AT_TIME] = "the specified time"};
 	char subject[SUBJECT_SIZE];
 	if (request->group[0] != '\0')
 		snprintf(subject, sizeof subject, "the group '" NAME "' of the topic '" NAME "'", request->group,

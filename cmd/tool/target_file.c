@@ -44,10 +44,11 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 		              err);
 	char *const kept = file->values[found];
 	if (kept[0] != '\0')
-		return refuse(file, key->start_mark, name, "is given twice", err);
+		return refuse(file, key->start_mark, name, "is set twice", err);
 	if (text == NULL)
 		return refuse(file, key->start_mark, name,
-		              found == SERVER ? "needs HOST:PORT, or a comma-separated list of them" : "needs a path",
+		              found == SERVER ? "must be HOST:PORT or a comma-separated list of such addresses"
+		                              : "must be a path",
 		              err);
 	if (found == SERVER || text[0] == '/')
 		size = snprintf(kept, PATH_MAX, "%s", text);

@@ -132,7 +132,7 @@ void topics_hint(struct remote *remote, const struct target *target, enum topics
 		        " partitions%s; for all of them, use '%s%s%s'\n",
 		        partition, topic, count,
 		        use == TOPICS_REMOVE && (uint64_t)partition + 1 < count
-		                ? " (Kafka clients will no longer see the later ones)"
+		                ? " (Kafka clients will no longer see the higher-numbered partitions)"
 		                : "",
 		        wholes[use], use == TOPICS_CHANGE_READER ? "" : " ", use == TOPICS_CHANGE_READER ? "" : topic);
 }
@@ -144,7 +144,7 @@ void topics_warn_of_members(struct remote *remote, const struct service_reader *
 	if (reader->of_group &&
 	    ask_number(remote, topics_request(SERVICE_GROUP_SHOW, topic, reader->name), "member_count") > 0)
 		fprintf(stderr,
-		        "clog: the Kafka group '%s' is running, and its next commit will undo this change; stop its "
-		        "consumers first\n",
+		        "clog: the Kafka group '%s' is active, and its next offset commit will undo this change; stop "
+		        "its consumers first\n",
 		        reader->name);
 }
