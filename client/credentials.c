@@ -40,7 +40,7 @@ static int take_token(struct credentials *credentials, char *text, size_t read_s
 		return clog_error_set(err, -EINVAL, "%s: the token is too long (at most %u bytes)", path,
 		                      CLIENT_TOKEN_SIZE_MAX);
 	if (size == 0)
-		return clog_error_set(err, -EINVAL, "%s: no token on the first line", path);
+		return clog_error_set(err, -EINVAL, "%s: no token found on the first line", path);
 	for (size_t i = 0; i < size; i++)
 		if (text[i] <= ' ' || text[i] > '~')
 			return clog_error_set(err, -EINVAL, "%s: invalid character in the token at byte %zu", path, i);

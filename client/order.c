@@ -60,7 +60,7 @@ static void begin(struct order *order, struct client *client, size_t size, const
 
 #define COMMAND_PATH "/clog.v1.Clog/Command"
 #define NO_JOBS "pausing readers, or listing and skipping failing records"
-#define NO_AGENDA "listing or waking waiting jobs"
+#define NO_AGENDA "listing waiting jobs or waking them"
 
 /* Takes in what an answer says of a log. Gives the command's status. */
 static int take_log(const struct order *order, const Clog__V1__CommandResponse *response)
@@ -172,7 +172,7 @@ static struct task_kind kind_of(const struct order *order)
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
 	const bool lists = row->read_only && (service_command_has_readers(row) || kind == SERVICE_FIND_LOCKS);
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
-	                          : kind == SERVICE_RAISE      ? "raising the level"
+	                          : kind == SERVICE_RAISE      ? "raising the cluster's format level"
 	                          : kind == SERVICE_COMPRESS   ? "compression"
 	                          : kind == SERVICE_REDRIVE    ? "redriving dead letters"
 	                          : kind == SERVICE_FIND_LOCKS ? CLIENT_NO_LOCKS

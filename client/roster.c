@@ -65,7 +65,7 @@ int roster_init(struct client *client, const struct client_options *options, str
 	client->roster.plaintext = strncmp(options->servers, CLIENT_PLAINTEXT, prefix) == 0;
 	if (client->roster.plaintext && options->tls_folder != NULL)
 		return clog_error_set(err, -EINVAL,
-		                      CLIENT_PLAINTEXT " cannot be used together with TLS (the TLS folder is %s)",
+		                      CLIENT_PLAINTEXT " cannot be used together with TLS (certificates in %s)",
 		                      options->tls_folder);
 	if (!client->roster.plaintext && strstr(options->servers, "://") != NULL)
 		return clog_error_set(err, -EINVAL,

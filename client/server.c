@@ -61,8 +61,8 @@ static void dial(struct server *server)
 	if (tls == NULL && client->credentials.token[0] != '\0' && !client->roster.plaintext &&
 	    !channel_is_loopback(address)) {
 		fail(server, -EACCES,
-		     "refusing to send a token to another machine without TLS; use TLS, or write " CLIENT_PLAINTEXT
-		     "HOST:PORT to allow it");
+		     "refusing to send a token to another machine without TLS; use TLS, or specify the server "
+		     "as " CLIENT_PLAINTEXT "HOST:PORT to allow it");
 		return;
 	}
 	server->state = SERVER_CONNECTING;
@@ -138,7 +138,7 @@ static const char *check_identity(struct server *server)
 	if (identity == NULL)
 		return NULL;
 	if (identity->kind != TLS_MEMBER)
-		return "the server's certificate is not a member certificate";
+		return "the server's certificate was not issued to a cluster member";
 	if (roster->cluster[0] == '\0')
 		snprintf(roster->cluster, sizeof roster->cluster, "%s", identity->cluster);
 	return strcmp(roster->cluster, identity->cluster) == 0 ? NULL
@@ -186,7 +186,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	if (!server->heard && client->credentials.tls == NULL && size >= strlen(CHANNEL_REFUSED) &&
 	    memcmp(data, CHANNEL_REFUSED, strlen(CHANNEL_REFUSED)) == 0) {
 		fail(server, -EACCES,
-		     "the server requires TLS, because its --plaintext-from does not include this client's address");
+		     "the server requires TLS: this client's address is not in its --plaintext-from list");
 		return;
 	}
 	server->heard_ms = client_now(client);

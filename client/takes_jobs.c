@@ -180,11 +180,11 @@ static void finish_handed_back(struct job *job)
 	struct queue *queue = job->queue;
 	const char *flaw = NULL;
 	if (puts_off(job) && queue->words != WORDS_ALL)
-		flaw = "the server runs an old version of clog without 'release TIME', so the job is redelivered now; "
-		       "upgrade it";
+		flaw = "the job will be redelivered immediately: the server is too old to support 'release TIME'; "
+		       "upgrade clogd";
 	else if (queue->words == WORDS_OK && (job->word.kind == SERVICE_WORD_FAIL || job->word.pause_ns != 0))
-		flaw = "the server runs an old version of clog without 'retry TIME' and 'fail', so it counted an "
-		       "ordinary failed attempt; upgrade it";
+		flaw = "the reply was treated as an ordinary failed attempt: the server is too old to support 'retry "
+		       "TIME' and 'fail'; upgrade clogd";
 	if (flaw != NULL)
 		client_say(queue->exchange.client, queue->exchange.server, flaw);
 	job->doubtful = false;
@@ -212,7 +212,7 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 			client_say(job->queue->exchange.client, job->queue->exchange.server,
 			           status_of(response) != -EPROTO
 			                   ? service_error(status_of(response))->message
-			                   : "the server refused to hand out a job, for an unknown reason");
+			                   : "the server refused to hand out a job and gave no reason");
 		finish(job, status_of(response));
 	} else if (response->record == NULL || response->record->offset != receipt->offset || receipt->attempt == 0) {
 		finish(job, -EPROTO);

@@ -13,7 +13,7 @@
 #define SERVICE_HEADERS_MAX 64u                 /* of a record */
 /* Why attributes were refused with -E2BIG. */
 #define SERVICE_ATTRIBUTES_TOO_LARGE                                                                                   \
-	"too many headers (at most 64), or key and headers too large (at most 64 KiB together)"
+	"too many headers (at most 64), or key and headers too large (at most 64 KiB combined)"
 
 /* Borrowed bytes. NULL data means null, which differs from empty. */
 struct service_bytes {

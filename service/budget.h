@@ -42,7 +42,7 @@
 #define SERVICE_PAUSE_MS 300000u      /* likewise */
 
 /* Why an evicted connection is closed. */
-#define SERVICE_EVICTED "the client has stalled, and other clients need the memory it was using"
+#define SERVICE_EVICTED "the client stalled and was disconnected to free memory for other clients"
 
 /* The budgets of a service. */
 enum service_budget_kind { SERVICE_ANSWERS, SERVICE_REQUESTS, SERVICE_COPIES, SERVICE_BUDGETS };

@@ -124,19 +124,17 @@ static const char *warning_of_keys(struct service *service, const struct service
 	const bool limits = command->kind == SERVICE_RETAIN || (command->kind == SERVICE_EXPIRE_KEYS && command->on);
 	struct service_log log;
 	if (switches && command->lifted != 0)
-		return "the retention was removed, because without 'compact' it would delete the current values of "
-		       "keys; set it again if you want that";
+		return "the retention limits were removed because, with 'compact' off, they would delete keys' current "
+		       "values; set them again if that is what you want";
 	if (!(switches || limits) || command->kept == SERVICE_RETAIN_ALL ||
 	    service_log(service, command->log, &log) != 0 || service_log_spares_keys(&log) ||
 	    (log.retain_bytes == 0 && log.retain_ns == 0))
 		return NULL;
 	if (log.compact)
-		return log.next_offset > 0
-		               ? "with 'expire_keys' on, the retention also deletes the current values of keys"
-		               : NULL;
-	return switches || log.kept_count > 0
-	               ? "with 'compact' off, the retention also deletes the current values of keys"
-	               : NULL;
+		return log.next_offset > 0 ? "'expire_keys' is on, so retention can delete a key's current value"
+		                           : NULL;
+	return switches || log.kept_count > 0 ? "'compact' is off, so retention can delete a key's current value"
+	                                      : NULL;
 }
 
 /* A retention keeps whole records, and at least its bytes. */
@@ -164,11 +162,11 @@ const char *service_change_warning(struct service *service, const struct service
 	struct service_log log;
 	if (warning == NULL && command->kind == SERVICE_RETAIN && service_log(service, command->log, &log) == 0 &&
 	    may_stay_at_cap(&log))
-		return "the cap is too close to the retention size, so appends may fail until you trim the log; set "
-		       "the cap at least 1 MiB above bytes=";
+		return "the size cap is too close to the retention size, so appends may fail until you trim the log; "
+		       "set the cap at least 1 MiB above bytes=";
 	if (warning == NULL && exposes_jobs(service, command))
-		return "a reader has waiting jobs but 'keep' is off, so the retention may delete them or turn them "
-		       "into dead letters";
+		return "retention may delete a reader's waiting jobs or turn them into dead letters; to prevent this, "
+		       "turn on 'keep' for that reader";
 	return warning;
 }
 
@@ -185,10 +183,10 @@ static const char *check_delay(const struct service_reader *reader, uint64_t ret
 	if (!service_delay_is_overtaken(reader->delivery.delay_ns, reader->keep, retain_ns))
 		return NULL;
 	snprintf(text, SERVICE_REASON_SIZE,
-	         "the retention (age=%.24s) would delete records before the delay (%.24s) of reader '%.64s' ends; use "
-	         "a longer age, or turn on 'keep' for the reader",
-	         service_duration_print(retain_ns, age), service_duration_print(reader->delivery.delay_ns, delay),
-	         reader->name);
+	         "retention (age=%.24s) would delete records before the reader '%.64s' receives them "
+	         "(delay=%.24s); increase the age or turn on 'keep' for the reader",
+	         service_duration_print(retain_ns, age), reader->name,
+	         service_duration_print(reader->delivery.delay_ns, delay));
 	return text;
 }
 

@@ -19,37 +19,37 @@ static const struct {
 	[SERVICE_CATCHING_UP] = {"catching_up", false,
                                  "this member is catching up with the leader; appends through it will wait",
                                  "is catching up"},
-	[SERVICE_JOINING] = {"catching_up", true, "this member has joined, but is not a voter yet",
-                             "has joined, but is not a voter yet"},
+	[SERVICE_JOINING] = {"catching_up", true, "this member has joined the cluster but is not a voter yet",
+                             "has joined but is not a voter yet"},
 	[SERVICE_STALLED] = {"stalled", false,
                              "this member is stuck applying replicated entries; appends through it will wait",
                              "is not making progress"},
 	[SERVICE_DISK_HUNG] = {"stalled", false,
                                "a write to this member's disk is hanging; appends through it will wait",
-                               "has a hanging disk"},
+                               "has an unresponsive disk"},
 	[SERVICE_CUT_OFF] = {"stalled", false,
                              "this member's messages are not reaching the leader; appends through it will wait",
-                             "is losing messages from this member, or to or from the leader"},
+                             "is losing network messages (from this member, or to or from the leader)"},
 	[SERVICE_DISK_FULL] = {"full", true,
-                               "the disk is full on this member or on a majority of voters; appends may fail until you "
-                               "free some space",
+                               "out of disk space on this member, or on a majority of voters; appends may fail until "
+                               "you free some space",
                                "has a full disk"},
 	[SERVICE_ON_PROBATION] = {"probation", true,
-                                  "the data folder is a copy that may be outdated, or part of it is missing; this "
-                                  "member does not count towards a majority until a leader has brought it up to date",
-                                  "is on probation (its data may be outdated)"},
+                                  "the data folder is incomplete or may be an outdated copy; this member will not "
+                                  "count towards a majority until a leader has brought it up to date",
+                                  "may have outdated data and does not count towards a majority yet"},
 	[SERVICE_DAMAGED] = {"damaged", true, "this member has damaged data on its disk that has not been repaired yet",
                              "has damaged data that has not been repaired yet"},
-	[SERVICE_DISABLED] =
-		{"damaged", false,
-                 "this member refuses appends: data on its disk is corrupt, so it cannot tell where the logs end",
-                 "has damaged data that has not been repaired yet"},
+	[SERVICE_DISABLED] = {"damaged", false,
+                              "this member is refusing appends: data on its disk is corrupt, so it cannot determine "
+                              "where the logs end",
+                              "has damaged data that has not been repaired yet"},
 	[SERVICE_SILENT] = {"stalled", false, "this member has not reported its health",
                             "has not reported its health yet"},
 	[SERVICE_READ_HUNG] = {"stalled", true,
-                               "a read or background job is hanging on this member's disk; repairs are stalled, and "
-                               "trims may not free space",
-                               "has a hanging disk"},
+                               "a read or background job is hanging on this member's disk; repairs are stalled and "
+                               "trimming may not free space",
+                               "has an unresponsive disk"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
@@ -82,7 +82,8 @@ static const char *certificate_owner(const struct service_state *state)
 static void say_refusal(struct service_health *health, const struct service_state *state)
 {
 	say(health, "certificate_refused",
-	    "this %s rejected its new TLS files and still uses the old ones; fix them, or it will fail to restart: %s",
+	    "this %s rejected its new TLS files and is still using the old ones; fix the new files, or the next "
+	    "restart will fail: %s",
 	    certificate_owner(state), state->certificate_refusal);
 }
 
@@ -93,7 +94,7 @@ static void say_certificate(struct service_health *health, const struct service_
 	char text[32] = "";
 	gmtime_r(&until, &utc);
 	strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &utc);
-	say(health, "certificate", "a certificate of this %s %s on %s; renew it with 'clog cert renew'",
+	say(health, "certificate", "a certificate used by this %s %s on %s; renew it with 'clog cert renew'",
 	    certificate_owner(state), time(NULL) < until ? "expires" : "expired", text);
 }
 
@@ -156,14 +157,16 @@ void service_health(const struct service_state *state, struct service_health *he
 	health->ready = state->failure == 0 && !state->removed && state->leader != 0 &&
 	                conditions[state->condition].ready;
 	if (state->failure != 0)
-		say(health, "failed", "this member refuses appends after a fatal error: %s", strerror(-state->failure));
+		say(health, "failed", "this member is refusing appends after a fatal error: %s",
+		    strerror(-state->failure));
 	else if (state->no_server != NULL)
 		say(health, "no_server", "cannot reach any server: %s", state->no_server);
 	else if (state->removed)
 		say(health, "removed", "this member was removed from the cluster and no longer accepts appends");
 	else if (state->duplicate != NULL && state->duplicate[0] != '\0')
 		say(health, "duplicate",
-		    "another clogd at %s is running as this member, on a copy of its data folder; stop one of the two",
+		    "another clogd at %s is running as this member, using a copy of the data folder; stop one of the "
+		    "two",
 		    state->duplicate);
 	else if (state->condition == SERVICE_DISK_HUNG || state->condition == SERVICE_DISABLED)
 		say_condition(health, state->condition);

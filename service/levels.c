@@ -39,14 +39,17 @@ static const char *blame(const struct service_member *member, unsigned level, ch
 {
 	if (is_too_old(member, level) && member->state != SERVICE_UNREACHABLE)
 		snprintf(text, SERVICE_REASON_SIZE,
-		         "member %s runs clog %s, but level %u needs %s or later; upgrade it", member->name,
+		         "member %s runs clog %s, but format level %u requires %s or later; upgrade it", member->name,
 		         member->version, level, levels[level].since);
 	else if (member->state == SERVICE_LEADER) /* 0.2.0 has level 2, but reaches it only by first use */
 		snprintf(text, SERVICE_REASON_SIZE,
-		         "the leader, member %s, runs a version that lacks this command; upgrade it", member->name);
+		         "the leader (member %s) runs an old version of clog that does not support this command; "
+		         "upgrade it",
+		         member->name);
 	else
 		snprintf(text, SERVICE_REASON_SIZE,
-		         "member %s is unreachable, and raising the level needs every member; start it or remove it",
+		         "member %s is unreachable; start it or remove it (all members must be online to raise the "
+		         "format level)",
 		         member->name);
 	return text;
 }
@@ -70,7 +73,7 @@ const char *service_level_outlook(struct service *service, char text[SERVICE_LEV
 		known = known && members[i].level != 0;
 	}
 	snprintf(text, SERVICE_LEVEL_TEXT_SIZE,
-	         "can be raised to %u: 'clog cluster raise' enables all features, but rules out a downgrade",
+	         "can be raised to %u: 'clog cluster raise' enables all features, but you cannot downgrade afterwards",
 	         SERVICE_LEVEL_MAX);
 	return known ? text : NULL;
 }
@@ -79,8 +82,8 @@ const char *service_level_reason(struct service *service, const struct service_c
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	if (service_level(command->level) == NULL) {
-		snprintf(text, SERVICE_REASON_SIZE, "unknown level: clog " CLOG_VERSION " supports levels 1 to %u",
-		         SERVICE_LEVEL_MAX);
+		snprintf(text, SERVICE_REASON_SIZE,
+		         "unknown format level: clog " CLOG_VERSION " supports levels 1 to %u", SERVICE_LEVEL_MAX);
 		return status == -EINVAL ? text : NULL;
 	}
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);

@@ -68,13 +68,13 @@ const char *service_log_name_flaw(const char *name, size_t size)
 	if (size >= SERVICE_LOG_NAME_SIZE || !is_word(name, stem, false))
 		return "a log name must be 1 to 255 characters from A-Z a-z 0-9 . _ - and must not start with a dot";
 	if (at != NULL && !is_partition(at + 1, size - stem - 1))
-		return "'@' in a log name must be followed only by a partition number from 1 to 99999";
+		return "'@' is allowed in a log name only before a partition number from 1 to 99999, as in orders@1";
 	if (at != NULL && stem == strlen(SERVICE_DEFAULT_LOG_NAME) && memcmp(name, SERVICE_DEFAULT_LOG_NAME, stem) == 0)
 		return NULL;
 	for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
 		if (strlen(taken[i]) == stem && strncasecmp(taken[i], name, stem) == 0)
-			return "the names acl, append, cluster, leader, log, records, self and status are reserved (in "
-			       "any letter case)";
+			return "the names acl, append, cluster, leader, log, records, self and status are reserved "
+			       "(regardless of case)";
 	return NULL;
 }
 
@@ -93,50 +93,45 @@ uint32_t service_name_level(const char *name, size_t size)
 	return plain ? 2 : SERVICE_NAME_LEVEL;
 }
 
-/* What a command uses for the first time, and what a version without that lacks. */
-struct novelty {
-	const char *first, *lack;
-};
-
-static struct novelty novelty_of(const struct service_command *command)
+/* The feature that a command uses for the first time, and that an old version lacks. */
+static const char *novelty_of(const struct service_command *command)
 {
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
 	if (creates && service_name_level(command->name, strlen(command->name)) == SERVICE_NAME_LEVEL)
-		return (struct novelty){"name with '@', '%' or more than 63 bytes",
-		                        "names with '@', '%' or more than 63 bytes"};
+		return "names with '@', '%' or more than 63 bytes";
 	if (service_command_row(command->kind)->subject == SERVICE_OF_LOG &&
 	    service_command_row(command->kind)->level == SERVICE_KEYS_LEVEL)
-		return (struct novelty){"compacted log", "compaction"};
+		return "compaction";
 	if (command->kind == SERVICE_COMPRESS)
-		return (struct novelty){"use of compression", "compression"};
+		return "compression";
 	if (command->kind == SERVICE_SET)
-		return (struct novelty){"grant of the right 'read'", "the right 'read'"};
+		return "the right 'read'";
 	if (command->kind == SERVICE_CONFIGURE)
-		return (struct novelty){"stored topic setting", "stored topic settings"};
+		return "stored topic settings";
 	if (command->kind == SERVICE_RETAIN)
-		return (struct novelty){"size cap", "size caps"};
+		return "size caps";
 	if (command->kind == SERVICE_REDRIVE)
-		return (struct novelty){"redrive", "redriving dead letters"};
+		return "dead-letter redrive";
 	if (command->kind == SERVICE_FIND_FAILING && command->failing_from != 0)
-		return (struct novelty){"paged listing of failing records", "paged listings of failing records"};
+		return "paged listings of failing records";
 	if (command->kind == SERVICE_WAKE || command->kind == SERVICE_FIND_WAITING)
-		return (struct novelty){"use of 'wake' or 'waiting'", "'wake' or 'waiting'"};
+		return "'wake' or 'waiting'";
 	if (service_command_level(command) > SERVICE_JOBS_LEVEL)
-		return (struct novelty){"use of this setting", "this setting"};
+		return "this setting";
 	if (service_command_row(command->kind)->level == SERVICE_JOBS_LEVEL ||
 	    service_command_level(command) == SERVICE_JOBS_LEVEL)
-		return (struct novelty){"use of retry=, delay=, pause or skip", "retry=, delay=, pause or skip"};
+		return "retry=, delay=, pause or skip";
 	if (command->kind == SERVICE_DELIVERY)
-		return (struct novelty){"work queue", "work queues"};
+		return "work queues";
 	if (service_command_row(command->kind)->level > 2)
-		return (struct novelty){"Kafka producer or group", "Kafka producers and groups"};
-	return (struct novelty){"new log or reader", "multiple logs or named readers"};
+		return "Kafka producers and groups";
+	return "multiple logs or named readers";
 }
 
 static const char *name_old_member(struct service *service, const struct service_command *command,
                                    char text[SERVICE_REASON_SIZE])
 {
-	const struct novelty novelty = novelty_of(command);
+	const char *const novelty = novelty_of(command);
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < count; i++) {
@@ -144,17 +139,17 @@ static const char *name_old_member(struct service *service, const struct service
 			continue;
 		if (members[i].state == SERVICE_UNREACHABLE)
 			snprintf(text, SERVICE_REASON_SIZE,
-			         "member '%.63s' is unreachable, but all members must be online for the cluster's "
-			         "first %s; start or remove that member",
-			         members[i].name, novelty.first);
+			         "member '%.63s' is unreachable; start or remove it (all members must be online the "
+			         "first time you use %s)",
+			         members[i].name, novelty);
 		else
 			snprintf(text, SERVICE_REASON_SIZE,
 			         "member '%.63s' runs an old version of clog that does not support %s; upgrade it",
-			         members[i].name, novelty.lack);
+			         members[i].name, novelty);
 		return text;
 	}
 	snprintf(text, SERVICE_REASON_SIZE, "a member runs an old version of clog that does not support %s; upgrade it",
-	         novelty.lack);
+	         novelty);
 	return text;
 }
 
@@ -164,7 +159,8 @@ static const char *reader_reason(const struct service_command *command, int stat
 	const bool creates = command->kind == SERVICE_CREATE_READER;
 	const char *flaw = creates ? service_reader_name_flaw(command->name, strlen(command->name)) : NULL;
 	if (command->kind == SERVICE_DELIVERY || command->kind == SERVICE_KEEP_READER)
-		flaw = "the new settings conflict with a concurrent change; check the reader's settings and try again";
+		flaw = "the reader's settings were changed at the same time by another request; check them and try "
+		       "again";
 	switch (status) {
 	case -ENOENT:
 		return command->kind == SERVICE_DELIVERY ? "the dead-letter log does not exist; create it first" : NULL;
@@ -209,7 +205,8 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EIDRM:
 		return "the log was removed";
 	case -EUCLEAN:
-		return "cannot tell where the logs end, because data on the member's disk is corrupt";
+		return "data on the member's disk is corrupt, so it cannot determine where the logs end; restore the "
+		       "cluster from a backup";
 	case -ENOENT:
 		return command->kind == SERVICE_FIND_LOG ? "no such log" : NULL;
 	case -EINVAL:
@@ -217,8 +214,8 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EEXIST:
 		return creates ? "a log with that name already exists" : NULL;
 	case -EMLINK:
-		return "too many logs (at most 10,000 besides 'log', and a compacted log counts twice); remove one "
-		       "first";
+		return "too many logs (at most 10,000 besides the default log; a compacted log counts as two); remove "
+		       "one first";
 	case -EPROTONOSUPPORT:
 		return row->level > 1 || service_command_level(command) > 1 ? name_old_member(service, command, text)
 		                                                            : NULL;
@@ -227,8 +224,9 @@ const char *service_log_reason(struct service *service, const struct service_com
 		                                             "reader's delivery settings first"
 		                                           : NULL;
 	case -EOVERFLOW:
-		return command->kind == SERVICE_CONFIGURE ? "out of space for topic settings; delete some first"
-		                                          : NULL;
+		return command->kind == SERVICE_CONFIGURE
+		               ? "the cluster has no room for more topic settings; delete some first"
+		               : NULL;
 	case -ENOTEMPTY:
 		return "the log is not empty; trim all its records first";
 	case -EMEDIUMTYPE:
@@ -239,8 +237,8 @@ const char *service_log_reason(struct service *service, const struct service_com
 		               : NULL;
 	case -EPERM:
 		if (command->kind == SERVICE_TRIM)
-			return "trimming a compacted log would delete current values; compact it instead, or first "
-			       "turn 'expire_keys' on or 'compact' off";
+			return "trimming a compacted log would delete keys' current values; compact it instead, or "
+			       "allow trimming by turning 'expire_keys' on or 'compact' off";
 		return command->kind == SERVICE_REMOVE_LOG ? "the default log 'log' cannot be removed" : NULL;
 	default:
 		return NULL;

@@ -56,7 +56,7 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 		return "no such member";
 	case -EINVAL:
 		return kind == SERVICE_TRANSFER
-		               ? "only a voter can become the leader, and that member is a standby or a spare"
+		               ? "that member is a standby or a spare; only a voter can become the leader"
 		               : NULL;
 	case -EBUSY:
 		return "another membership change is in progress, or the cluster cannot work without that member";
@@ -65,9 +65,9 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 	case -EAGAIN:
 		return "that member has not caught up yet, or too many requests are in progress; nothing was changed";
 	case -ENOSPC:
-		return "the cluster already has the maximum number of voters";
+		return "the cluster already has the maximum number of voters; make one of them a standby first";
 	case -ETIMEDOUT:
-		return "timed out, and the outcome is unknown: the change may still take effect";
+		return "timed out; the outcome is unknown (the change may still take effect)";
 	default:
 		return NULL;
 	}

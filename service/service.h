@@ -167,7 +167,8 @@ struct service_command;
 /* Says of a command that was refused for want of room (-ENOSPC) where there is none: among the settings, or on the disks. Static. */
 const char *service_full_sentence(struct service *service, const struct service_command *command);
 #define SERVICE_SETTINGS_FULL                                                                                          \
-	"too many cluster settings (at most 512, and 64 KiB in total); revoke tokens that you no longer need"
+	"too many cluster settings, including tokens (at most 512, or 64 KiB in total); revoke tokens you no longer "  \
+	"need"
 
 /* A number for those who watch over a member, under the name that its metrics have for it (base/observe/metrics.def). Figures of
  * one name differ in the label's value. */

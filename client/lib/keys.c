@@ -102,7 +102,7 @@ static int change_key(struct clog_log *log, struct service_key_change *change, u
 	lib_enter(log, &signals);
 	int status = service_key_change(log->service, change, take_change, log);
 	if (status == -EINVAL)
-		return leave(log, &signals, status, "the old and the new key are the same");
+		return leave(log, &signals, status, "the old and new keys are the same");
 	if (status == SERVICE_PENDING)
 		lib_wait(log);
 	if (status >= 0)

@@ -177,7 +177,7 @@ int clog_open_log(struct clog_log **log, const struct clog_options *options, con
 	int status = made == NULL ? -ENOMEM : options->servers == NULL ? -EINVAL : uv_loop_init(&made->loop);
 	if (sentence != NULL)
 		snprintf(sentence, CLOG_SENTENCE_SIZE, "%s",
-		         status == -EINVAL ? "no server address given" : strerror(-status));
+		         status == -EINVAL ? "no server address specified" : strerror(-status));
 	if (status != 0) {
 		free(made);
 		return status;

@@ -45,8 +45,8 @@ static int find_flag(struct clog_log *log, const char *reader, const char *flag,
 	if (service_flag_find(reader != NULL ? SERVICE_OF_READER : SERVICE_OF_LOG, flag, kind))
 		return 0;
 	return refuse(log, -EINVAL,
-	              reader != NULL ? "unknown flag; the flags of a reader are:" SERVICE_READER_FLAGS(FLAG_NAME)
-	                             : "unknown flag; the flags of a log are:" SERVICE_LOG_FLAGS(FLAG_NAME));
+	              reader != NULL ? "unknown reader flag; valid flags are:" SERVICE_READER_FLAGS(FLAG_NAME)
+	                             : "unknown log flag; valid flags are:" SERVICE_LOG_FLAGS(FLAG_NAME));
 }
 
 int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *on)

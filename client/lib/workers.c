@@ -53,11 +53,11 @@ static const char *sentence_of(const struct clog_worker *worker, int status)
 	case -EBUSY:
 		return "the previous record has not been acknowledged or released yet";
 	case -EINVAL:
-		return "the worker does not hold a record";
+		return "the worker does not hold a record; take one first";
 	case -ECANCELED:
 		return "this worker no longer holds the record; it may have been given to another worker";
 	case -ETIMEDOUT:
-		return "timed out committing the worker's reply; it may still take effect";
+		return "timed out waiting for the worker's reply to be committed; it may still take effect";
 	case -EIDRM:
 		return "the reader was removed";
 	default:

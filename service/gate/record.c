@@ -67,10 +67,11 @@ static void warn_of_partition(const struct gate_caller *caller, const struct gat
 {
 	char topic[SERVICE_LOG_NAME_SIZE];
 	if (service_is_partition(caller->service, caller->log, topic))
-		observe_event(OBSERVE_WARNING, "partition_changed", OBSERVE_TEXT("file", file->path),
-		              OBSERVE_TEXT("log", caller->log), OBSERVE_TEXT("topic", topic),
-		              OBSERVE_TEXT("advice",
-		                           "this changes only one partition; use 'clog topic' to change all of them"));
+		observe_event(
+			OBSERVE_WARNING, "partition_changed", OBSERVE_TEXT("file", file->path),
+			OBSERVE_TEXT("log", caller->log), OBSERVE_TEXT("topic", topic),
+			OBSERVE_TEXT("advice",
+		                     "only this partition was changed; use 'clog topic' to change the whole topic"));
 }
 
 void gate_record(const struct gate_caller *caller, const struct service_command *command, int status,

@@ -84,8 +84,8 @@ const char *service_delivery_flaw(const struct service_delivery *delivery, uint3
 	if (delivery->attempts != 0 && delivery->dead_letter == log)
 		return "the dead-letter log cannot be the reader's own log";
 	if (delivery->retry_most_ns < delivery->retry_ns || (delivery->retry_ns == 0 && delivery->retry_most_ns != 0))
-		return "invalid retry range: the first pause must be above 0 and no longer than the maximum, as in "
-		       "10s..10m";
+		return "invalid retry range: the initial pause must be greater than 0 and must not exceed the maximum, "
+		       "as in 10s..10m";
 	if (is_out_of_range(delivery->retry_ns) || is_out_of_range(delivery->retry_most_ns) ||
 	    is_out_of_range(delivery->delay_ns))
 		return "retry and delay must be between 1ms and 10y";

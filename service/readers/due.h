@@ -14,8 +14,8 @@ struct service_batch;
 #define SERVICE_DUE_MALFORMED                                                                                          \
 	"invalid header 'clog.due': expected a duration such as 10m, or a time such as 2026-12-18T09:00Z"
 #define SERVICE_DUE_OVERTAKEN                                                                                          \
-	"the log's retention would delete the record before it is due; use a longer age, or turn on 'keep' for all "   \
-	"its readers"
+	"the log's retention would delete the record before it is due; increase the retention age or turn on 'keep' "  \
+	"for all of the log's readers"
 
 struct service_due {
 	bool absolute; /* ns is a time since 1970; otherwise a duration from the append */

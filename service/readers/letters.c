@@ -126,7 +126,7 @@ const char *service_redrive_reason(struct service *service, const struct service
 	switch (status) {
 	case -ENOENT:
 		return service_redrive_source(service, command, &log) == -ENOENT
-		               ? "the reader has no dead_letter setting, and no dead-letter log was given"
+		               ? "the reader has no dead_letter setting, and no dead-letter log was specified"
 		               : "the dead-letter log does not exist, or you have no access to it";
 	case -EINVAL:
 		return "the dead-letter log cannot be the reader's own log";
@@ -134,8 +134,8 @@ const char *service_redrive_reason(struct service *service, const struct service
 		return "a consumer is using the reader '" SERVICE_REDRIVE_READER
 		       "' of the dead-letter log; stop it first";
 	case -EOVERFLOW:
-		return "too many dead letters were redriven out of order; redrive the earlier ones, or discard them by "
-		       "moving the dead-letter log's reader '" SERVICE_REDRIVE_READER "', then try again";
+		return "too many dead letters were redriven out of order; redrive the earlier ones first, or discard "
+		       "them by moving the reader '" SERVICE_REDRIVE_READER "' of the dead-letter log past them";
 	default:
 		return NULL;
 	}

@@ -155,7 +155,7 @@ static int read_attributes(struct record_json_reader *reader, const struct field
 	attributes->newline = json_is_true(newline);
 	if (newline != NULL && (!json_is_boolean(newline) || (attributes->null && attributes->newline)))
 		return clog_error_set(err, -EINVAL,
-		                      "'newline' must be true or false, and cannot be true if the value is null");
+		                      "'newline' must be true or false (and cannot be true for a null value)");
 	int rc = read_bytes(reader, fields, KEY, KEY_TEXT, &attributes->key, err);
 	if (rc == 0)
 		rc = read_headers(reader, fields->of[HEADERS], attributes, err);
@@ -246,8 +246,8 @@ static void warn(const struct fields *fields, struct service_bytes value, const 
 	if (dropped != NULL)
 		clog_error_set(err, 0, "ignoring the field '%.64s'", dropped);
 	else if (plain != FIELDS)
-		clog_error_set(err, 0, "the %s '%.32s' looks like plain text, but was decoded as base64",
-		               names[plain], json_string_value(fields->of[plain]));
+		clog_error_set(err, 0, "the %s '%.32s' looks like plain text but was decoded as base64", names[plain],
+		               json_string_value(fields->of[plain]));
 }
 
 /* ---- Records ---- */
@@ -262,7 +262,7 @@ static int read_value(struct record_json_reader *reader, const struct fields *fi
 		return clog_error_set(err, -EINVAL, "missing field 'value' (a base64 string)");
 	const int rc = read_bytes(reader, fields, VALUE, TEXT, value, err);
 	if (rc == 0 && own && is_word(json_string_value(base64), *value))
-		return clog_error_set(err, -EINVAL, "the value '%s' looks like plain text, but must be base64",
+		return clog_error_set(err, -EINVAL, "the value '%s' looks like plain text; it must be base64-encoded",
 		                      json_string_value(base64));
 	return rc;
 }

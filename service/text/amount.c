@@ -98,9 +98,10 @@ static uint64_t read_unit(struct rest *rest, const struct kind *kind, struct clo
 	if (size == 0)
 		clog_error_set(err, -EINVAL, "missing unit: expected one of %s", kind->usual);
 	else if (name[0] == ',' || name[0] == '.' || name[0] == '\'')
-		clog_error_set(err, -EINVAL,
-		               "'%c' in a number is ambiguous; write fractions as 1.5 and thousands as 1500",
-		               name[0]);
+		clog_error_set(
+			err, -EINVAL,
+			"'%c' in a number is ambiguous; write 1.5 for a decimal, or 1500 with no thousands separator",
+			name[0]);
 	else if (kind->bytes && size > 1 && isupper((unsigned char)name[0]) && name[size - 1] == 'b')
 		clog_error_set(err, -EINVAL, "'%.*s' could mean bits; write '%.*sB' for bytes", size, name, size - 1,
 		               name);
@@ -148,7 +149,9 @@ static int parse(const struct kind *kind, const char *text, size_t size, uint64_
 		if (unit == 0)
 			return -EINVAL;
 		if (unit >= last)
-			return clog_error_set(err, -EINVAL, "units must go from largest to smallest, without repeats");
+			return clog_error_set(
+				err, -EINVAL,
+				"units must be in order from largest to smallest, and each may appear only once");
 		if (!add(amount, &number, unit))
 			return clog_error_set(err, -EINVAL, "the value is too large");
 		last = unit;

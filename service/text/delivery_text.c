@@ -123,7 +123,7 @@ static int read_setting(const char **text, struct service_delivery *delivery, ch
 	if (field == FIELDS_END || *(*text)++ != '=')
 		return clog_error_set(err, -EINVAL, "unknown setting or missing '=' at '%.32s'", key.at);
 	if ((*kept & field->mask) == 0)
-		return clog_error_set(err, -EINVAL, "%s= is given twice", field->key);
+		return clog_error_set(err, -EINVAL, "%s= is specified more than once", field->key);
 	*kept &= ~field->mask;
 	const struct span value = take_value(text);
 	if (field->form == SERVICE_FORM_LOG)

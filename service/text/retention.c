@@ -34,7 +34,7 @@ static const struct unit time_units[] = {{"d", UINT64_C(86400000000000)},
                                          {NULL, 0}};
 
 const char retention_allowed[] = "bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), or "
-                                 "'all'; optionally with cap=SIZE";
+                                 "'all' to keep everything; cap=SIZE may be added to either";
 
 static const char *skip_blanks(const char *text)
 {
@@ -94,7 +94,7 @@ int retention_parse(struct retention *retention, const char *text, struct clog_e
 		if ((!bytes && !age && !cap) || *text != '=')
 			return clog_error_set(err, -EINVAL, "expected bytes=, age= or cap= at '%.32s'", key);
 		if (cap ? retention->cap != 0 : (retention->absent & setting) == 0)
-			return clog_error_set(err, -EINVAL, "%.*s= is given twice", (int)size, key);
+			return clog_error_set(err, -EINVAL, "%.*s= is specified more than once", (int)size, key);
 		const char *const amount = text + 1;
 		retention->absent &= ~setting;
 		text = end_of_amount(amount);

@@ -35,8 +35,8 @@ bool service_typed_is_ambiguous(const char *text, struct clog_error *warning)
 		while (decimals > 0 && group[decimals - 1] == '0')
 			decimals--;
 		clog_error_set(warning, 0,
-		               "'%.*s' is ambiguous and was read as the decimal number %.*s%s%.*s; if the point "
-		               "separates thousands, write %.*s%.3s",
+		               "'%.*s' is ambiguous and was read as the decimal number %.*s%s%.*s; if the dot is a "
+		               "thousands separator, write %.*s%.3s",
 		               (int)(whole + 1 + GROUP_SIZE), at, (int)whole, at, decimals > 0 ? "." : "", decimals,
 		               group, (int)whole, at, group);
 		return true;

@@ -25,9 +25,8 @@ static void finish(struct change *change)
 		                          change->changed);
 		answer.size = size > 0 ? (size_t)size : 0;
 		if (size < 0)
-			answer = (struct topic_answer){
-				.error = {-ENOMEM,
-			                  "the change was made, but the server ran out of memory for the response"}};
+			answer = (struct topic_answer){.error = {-ENOMEM, "the change was made, but the server ran out "
+			                                                  "of memory while building the response"}};
 	} else if (change->done == change->count && change->touched) {
 		answer.error = *failure;
 	} else if (change->touched || change->doubtful) {
@@ -58,7 +57,8 @@ static bool is_answered(struct change *change)
 	const int status = service_unknown(change->command.status) ? -EHOSTUNREACH : change->command.status;
 	if (status != 0 && change->touched)
 		clog_error_set(&change->failure, status,
-		               "all partitions were changed, but the group may have started in the meantime: %s",
+		               "all partitions were changed, but the server could not confirm that the group is still "
+		               "inactive: %s",
 		               service_error(status)->message);
 	else if (status != 0)
 		clog_error_set(&change->failure, status, "%s", service_error(status)->message);
@@ -71,10 +71,10 @@ static void on_verified(struct service_command *command, void *arg)
 	struct listed_group group;
 	const int rc = is_answered(change) ? judge_find_group(change, &group) : -EIO;
 	if ((rc == 0 || rc == -ENOENT) && judge_runs(change, &group))
-		clog_error_set(
-			&change->failure, -EBUSY,
-			"the group '%s' started during the change and may undo it; stop its consumers and try again",
-			change->request.group);
+		clog_error_set(&change->failure, -EBUSY,
+		               "the group '%s' became active during the change and may undo it; stop its consumers and "
+		               "try again",
+		               change->request.group);
 	finish(change);
 }
 

@@ -57,8 +57,8 @@ bool judge_runs(const struct change *change, const struct listed_group *group)
 int judge_refuse_running(struct change *change)
 {
 	return clog_error_set(&change->failure, -EBUSY,
-	                      "the group '%s' is active; stop its consumers first (a killed consumer counts until its "
-	                      "session times out)",
+	                      "the group '%s' is active; stop its consumers first (a consumer that was killed stays in "
+	                      "the group until its session times out)",
 	                      change->request.group);
 }
 

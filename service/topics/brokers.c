@@ -57,7 +57,7 @@ static void judge_leader(const struct view *view)
 		/* Followers report it only if it ends without a change at the leader. */
 		const bool heals = member->role == SERVICE_VOTER && view->leader->level >= HANDS_OVER_LEVEL;
 		if (serves(view, member) && (heals || view->leader == view->self)) {
-			say(view->service, "Kafka clients are blocked, because the leader '%s' runs without --kafka",
+			say(view->service, "Kafka clients cannot be served: --kafka is not set on the leader '%s'",
 			    view->leader->name);
 			return;
 		}
@@ -79,8 +79,8 @@ static void judge_self(const struct view *view)
 			continue;
 		if (own->loopback && !share_machine(view->self, other))
 			say(view->service,
-			    "Kafka clients are directed to the loopback address %s, which clients of member '%s' "
-			    "cannot reach; pass this machine's host name to --kafka",
+			    "Kafka clients are directed to the loopback address %s, which is unreachable for clients "
+			    "that connect through member '%s'; use this machine's host name in --kafka",
 			    own->address, other->name);
 		else if (strcasecmp(own->address, address_of(view, other)) == 0)
 			say(view->service,
@@ -88,7 +88,8 @@ static void judge_self(const struct view *view)
 			    "--kafka-advertise",
 			    own->address, other->name);
 		else if (((view->self->id ^ other->id) & SERVICE_BROKER_ID_MASK) == 0)
-			say(view->service, "this member and '%s' have the same Kafka broker id; replace one of them",
+			say(view->service,
+			    "this member and '%s' have the same Kafka broker id; replace one of the two members",
 			    other->name);
 	}
 }

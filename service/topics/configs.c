@@ -6,7 +6,7 @@
 #define FIRST_LETTER 'A'
 #define STORAGE "clog manages its storage automatically"
 #define CODEC "compression is set for the whole cluster, not per topic"
-#define SYNCED "every record is synced to disk on a majority before it is acknowledged"
+#define SYNCED "every record is synced to disk on a majority of voters before it is acknowledged"
 #define THROTTLE "replication is not throttled"
 #define ANY_TIME "clog accepts records with any timestamp"
 #define LOCAL "all records stay on the members' disks"
@@ -28,7 +28,8 @@ static const struct {
 	[SERVICE_CONFIG_TOMBSTONE_MS] = {"delete.retention.ms", UNCOMPACTED, SERVICE_POLICY_COMPACT},
 	[SERVICE_CONFIG_TIME_TYPE] = {"message.timestamp.type"},
 	[SERVICE_CONFIG_COMPRESSION] = {"compression.type", CODEC},
-	[SERVICE_CONFIG_MESSAGE_SIZE] = {"max.message.bytes", "the limit is 1044480 bytes per value in every topic"},
+	[SERVICE_CONFIG_MESSAGE_SIZE] = {"max.message.bytes",
+                                         "every topic has a fixed limit of 1044480 bytes per value"},
 	[SERVICE_CONFIG_INSYNC_REPLICAS] = {"min.insync.replicas", SYNCED},
 	[SERVICE_CONFIG_THROTTLED_LEADERS] = {"leader.replication.throttled.replicas", THROTTLE},
 	[SERVICE_CONFIG_THROTTLED_FOLLOWERS] = {"follower.replication.throttled.replicas", THROTTLE},
@@ -41,7 +42,8 @@ static const struct {
 	{"index.interval.bytes", STORAGE},
 	{"local.retention.bytes", LOCAL},
 	{"local.retention.ms", LOCAL},
-	{"max.compaction.lag.ms", "compaction has no deadline; run 'clog log compact' to remove old values at once"},
+	{"max.compaction.lag.ms",
+         "compaction has no deadline; run 'clog log compact' to remove old values immediately"},
 	{"message.downconversion.enable", FORMAT},
 	{"message.format.version", FORMAT},
 	{"message.timestamp.after.max.ms", ANY_TIME},
