@@ -7,9 +7,7 @@
 
 #include <string.h>
 
-#define USAGE                                                                                                          \
-	"expected 'list [TOPIC]', 'keep TOPIC GROUP yes|no', or show, move, pause, resume or remove followed by "      \
-	"TOPIC GROUP"
+#define USAGE "expected 'list [TOPIC]', 'show|move|pause|resume|remove TOPIC GROUP' or 'keep TOPIC GROUP yes|no'"
 
 /* The forms after `list`. */
 static const struct form {
