@@ -115,7 +115,8 @@ class OneMember(ClusterTest):
         self.assert_told(self.member, f"level=warning event=certificate_ends file={self.folder('secret/tls.crt')} end=")
         self.assertTrue(0 < self.left(self.member.mount) <= 600)
         health = self.member.mount + "/status/health"
-        until(lambda: read(health).startswith(b"a certificate of this member expires on "), 20, "its health says so")
+        until(lambda: read(health).startswith(b"a certificate used by this member expires on "), 20,
+              "its health says so")
         client = self.member.folder + "/client"
         with open(self.member.folder + "/client.said", "wb") as said:
             self.spawn([clog(), "--server", f"{self.net}.1:8400", "--tls", self.folder("secret"), "mount", client],
@@ -124,7 +125,7 @@ class OneMember(ClusterTest):
         until(lambda: self.left(client), 20, "the client knows its certificate")
         self.assertTrue(0 < self.left(client) <= 600)
         until(lambda: b"event=certificate_ends" in read(said.name), 20, "the client tells of it")
-        until(lambda: read(client + "/status/health").startswith(b"a certificate of this mount expires on "), 20,
+        until(lambda: read(client + "/status/health").startswith(b"a certificate used by this mount expires on "), 20,
               "the client's health says so")
         self.put("2", 86400)
         for mount in (self.member.mount, client):

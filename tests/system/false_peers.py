@@ -95,7 +95,7 @@ class FalsePeers(WritingTest):
         self.meet("the peer's certificate is not trusted: unable to get local issuer", self.context(base + "/foreign"))
         self.meet("the peer does not support TLS 1.3", self.context(right, ssl.TLSVersion.TLSv1_2))
         self.meet("the peer does not use TLS", None, b"HTTP/1.1 400 Bad Request\r\n\r\n")
-        self.meet("not valid in the protocol between members", self.context(right), struct.pack("<II", 4, 2**32 - 1))
+        self.meet("protocol error: the peer sent invalid data", self.context(right), struct.pack("<II", 4, 2**32 - 1))
         for member in self.staying:
             reasons = self.tellings(member)
             self.assertEqual(len(reasons), len(set(reasons)), f"each is told once: {reasons}")

@@ -182,8 +182,8 @@ class Hostile(WritingTest):
                     lambda host: self.shake(host, self.folder(2), ssl.TLSVersion.TLSv1_2))
         self.attack("the peer does not use TLS", self.connect, hello(b"n2"))
         self.attack("the peer does not use TLS", self.connect, b"GET / HTTP/1.1\r\nHost: n1\r\n\r\n")
-        self.attack("but got that of the client 'app'", lambda host: self.shake(host, base + "/app"), hello(b"n2"),
-                    name="n2")
+        self.attack("but got a client certificate (for 'app')", lambda host: self.shake(host, base + "/app"),
+                    hello(b"n2"), name="n2")
         self.attack("the peer claims to be 'n3', but its certificate is for 'n2'",
                     lambda host: self.shake(host, self.folder(2)), hello(b"n3"), name="n3")
         self.assert_refused()
@@ -193,7 +193,7 @@ class Hostile(WritingTest):
             return self.shake(host, self.folder(2))
         self.attack("uses protocol version 99", right, hello(b"n2", version=99))
         self.attack("belongs to cluster 'others'", right, hello(b"n2", cluster=b"others"), name="n2")
-        self.attack("not valid in the protocol between members", right, struct.pack("<II", 4, 0) + b"\xff" * 4)
+        self.attack("protocol error: the peer sent invalid data", right, struct.pack("<II", 4, 0) + b"\xff" * 4)
         self.attack(NO_UNIT, right, struct.pack("<II", 4, 2**32 - 1))
         self.attack(NO_UNIT, right, struct.pack("<II", 2**32 - 1, 0))
         self.attack(NO_UNIT, right, hello(b"n2"), struct.pack("<II", 4, 2**32 - 1), bytes(1 << 20), name="n2")

@@ -107,15 +107,15 @@ class Settings(SettingsTest):
         for edits in ([("segment.ms", SET, "1" * 65)], [("flush.ms", SET, "1\nA1")], [(LEADERS, SET, "1" * 1025)],
                       [(FOLLOWERS, APPEND, "0:1")] * 9):
             self.assertEqual(self.edit(*edits), {"cleanup.policy": "compact"})
-            self.assert_told(self.member, edits[0][0] + " was accepted, but not stored: its value")
+            self.assert_told(self.member, edits[0][0] + " was accepted but not stored: its value")
         self.assertEqual(self.raw.delete_topic("t"), 0)
         large = {LEADERS: "1" * 1022, FOLLOWERS: "1" * 1022}  # 2 KiB
         topics = [NewTopic(f"t{number}", 1, 1, config=large) for number in range(160)]
         self.assertEqual({future.result(60) for future in self.admin.create_topics(topics).values()}, {None})
         self.assertIsNone(self.create("t", 1, segment_ms="1"))
-        self.assert_told(self.member, "out of space for topic settings")
+        self.assert_told(self.member, "no room for more topic settings")
         protective = ("cleanup.policy", SET, "compact"), ("delete.retention.ms", SET, WEEK)
-        self.refused(self.raw.edit("t", *protective), 44, "out of space")
+        self.refused(self.raw.edit("t", *protective), 44, "no room for more topic settings")
         self.assertEqual((self.shown(), self.shown("t159"), self.raw.delete_topic("t0")), ({}, large, 0))
         self.assertEqual(len(self.edit(*protective)), 2)
 
@@ -155,7 +155,7 @@ class Settings(SettingsTest):
         self.clog("topic create tu --partitions 9997", status=1)
         self.assertNotIn("log=tu", self.member.told())
         self.clog("topic create u --partitions 4999", seconds=100)
-        self.refused(self.raw.edit("u", ("cleanup.policy", SET, "compact")), 44, "counts twice")
+        self.refused(self.raw.edit("u", ("cleanup.policy", SET, "compact")), 44, "counts as two")
         self.clog("topic retain u --compact yes", status=1)
         self.assertEqual((self.text("u/compact"), self.text("u@4998/compact")), ("0", "0"))
 
@@ -166,7 +166,8 @@ class FromLevel1(SettingsTest):
     def test_only_a_setting_that_protects_records_raises_a_cluster_that_has_some(self):
         write(self.member.path("append"), b"x")
         self.assertIsNone(self.create("t", 2, retention_ms="-1", delete_retention_ms=WEEK, **IGNORED))
-        self.assert_told(self.member, "delete.retention.ms was accepted, but not stored: this requires cluster level 5")
+        self.assert_told(self.member,
+                         "delete.retention.ms was accepted but not stored: the cluster's format level is below 5")
         self.assertEqual((self.shown(), self.text("status/level")), ({"retention.ms": "-1"}, "3"))
         self.edit(("cleanup.policy", SET, "compact"), ("min.compaction.lag.ms", SET, WEEK))
         self.assertEqual(self.text("status/level"), "4")

@@ -277,7 +277,7 @@ class Hostile(Listener):
             self.assertTrue(other.is_closed(), data[:30])
         self.assertEqual(self.raw.topic("t")[0], 0)
         self.assert_told(self.member,
-                         'reason="unsupported version 12 of the Kafka request with API key 3 (Metadata)"')
+                         'reason="unsupported version 12 of Kafka API key 3 (Metadata)"')
 
     def test_a_request_may_come_byte_by_byte(self):
         request = produce_request("t", batch(record(b"slow")))

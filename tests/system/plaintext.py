@@ -12,7 +12,7 @@ from wait import until
 
 # The member's addresses. The neighbour's end in 2, and it asks from the one that is in the same network.
 LISTED, LISTED6, UNLISTED = "10.97.0.1", "[fd00:97::1]", "10.96.0.1"
-REFUSAL = "--plaintext-from does not include"
+REFUSAL = "address is not listed in clogd's --plaintext-from"
 RULES = "p, anonymous, log, produce\np, anonymous, log, consume\np, app, *, *\n"
 
 # Prints the answer to a call, or why it failed.
@@ -102,7 +102,7 @@ class Plaintext(MemberTest):
                   "-X", "sasl.username=any", "-X", "sasl.password=" + token, feed=b"sasl\n")
         append = [clog(), "append", "--token-file", "token", "--server"]
         self.remote(*append, LISTED + ":8400", feed=b"by accident", status=1)
-        self.assertIn("use TLS, or write plaintext://", self.complaint)
+        self.assertIn("use TLS, or specify the server as plaintext://", self.complaint)
         self.remote(*append, f"plaintext://{LISTED}:8400", feed=b"token")
         return token
 
@@ -132,7 +132,7 @@ class Plaintext(MemberTest):
     def check_other_networks(self, token):
         self.assert_curl(403, REFUSAL, UNLISTED, "-H", "Authorization: Bearer " + token)
         self.remote(clog(), "--server", UNLISTED + ":8400", "status", status=1)
-        self.assertIn(REFUSAL, self.complaint)
+        self.assertIn("this client's address is not in its --plaintext-from list", self.complaint)
         kcat = self.spawn([*self.neighbour, "kcat", "-b", UNLISTED + ":9092", "-L"], stderr=subprocess.DEVNULL)
         for event in ("http_refused", "rpc_refused", "kafka_refused"):
             until(lambda event=event: any(f"event={event} " in line and "10.96.0.2" in line and REFUSAL in line
@@ -163,7 +163,7 @@ class Plaintext(MemberTest):
         # The peers' port stays closed to other machines.
         self.run_program([*self.member.command()[:1], "--check", "--data", "other", "--peer", LISTED + ":7400",
                           "--plaintext-from", "10.97.0.0/24"], status=2)
-        self.assertIn("the protocol between members can listen only on 127.0.0.1", self.complaint)
+        self.assertIn("--peer can listen only on 127.0.0.1", self.complaint)
 
     def test_a_member_with_tls_serves_both_kinds_at_one_port(self):
         self.local("cert", "init", "ca", "--cluster", "test")
@@ -184,7 +184,7 @@ class Plaintext(MemberTest):
         self.configure(None)
         self.member.hand_over()
         self.assert_curl(400, "TLS is required on this port", LISTED)
-        self.assert_told(self.member, "the peer does not use TLS, and clogd runs without --plaintext-from")
+        self.assert_told(self.member, "the peer does not use TLS, and clogd was started without --plaintext-from")
 
 
 if __name__ == "__main__":
