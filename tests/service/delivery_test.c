@@ -47,9 +47,9 @@ static void settings_are_printed_in_one_form(void **state)
 static void mistakes_are_named(void **state)
 {
 	static const char *const cases[][2] = {
-		{"retry=1h..10s", "no longer than the maximum"},
-		{"retry=none..10s", "first pause must be above 0"},
-		{"retry=10s..none", "no longer than the maximum"},
+		{"retry=1h..10s", "must not exceed the maximum"},
+		{"retry=none..10s", "initial pause must be greater than 0"},
+		{"retry=10s..none", "must not exceed the maximum"},
 		{"retry=10s..", "'retry': expected a number"},
 		{"retry=..10s", "'retry': expected a number"},
 		{"retry=1s..2s..3s", "invalid value for 'retry': "},
@@ -58,7 +58,7 @@ static void mistakes_are_named(void **state)
 		{"retry=1s..3650d 1ns", "between 1ms and 10y"},
 		{"delay=3650d 1ns", "between 1ms and 10y"},
 		{"delay=1s..2s", "invalid value for 'delay': "},
-		{"delay=1s delay=2s", "twice"},
+		{"delay=1s delay=2s", "more than once"},
 		{"in_flight=none", "from 1 to 1024"},
 		{"attempts=none dead_letter=failed", "must be set together"},
 		{"retries=3", "unknown setting or missing '=' at 'retries"},

@@ -65,7 +65,7 @@ static void the_worst_is_named_and_only_some_of_it_keeps_appends_away(void **unu
 	judge(&state, "removed", false);
 	state.failure = -EIO;
 	judge(&state, "failed", false);
-	assert_string_equal(health.text, "this member refuses appends after a fatal error: Input/output error");
+	assert_string_equal(health.text, "this member is refusing appends after a fatal error: Input/output error");
 }
 
 static void every_condition_has_a_name_and_keeps_health_from_ok(void **unused)
@@ -91,13 +91,13 @@ static void a_certificate_is_told_with_its_day(void **unused)
 	struct service_state state = {.leader = 1, .certificate_until_s = 951782400};
 	judge(&state, "certificate", true);
 	assert_string_equal(health.text,
-	                    "a certificate of this member expired on 2000-02-29 00:00 UTC; "
+	                    "a certificate used by this member expired on 2000-02-29 00:00 UTC; "
 	                    "renew it with 'clog cert renew'");
 	state.certificate_until_s = 32503680000;
 	state.certificate_of_mount = true;
 	judge(&state, "certificate", true);
 	assert_string_equal(health.text,
-	                    "a certificate of this mount expires on 3000-01-01 00:00 UTC; "
+	                    "a certificate used by this mount expires on 3000-01-01 00:00 UTC; "
 	                    "renew it with 'clog cert renew'");
 }
 

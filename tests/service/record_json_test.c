@@ -180,7 +180,7 @@ static void the_modes_differ_where_a_part_would_be_lost_or_has_two_meanings(void
 		{"{'value':'','offset':true}", "'offset' must be", bare},
 		{"{'value':'','key':'aw==','time':1}", "'time' is set by the server", keyed},
 		{"{'value':'','producer_time':0}", "must be after 1970", bare},
-		{"{'value':'high','sensor':'a'}", "unknown field", "but must be base64"},
+		{"{'value':'high','sensor':'a'}", "unknown field", "it must be base64-encoded"},
 		{"{'value':'','key':'aw==','headers':null}", keyed, bare},
 		{"{'value':'','producer_time':20261218}",
 	         "{'value':'','offset':7,'producer_time':'1970-08-23T12:06:58.000000000Z'}",

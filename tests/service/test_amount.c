@@ -128,7 +128,7 @@ static void a_size_with_two_meanings_or_none_is_refused(void **state)
 		{"1.5", "missing unit"},
 		{"10 000", "missing unit"},
 		{"1GB 5", "missing unit"},
-		{"1GB 1GB", "without repeats"},
+		{"1GB 1GB", "each may appear only once"},
 		{"1MB 1GB", "from largest to smallest"},
 		{"18446744073709551616", "too large"},
 		{"16384PiB", "too large"},

@@ -355,10 +355,10 @@ class Table(member.MemberTest):
         self.try_all(CLOSED, {"root": Asker(User(0, 0)), "another user": Asker(OTHER)})
         url = f"http://{self.net}.1:{HTTP_PORT}/v1/records/0"
         answer, = self.curl.ask(Request(url, "GET"), user=OTHER)
-        self.assertIn(b"clogd runs without --allow-other, so other users have no access", answer.body)
+        self.assertIn(b"clogd was started without --allow-other, so other users have no access", answer.body)
         self.run_program(["setpriv", f"--reuid={users.STRANGER}", "--regid=65534", "--clear-groups", clog(), "status",
                           "--server", self.grpc_address], status=1)
-        self.assertIn("clogd runs without --allow-other, so other users have no access", self.complaint)
+        self.assertIn("clogd was started without --allow-other, so other users have no access", self.complaint)
 
     # Certificates
 

@@ -67,7 +67,7 @@ class History(GapTest):
         self.backup(status=1)
         self.backup()
         self.assertIn(b"13 records in 7 logs, all whole", self.clog("verify", self.folder))
-        self.assertRegex(self.complaint, r"debug.old-\d+' holds records 5 to 5 of debug, from before a gap")
+        self.assertRegex(self.complaint, r"debug.old-\d+' holds records 5 to 5 of debug, which precede a gap")
         expected = [("again", 0, b"new\n"), ("again.old", 0, b"1\n2\n3\n"), ("audit", 0, b"1\n2\n3\n4\n"),
                     ("debug", 7, b"8\n"), ("debug.old", 0, b"1\n2\n3\n"), ("debug.old", 5, b"6\n"), ("log", 0, b"")]
         for _ in range(2):  # the fragments of a restored cluster are not saved twice
@@ -114,7 +114,7 @@ class Crowded(GapTest):
         self.assertEqual(self.complaint.count("the backup holds too many logs"), 2)
         self.shell("cd mnt && echo c > 1/lines && seq 2 > log/lines && echo 4 > log/first")
         self.assertRegex(self.backup(status=1), b"^1 records copied; the backup has 5 records in 10001 logs")
-        self.assertIn("the log 'log' was not copied past a gap", self.complaint)
+        self.assertIn("the log 'log' was copied only up to a gap", self.complaint)
         self.assertIn(b"3 records in 10001 logs", self.backup("--trim"))
 
 
@@ -132,7 +132,7 @@ class Damage(GapTest):
         self.damage("orders", 0, 3, 4, 7)
         for copied in b"5 records", b"0 records":
             self.assertRegex(self.backup(status=1), b"^" + copied + b" copied; the backup has 5 records in 4 logs")
-            gaps = re.findall(r"cannot read record (\d) of the log 'orders'(?:, or the records up to (\d))?",
+            gaps = re.findall(r"cannot read record (\d) of the log 'orders'(?: or the following records up to (\d))?",
                               self.complaint)
             self.assertEqual(gaps, [("0", ""), ("3", "4"), ("7", "")])
         shutil.copytree(self.folder, self.folder + "-damaged")

@@ -195,7 +195,7 @@ class Waiting(JobsBackupTest):
 
     def test_an_older_client_gets_no_backup_of_due_times(self):
         self.append(1, attributes=DUE)
-        with self.assertRaisesRegex(grpc.RpcError, "too old to back up due times"):
+        with self.assertRaisesRegex(grpc.RpcError, "too old to back up the due times"):
             self.ask_as_040()
 
     def test_a_folder_keeps_the_slips_of_other_logs_and_does_not_grow(self):
@@ -289,7 +289,7 @@ class Marks(JobsBackupTest):
         self.skip(range(1, count, 2))
         places, marks = before = self.marks()
         self.assertEqual((places, len(marks)), ({"r": 0, "after": 0}, MARKS_PAGE + 11))
-        with self.assertRaisesRegex(grpc.RpcError, "and would lose acknowledgements"):
+        with self.assertRaisesRegex(grpc.RpcError, "acknowledgements would be lost"):
             self.ask_as_040()
         self.assertEqual(len(self.ask_as_040("other").marks), 4)
         self.clog("backup", self.folder)
@@ -316,7 +316,7 @@ class Marks(JobsBackupTest):
             self.shell(f"mkdir -p mnt/{log}/readers/r; seq 6200 > mnt/{log}/lines")
             self.ask_as_040("a")
             self.skip(range(1, 6200, 2), log=log)
-        with self.assertRaisesRegex(grpc.RpcError, "and would lose acknowledgements"):
+        with self.assertRaisesRegex(grpc.RpcError, "acknowledgements would be lost"):
             self.ask_as_040("a")
         self.ask_as_040("jobs")
 

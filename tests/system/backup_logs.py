@@ -219,7 +219,7 @@ class Rights(BackupTest):
         backup = "--tls", tls, "backup", self.member.folder + "/backup"
         self.shell("mkdir mnt/hidden && echo a > mnt/hidden/lines && echo 'p, ops, log, *' > mnt/acl")
         self.clog(*backup, status=1)
-        self.assertIn("may not see every log", self.complaint)
+        self.assertIn("does not have access to every log", self.complaint)
         self.assertRegex(self.clog(*backup, "--permitted-only"), b"^0 records")
         self.clog("--tls", tls, "acl", "set", "-", feed=b"p, ops, log, *\np, ops, *, observe\n")
         self.clog(*backup, status=1)

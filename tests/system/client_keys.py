@@ -125,7 +125,8 @@ class Keys(LogsTest):
                 ("key put a x --if-absent --if-version 1", "cannot be used together with --if-absent", 2),
                 ("key get a --append", "does not accept --append", 2), ("key rename a a", "the same", 2),
                 ("key put", "usage: clog key put KEY [VALUE]", 2), ("append", "every record needs a key", 1),
-                ("append --lines", "every record needs a key", 1), ("trim --all", "would drop the current values", 1)):
+                ("append --lines", "every record needs a key", 1),
+                ("trim --all", "would delete the current values", 1)):
             self.fails("--log cfg " + words, sentence, status)
         self.fails("key get a", "'clog retain log --compact'")
         self.cfg("key put a", status=1)
@@ -150,7 +151,7 @@ class Keys(LogsTest):
             self.cfg(words)
         self.assertEqual(self.clog("log", "compact", "cfg", quiet=False),
                          b"compacted 10 records; below offset 10 the log keeps 5 records with 20 bytes\n")
-        self.assertIn("reader 'r' has keep=yes, so compaction stops at offset 10", self.complaint)
+        self.assertIn("reader 'r' has keep=yes, so compaction stopped at offset 10", self.complaint)
         self.cfg("reader remove r")
         self.assertEqual(self.clog("log", "compact", "cfg"),
                          b"compacted 590 records; below offset 600 the log keeps 300 records with 1200 bytes\n")

@@ -230,7 +230,7 @@ class FirstLevel(LaterTest):
         self.queue(b"[ -e once ] || { : > once; echo release 300ms >&0; }", b"true")
         self.clog("token", "create", "worker", "--grant", "consume", "--out", token := self.member.folder + "/token")
         self.assertEqual(self.work(COMMAND, "--token-file", token), b"0.1\n0.1\n1.1\n")
-        self.assertRegex(self.said, b"^clog: this process will time the delay of 'release'[^\n]*\n$")
+        self.assertRegex(self.said, b"^clog: timing the 'release' delay locally[^\n]*\n$")
         self.assertEqual(read(self.member.path("status/level")), b"2\n")
 
 

@@ -248,7 +248,7 @@ class Alone(MemberTest):
         self.assertIn("too many cluster settings", caught.exception.details())
         create = [clog(), "--server", ADDRESS, "token", "create", "ci", "--grant", "produce"]
         self.run_program(create, status=1)
-        self.assertRegex(self.complaint, "nothing was changed: .* revoke tokens that you no longer need")
+        self.assertRegex(self.complaint, "nothing was changed: .* revoke tokens you no longer need")
         self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "0"])
         self.run_program([clog(), "--server", ADDRESS, "token", "revoke", "1"])
         self.run_program(create)

@@ -144,7 +144,7 @@ class Hostile(MemberTest):
                 connection.send(data)
                 connection.await_end()
             self.assert_small()
-        for what in ("reset too many streams", "frames that carry no request", "CONTINUATION"):
+        for what in ("reset too many streams", "frames without making a request", "CONTINUATION"):
             self.assert_told(self.member, what)
 
     def test_a_crowd_of_strangers_does_not_keep_others_out(self):

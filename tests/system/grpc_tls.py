@@ -70,7 +70,8 @@ class Alone(MemberTest):
         self.issue("two")
         self.member.process.send_signal(signal.SIGHUP)
         until(lambda: "event=certificates_kept" in self.member.told(), 20, "it is told")
-        self.assert_told(self.member, "is for 'two' in the cluster 'test', but it must be for 'one' in 'test'")
+        self.assert_told(self.member,
+                         "was issued for 'two' in the cluster 'test'; expected 'one' in the cluster 'test'")
         self.assertEqual(self.shown(), after)
         self.assertEqual(self.client().produce(b"still"), 3)
 

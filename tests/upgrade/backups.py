@@ -46,7 +46,7 @@ class Backups(from_040.From040):
         before = read(self.member.folder + "/old/state")
         self.take(b"third", b"release 1h")
         self.back_up(OLD, "old", status=1)
-        self.assertIn("too old to back up postponed jobs, so they would run early", self.complaint)
+        self.assertIn("too old to back up postponed jobs (they would run early", self.complaint)
         self.assertEqual(read(self.member.folder + "/old/state"), before)
 
         self.back_up(NEW, "old")

@@ -33,7 +33,7 @@ class Levels(under_load.Serving):
         command = [program(NEW), "--server", self.servers(8400, [last])]
         self.assertIn(b"\nlevel    1\n", self.run_program([*command, "status"]))
         self.run_program([*command, "cluster", "raise"], status=1)
-        self.assertIn("does not support raising the level; upgrade it", self.complaint)
+        self.assertIn("does not support raising the cluster's format level; upgrade it", self.complaint)
         self.hand_over(last, NEW)
         self.assertIs(self.leading(), self.member)
         self.run_program([*command, "cluster", "raise"], status=1)

@@ -71,7 +71,7 @@ class Level3(UpgradeTest):
 
     def assert_held_back(self):
         """The member of 0.2.0 prevents the higher levels, and not the level that the cluster has."""
-        cause = "member n3 runs clog 0.2.0, but level 5 needs 0.5.0 or later; upgrade it"
+        cause = "member n3 runs clog 0.2.0, but format level 5 requires 0.5.0 or later; upgrade it"
         status = self.status_at(self.member.grpc)
         self.assertEqual((status["level"], [one["version"] for one in status["members"] if one["name"] != "n3"]),
                          (2, [NUMBERS[NEW]] * 2))

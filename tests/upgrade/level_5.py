@@ -36,7 +36,8 @@ class Members(under_load.Serving):
             self.assertEqual(outcome(write, new.path("acl"), AFTER), errno.EPROTONOSUPPORT)
             for words in "acl set -", "token create viewer --grant read":
                 self.clog(leader, words, feed=AFTER, status=1)
-                self.assertRegex(self.complaint, "the action is none of|does not support the right 'read'")
+                self.assertRegex(self.complaint, "the action is none of|does not support the right 'read'|"
+                                                 "too old to support the 'read' right")
             self.assert_all_show("acl", BEFORE)
         self.assert_told(new, "member 'n3' runs an old version of clog that does not support the right 'read'; upgrade", 2)
         self.assertNotIn("access_failed", last.told())
@@ -64,7 +65,7 @@ class Members(under_load.Serving):
         self.addCleanup(raw.close)
         topic = ("t", 2, 1, [], [("cleanup.policy", "compact"), week[::2]])
         self.assertEqual(raw.ask(CreateTopicsRequest[0]([topic], 0)).topic_errors, [("t", 0)])
-        self.assert_told(first, "delete.retention.ms was accepted, but not stored: member 'n3' runs an old version")
+        self.assert_told(first, "delete.retention.ms was accepted but not stored: member 'n3' runs an old version")
         for leader in last, first:
             self.let_lead(leader)
             self.assertEqual(raw.edit("t", large), (0, None))
@@ -173,7 +174,7 @@ class Founding(versions.UpgradeTest):
         self.begin()
         self.member.start()
         self.members[1].launch()
-        self.assert_told(self.members[1], "but this cluster is at level 5; upgrade it")
+        self.assert_told(self.members[1], "but this cluster is at format level 5; upgrade it")
 
 
 if __name__ == "__main__":

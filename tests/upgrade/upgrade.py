@@ -167,7 +167,8 @@ class Upgrade(UpgradeTest):
         self.clog(NEW, self.member, "log", "create", "orders", status=1)
         self.assertRegex(self.complaint, sentence)
         self.clog(NEW, self.member, "cluster", "raise", "2", status=1)
-        self.assertRegex(self.complaint, f"member ({names}) runs clog 0.1.0, but level 2 needs 0.2.0 or later")
+        self.assertRegex(self.complaint,
+                         f"member ({names}) runs clog 0.1.0, but format level 2 requires 0.2.0 or later")
 
     def create_first_log(self):
         """Under load. Clients of the first release go on with their log."""

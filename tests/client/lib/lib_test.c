@@ -184,7 +184,7 @@ static void an_open_that_fails_says_why_and_leaves_nothing(void **state)
 	assert_int_equal(clog_open(&log, &nonsense, sentence), -EINVAL);
 	assert_string_equal(sentence, "'nonsense' is no HOST:PORT");
 	assert_int_equal(clog_open(&log, &nobody, sentence), -EINVAL);
-	assert_string_equal(sentence, "no server address given");
+	assert_string_equal(sentence, "no server address specified");
 	assert_null(log);
 	clog_close(NULL);
 }
