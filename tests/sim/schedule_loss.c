@@ -147,7 +147,7 @@ bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
 	/* By what is left it is the only voter; a trim had begun to delete what is left; a torn round looks like
 	 * damage; all entries that name the members are lost, and so is the checkpoint. */
 	static const char *const reasons[] = {"restore the last segment file", "all segment files are missing",
-	                                      "later entries are damaged too",
+	                                      "later entries are also damaged",
 	                                      "the list of cluster members is missing"};
 	for (size_t i = 0; node->lossy && i < sizeof reasons / sizeof reasons[0]; i++)
 		if (strstr(err->text, reasons[i]) != NULL)

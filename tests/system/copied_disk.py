@@ -53,7 +53,8 @@ class CopiedDisk(ClusterTest):
         # Two of three, of which one has forgotten what the other never had: they elect nobody.
         second.launch()
         third.launch()
-        until(lambda: "event=probation " in third.told() and "is a copy" in health(third), 30, "n3 notices")
+        until(lambda: "event=probation " in third.told() and "may be an outdated copy" in health(third), 30,
+              "n3 notices")
         late = threading.Thread(target=self.append, args=(second, b"late\n"), daemon=True)
         late.start()
         until(lambda: all("event=peer_connected" in member.told().rpartition("event=started")[2]

@@ -181,7 +181,7 @@ class Alone(DueTest):
         for words, cause in ((["--due", "600"], "needs a unit"), (["--due", ""], "a duration such as"),
                              (["--header", "clog.due=2026-02-30"], "date does not exist"),
                              (["--due", "1h", "--header", "clog.due=1h"], "cannot be used together with --header"),
-                             (["--due", "1h", "--json"], "each JSON line sets these itself")):
+                             (["--due", "1h", "--json"], "these values are read from each JSON line")):
             self.clog("--log", "cfg", "append", *words, feed=b"x\n", status=2)
             self.assertIn(cause, self.complaint)
         self.assertEqual(self.info().next_offset, 3)

@@ -42,7 +42,7 @@ class HungDisk(ClusterTest):
             self.append(second, b"first\n")
             self.append(third, b"second\n")
             until(lambda: "disk is hanging" in health(hung), what="it says so, from a loop that still runs")
-            until(lambda: "member 'n1' has a hanging disk" in health(second), what="the others say so")
+            until(lambda: "member 'n1' has an unresponsive disk" in health(second), what="the others say so")
             self.assertEqual(read(hung.path("records/0")), b"before\n")
             self.assert_told(hung, "event=leader_resigns", 1)
         finally:

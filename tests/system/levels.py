@@ -15,7 +15,7 @@ from stubs import clog_pb2
 from wait import until
 
 RAISED = b"level 5: members need clog 0.5.0 or later, so you can no longer downgrade to 0.4.0\n"
-HINT = "can be raised to 5: 'clog cluster raise' enables all features, but rules out a downgrade"
+HINT = "can be raised to 5: 'clog cluster raise' enables all features, but you cannot downgrade afterwards"
 
 
 class Steps:
@@ -213,7 +213,7 @@ class Three(Steps, ClusterTest):
         first, second, third = self.members
         far = self.mount_far(f"{self.net}.2:8400")
         third.kill()
-        cause = "member n3 is unreachable, and raising the level needs every member"
+        cause = "member n3 is unreachable; start it or remove it (all members must be online to raise the format level)"
         until(lambda: all(read(one.path("cluster/n3/state")) == b"unreachable\n" for one in (first, second)), 60,
               "n3 is missed")
         self.assertIn(f"level    1 (cannot be raised to 5: {cause}", self.clog("status").decode())

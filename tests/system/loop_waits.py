@@ -193,13 +193,13 @@ class Waits(MemberTest):
                    quiet=False)
         self.start("--jwt-keys", self.folder + "/jwt", "--tls", self.folder + "/tls")
         self.shell("cp tls/cert.pem mnt/cfg/keys/; mv tls/cert.pem .; ln -s ../mnt/cfg/keys/cert.pem tls/")
-        until(lambda: b"cert.pem: the path leads into this program's own mount" in
+        until(lambda: b"cert.pem: the file is inside clog's own mount" in
               read(self.member.path("status/health")))
         self.shell("mv cert.pem tls/; ln -s ../mnt/cfg/keys/k.pem jwt/")
         self.assert_told(self.member, "event=jwt_key_ignored")
         self.shell("mkdir bound; mount --bind mnt/cfg bound; ln -s ../bound/keys/k.pem jwt/b.pem")
         self.member.hand_over()
-        self.assert_told(self.member, "b.pem: cannot read the key: the path leads into")
+        self.assert_told(self.member, "b.pem: cannot read the key: the file is inside clog's own mount")
         self.shell("rm jwt/b.pem; umount -l bound")
         self.assertEqual(self.member.stop(), 0)
         self.member.start()

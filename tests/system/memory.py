@@ -121,7 +121,7 @@ class Networks(CrowdTest):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             for work in [pool.submit(check) for check in (self.fetch, self.get, self.take, self.work)]:
                 work.result()
-        self.assert_told(self.member, "the client has stalled, and other clients need the memory it was using")
+        self.assert_told(self.member, "the client stalled and was disconnected to free memory for other clients")
         self.assert_peak(ANSWERS_MIB + SPARE_MIB)
 
     def test_paused_streams_stay_open_and_go_on_in_turns(self) -> None:

@@ -123,7 +123,7 @@ class Full(CrowdTest):
         self.send_some(kafka[:200], produce[-1:])
         self.assertEqual([writer.wait(60) for writer in writers], [0] * len(writers))
         self.assertGreaterEqual(self.next(), before + len(writers))
-        until(lambda: "the client has stalled" in self.member.told(), 60, "the budgets are full")
+        until(lambda: "the client stalled and" in self.member.told(), 60, "the budgets are full")
         self.assert_same(self.record(3), large(3), "the mount")
         self.tell("appends and reads")
 

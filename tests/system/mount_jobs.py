@@ -81,7 +81,7 @@ class Words(JobsTest):
         self.append(b"a")
         sized = self.open()
         self.assertEqual([outcome(sized.write, word) for word in (b"fail", b"release")], [errno.ENODATA, 0])
-        self.assert_told(self.member, "cannot reply 'fail' before reading the job")
+        self.assert_told(self.member, "cannot reply 'fail' before reading a job")
         self.assertEqual(self.numbers(self.open()), [0, 1])
 
     def test_a_refused_word_is_explained_and_bars_ok(self):

@@ -302,7 +302,7 @@ class SeveralUsers(member.MemberTest):
         puts = [(jobs.put, f"{number}.part", bytes(600_000)) for number in range(66)]
         self.assertEqual(self.producer.outcomes(puts[:65]), [0] * 64 + [errno.ENOMEM])
         self.assertEqual(self.consumer.outcomes(puts[:33]), [0] * 32 + [errno.ENOMEM])
-        self.assert_told(self.member, "used up their share of the mount's memory")
+        self.assert_told(self.member, "has reached the mount's memory quota")
         self.member.hand_over()
         self.assertEqual((self.keys.get("a"), len(jobs.names())), (b"1", 98))
         self.assertEqual(self.producer.outcomes([puts[65], (self.keys.get, "a"), (jobs.names,)]), [errno.ENOMEM, 0, 0])
@@ -341,7 +341,7 @@ class SeveralUsers(member.MemberTest):
                 self.elsewhere("put", "a", "2")
                 file.wait_for("modify")
             self.assertEqual(set(folder.take()) - {"modify own"}, {"modify"})
-            self.assert_told(self.member, "events for cfg/keys omit the key names, because user 61011")
+            self.assert_told(self.member, "events for cfg/keys will omit key names because user 61011")
             self.member.hand_over()
             self.elsewhere("put", "secret", "1")
             self.assertEqual(folder.wait_for("modify"), ["modify"])

@@ -292,7 +292,7 @@ class Delivery(QueueTest):
                                     ("timeout=5", errno.EINVAL, "invalid value for 'timeout': missing unit"),
                                     ("inflight=3", errno.EINVAL, "unknown setting or missing '=' at 'inflight"),
                                     ("attempts=3", errno.EINVAL, "must be set together"),
-                                    ("timeout=1s timeout=2s", errno.EINVAL, "timeout= is given twice"),
+                                    ("timeout=1s timeout=2s", errno.EINVAL, "timeout= is specified more than once"),
                                     ("attempts=3 dead_letter=nowhere", errno.ENOENT, "create it first")):
             self.assertEqual(outcome(self.deliver, text), error, text)
             self.assert_told(self.member, reason)

@@ -82,7 +82,7 @@ class AtAMember(Settings):
                     self.assertIn(error if shell == ["bash"] else "", self.complaint)
             self.sh("echo age=1h > $L/retention", shell, status=1)
         self.assertEqual((len(self.applied("delivery")), len(self.applied("retention"))), (1, 1))
-        self.assert_says("would delete records before the delay (1h)")
+        self.assert_says("would delete records before the reader 'billing' receives them (delay=1h)")
 
     def test_a_shell_that_keeps_the_file_open_goes_on_after_a_refusal(self):
         for shell in SHELLS:
@@ -117,7 +117,7 @@ class AtAMember(Settings):
                  "echo attempts=3 > $R/delivery": "log/readers/billing/delivery: attempts= and dead_letter= must",
                  "echo attempts=3 dead_letter=no > $R/delivery": "log/readers/billing/delivery: the dead-letter log",
                  "echo 99999 > $L/first": "log/first: the offset is past the end of the log",
-                 "echo x > $R/skip": "log/readers/billing/skip: the text contains something other than offsets",
+                 "echo x > $R/skip": "log/readers/billing/skip: the text contains something that is not a valid offset",
                  "echo 99999 > $R/skip": "log/readers/billing/skip: the log has no record at that offset",
                  "echo x > $L/due/soon": "log/due: invalid due time 'soon'",
                  "echo x > $L/keys/a@b@": "log/keys/a@b%40: invalid condition",

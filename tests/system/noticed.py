@@ -196,7 +196,7 @@ class Full(Watched):
         full = self.members[2]
         mark = len(full.told())
         full_signs = {
-            "status/health": lambda: read(full.path("status/health")).startswith(b"the disk is full"),
+            "status/health": lambda: read(full.path("status/health")).startswith(b"out of disk space"),
             "/v1/status": lambda: self.health(full) == "full",
             "/readyz": lambda: not self.ready(full),  # it was ready only while it kept up
             "event": lambda: self.told_since(full, mark, "event=health is=full"),

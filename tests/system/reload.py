@@ -63,7 +63,7 @@ MISTAKES = (
 )
 # A start accepts these, but the running member would be lost by them.
 NOT_BY_RELOAD = (
-    ({"data": "new"}, "changing it needs a restart"),
+    ({"data": "new"}, "changing the data folder requires a restart"),
     ({"mount": "mnt/log/readers"}, "inside another clog mount"),
 )
 # Each follows the one before. They reuse the running member's ports and folders.
@@ -196,7 +196,7 @@ class Reload(member.MemberTest):
         other.configure({"peer": None, "grpc": None, "http": None})
         other.start()
         for changes, words in (({"mount": other.mount}, "already a mount point"),
-                               ({"data": other.data, "mount": None}, "changing it needs a restart")):
+                               ({"data": other.data, "mount": None}, "changing the data folder requires a restart")):
             self.member.configure(changes)
             self.assert_refused(self.member.reload(), words)
 

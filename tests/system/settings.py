@@ -17,7 +17,7 @@ from stubs import clog_pb2
 SERVER = "127.0.0.1:8400"
 DELIVERY, RETENTION = "jobs/readers/r/delivery", "jobs/retention"
 ALL = "in_flight=16 timeout=5m retry=10s..1h delay=1m attempts=20 dead_letter=failed"
-OVERTAKES = "(age=1m) would delete records before the delay (1m) of reader 'r' ends"
+OVERTAKES = "(age=1m) would delete records before the reader 'r' receives them (delay=1m)"
 SECOND_NS = 10 ** 9
 INVALID_CONFIG = 40
 
@@ -64,7 +64,7 @@ class Settings(MemberTest):
 
     def with_clog(self):
         for words, said in (("reader delivery r --change dead_letter=log retry=2s", ""),
-                            ("reader delivery r --change timeout=none", "clog: removed the settings timeout=5m\n"),
+                            ("reader delivery r --change timeout=none", "clog: removed timeout=5m\n"),
                             ("retain --change --age 2d", ""),
                             ("retain --change --bytes none", "clog: removed the size limit of 1GiB\n")):
             self.clog("--quiet " + words)
@@ -75,7 +75,8 @@ class Settings(MemberTest):
         self.clog("reader keep r no", status=1)
         self.assertIn(OVERTAKES, self.complaint)
         self.clog("reader delivery r in_flight=16 retry=1s..2s")
-        self.assertIn("removed the settings delay=1m attempts=20 dead_letter=log; use --change", self.complaint)
+        self.assertIn("removed delay=1m attempts=20 dead_letter=log (omitted settings are reset); use --change",
+                      self.complaint)
         self.assertEqual(self.clog("reader delivery r"), b"in_flight=16 retry=1s..2s\n")
         self.clog("reader keep r no")
         for words in "reader delivery r --change", "reader holders r --change", "retain --change --all":

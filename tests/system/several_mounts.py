@@ -89,7 +89,7 @@ class SeveralMounts(member.MemberTest):
         self.member.options = ("--mount", self.places[0] + "/in")
         self.member.launch()
         self.assertEqual(self.member.ended(), 2)
-        self.assert_told(self.member, "two mounts cannot share a folder")
+        self.assert_told(self.member, "mount points cannot be the same or nested")
         self.assertFalse(os.path.lexists(self.places[0]))
 
 

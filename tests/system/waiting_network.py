@@ -92,9 +92,9 @@ class Interfaces(WaitingTest):
         self.assertEqual(self.clog("reader", "wake", "r", "all"), b"woke 1 failed record\n")
         self.assertEqual(which(worker.next(take=1)), (b"b\n", 2))
         self.assertEqual((self.clog("reader", "wake", "r", "0", "3", quiet=False), self.complaint),
-                         (b"woke 1 record\n", "clog: record 3 was not waiting\n"))
+                         (b"woke 1 record\n", "clog: nothing to wake at offset 3: that job is not waiting\n"))
         self.assertEqual(which(worker.next(take=1)), (b"a\n", 1))
-        self.fails("reader wake r 2 5 4", "were woken, but at offset 5, nothing was changed")
+        self.fails("reader wake r 2 5 4", "woke the preceding jobs, but stopped at offset 5:")
         self.assertIn("the log has no record at that offset yet", self.complaint)
         self.assertEqual([which(worker.next(take=1)), worker.event(take=1, at_once=True)], [(b"c\n", 1), "EMPTY"])
         self.assertEqual(json.loads(self.clog("reader", "wake", "r", "4", "--json")), {"woken": 1})
@@ -215,8 +215,8 @@ class Follower(ClientTest, ClusterTest):
         self.assertEqual(hand_back("retry").status, 204)
         self.assertEqual([row["why"] for row in door.get(READER + "/waiting").json["waiting"]], ["retry"])
         self.clog("reader", "wake", "r", "all", status=1)
-        self.assertIn(f"'{other.name}' is unreachable, but all members must be online for the cluster's first use of "
-                      "'wake'", self.complaint)
+        self.assertIn(f"'{other.name}' is unreachable; start or remove it (all members must be online the first time "
+                      "you use 'wake'", self.complaint)
         refusal = hand_back("release")
         self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "cannot postpone the job"))
         self.assertEqual(door.get("/v1/level").json, 4)
@@ -262,7 +262,7 @@ class OlderServer(LogsTest, clog_pb2_grpc.ClogServicer):
                          [b"%d" % (2 * i) for i in range(PAGE)])
         self.assertEqual(json.loads(self.clog("reader", "list", "--json"))["waiting"], PAGE)
         for words in ("reader waiting r", "reader wake r 0", "reader wake r all"):
-            self.fails(words, "does not support listing or waking waiting jobs; upgrade it")
+            self.fails(words, "does not support listing waiting jobs or waking them; upgrade it")
 
 
 if __name__ == "__main__":

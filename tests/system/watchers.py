@@ -223,7 +223,7 @@ class Events(Watching):
         with open(self.member.path("append"), "wb", buffering=0) as append:
             self.shell("mount -t tmpfs none mnt && mkdir mnt/log && touch -d @1 mnt/log/stream")
             append.write(b"one\n")
-            self.assert_told(self.member, "the mount has been moved or covered")
+            self.assert_told(self.member, "the mount has been moved, or another file system was mounted over it")
             self.assertEqual(os.path.getmtime(self.member.path("log/stream")), 1)
             self.shell("umount mnt")
         stream.wait_for("modify")
@@ -263,7 +263,7 @@ class Unprivileged(Watching):
 
     def test_an_owner_who_would_lose_access_gets_a_warning_instead(self):
         self.start(f"{users.OWNER}:{users.GROUP}", "600")
-        self.assert_told(self.member, "must be in a group that --mode allows to read")
+        self.assert_told(self.member, "inotify requires --mode to give that owner read access")
 
 
 class Restarts(Watching):

@@ -113,7 +113,8 @@ static void retention_cannot_overtake_a_delay_whichever_is_set_first(void **stat
 	char text[SERVICE_REASON_SIZE];
 	assert_int_equal(race(&age, &delay), -EINVAL);
 	assert_non_null(strstr(service_log_reason(many_service(1), &delay.command, -EINVAL, text),
-	                       "(age=1s) would delete records before the delay (1m) of reader"));
+	                       "(age=1s) would delete records before the reader"));
+	assert_non_null(strstr(text, "' receives them (delay=1m)"));
 }
 
 /* Gives what turning compact off has lifted of a retention with all limits. */
@@ -138,8 +139,8 @@ static void a_cap_just_above_the_retention_warns_and_stops_no_trim(void **state)
 	const struct service_command retain = {.kind = SERVICE_RETAIN, .retain = {.bytes = 10000, .cap = 11000}};
 	several_found(&several, 1);
 	assert_int_equal(many_command(0, retain), 0);
-	assert_non_null(
-		strstr(service_change_warning(many_service(0), &retain), "the cap is too close to the retention size"));
+	assert_non_null(strstr(service_change_warning(many_service(0), &retain),
+	                       "the size cap is too close to the retention size"));
 	many_fill(0, SERVICE_DEFAULT_LOG, 11, 1000);
 	several_pass(&several, 2000);
 	assert_int_equal(many_log(0, SERVICE_DEFAULT_LOG).first_offset, 1);

@@ -396,7 +396,7 @@ static void a_reader_stops_at_its_count_of_marks_until_the_level_rises(void **st
 		mark(2, offset, 1);
 	assert_int_equal(tables_reader(2)->failed_count, SERVICE_MARKS_MAX - 1);
 	assert_true(admits(2, (struct marks_need){1000, 1000, true}));
-	expect_stoppage("r2", "needs an internal log");
+	expect_stoppage("r2", "cannot create an internal log");
 }
 
 static void readers_with_failed_jobs_only_probe_near_the_shared_limit(void **state)
@@ -442,9 +442,9 @@ static void health_names_a_reader_with_its_share_of_waiting_jobs(void **state)
 	set_waiting(2, SERVICE_WAITING_MAX / 2 - 1);
 	expect_stoppage(NULL, NULL);
 	set_waiting(1, 2);
-	expect_stoppage("r2", "its limit of waiting jobs");
+	expect_stoppage("r2", "the limit on waiting jobs");
 	set_waiting(1, SERVICE_WAITING_MAX / 2);
-	expect_stoppage("r1", "its limit of waiting jobs");
+	expect_stoppage("r1", "the limit on waiting jobs");
 }
 
 #define TEST(name) cmocka_unit_test_teardown(name, tables_finish)

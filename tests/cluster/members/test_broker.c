@@ -62,7 +62,7 @@ static void a_leader_without_kafka_hands_over_once(void **state)
 	expect_health("ooo", NULL);
 	const uint64_t before = term();
 	serve(2, (struct service_broker){.address = "c:9092"});
-	expect_health("kkk", "the leader 'm0' runs without --kafka");
+	expect_health("kkk", "--kafka is not set on the leader 'm0'");
 	several_pass(&several, STEADY_MS);
 	expect_health("ooo", NULL);
 	several_pass(&several, 20000);
@@ -150,7 +150,7 @@ static void a_wrong_address_shows_only_where_it_has_to_change(void **state)
 	serve(1, (struct service_broker){.address = "b:9092", .uncertified = true});
 	expect_health("oko", "certificate does not cover");
 	serve(1, (struct service_broker){.address = "127.0.0.1:9092", .loopback = true});
-	expect_health("oko", "cannot reach");
+	expect_health("oko", "unreachable for clients");
 }
 
 static void the_only_broker_may_be_on_loopback(void **state)

@@ -82,7 +82,7 @@ static void a_leader_whose_disk_hangs_makes_way_and_comes_back_as_a_follower(voi
 	pass(1000);
 	expect_health(0, "stalled", false);
 	expect_health(1, "voter_behind", true);
-	assert_non_null(strstr(health_of(2).text, "member 'm0' has a hanging disk"));
+	assert_non_null(strstr(health_of(2).text, "member 'm0' has an unresponsive disk"));
 	const uint64_t term = core_term(several_cluster(&several, 1)->core);
 	assert_int_equal(append(0), -EHOSTUNREACH);
 	several.stalled[0] = false;

@@ -417,7 +417,7 @@ static void a_job_stays_if_its_dead_letter_log_goes_while_it_is_read(void **stat
 
 static void retention_makes_waiting_jobs_dead_letters_first(void **state)
 {
-	static const char reason[] = "retention removed the job while it waited: away";
+	static const char reason[] = "retention removed the job while it was waiting: away";
 	found(3, 3);
 	JOBS_DELIVER(.in_flight = 3, .attempts = 9, .dead_letter = jobs_failed);
 	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "retry 1h away"), 0);
@@ -445,7 +445,7 @@ static void retention_counts_the_jobs_that_it_cannot_save(void **state)
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 0"), 0);
 	struct service_take *stuck = jobs_take(0, 0, 2);
 	const struct service_command retain = {.kind = SERVICE_RETAIN, .log = jobs_log, .retain = {.time_ns = 1}};
-	assert_non_null(strstr(service_change_warning(many_service(0), &retain), "'keep' is off"));
+	assert_non_null(strstr(service_change_warning(many_service(0), &retain), "may delete a reader's waiting jobs"));
 	several_pass(&several, 30000);
 	assert_int_equal(many_log(0, jobs_log).first_offset, 0);
 	several_pass(&several, 40000);

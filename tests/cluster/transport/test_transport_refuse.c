@@ -47,7 +47,7 @@ static void an_old_member_of_a_recovered_cluster_is_refused(void **state)
 	set_recovered();
 	expect_refusal("refused by the other member: 'n1' and 'n2' belong to different clusters (created separately, "
 	               "or split by 'clog recover')");
-	assert_true(was_told("start with an empty one and --join"));
+	assert_true(was_told("move the data folder to a safe place and restart with --join"));
 }
 
 static void a_new_member_that_has_not_got_to_the_recovery_is_welcome(void **state)
@@ -81,7 +81,7 @@ static void another_clusters_name_is_refused(void **state)
 static void another_member_at_the_address_is_refused(void **state)
 {
 	rig.ends[1].self.member = 3;
-	expect_refusal("this address belongs to member 'n2', but the caller expected a different member");
+	expect_refusal("this address belongs to member 'n2', not to the member that was expected there");
 }
 
 static void who_has_anothers_id_is_refused(void **state)
@@ -89,7 +89,7 @@ static void who_has_anothers_id_is_refused(void **state)
 	rig.ends[1].member_count = 1;
 	rig.ends[1].members[0].id = 1;
 	memcpy(rig.ends[1].members[0].name, "other", 6);
-	expect_refusal("'n1' uses the member id that belongs to 'other'");
+	expect_refusal("'n1' is using the member id that belongs to 'other'");
 }
 
 static void who_is_found_with_anothers_id_is_not_spoken_to(void **state)
@@ -100,7 +100,7 @@ static void who_is_found_with_anothers_id_is_not_spoken_to(void **state)
 	sent = 0;
 	say(0);
 	RUN_UNTIL(was_told("event=peer_unreachable"));
-	assert_true(was_told("'n2' uses the member id that belongs to 'other'"));
+	assert_true(was_told("'n2' is using the member id that belongs to 'other'"));
 	assert_int_equal(rig.ends[1].received, 0);
 	assert_int_equal(way(), CLUSTER_WAY_NONE);
 }
@@ -268,7 +268,7 @@ static void what_is_no_greeting_ends_the_connection(void **state)
 	} wrong[] = {{"GET / HTTP/1.1\r\n\r\n", 18, "a message that is too large"},
 	             {"\x02\0\0\0\xff\xff\xff\xff", 8, "a message that is too large"},
 	             {"\xff\xff\xff\xff\0\0\0\0", 8, "a message that is too large"},
-	             {"\x02\0\0\0\0\0\0\0\x09\x09", 10, "not valid in the protocol between members"},
+	             {"\x02\0\0\0\0\0\0\0\x09\x09", 10, "protocol error: the peer sent invalid data"},
 	             {"\x02\0\0\0\0\0\0\0\x08\x63", 10, "uses protocol version 99, but 'n1' uses version 1"}};
 	start(&rig.ends[0], "127.0.0.1:0");
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {

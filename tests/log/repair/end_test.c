@@ -207,7 +207,7 @@ static void without_a_mark_damage_is_not_taken_for_a_torn_tail(void **state)
 	log_under_test = NULL;
 	damage_flip(disk, last_store(), end - 100);
 	assert_true(memory_disk_spoil(disk, last_store(), 0));
-	opening_expect_refused(-EBADMSG, "later entries are damaged too");
+	opening_expect_refused(-EBADMSG, "later entries are also damaged");
 }
 
 static ssize_t (*real_read)(struct log_disk *door, int handle, void *data, size_t size, uint64_t position, bool wait);
