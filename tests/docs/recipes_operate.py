@@ -332,7 +332,7 @@ class Operate(machines.MachinesTest):
         self.admin.shell("echo waiting | admin/kcat.sh -P -t orders; clog log create bulk")
         self.let_lead("n4")
         self.assertIn("No space left", self.n4.shell("dd if=/dev/zero of=/mnt/clog/bulk/append bs=1000000", status=1))
-        self.n4.wait_for_health("the disk is full on this member or on a majority")
+        self.n4.wait_for_health("out of disk space on this member, or on a majority")
         self.assertEqual(self.consume(1), "waiting\n")
         self.wait_for_lag(0)
         before = refusals()

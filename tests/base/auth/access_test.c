@@ -331,7 +331,7 @@ static void what_is_no_token_is_malformed(void **state)
 		                    "the token is malformed: it is neither a clog token nor a JSON Web Token");
 	}
 	assert_int_equal(auth_access_bearer(access_rules, large, sizeof large, name, &principal, &err), NO);
-	assert_string_equal(err.text, "the token is malformed: it is longer than 16384 bytes");
+	assert_string_equal(err.text, "the token is malformed: too long (at most 16384 bytes)");
 	token_text[20] = token_text[20] == 'A' ? 'B' : 'A';
 	assert_int_equal(auth_access_bearer(access_rules, token_text, strlen(token_text), name, &principal, &err), NO);
 	assert_string_equal(err.text, "invalid token: it does not exist or was revoked");

@@ -160,7 +160,7 @@ static void what_is_wrong_is_told_with_its_line(void **state)
 	         "line 1: invalid subject"},
 		{"p, al\xc3\xa4, log, produce", "line 1: the rule contains a non-ASCII character"},
 		{"p, group:staff, log, produce", "line 1: unknown kind of subject"},
-		{"p, token:ci, log, produce", "line 1: a rule cannot name a token"},
+		{"p, token:ci, log, produce", "line 1: rules cannot apply to tokens"},
 		{"p, user:01, log, produce", "line 1: invalid user ID"},
 		{"p, user:4294967295, log, produce", "line 1: invalid user ID"},
 		{"p, user:99999999999, log, produce", "line 1: invalid user ID"},

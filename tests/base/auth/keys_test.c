@@ -267,7 +267,7 @@ static void a_refusal_leaves_the_keys_that_were_there(void **state)
 	EVP_PKEY_free(key);
 	assert_int_equal(auth_access_create(&access), 0);
 	assert_int_equal(auth_access_bearer(access, token, strlen(token), name, &principal, &err), -EACCES);
-	assert_string_equal(err.text, "JSON Web Tokens are not accepted: this member has no keys to verify them");
+	assert_string_equal(err.text, "JSON Web Tokens are not accepted: no verification keys are configured on this member");
 	assert_int_equal(auth_access_keys(access, &issuer, &err), 0);
 	assert_int_equal(auth_access_bearer(access, token, strlen(token), name, &principal, &err), 0);
 	issuer_write(".", "wrong.pem", "hello", 5);

@@ -130,7 +130,7 @@ static void the_public_key_is_no_secret_to_sign_with(void **state)
 static void the_algorithm_is_that_of_the_key(void **state)
 {
 	(void)state;
-	static const char sentence[] = "the token names an algorithm (alg) that does not match its key";
+	static const char sentence[] = "the token specifies an algorithm (alg) that does not match the signing key";
 	assert_refused(check(issuer_token(rsa, "{\"alg\":\"ES256\",\"kid\":\"r\"}", CLAIMS, token)), sentence);
 	assert_refused(check(issuer_token(rsa, "{\"alg\":\"RS256\",\"kid\":\"e\"}", CLAIMS, token)), sentence);
 	assert_refused(with_header("{\"alg\":\"RS256\",\"kid\":\"e\"}"), sentence);
@@ -389,7 +389,7 @@ static void one_key_is_enough_without_its_id(void **state)
 	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &until_s, &err), 0);
 	issuer_token(rsa, "{\"alg\":\"RS256\"}", CLAIMS, token);
 	assert_int_equal(web_token_check(&alone, token, strlen(token), CLOCK_START, name, &until_s, &err), -EACCES);
-	assert_string_equal(err.text, "the token names an algorithm (alg) that does not match its key");
+	assert_string_equal(err.text, "the token specifies an algorithm (alg) that does not match the signing key");
 }
 
 int main(void)

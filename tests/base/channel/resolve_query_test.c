@@ -104,7 +104,7 @@ static void what_is_not_there_is_told_of(void **state)
 	assert_none(*state, "mute.test:7400", -ENOENT, "mute.test: the host name has no IP address in DNS");
 	assert_none(*state, "_x._tcp.test:7400", -ENOENT, "_x._tcp.test: host name not found");
 	assert_none(*state, "_addressed._tcp.test:7400", -ENOENT, "_addressed._tcp.test: no SRV records found in DNS");
-	assert_none(*state, "_none._tcp.test:7400", -ENOENT, "_none._tcp.test: the SRV records do not name any host");
+	assert_none(*state, "_none._tcp.test:7400", -ENOENT, "_none._tcp.test: the SRV records do not point to any host");
 	struct outcome outcome = resolving_service(*state, "_gone._tcp.test:7400");
 	assert_int_equal(outcome.status, -ENOENT);
 	assert_non_null(strstr(outcome.sentence, "gone.test: host name not found"));

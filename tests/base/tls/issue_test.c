@@ -183,7 +183,7 @@ static void hosts_are_names_and_addresses_without_a_port(void **state)
 	static const char *const other[] = {"", "n 1", "n1\n", "fe80%1", "n1,n2"};
 	static const char *const right[] = {"n1", "n1.example", "*.clog.example", "127.0.0.1", "::1", "2001:db8::7"};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-		expect_issue("ca", wrong[i], -EINVAL, "give it without a port or brackets");
+		expect_issue("ca", wrong[i], -EINVAL, "specify it without a port or brackets");
 	for (size_t i = 0; i < sizeof other / sizeof other[0]; i++)
 		expect_issue("ca", other[i], -EINVAL, "expected a host name or an IP address");
 	for (size_t i = 0; i < sizeof right / sizeof right[0]; i++) {

@@ -204,8 +204,8 @@ static void nothing_is_added_to_a_list(void **state)
 	assert_int_equal(ERRNO(pwrite(fd, "p, *, *, *\n", 11, 4096)), EINVAL);
 	close(fd);
 	assert_text(m, "acl", LIST);
-	assert_true(
-		mounted_told(m, "reason=\"cannot append to the access list; write the whole list with >\""));
+	assert_true(mounted_told(
+		m, "reason=\"cannot append to the access list; write the whole list at once (use > instead of >>)\""));
 }
 
 static void while_the_settings_are_not_known_it_cannot_be_read(void **state)

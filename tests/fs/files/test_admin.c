@@ -106,7 +106,7 @@ static void a_retention_is_taken_as_people_and_their_programs_save_it(void **sta
 	                             8)),
 	                 EINVAL);
 	close(fd);
-	assert_true(mounted_told(m, "text=\"(the text is too long, or contains NUL bytes as UTF-16 does)\""));
+	assert_true(mounted_told(m, "text=\"(the text is longer than 511 bytes or contains NUL bytes; is it UTF-16?)\""));
 }
 
 static void what_is_malformed_is_refused_and_told(void **state)

@@ -104,15 +104,15 @@ static void health_is_ok_or_a_sentence(void **state)
 		"this member's clock is 61 seconds behind the other members' clocks, so it will not act as leader\n");
 	m->fake->disk_full = true;
 	assert_text(m, "status/health",
-	            "the disk is full on this member or on a majority of voters; appends may fail until you free some "
-	            "space\n");
+	            "out of disk space on this member, or on a majority of voters; appends may fail until you free "
+	            "some space\n");
 	m->fake->leader = 0;
 	assert_text(m, "status/health",
 	            "the cluster has no leader; appends will wait until one is elected; reads may be stale\n");
 	m->fake->removed = true;
 	assert_text(m, "status/health", "this member was removed from the cluster and no longer accepts appends\n");
 	m->fake->failure = -EIO;
-	assert_text(m, "status/health", "this member refuses appends after a fatal error: Input/output error\n");
+	assert_text(m, "status/health", "this member is refusing appends after a fatal error: Input/output error\n");
 }
 
 static void status_tells_version_config_term_and_commit(void **state)
