@@ -183,8 +183,8 @@ static void finish_handed_back(struct job *job)
 		flaw = "the job will be redelivered immediately: the server is too old to support 'release TIME'; "
 		       "upgrade clogd";
 	else if (queue->words == WORDS_OK && (job->word.kind == SERVICE_WORD_FAIL || job->word.pause_ns != 0))
-		flaw = "the reply was treated as an ordinary failed attempt: the server is too old to support 'retry "
-		       "TIME' and 'fail'; upgrade clogd";
+		flaw = "the server is too old to support the worker replies 'retry TIME' and 'fail', so the job was "
+		       "counted as an ordinary failed attempt; upgrade clogd";
 	if (flaw != NULL)
 		client_say(queue->exchange.client, queue->exchange.server, flaw);
 	job->doubtful = false;

@@ -124,8 +124,8 @@ static const char *warning_of_keys(struct service *service, const struct service
 	const bool limits = command->kind == SERVICE_RETAIN || (command->kind == SERVICE_EXPIRE_KEYS && command->on);
 	struct service_log log;
 	if (switches && command->lifted != 0)
-		return "the retention limits were removed because, with 'compact' off, they would delete keys' current "
-		       "values; set them again if that is what you want";
+		return "turning off compaction also removed the log's retention limits, so that no key loses its "
+		       "current value; set them again if you want old records deleted";
 	if (!(switches || limits) || command->kept == SERVICE_RETAIN_ALL ||
 	    service_log(service, command->log, &log) != 0 || service_log_spares_keys(&log) ||
 	    (log.retain_bytes == 0 && log.retain_ns == 0))
@@ -162,8 +162,8 @@ const char *service_change_warning(struct service *service, const struct service
 	struct service_log log;
 	if (warning == NULL && command->kind == SERVICE_RETAIN && service_log(service, command->log, &log) == 0 &&
 	    may_stay_at_cap(&log))
-		return "the size cap is too close to the retention size, so appends may fail until you trim the log; "
-		       "set the cap at least 1 MiB above bytes=";
+		return "appends may fail because the log can reach its size cap before retention deletes old records; "
+		       "set 'cap' at least 1 MiB higher than 'bytes'";
 	if (warning == NULL && exposes_jobs(service, command))
 		return "retention may delete a reader's waiting jobs or turn them into dead letters; to prevent this, "
 		       "turn on 'keep' for that reader";
@@ -218,7 +218,7 @@ const char *service_change_flaw(struct service *service, const struct service_co
 	const struct service_delivery old = reader.delivery;
 	reader.delivery = command->delivery;
 	if (service_delivery_merge(&reader.delivery, command->kept, &old) < 0)
-		return "the reader has no dead-letter log yet, so you must set both attempts= and dead_letter=";
+		return "the reader has no dead-letter log yet, so you must set both 'attempts' and 'dead_letter'";
 	const char *const flaw = service_delivery_flaw(&reader.delivery, log.id);
 	return flaw != NULL ? flaw : check_delay(&reader, log.retain_ns, text);
 }

@@ -29,7 +29,7 @@ static const struct {
                                "has an unresponsive disk"},
 	[SERVICE_CUT_OFF] = {"stalled", false,
                              "this member's messages are not reaching the leader; appends through it will wait",
-                             "is losing network messages (from this member, or to or from the leader)"},
+                             "has an unreliable network connection to the rest of the cluster"},
 	[SERVICE_DISK_FULL] = {"full", true,
                                "out of disk space on this member, or on a majority of voters; appends may fail until "
                                "you free some space",

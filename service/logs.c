@@ -115,12 +115,12 @@ static const char *novelty_of(const struct service_command *command)
 	if (command->kind == SERVICE_FIND_FAILING && command->failing_from != 0)
 		return "paged listings of failing records";
 	if (command->kind == SERVICE_WAKE || command->kind == SERVICE_FIND_WAITING)
-		return "'wake' or 'waiting'";
+		return "the commands 'wake' and 'waiting'";
 	if (service_command_level(command) > SERVICE_JOBS_LEVEL)
 		return "this setting";
 	if (service_command_row(command->kind)->level == SERVICE_JOBS_LEVEL ||
 	    service_command_level(command) == SERVICE_JOBS_LEVEL)
-		return "retry=, delay=, pause or skip";
+		return "retry and delay settings, pausing readers or skipping records";
 	if (command->kind == SERVICE_DELIVERY)
 		return "work queues";
 	if (service_command_row(command->kind)->level > 2)

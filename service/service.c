@@ -56,14 +56,16 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 		return "no such member";
 	case -EINVAL:
 		return kind == SERVICE_TRANSFER
-		               ? "that member is a standby or a spare; only a voter can become the leader"
+		               ? "the specified member is a standby or a spare; only a voter can become the leader"
 		               : NULL;
 	case -EBUSY:
-		return "another membership change is in progress, or the cluster cannot work without that member";
+		return "the cluster cannot work without the specified member, or another membership change is still in "
+		       "progress";
 	case -EHOSTUNREACH:
-		return "cannot reach the leader or that member; nothing was changed";
+		return "cannot reach the leader or the specified member; nothing was changed";
 	case -EAGAIN:
-		return "that member has not caught up yet, or too many requests are in progress; nothing was changed";
+		return "nothing was changed: the specified member is still catching up, or the server is busy; try "
+		       "again";
 	case -ENOSPC:
 		return "the cluster already has the maximum number of voters; make one of them a standby first";
 	case -ETIMEDOUT:

@@ -324,8 +324,8 @@ int http_json_word(const char *text, size_t size, struct service_word *word, str
 			      : "\"pause_ms\" (a number from 0 to 9223372036854, or a duration such as \"30s\")");
 	} else if (releases && pause_ms == 0 && (pause == NULL || reason_size > 0)) {
 		rc = clog_error_set(err, -EINVAL,
-		                    "invalid body: \"pause_ms\" is required and must be above 0 if \"reason\" is set; "
-		                    "to release the job immediately, send no body");
+		                    "invalid body: set \"pause_ms\" above 0 to postpone the job, or send no body to "
+		                    "release it immediately");
 	} else if (releases) {
 		word->pause_ns = (uint64_t)pause_ms * 1000000;
 		service_failure_copy(word->reason, reason, reason_size);

@@ -121,9 +121,12 @@ static int read_setting(const char **text, struct service_delivery *delivery, ch
 		field++;
 	*text += key.size + strspn(*text + key.size, BLANKS);
 	if (field == FIELDS_END || *(*text)++ != '=')
-		return clog_error_set(err, -EINVAL, "unknown setting or missing '=' at '%.32s'", key.at);
+		return clog_error_set(err, -EINVAL,
+		                      "invalid setting '%.32s': expected NAME=VALUE, where NAME is in_flight, timeout, "
+		                      "retry, delay, attempts or dead_letter",
+		                      key.at);
 	if ((*kept & field->mask) == 0)
-		return clog_error_set(err, -EINVAL, "%s= is specified more than once", field->key);
+		return clog_error_set(err, -EINVAL, "the setting '%s' is specified more than once", field->key);
 	*kept &= ~field->mask;
 	const struct span value = take_value(text);
 	if (field->form == SERVICE_FORM_LOG)
@@ -151,7 +154,7 @@ static int read_settings(struct service_delivery *delivery, char dead_letter[SER
 	} while (*text != '\0');
 	const bool no_attempts = (absent & SERVICE_DELIVERY_ATTEMPTS) == 0 && delivery->attempts == 0;
 	if ((kept == NULL || no_attempts) && (delivery->attempts != 0) != (dead_letter[0] != '\0'))
-		return clog_error_set(err, -EINVAL, "attempts= and dead_letter= must be set together");
+		return clog_error_set(err, -EINVAL, "'attempts' and 'dead_letter' must be set together");
 	/* The dead-letter log has no id yet, so any other log's will do. */
 	const char *const flaw = service_delivery_flaw(delivery, delivery->dead_letter + 1);
 	if (flaw != NULL)

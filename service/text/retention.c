@@ -34,7 +34,7 @@ static const struct unit time_units[] = {{"d", UINT64_C(86400000000000)},
                                          {NULL, 0}};
 
 const char retention_allowed[] = "bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), or "
-                                 "'all' to keep everything; cap=SIZE may be added to either";
+				 "'all' to keep everything; cap=SIZE may be added to either";
 
 static const char *skip_blanks(const char *text)
 {
@@ -90,11 +90,14 @@ int retention_parse(struct retention *retention, const char *text, struct clog_e
 		const unsigned setting = bytes ? SERVICE_RETAIN_BYTES : age ? SERVICE_RETAIN_AGE : 0;
 		text = skip_blanks(key + size);
 		if (all && !cap)
-			return clog_error_set(err, -EINVAL, "unexpected '%.32s': only cap= can follow 'all'", key);
+			return clog_error_set(err, -EINVAL, "unexpected '%.32s': only cap=SIZE can follow 'all'", key);
 		if ((!bytes && !age && !cap) || *text != '=')
-			return clog_error_set(err, -EINVAL, "expected bytes=, age= or cap= at '%.32s'", key);
+			return clog_error_set(err, -EINVAL,
+			                      "invalid setting '%.32s': expected bytes=SIZE, age=TIME or cap=SIZE",
+			                      key);
 		if (cap ? retention->cap != 0 : (retention->absent & setting) == 0)
-			return clog_error_set(err, -EINVAL, "%.*s= is specified more than once", (int)size, key);
+			return clog_error_set(err, -EINVAL, "the setting '%.*s' is specified more than once", (int)size,
+			                      key);
 		const char *const amount = text + 1;
 		retention->absent &= ~setting;
 		text = end_of_amount(amount);

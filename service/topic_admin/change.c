@@ -31,7 +31,7 @@ static void finish(struct change *change)
 		answer.error = *failure;
 	} else if (change->touched || change->doubtful) {
 		clog_error_set(&answer.error, failure->code,
-		               "%zu of %zu partitions are not done yet (repeat the request to finish them): %s",
+		               "cannot finish the change on %zu of %zu partitions: %s; repeat the request to finish it",
 		               change->count - change->done, change->count, failure->text);
 	} else {
 		clog_error_set(&answer.error, failure->code, "%s%s",
@@ -57,8 +57,8 @@ static bool is_answered(struct change *change)
 	const int status = service_unknown(change->command.status) ? -EHOSTUNREACH : change->command.status;
 	if (status != 0 && change->touched)
 		clog_error_set(&change->failure, status,
-		               "all partitions were changed, but the server could not confirm that the group is still "
-		               "inactive: %s",
+		               "changed the group on all partitions, but cannot check whether a consumer has joined "
+		               "since and could undo the change: %s",
 		               service_error(status)->message);
 	else if (status != 0)
 		clog_error_set(&change->failure, status, "%s", service_error(status)->message);
@@ -72,8 +72,8 @@ static void on_verified(struct service_command *command, void *arg)
 	const int rc = is_answered(change) ? judge_find_group(change, &group) : -EIO;
 	if ((rc == 0 || rc == -ENOENT) && judge_runs(change, &group))
 		clog_error_set(&change->failure, -EBUSY,
-		               "the group '%s' became active during the change and may undo it; stop its consumers and "
-		               "try again",
+		               "a consumer joined the group '%s' while the group was being changed and may undo the "
+		               "change; stop the consumers and try again",
 		               change->request.group);
 	finish(change);
 }

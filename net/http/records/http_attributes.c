@@ -98,8 +98,8 @@ static int take_one(struct service_attributes *attributes, const struct http_lin
 		                      "unknown header: send a record's headers as 'Clog-Headers: NAME=VALUE,...'");
 	else if (strcasecmp(name, "omitted") == 0)
 		return clog_error_set(err, -EINVAL,
-		                      "cannot append an incomplete record: Clog-Omitted shows that its key or headers "
-		                      "are missing; fetch and send it as JSON instead");
+		                      "cannot append the record: the Clog-Omitted header means that its key or headers "
+		                      "were left out when you read it; read and append the record as JSON instead");
 	else
 		return 0;
 	if (rc == 0 && http_parse_header(lines, header->name, &text) != 0)

@@ -26,8 +26,8 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 	const char *const format = parse_compression(text, size);
 	if (format != NULL)
 		return clog_error_set(err, -EMEDIUMTYPE,
-		                      "the body is compressed with %s; send plain text, or compress it only once, with "
-		                      "gzip, and set Content-Encoding: gzip",
+		                      "the body looks like %s data, not text; send it uncompressed, or gzip it once "
+		                      "and set Content-Encoding: gzip",
 		                      format);
 	if (parse_is_utf16(text, size))
 		return clog_error_set(err, -EMEDIUMTYPE, "the body is in UTF-16; send UTF-8");

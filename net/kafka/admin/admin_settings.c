@@ -223,10 +223,12 @@ int admin_store(struct request *request, bool optional)
 static const char *why_unstored(struct request *request)
 {
 	if (((struct admin *)request->state)->now.storing == ADMIN_UNSTORED)
-		return "the cluster's format level is below 5; run 'clog cluster raise' (this prevents downgrades), "
-		       "then set it again";
+		return "the cluster's data format is too old; upgrade it with 'clog cluster raise' (you cannot "
+		       "downgrade afterwards), then try again";
 	const char *const reason = request_reason(request);
-	return reason != NULL ? reason : "its value is too long or not printable, or another change overwrote it";
+	return reason != NULL
+	               ? reason
+	               : "the value may be too long or contain unprintable characters; check it and set it again";
 }
 
 int admin_store_last(struct request *request)
@@ -245,7 +247,8 @@ int admin_store_last(struct request *request)
 		const struct entry shown = admin_describe_one(request, &view, config);
 		if (shown.source == ADMIN_FROM_TOPIC && shown.value != NULL && strcmp(shown.value, value) == 0)
 			continue;
-		snprintf(sentence, sizeof sentence, "%s was accepted but not stored: %s", shown.name,
+		snprintf(sentence, sizeof sentence,
+		         "the topic setting %s was not saved, although the client was told that it was: %s", shown.name,
 		         why_unstored(request));
 		conn_tell(request->connection, now->name, sentence);
 		break;

@@ -123,8 +123,8 @@ static bool would_starve(struct request *request, const struct group *group)
 		if (service_topic_flaw(topic) == NULL && gate_has(caller, AUTH_CONSUME, topic) &&
 		    !gate_has(&leader, GATE_ANY, topic)) {
 			conn_tell(request->connection, topic,
-			          "cannot join the group: the group leader is logged in as a different user with no "
-			          "access to this topic; use a different group.id");
+			          "cannot join the group: the consumer that assigns its partitions is logged in as a "
+			          "user with no access to this topic; use a different group.id");
 			return true;
 		}
 	}

@@ -95,8 +95,8 @@ static const char *refusal_of(int status)
 	case ERANGE:
 		return "cannot commit the group's offset: it is past the end of the partition";
 	case EBUSY:
-		return "cannot commit the group's offset: another consumer or worker is using the clog reader that "
-		       "stores it";
+		return "cannot commit the group's offset: the group's named reader is in use by another consumer or "
+		       "worker";
 	case ENOSPC:
 		return "cannot commit the group's offset: the disk is full";
 	case EMLINK:
@@ -297,8 +297,8 @@ static int16_t add_deletion(struct request *request, const char *topic, const st
 	if (service_reader_find(request->kafka->service, log.id, name, &reader) == 0 &&
 	    !service_reader_resets(&reader)) {
 		conn_tell(request->connection, topic,
-		          "cannot delete the group's offset: it is stored in a clog reader that was created or "
-		          "configured manually; use 'clog group remove'");
+		          "cannot delete the group's offset through Kafka: the group's named reader was created or "
+		          "configured outside Kafka; use 'clog group remove'");
 		return KAFKA_POLICY_VIOLATION;
 	}
 	return offsets_add(request, topic, partition->index, (struct service_commit){.offset = SERVICE_COMMIT_RESET});

@@ -246,8 +246,8 @@ const char *list_backup_loss(struct service *service, const struct service_comma
 			return "this client is too old to back up postponed jobs (they would run early after a "
 			       "restore); upgrade the client";
 		if (!with_pauses && needed > SERVICE_QUEUE_LEVEL)
-			return "this client is too old to back up a reader that is paused or has retry= or delay= set; "
-			       "upgrade the client";
+			return "this client is too old to back up a reader that is paused or has a 'retry' or 'delay' "
+			       "setting; upgrade the client";
 	}
 	return NULL;
 }

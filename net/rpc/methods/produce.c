@@ -110,8 +110,8 @@ static void take_answer(struct call *call, const struct sent *sent)
 		     "expected offset");
 	else
 		fail(call, status,
-		     status == -EINVAL ? "wrong session key, or some of these sequence numbers were already used for "
-		                         "other records"
+		     status == -EINVAL ? "cannot append: the producer sent the wrong session key or reused a sequence "
+		                         "number for a different record"
 		                       : NULL);
 }
 

@@ -151,11 +151,12 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 			own->healthy_ms = now_ms;
 		if (connection_silent(call->connection, now_ms))
 			call_finish(call, STATUS_ABORTED,
-			            "the client did not answer a keepalive ping, so the reader was released");
+			            "the client did not answer a keepalive ping, so the call was ended and another "
+			            "consumer can now use the reader");
 		else if (now_ms >= own->healthy_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH,
-			            "the reader's timeout expired, or this member cannot serve the reader right now; "
-			            "retry the call");
+			            "this member could not keep the reader reserved for this consumer (the reader's "
+			            "timeout may have expired); retry the call");
 	}
 }
 
