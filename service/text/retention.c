@@ -34,7 +34,7 @@ static const struct unit time_units[] = {{"d", UINT64_C(86400000000000)},
                                          {NULL, 0}};
 
 const char retention_allowed[] = "bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), or "
-				 "'all' to keep everything; cap=SIZE may be added to either";
+                                 "'all' to keep everything; cap=SIZE may be added to either";
 
 static const char *skip_blanks(const char *text)
 {
