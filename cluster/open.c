@@ -271,9 +271,9 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 	if (cluster->members.seed_count > 0 && !cluster->members.bootstrap && machine->cluster == id &&
 	    machine->members.count == 1)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: cannot join a cluster: this folder holds the only copy of a cluster that "
-		                      "was created or restored here. To serve its records, remove the 'join' setting "
-		                      "until another member has joined; to join another cluster, move the folder aside",
+		                      "%s: cannot join a cluster: this data folder already holds a one-member cluster "
+		                      "of its own. To keep its records, remove the 'join' setting until a second "
+		                      "member has joined this one; to join a different cluster, move the folder aside",
 		                      cluster->data);
 	if (machine->members.count > 0 && !machine_members_has(&machine->members, id))
 		observe_event(OBSERVE_WARNING, "not_in_cluster", OBSERVE_TEXT("name", cluster->identity.name),

@@ -110,9 +110,9 @@ static bool take_retry(struct cluster *cluster)
 		return false;
 	tell_damage(cluster);
 	observe_event(OBSERVE_ERROR, "file_unreadable", OBSERVE_TEXT("path", scrub->retry.path),
-	              OBSERVE_TEXT("advice", "check the disk. The file stays in place and may keep disk space from "
-	                                     "being freed. If it cannot be repaired from another member, trim its "
-	                                     "records or see 'Unreadable files' in the manual (operate/disks.md)"));
+	              OBSERVE_TEXT("advice", "check the disk. clogd keeps the unreadable file, which may prevent "
+	                                     "freeing disk space. If no other member can repair it, trim the log past "
+	                                     "its records; see 'Unreadable files' in operate/disks.md"));
 	return true;
 }
 

@@ -286,7 +286,7 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 	if (lost)
 		mark = (struct store_mark){.tail = segment->base, .position = STORE_FRAMES, .end = STORE_UNREADABLE};
 	else if (rc == -EBADMSG)
-		return corrupt(err, path, "the header that records how much of the file was synced is invalid");
+		return corrupt(err, path, "invalid sync marker in the file's header");
 	else if (rc != 0)
 		return failed(err, path, rc);
 	rc = read_last(log, segment, &mark, lost, path, err);

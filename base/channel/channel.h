@@ -174,7 +174,8 @@ int channel_listen(struct uv_tcp_s *listener, const char *service, const char *l
                    void (*cb)(struct uv_stream_s *listener, int status), struct sockaddr_storage *address,
                    struct clog_error *err);
 /* Why it was widened. */
-#define CHANNEL_WIDENED "the host name resolves to a loopback address here, which other machines cannot reach"
+#define CHANNEL_WIDENED                                                                                                \
+	"listening on all addresses: the host name resolves to a loopback address, which other machines cannot reach"
 
 /* ---- Names ----
  *

@@ -84,7 +84,8 @@ static int check_trusted(const struct tls_authority *authority, const char *fold
 	return found ? 0
 	             : clog_error_set(
 			       err, -EACCES,
-			       "%s/%s does not contain this CA's certificate: the folder belongs to a different CA",
+			       "%s/%s does not contain the signing CA's certificate: the folder was set up by a "
+			       "different CA",
 			       folder, name);
 }
 
@@ -180,8 +181,7 @@ static int check_parts(const struct tls_parts *parts, const char *folder, struct
 		rc = tls_context_check_identity(context, &old.identity, folder, &why);
 	tls_context_unref(context);
 	return rc == 0 ? 0
-	               : clog_error_set(err, rc,
-	                                "nothing was installed because the name in the certificate would change: %s",
+	               : clog_error_set(err, rc, "cannot install a certificate for a different name or cluster: %s",
 	                                why.text);
 }
 

@@ -26,14 +26,14 @@ static const char *limit_of(const struct catalog *table, const struct readers_ro
 		return NULL;
 	if (table->level < SERVICE_AGENDA_LEVEL)
 		return lacks_marks(table, row)
-		               ? "the cluster's format level is too low for more waiting jobs; run 'clog cluster raise'"
+		               ? "there are too many waiting jobs; run 'clog cluster raise' to allow more"
 		               : NULL;
 	if (row->reader.waiting > 0 && row->reader.waiting + all_waiting >= SERVICE_WAITING_MAX)
 		return "the limit on waiting jobs has been reached";
 	if (!marks_admit(table, row, (struct marks_need){.slips = true}))
 		return "too many jobs were acknowledged out of order";
 	if (row->agenda == 0 && lacks_marks(table, row))
-		return "cannot create an internal log for more waiting jobs (too many logs, or out of disk space)";
+		return "there is no room to store more waiting jobs; free up disk space or remove unused logs";
 	return NULL;
 }
 

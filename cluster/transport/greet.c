@@ -62,8 +62,8 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 			hello->name);
 	else if (hello->level < self->needed_level)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "member '%s' runs an older clogd that has %s, but this cluster is at format level %u; upgrade "
-		         "it to match '%s', which runs " CLOG_VERSION,
+		         "member '%s' runs an older clogd that has %s, so it cannot join this cluster (format level "
+		         "%u); upgrade it to match '%s', which runs " CLOG_VERSION,
 		         hello->name,
 		         service_level(hello->level < CATALOG_LEVEL ? CATALOG_LEVEL : hello->level + 1)->lack,
 		         self->needed_level, self->name);
@@ -89,7 +89,7 @@ static bool is_refused(struct guest *guest, const struct wire_hello *hello, cons
 		return true;
 	if (hello->wanted != 0 && hello->wanted != self->member) {
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "this address belongs to member '%s', not to the member that was expected there", self->name);
+		         "reached the wrong member: this address belongs to member '%s'", self->name);
 		return true;
 	}
 	return transport_knows_other(transport, hello->member, hello->name, sentence);

@@ -21,7 +21,8 @@
 #include <string.h>
 #include <strings.h>
 
-#define NOT_A_TEXT "the text is longer than 511 bytes or contains NUL bytes; is it UTF-16?"
+#define NOT_A_TEXT                                                                                                     \
+	"expected at most 511 bytes of text without NUL bytes; if the text is UTF-16, convert it to UTF-8"
 
 struct admin_command {
 	struct command command;

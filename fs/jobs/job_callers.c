@@ -251,8 +251,9 @@ static bool look_at_handler(struct job *job)
 		tell_of_child(job, "the handler failed, so the job will be delivered again");
 		job_take_give_up(job, SERVICE_TAKE_FAILED);
 	} else {
-		tell_of_child(job, "clogd cannot see the handler's exit status, so the job stays in progress while its "
-		                   "child process runs; have the handler reply 'retry' when it fails");
+		tell_of_child(job, "the job stays in progress until the handler's child process exits, because clogd "
+		                   "cannot see whether the handler failed; have the handler reply 'retry' when it "
+		                   "fails");
 		fs->told_of_child = true;
 	}
 	return false;

@@ -182,8 +182,9 @@ static void note_ok(const struct job_wait *wait)
 		observe_event(OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
 		              OBSERVE_NUMBER("pid", handle->kept->pid),
 		              OBSERVE_TEXT("advice",
-		                           "a plain 'ok' also acknowledges records that the program has buffered but "
-		                           "not yet handled, which a crash would lose; write 'ok 1' after each line"));
+		                           "a crash could lose records: a plain 'ok' acknowledges everything the "
+		                           "program has read, even lines it has not processed yet; write 'ok 1' after "
+		                           "each line instead"));
 	}
 	handle->kept->counted = MAX(handle->kept->counted, wait->position);
 }

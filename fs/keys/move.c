@@ -15,7 +15,7 @@
 #include <string.h>
 
 #define IRREVOCABLE                                                                                                    \
-	"cannot change the key: the file has already been appended as a record, and the log is not compacted"
+	"cannot change a key's file after it is written, because the log is not compacted"
 
 static void report(struct fs *fs, fuse_req_t req, const struct key_change *change, int status)
 {

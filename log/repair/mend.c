@@ -216,7 +216,8 @@ int log_mend_front_begin(struct log *log, const struct log_damage *damage, uint6
 			job_destroy(made);
 		return clog_error_set(err, rc, "%s: cannot repair entries %llu to %llu: %s", log->path,
 		                      (unsigned long long)damage->first_entry, (unsigned long long)damage->last_entry,
-		                      rc == -EBADMSG ? "the replacement data does not match them" : strerror(-rc));
+		                      rc == -EBADMSG ? "the copy from another member does not match this log"
+		                                     : strerror(-rc));
 	}
 	segment->pins++;
 	*job = log->mend = made;

@@ -71,8 +71,8 @@ static int read_mended(struct log_job *job, const char *path)
 	if (rc == -EBADMSG)
 		return clog_error_set(
 			&job->error, rc,
-			"%s: cannot repair entries %llu to %llu: the replacement data does not match them", path,
-			(unsigned long long)job->mended.first_entry, (unsigned long long)job->mended.last_entry);
+			"%s: cannot repair entries %llu to %llu: the copy from another member does not match this log",
+			path, (unsigned long long)job->mended.first_entry, (unsigned long long)job->mended.last_entry);
 	return rc == 0 ? 0 : job_fail(job, path, "reading", rc);
 }
 
@@ -96,8 +96,9 @@ static int check_link(struct log_job *job, const char *path)
 	if (same && job->mended.first_entry == job->mended.last_entry)
 		return 0;
 	return clog_error_set(&job->error, -EBADMSG,
-	                      "%s: cannot repair the log: entry %llu does not follow the replacement data", path,
-	                      (unsigned long long)job->after.entry + 1);
+	                      "%s: cannot repair the log: the entries copied from another member do not line up with "
+	                      "local entry %llu",
+	                      path, (unsigned long long)job->after.entry + 1);
 }
 
 /* Writes the index of a sealed segment, with the state that the one before it had. */

@@ -223,8 +223,9 @@ int log_check_end(struct log *log, struct clog_error *err)
 	if (entry <= log->tail.entry || goes_on(log))
 		return 0;
 	return clog_error_set(err, -EBADMSG,
-	                      "%s: the log ends at entry %llu, but previously reached entry %llu; restore the last "
-	                      "segment file, or delete the file named here to continue without those records",
+	                      "%s: the newest records are missing: the log ends at entry %llu, but this checkpoint "
+	                      "file says it reached entry %llu; restore the last segment file, or delete the "
+	                      "checkpoint file to continue without them",
 	                      path, (unsigned long long)log->tail.entry, (unsigned long long)entry);
 }
 
