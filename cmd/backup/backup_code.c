@@ -31,7 +31,8 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 {
 	return clog_error_set(err, rc, "%s: %s", path,
 	                      rc == -EBADMSG           ? "corrupt, truncated, or not a backup"
-	                      : rc == -EOVERFLOW       ? "too many waiting jobs for one backup"
+	                      : rc == -EOVERFLOW       ? "cannot load the work queues: they have too many "
+	                                                 "scheduled or retrying jobs"
 	                      : rc == -EPROTONOSUPPORT ? "written by a newer version of clog"
 	                                               : strerror(-rc));
 }

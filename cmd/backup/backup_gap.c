@@ -101,8 +101,8 @@ struct service_log *backup_gap_add(struct copy *copy, const struct service_log *
 	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
 		backup_gap_report(copy,
-		                  "the log '%s' was copied only up to a gap in its records: the backup holds too many "
-		                  "logs, including removed ones; use --trim or back up into an empty folder",
+		                  "the log '%s' was only partly copied: the backup has reached its maximum number of "
+		                  "logs; use --trim to drop removed logs, or back up into an empty folder",
 		                  like->name);
 	return made;
 }
@@ -195,7 +195,7 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 			continue;
 		}
 		if (rc != 0)
-			snprintf(more, sizeof more, ", so its backup ends there");
+			snprintf(more, sizeof more, ", so the rest of the log was not copied");
 		else if (lost.next_offset > lost.offset + 1)
 			snprintf(more, sizeof more, " or the following records up to %" PRIu64, lost.next_offset - 1);
 		backup_gap_report(copy,
@@ -288,7 +288,7 @@ static int conclude(struct copy *copy, struct source *source, struct service_log
 	snprintf(what, sizeof what, "cannot read record %" PRIu64 " of the log '%s'", kept->next_offset, kept->name);
 	if (rc != -ESTALE && rc != -EUCLEAN && rc != -ENODATA)
 		return remote_fail(copy->fetch.remote, rc, what, copy->fetch.err);
-	backup_gap_report(copy, "%s, so its backup ends there: %s", what,
+	backup_gap_report(copy, "%s: %s; the rest of the log was not copied", what,
 	                  rc == -ESTALE    ? "the record was trimmed"
 	                  : rc == -EUCLEAN ? "the log is unreadable because of disk corruption"
 	                                   : "the record was compacted away or is damaged");

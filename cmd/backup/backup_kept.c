@@ -164,8 +164,8 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 	const int rc = backup_fetch_kept_damage(&copy->fetch, source->log.id, offset, end);
 	if (rc == 0)
 		backup_gap_report(copy,
-		                  "no member has an intact copy of a record of the log '%s' between offsets %" PRIu64
-		                  " and %" PRIu64 "; that record's key will be outdated or missing in the backup",
+		                  "a key of the log '%s' will be outdated or missing in the backup: a record between "
+		                  "offsets %" PRIu64 " and %" PRIu64 " is damaged, and no member has an intact copy",
 		                  source->log.name, damaged, *offset - 1);
 	return rc;
 }

@@ -152,8 +152,8 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 static void leave_out(struct copy *copy, struct source *source)
 {
 	backup_gap_report(copy,
-	                  "the log '%s' was not copied: the backup holds too many logs, including removed ones; use "
-	                  "--trim or back up into an empty folder",
+	                  "the log '%s' was not copied: the backup has reached its maximum number of logs; use --trim "
+	                  "to drop removed logs from the backup, or back up into an empty folder",
 	                  source->log.name);
 	source->log.name[0] = '\0';
 }
@@ -265,9 +265,9 @@ static void add_dead_letters(struct copy *copy)
 		const struct service_log *const log = backup_log(state, reader->log);
 		if (log->id == reader->log && !add_dead_letter(copy, &reader->delivery))
 			fprintf(stderr,
-			        "clog: the reader '%s' of the log '%s' was saved without attempts= and dead_letter= "
-			        "because its dead-letter log is not in the backup; back up all logs to keep these "
-			        "settings\n",
+			        "clog: the reader '%s' of the log '%s' was saved without its 'attempts' and "
+			        "'dead_letter' settings because its dead-letter log is not in the backup; back up all "
+			        "logs to keep these settings\n",
 			        reader->name, log->name);
 	}
 }

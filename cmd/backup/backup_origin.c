@@ -37,9 +37,16 @@ void backup_print_fragments(const struct backup_state *state, const char *prefix
 		const uint32_t id = backup_origin(state, log);
 		const struct service_log *const origin = backup_log(state, id);
 		const bool exists = origin->id == id && !backup_is_fragment(state, origin);
-		fprintf(file, "%s: the log '%s' holds records %" PRIu64 " to %" PRIu64 " of %s%s\n", prefix, log->name,
-		        log->first_offset, log->next_offset - 1, exists ? origin->name : "a removed log",
-		        exists ? ", which precede a gap in that log" : "");
+		if (exists)
+			fprintf(file,
+			        "%s: the log '%s' has a gap after record %" PRIu64 ", so records %" PRIu64
+			        " to %" PRIu64 " are in a separate log, '%s'\n",
+			        prefix, origin->name, log->next_offset - 1, log->first_offset, log->next_offset - 1,
+			        log->name);
+		else
+			fprintf(file,
+			        "%s: the log '%s' holds records %" PRIu64 " to %" PRIu64 " of a removed log\n",
+			        prefix, log->name, log->first_offset, log->next_offset - 1);
 	}
 }
 

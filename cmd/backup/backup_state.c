@@ -105,7 +105,8 @@ void backup_stand_in(struct backup_state *state, const struct service_log *log)
 	                              .stream_end = log->stream_begin};
 	memcpy(empty->name, log->name, sizeof empty->name);
 	fprintf(stderr,
-	        "clog: the dead-letter log '%s' is included as an empty log, without its records and settings\n",
+	        "clog: the records and settings of the dead-letter log '%s' were not copied; it will be empty after a "
+	        "restore\n",
 	        log->name);
 }
 

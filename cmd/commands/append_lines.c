@@ -310,10 +310,9 @@ static int conclude(struct lines *lines)
 		return lines->status;
 	if (lines->unknown_count > 0)
 		snprintf(what, sizeof what,
-		         "%.80s: %" PRIu64
-		         " lines were appended; the outcome is unknown for the following lines up to line %" PRIu64
-		         ", and the rest were not sent",
-		         lines->input->name, lines->line_count, lines->line_count + lines->unknown_count);
+		         "%.80s: %" PRIu64 " lines were appended, the next %" PRIu32
+		         " may or may not have been appended, and the rest were not sent",
+		         lines->input->name, lines->line_count, lines->unknown_count);
 	else
 		snprintf(what, sizeof what, "%.80s: %" PRIu64 " lines were appended, but the rest were refused",
 		         lines->input->name, lines->line_count);

@@ -44,9 +44,9 @@ const char *cert_notes_cluster(const char *authority, const char *told, char fou
 			fprintf(stderr, "clog: using the cluster name '%s' from %s for the new CA\n", found, folder);
 		else if (strcmp(told, found) != 0)
 			fprintf(stderr,
-			        "clog: %s belongs to the cluster '%s', whose members will reject certificates for "
-			        "'%s'; omit --cluster to create a new CA for the existing cluster\n",
-			        folder, found, told);
+			        "clog: the existing cluster is named '%s' (according to %s) and will reject "
+			        "certificates for '%s'; omit --cluster to keep the existing name\n",
+			        found, folder, told);
 		return told != NULL ? told : found;
 	}
 	return told;
@@ -162,16 +162,17 @@ void cert_notes_changes(const char *folder, const struct tls_summary *before)
 		return;
 	if (strcmp(old->cluster, now->cluster) != 0)
 		fprintf(stderr,
-		        "clog: the certificate in %s was for the cluster '%s' and is now for '%s', so the members of "
-		        "'%s' will reject it\n",
+		        "clog: replaced the certificate in the folder %s (cluster '%s') with one for cluster '%s'; "
+		        "members of '%s' will reject it\n",
 		        folder, old->cluster, now->cluster, old->cluster);
 	if (old->name[0] != '\0' && (old->kind != now->kind || strcmp(old->name, now->name) != 0))
-		fprintf(stderr, "clog: the certificate in %s was for the %s '%s' and is now for the %s '%s'\n", folder,
-		        kind_of(old), old->name, kind_of(now), now->name);
+		fprintf(stderr, "clog: replaced the certificate in the folder %s (%s '%s') with one for %s '%s'\n",
+		                folder, kind_of(old), old->name, kind_of(now), now->name);
 	for (size_t i = 0; i < before->host_count; i++)
 		if (!has_host(&after, before->hosts[i]))
-			fprintf(stderr, "clog: the certificate in %s is no longer valid for the host '%s'\n", folder,
-			        before->hosts[i]);
+			fprintf(stderr, "clog: unlike the old certificate, the new one in %s is not valid for the "
+			                "host '%s'\n",
+			                folder, before->hosts[i]);
 }
 
 void cert_notes_lifetime(const char *folder, const struct tls_summary *before)
@@ -185,8 +186,8 @@ void cert_notes_lifetime(const char *folder, const struct tls_summary *before)
 		        folder, date_of(now, after.end_s), date_of(was, before->end_s));
 	else if (after.identity.kind == TLS_CLIENT && lifetime_days(&after) > lifetime_days(before) + 1)
 		fprintf(stderr,
-		        "clog: the certificate in %s is now valid for %d days instead of %d; use --days to set a "
-		        "different lifetime\n",
+		        "clog: the new certificate in %s is valid for %d days (the old one was for %d); use --days to "
+		        "set a different lifetime\n",
 		        folder, (int)lifetime_days(&after), (int)lifetime_days(before));
 }
 
@@ -208,7 +209,7 @@ void cert_notes_configuration(const char *folder)
 	char path[PATH_MAX];
 	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) < (int)sizeof path && access(path, F_OK) == 0)
 		fprintf(stderr,
-		        "clog: copy only the .pem files: %s would overwrite the member's configuration. To renew a "
-		        "certificate, use 'clog cert renew' and 'clog cert install'\n",
+		        "clog: copy only the .pem files to the member's machine; copying %s too would overwrite its "
+		        "configuration. To renew a certificate, use 'clog cert renew' and 'clog cert install'\n",
 		        path);
 }

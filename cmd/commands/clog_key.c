@@ -179,8 +179,8 @@ static int change_key(struct remote *remote, const struct words *words, struct s
 	const struct service_log log = remote_log(remote);
 	if (!service_key_change_reads(&change) && !log.compact)
 		fprintf(stderr,
-		        "clog: the record was appended, but the log '%s' is not compacted, so you cannot look up its "
-		        "keys\n",
+		        "clog: the record was appended, but you cannot look it up by key because the log '%s' is not "
+		        "compacted\n",
 		        log.name);
 	if (change.action != SERVICE_KEY_REMOVE)
 		return output_print(err, "%" PRIu64 "\n", change.offset);

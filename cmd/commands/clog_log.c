@@ -126,8 +126,9 @@ static int check_trim(struct remote *remote, const struct service_command *comma
 	const bool fell_short = log.whole_parts && log.first_offset < command->offset;
 	if (fell_short && log.first_offset == before->first_offset) {
 		clog_error_set(err, -EINVAL,
-		               "nothing was trimmed: --whole-parts is on, and no file in parts/ ends at or before "
-		               "offset %" PRIu64 "; use --all, or run 'clog retain %s --whole-parts no' first",
+		               "nothing was trimmed: this log is set to delete only whole files of records, and "
+		               "offset %" PRIu64 " is inside the oldest file; use --all, or run "
+		               "'clog retain %s --whole-parts no' first",
 		               command->offset, log.name);
 		return CLOG_FAILED;
 	}
@@ -135,7 +136,7 @@ static int check_trim(struct remote *remote, const struct service_command *comma
 	if (fell_short)
 		fprintf(stderr,
 		        "clog: trimming stopped at offset %" PRIu64
-		        " because --whole-parts is on: only whole files in parts/ are deleted\n",
+		        " because this log is set to delete only whole files of records (--whole-parts)\n",
 		        log.first_offset);
 	return CLOG_OK;
 }
@@ -265,7 +266,8 @@ static int remove_with_records(struct remote *remote, struct clog_error *err)
 	}
 	if (rc != 0 && uncompacted && !remote_log(remote).compact)
 		fprintf(stderr,
-		        "clog: compaction is now off for this log, and its retention limits may have been removed\n");
+		        "clog: the failed removal left compaction turned off for this log; check the log's retention "
+		        "limits too, as they may have been cleared\n");
 	if (rc == 0 && uncompacted && isatty(STDERR_FILENO))
 		fprintf(stderr, "clog: if you create a log with this name again, " SERVICE_VERSIONS_RECUR "\n");
 	if (rc == 0 || !trimmed)

@@ -257,8 +257,8 @@ static int change_at(struct remote *remote, struct words *words, int index, cons
 	numbers_read(words->arguments[index], UINT64_MAX - 1, &words->command.offset);
 	if (give_command(remote, words, &cause) == CLOG_OK)
 		return CLOG_OK;
-	clog_error_set(err, cause.code, "%soffset %" PRIu64 ": %s", index > 0 ? done : "", words->command.offset,
-	               cause.text);
+	clog_error_set(err, cause.code, "offset %" PRIu64 ": %s%s", words->command.offset, cause.text,
+	                                index > 0 ? done : "");
 	return CLOG_FAILED;
 }
 
@@ -266,10 +266,10 @@ static int skip(struct remote *remote, struct words *words, const struct service
 {
 	int status = CLOG_OK;
 	for (int i = 0; status == CLOG_OK && i < words->count; i++)
-		status = change_at(remote, words, i, "skipped the preceding jobs, but stopped at ", err);
+		status = change_at(remote, words, i, "; jobs listed before this one were skipped", err);
 	if (status == CLOG_OK)
-		report_change("the reader '%s/%s' now counts %d job%s as done", remote_log(remote).name, reader->name,
-		              words->count, words->count == 1 ? "" : "s");
+		report_change("marked %d job%s as done for the reader '%s/%s'", words->count,
+		              words->count == 1 ? "" : "s", remote_log(remote).name, reader->name);
 	return status;
 }
 
@@ -280,7 +280,7 @@ static int wake(struct remote *remote, struct words *words, const struct service
 	uint64_t woken = 0;
 	for (int i = 0; i < words->count; i++) {
 		const int status = all ? give_command(remote, words, err)
-		                       : change_at(remote, words, i, "woke the preceding jobs, but stopped at ", err);
+		                       : change_at(remote, words, i, "; jobs listed before this one were woken", err);
 		if (status != CLOG_OK)
 			return status;
 		if (!all && command->woken_count == 0)

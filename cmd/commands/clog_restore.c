@@ -118,8 +118,8 @@ static int fill_agendas(struct restoring *to, struct clog_error *err)
 		(void)fprintf(
 			stderr,
 			"clog: %" PRIu64
-			" waiting jobs lost their retry times and attempt counts and may run early: the backup has "
-			"more logs or waiting jobs than a cluster can hold; use --log to restore a single log\n",
+			" waiting jobs were restored without their retry times and attempt counts, so they may run "
+			"early: the backup exceeds a cluster's capacity; use --log to restore a single log\n",
 			to->lost_slips);
 	return fill_finish(&to->fill, err);
 }

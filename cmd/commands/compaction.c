@@ -65,13 +65,14 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		if (reader.offset >= last || (reader.of_group && !reader.keep && reader.offset != log.first_offset))
 			continue;
 		fprintf(stderr, "clog: the reader '%s' %s, so compaction stopped at offset %" PRIu64 "\n", reader.name,
-		        reader.keep ? "has keep=yes" : "has unhandled records", MAX(reader.offset, log.first_offset));
+		        reader.keep ? "is set to keep its unhandled records (keep=yes)" : "has unhandled records",
+		        MAX(reader.offset, log.first_offset));
 		any = true;
 	}
 	if (log.whole_parts)
 		fprintf(stderr,
-		        "clog: compaction stopped early because it can only remove whole files in parts/; to change "
-		        "that, run 'clog retain %s --whole-parts no'\n",
+		        "clog: compaction stopped early because this log is set to delete only whole files of records; "
+		        "to change that, run 'clog retain %s --whole-parts no'\n",
 		        log.name);
 	else if (!any)
 		fprintf(stderr,
@@ -79,7 +80,8 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		        " because a reader had not yet handled the later records\n",
 		        log.first_offset);
 	fprintf(stderr,
-	        "clog: overwritten and removed values are still readable from the offset where compaction stopped%s\n",
+	        "clog: compaction did not reach the end of the log, so some overwritten or removed values may still be "
+	        "readable%s\n",
 	        any ? "; try again after the readers have caught up, or move or remove them" : "");
 }
 

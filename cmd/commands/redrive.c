@@ -93,8 +93,8 @@ static int report(const struct remote *remote, const struct service_redrive *red
 		        redrive->outdated, plural(redrive->outdated));
 	if (redrive->unlabelled > 0)
 		fprintf(stderr,
-		        "clog: skipped %" PRIu64 " record%s without the headers clog.log and clog.reader; use "
-		        "--unlabelled to send such records to '%s' anyway\n",
+		        "clog: skipped %" PRIu64 " dead letter%s of unknown origin (no clog.log and clog.reader "
+		        "headers); use --unlabelled to send such records to '%s' anyway\n",
 		        redrive->unlabelled, plural(redrive->unlabelled), log.name);
 	return CLOG_OK;
 }

@@ -131,16 +131,16 @@ static int take(struct jobs_source *source)
 	const uint32_t in_flight = source->reader.delivery.in_flight > 1 ? source->reader.delivery.in_flight : 1;
 	if (jobs > in_flight)
 		fprintf(stderr,
-		        "clog: --jobs %" PRIu64 " exceeds the reader's in_flight=%" PRIu32
-		        ", so fewer jobs will run at once; raise it with 'clog reader delivery'\n",
+		        "clog: --jobs is %" PRIu64 ", but the reader allows only %" PRIu32
+		        " at a time; raise its 'in_flight' setting with 'clog reader delivery'\n",
 		        jobs, in_flight);
 	const int status = jobs_run(source);
 	if (status != CLOG_OK || source->error == 0)
 		return status;
 	if (!may_hold_instead(source))
 		return explain(source, source->error);
-	fprintf(stderr, "clog: %s locally because the cluster cannot do it: %s\n",
-	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "timing the 'release' delay" : "counting attempts",
+	fprintf(stderr, "clog: this worker will %s itself because the cluster cannot: %s\n",
+	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "delay postponed jobs" : "count failed attempts",
 	        client_sentence(source->remote->clients[0]));
 	source->lacks_takes = true;
 	return CLOG_OK;
@@ -158,7 +158,7 @@ static bool needs_takes(const struct jobs_source *source)
 static int hold_or_take(struct jobs_source *source)
 {
 	if (source->options->command == NULL && source->reader.delivery.delay_ns != 0)
-		fprintf(stderr, "clog: warning: the reader's delay is ignored without --exec\n");
+		fprintf(stderr, "clog: warning: ignoring the reader's 'delay' setting: it applies only with --exec\n");
 	for (bool takes = needs_takes(source);; takes = !takes) {
 		source->error = 0;
 		const int status = takes ? take(source) : hold(source);

@@ -26,7 +26,7 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 	else if (remote_log(&remote).compact)
 		fprintf(stderr,
 		        "clog: warning: the log '%s' is compacted, so each dead letter replaces earlier ones with the "
-		        "same key; use an ordinary log, or set dead_letter= with 'clog reader delivery'\n",
+		        "same key; use an ordinary log, or set dead_letter=LOG with 'clog reader delivery'\n",
 		        source->dead_letter.log);
 	remote_close(&remote);
 	return status;
@@ -54,8 +54,9 @@ static int delegate(struct jobs *jobs, uint32_t log)
 	rc = set_delivery(jobs, delivery);
 	if (rc == 0)
 		fprintf(stderr,
-		        "clog: the disks are full, so only the cluster itself can write dead letters; setting "
-		        "attempts=%" PRIu32 " dead_letter=%s on the reader until clog exits\n",
+		        "clog: this worker cannot write dead letters because the cluster's disks are full; setting "
+		        "attempts=%" PRIu32 " dead_letter=%s on the reader until clog exits, so that the cluster "
+		        "writes them instead\n",
 		        delivery.attempts, jobs->source->dead_letter.log);
 	return rc;
 }
@@ -70,7 +71,8 @@ void dead_letter_finish(struct jobs *jobs)
 		rc = set_delivery(jobs, delivery);
 	}
 	if (rc != 0 && rc != -ENOENT)
-		fprintf(stderr, "clog: cannot remove the reader's temporary attempts= and dead_letter= settings: %s\n",
+		fprintf(stderr, "clog: cannot undo --attempts and --dead-letter, so they may stay in effect for the "
+		                "reader: %s\n",
 		        remote_meaning(rc));
 }
 

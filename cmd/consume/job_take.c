@@ -59,7 +59,7 @@ static void pause_job(struct job *job, int error)
 	end_take(job);
 	job->again_ms = jobs_now_ms() + (damaged ? DAMAGE_PAUSE_MS : JOBS_LOOK_MS);
 	if (damaged)
-		fprintf(stderr, "clog: cannot read a record, will try again: %s\n", remote_meaning(error));
+		fprintf(stderr, "clog: cannot read a record: %s; retrying\n", remote_meaning(error));
 	else if (error != 0)
 		source->error = error;
 }
@@ -79,19 +79,19 @@ static void report(const struct job *job)
 	if (has_lost_time(job))
 		fprintf(stderr,
 		        "clog: record %" PRIu64
-		        " may be redelivered early: cannot store the delay for 'release' because %s\n",
+		        " was postponed, but may be redelivered early: cannot save the delay because %s\n",
 		        take->offset,
 		        take->status == -ENOSPC ? "the cluster is out of space"
 		                                : "a member runs an old version of clog");
 	else if (take->status == -EPROTONOSUPPORT)
 		fprintf(stderr,
 		        "clog: record %" PRIu64 " will be retried after the normal retry delay: the server is too old "
-		                                "to support 'retry TIME' and 'fail'\n",
+		        "to support the command's reply ('retry TIME' or 'fail')\n",
 		        take->offset);
 	else if (take->status != 0)
 		fprintf(stderr, "clog: record %" PRIu64 " may be delivered again: %s\n", take->offset,
 		        take->status == -ECANCELED
-		                ? "this worker no longer holds it (for example because the reader's timeout expired)"
+		                ? "it is no longer assigned to this worker (the job may have timed out)"
 		                : remote_meaning(take->status));
 }
 

@@ -59,7 +59,7 @@ static void count_failure(struct job *job, const struct service_word *word)
 			"record %" PRIu64
 			" failed on every attempt and %s; use --dead-letter or 'clog reader skip' to get past it",
 			job->failed,
-			jobs->count == 1 ? "is still the reader's next record" : "is still unacknowledged");
+			jobs->count == 1 ? "is blocking the reader" : "is still unacknowledged");
 		jobs->status = CLOG_FAILED;
 	}
 	answer(job, word);
@@ -96,15 +96,15 @@ void outcome_of_garbled(struct job *job)
 	const uint64_t offset = job->read.record.offset;
 	if (input_fs_insist(&jobs->source->handlers->inputs.fs)) {
 		fprintf(stderr,
-		        "clog: record %" PRIu64 ": the command wrote a reply to stdin before reading the record; "
-		                                "running it again with replies kept separate from its input\n",
+		        "clog: record %" PRIu64 ": running the command again: it may have corrupted its own input by "
+		        "writing a reply to stdin before reading the record\n",
 		        offset);
 	} else {
 		clog_error_set(
 			jobs->source->err, -ENOTSUP,
 			"record %" PRIu64
-			" stays unacknowledged: the command wrote a reply to stdin before reading the whole record. "
-		        "Without FUSE, this corrupts the input; write replies to \"$CLOG_WORDS\" instead",
+			" stays unacknowledged: the command may have corrupted its own input by writing a reply to "
+			"stdin before reading the whole record; write replies to \"$CLOG_WORDS\" instead",
 			offset);
 		jobs->status = CLOG_FAILED;
 	}

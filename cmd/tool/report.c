@@ -144,7 +144,7 @@ void report_request(const struct service_topic_request *request, const struct se
 		report_change("%s now has %" PRIu64 " partition%s", subject, request->partitions,
 		              request->partitions == 1 ? "" : "s");
 	else if (request->kind == SERVICE_TOPIC_CREATE)
-		report_change("%s now exists", subject);
+		report_change("created %s (unless it already existed)", subject);
 	else if (request->kind == SERVICE_TOPIC_TRIM)
 		report_change("trimmed all records from %s", subject);
 	else if (request->kind == SERVICE_TOPIC_RETAIN && first->name[0] != '\0')
