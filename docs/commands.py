@@ -239,7 +239,7 @@ def help_overview(table: Table) -> list[str]:
         group = command.group
     names = ", ".join(option.spellings[0] for option in table.common.values())
     return [*lines, "", f"Options: {names}, --version",
-            "See 'clog help COMMAND' for details and examples, and 'clog help options' for the options.", MANUAL]
+            "See 'clog help COMMAND' for details, or 'clog help options' for these options.", MANUAL]
 
 
 def help_common(table: Table) -> list[str]:

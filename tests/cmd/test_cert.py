@@ -119,7 +119,7 @@ class Renew(CertTest):
         self.openssl("x509 -req -in csr -CA ca/ca.pem -CAkey ca/ca-key.pem -copy_extensions copy -set_serial 1 -days 0 "
                      "-out app/cert.pem")
         self.assertRaises(subprocess.CalledProcessError, self.openssl, "x509 -in app/cert.pem -noout -checkend 1")
-        self.assertIn("now lasts 365 days", self.warned("cert", "renew", "ca", "app"))
+        self.assertIn("is now valid for 365 days", self.warned("cert", "renew", "ca", "app"))
         self.assert_usable("app")
 
     def test_a_full_disk_changes_nothing(self):
@@ -153,7 +153,7 @@ class Renew(CertTest):
                      "n1", "--new-key")
         self.refused(1, "n1/ca.pem does not contain this CA's", "cert", "renew", "new", "n1", "--new-key")
         self.put("n1/ca.pem", self.text("ca/ca.pem", "new/ca.pem"))
-        self.refused(1, "use --new-key to move", "cert", "renew", "new", "n1")
+        self.refused(1, "use --new-key to reissue", "cert", "renew", "new", "n1")
         self.assert_replaced("n1", before)
         self.done("cert", "renew", "new", "n1", "--new-key")
         self.openssl("verify -CAfile new/ca.pem n1/cert.pem")
@@ -167,8 +167,8 @@ class Renew(CertTest):
         self.done("cert", "renew", "ca", "n1", "--days", "1825")
         self.done("cert", "renew", "ca", "app", "--days", "7")
         self.assertEqual(self.warned("cert", "renew", "ca", "n1", "app"),
-                         "clog: the certificate in app now lasts 365 days instead of 7; "
-                         "use --days to choose the lifetime\n")
+                         "clog: the certificate in app is now valid for 365 days instead of 7; "
+                         "use --days to set a different lifetime\n")
         self.done("cert", "renew", "ca", "n1", "app", "--new-key")
         self.assertEqual((days("n1"), days("app")), (1825, 365))
         self.assertIn("earlier than the old one", self.warned(*"cert member ca n1 --host n1 --out n1".split()))
@@ -179,7 +179,7 @@ class Renew(CertTest):
         self.assertIn("because the CA expires then; replace the CA", self.warned("cert", "renew", "short", "c"))
         self.assertEqual(self.openssl("x509 -in c/cert.pem -noout -enddate"),
                          self.openssl("x509 -in short/ca.pem -noout -enddate"))
-        self.refused(1, "already valid until the CA expires", "cert", "renew", "short", "c")
+        self.refused(1, "a certificate cannot outlive its CA", "cert", "renew", "short", "c")
 
     def test_links_stay_and_so_do_the_names_of_a_secret(self):
         os.mkdir(self.path("links"))
@@ -258,8 +258,8 @@ class Install(CertTest):
                                (whole + self.text("app/cert.pem"), "than one member or client"),
                                (self.text("n1/cert.pem"), "does not match the certificate"),
                                (self.text("app/cert.pem", "app/key.pem"),
-                                "'app' in the cluster 'prod', but it must be for 'n1'"),
-                               (self.text("new/ca.pem"), "would not load: etc/cert.pem")):
+                                "'app' in the cluster 'prod'; expected 'n1'"),
+                               (self.text("new/ca.pem"), "cannot be loaded: etc/cert.pem")):
             status, said = self.install(text)
             self.assertEqual(status, 1, sentence)
             self.assertIn(sentence, said)

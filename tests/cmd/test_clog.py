@@ -68,7 +68,8 @@ class Words(ClogTest):
                 ("--cluster needs a value", "cert", "init", "ca", "--cluster"),
                 ("unexpected argument 'x'", "cert", "init", "ca", "x", "--cluster", "prod"),
                 ("'.' is not a valid cluster name", "cert", "init", "ca", "--cluster", "."),
-                ("invalid --days '0': expected 1 to 36500", "cert", "init", "ca", "--cluster", "prod", "--days", "0"),
+                ("invalid --days '0': expected a whole number of days from 1 to 36500",
+                 "cert", "init", "ca", "--cluster", "prod", "--days", "0"),
                 ("invalid --days '36h'", "cert", "init", "ca", "--cluster", "prod", "--days", "36h"),
                 ("does not accept --out or --host", "cert", "init", "ca", "--cluster", "prod", "--out", "x"),
                 ("a name for the certificate", "cert", "member", "ca"),
@@ -80,13 +81,13 @@ class Words(ClogTest):
                 ("expected voter, standby or spare", "member", "role", "n1", "king"),
                 ("invalid member name '../n1'", "member", "remove", "../n1"),
                 ("expected the name of one member", "transfer"),
-                ("invalid level '99': expected 1 to", "cluster", "init", "n1", "--level", "99"),
+                ("invalid format level '99': expected 1 to", "cluster", "init", "n1", "--level", "99"),
                 ("unexpected argument 'orders' (did you mean --log orders?)", "append", "orders", "file"),
                 ("unexpected argument 'cfg' (did you mean --log cfg?)", "key", "get", "cfg", "colour"),
-                ("unexpected argument '6'", "read", "5", "6"), ("try 'clog read orders 0..'", "read", "orders"),
-                ("two different logs are named: 'a' and 'b'", "--log", "a", "tail", "b"),
-                ("two different logs are named: 'a' and 'b'", "read", "a", "--reader", "b/r"),
-                ("two different logs are named: 'a' and 'b'", "reader", "pause", "b/r", "--log=a"),
+                ("unexpected argument '6'", "read", "5", "6"), ("run 'clog read orders 0..'", "read", "orders"),
+                ("conflicting log names 'a' and 'b'", "--log", "a", "tail", "b"),
+                ("conflicting log names 'a' and 'b'", "read", "a", "--reader", "b/r"),
+                ("conflicting log names 'a' and 'b'", "reader", "pause", "b/r", "--log=a"),
                 ("the log name is empty", "trim", "", "--all"), ("the log name is empty", "reader", "remove", "/r"),
                 ("either the first offset to keep or --all", "trim", "5", "--all"),
                 ("'--compact=maybe': expected yes or no", "log", "create", "x", "--compact=maybe"),
@@ -130,7 +131,7 @@ class Certificates(ClogTest):
         self.done("cert", "init", "ca", "--cluster", "prod", said="created a CA for the cluster 'prod' in ca")
 
     def test_a_host_with_a_port_is_refused(self):
-        self.refused(2, "host 'n1:7400': give it without a port", "cert", "member", "ca", "n1", "--host", "n1:7400",
+        self.refused(2, "host 'n1:7400': specify it without a port", "cert", "member", "ca", "n1", "--host", "n1:7400",
                      "--out", "n1")
         self.assertFalse(os.path.exists(self.path("n1")))
 

@@ -121,7 +121,7 @@ class Exec(ExecTest):
                                     program=f"/dev/fd/{program.fileno()}", pass_fds=[program.fileno()])
                 self.assertTrue(printed.endswith(2 * record + b"%d\n1\n" % len(record)), printed)
                 self.assertRegex(self.said,
-                                 b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
+                                 b"^$" if at_once else b"^clog: record 0: the command wrote a reply[^\n]*\n$")
 
     @root_only
     def test_a_run_whose_plain_stdin_may_be_spoiled_is_never_acknowledged(self):
@@ -162,7 +162,7 @@ class Exec(ExecTest):
         for worker in workers:
             printed, said = worker.communicate()
             self.assertEqual((worker.returncode, printed), (0, b"0.1\n1.2\n"), said)
-            self.assertIn(b"record 1: killing the command, because it exceeded the reader's timeout", said)
+            self.assertIn(b"record 1: killing the command because it exceeded the reader's timeout", said)
 
     def test_a_failure_has_its_status_and_last_line_as_reason(self):
         self.queue(b"a", b"b", b"c", b"d", delivery="in_flight=4 attempts=1 dead_letter=dead")

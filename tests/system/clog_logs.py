@@ -90,9 +90,9 @@ class Current(LogsTest):
                                 ("log create status", "are reserved"),
                                 ("--log orders acl show", "does not accept --log"),
                                 ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x y", "invalid offset"),
-                                ("retain", "or --all to keep"), ("retain --bytes 0", "keep no records"),
+                                ("retain", ", --all to keep"), ("retain --bytes 0", "delete every record"),
                                 ("retain --age 5", "invalid --age '5': "),
-                                ("retain --all --age 1d", "or --all to keep")):
+                                ("retain --all --age 1d", ", --all to keep")):
             self.fails(words, sentence, 2)
         self.assertEqual(self.logs(), {"log": [0] * 5, "orders": [0] * 5})
 
@@ -183,8 +183,8 @@ class Current(LogsTest):
                     path.write_text(f"{on}\n")
                     self.assertEqual(get(reader, flag), on)
                 self.assertEqual((lib.clog_set_flag(log, reader, flag.encode(), 0), path.read_text()), (0, "0\n"))
-        for reader, flag, status, sentence in ((None, "keep", errno.EINVAL, b"flags of a log are: whole_parts compact"),
-                                               (b"r", "compact", errno.EINVAL, b"flags of a reader are: keep paused"),
+        for reader, flag, status, sentence in ((None, "keep", errno.EINVAL, b"valid flags are: whole_parts compact"),
+                                               (b"r", "compact", errno.EINVAL, b"valid flags are: keep paused"),
                                                (b"none", "keep", errno.ENOENT, b"no such reader")):
             self.assertEqual((get(reader, flag), lib.clog_set_flag(log, reader, flag.encode(), 1)), (-status, -status))
             self.assertIn(sentence, lib.clog_sentence(log))

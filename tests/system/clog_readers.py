@@ -79,7 +79,8 @@ class Readers(ReadersTest):
         for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"),
                                 ("reader keep r 2", "yes|no"),
                                 ("reader create a/b/c", "1 to 255"), ("read --since soon", "--since 'soon': "),
-                                ("read 0 --reader r", "only one of"), ("read 0 --exec true", "needs --reader"),
+                                ("read 0 --reader r", "OFFSET, --since and --reader cannot be used together"),
+                                ("read 0 --exec true", "needs --reader"),
                                 ("read 0 -f", "open-ended range"), ("read --reader r --attempts 1", "need --exec"),
                                 (run + "true --attempts 0", "at least 1"),
                                 (run + "true --dead-letter log", "being read"),
@@ -134,7 +135,8 @@ class Readers(ReadersTest):
         for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"),
                                    ("x=1", "unknown setting"),
                                    ("timeout=5", "unit"), ("attempts=1", "set together"), ("default --json", "usage:"),
-                                   ("timeout=1s timeout=2s", "twice"), ("attempts=1 dead_letter=a/b", "1 to 255")):
+                                   ("timeout=1s timeout=2s", "more than once"),
+                                   ("attempts=1 dead_letter=a/b", "1 to 255")):
             self.fails("reader delivery r " + settings, sentence, 2)
         self.fails("reader delivery r attempts=1 dead_letter=x", "no such log 'x'")
         self.fails("reader delivery r attempts=1 dead_letter=log", "own")
@@ -142,7 +144,7 @@ class Readers(ReadersTest):
                          b"in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
         self.clog("reader", "delivery", "r", "default", quiet=False)
         self.assertEqual(self.complaint,
-                         "clog: removed the settings in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
+                         "clog: removed in_flight=1024 timeout=90s attempts=5 dead_letter=failed\n")
         self.assertEqual(json.loads(self.clog("reader", "delivery", "r", "--json")),
                          {"in_flight": 1, "timeout_ms": 0, "attempts": 0, "dead_letter": ""})
 
@@ -240,8 +242,8 @@ class LowLevel(ReadersTest):
             self.clog("token", "create", name, "--grant", grant, "--out", f"{self.member.folder}/{name}")
         run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
         self.fails(run + "reads", "cannot use the dead-letter log")
-        self.fails(run + "works --jobs 1", "upgrades the cluster's data format")
-        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this process will count the attempts")
+        self.fails(run + "works --jobs 1", "upgrades the data format")
+        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: counting attempts locally")
         self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")
 
 

@@ -70,7 +70,7 @@ class Usage(BackupTest):
             self.assertIn(said, complaint)
         self.clog("reader", "create", "r")
         self.clog("reader", "move", "r", "--since", "2400-01-01")
-        self.assertIn("skips records 0 to 1; to undo this, run 'clog reader move log/r 0'", self.complaint)
+        self.assertIn("will skip records 0 to 1; to undo this, run 'clog reader move log/r 0'", self.complaint)
         for words, said in (("--bytes 1MB", r"\A\Z"), ("--age 1h", "removed the size limit of 1MB"),
                             ("--bytes 1MB", "removed the age limit of 1h"), ("--bytes 2MB --age 1h", r"\A\Z"),
                             ("--all", "size limit of 2MB\n.*age limit of 1h\n")):
@@ -119,7 +119,8 @@ class Usage(BackupTest):
                 ("reader skip r 2", f"{reader} now counts 1 job as done"),
                 ("reader move r first", f"moved {reader} to offset 2"),
                 ("reader keep r on", f"set keep=yes for {reader}"),
-                ("reader delivery r --change timeout=5m", f"set the delivery of {reader} to in_flight=1 timeout=5m"),
+                ("reader delivery r --change timeout=5m",
+                 f"set the delivery settings of {reader} to in_flight=1 timeout=5m"),
                 ("reader pause r", f"paused {reader}"), ("group resume log r", f"resumed {group}"),
                 ("group keep log r false", f"set keep=no for {group}"),
                 ("group move log r end", f"moved {group} to the end"), ("reader remove r", f"removed {reader}"),

@@ -17,7 +17,8 @@ REFUSED = {
 ALLOWED = {
     "log/first": 'allowed="the lowest offset to keep, as a decimal number no higher than the log\'s \'next\'"',
     "log/retention": """allowed="bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), """
-                     """or 'all'; optionally with cap=SIZE" reason="invalid value for 'bytes': """
+                     """or 'all' to keep everything; cap=SIZE may be added to either" """
+                     """reason="invalid value for 'bytes': """
                      """'Gb' could mean bits; write 'GB' for bytes\"""",
     "cluster/n3/role": 'allowed="voter, standby, spare or leader"',
 }
@@ -99,8 +100,8 @@ class ClusterAdmin(ClusterTest):
             if text != "voter\n":
                 self.assertEqual(errno.errorcode.get(self.put(role, b"leader\n")), "EINVAL")
         self.assert_told(self.follower, f"event=admin_failed file={role} text=leader uid=0 error=\"Invalid argument\" "
-                                        "reason=\"only a voter can become the leader, and that member is a standby "
-                                        "or a spare\"", 3)
+                                        "reason=\"that member is a standby or a spare; only a voter can become "
+                                        "the leader\"", 3)
         self.assertEqual(self.put(f"cluster/{self.follower.name}/role", b"leader\n"), 0)
         until(lambda: all(self.leader(member) == self.follower.name for member in self.members), 30, "it leads")
         self.assertEqual(self.text("self/state"), "leader\n")
@@ -135,7 +136,8 @@ class ClusterAdmin(ClusterTest):
         os.rmdir(self.follower.path("cluster", other.name))
         until(lambda: b"removed" in read(other.path("status/health")), 30, "it knows")
         for name in ("append", "log/lines", "records/0"):
-            with self.assertRaises(OSError) as failed, open(other.path(name), "xb" if "/0" in name else "ab", 0) as file:
+            with self.assertRaises(OSError) as failed, \
+                    open(other.path(name), "xb" if "/0" in name else "ab", 0) as file:
                 file.write(b"x\n")
             self.assertEqual(errno.errorcode.get(failed.exception.errno), "EHOSTUNREACH")
         self.assert_told(other, 'reason="this member was removed from the cluster and no longer accepts appends"', 1)

@@ -68,7 +68,7 @@ class Local(member.MemberTest):
                                   capture_output=True, timeout=60, check=True)
         self.clog("cluster", "init", "--portable", *HOSTS[:2])
         self.clogd("--config", "n1/clogd.yaml")
-        self.assertIn("it is waiting for the members listed in 'join'", status().stderr)
+        self.assertIn("check that the members in its 'join' setting are running", status().stderr)
         self.assertIn('"leader":null', self.clog("status", "--json"))
         self.clogd("--config", "n2/clogd.yaml")
         self.await_voters(2)
@@ -118,7 +118,8 @@ class Local(member.MemberTest):
         self.clog("token", "create", "box", "--grant", "produce", "--out", "token")
         hide, processes = "mount -t tmpfs none srv", ("--pid", "--fork", "--mount-proc")
         for container in sandbox(hide), sandbox(f"{hide}; mkdir 'srv/my data'", *processes):
-            self.assertIn("in a different container or sandbox", self.clog("acl", "show", status=1, user=container))
+            self.assertIn("from outside clogd's container or sandbox",
+                          self.clog("acl", "show", status=1, user=container))
             self.clog("append", "--server", "local", "--token-file", "token", feed="a\n", user=container)
         os.mkdir(self.folder + "/volume")
         for friend in sandbox("mount -t tmpfs none /run"), sandbox(f"mount --bind srv volume; {hide}", *processes):
@@ -157,7 +158,7 @@ class Local(member.MemberTest):
         self.assertIn("127.0.0.1:2:", self.notice("status", CLOG_SERVER="127.0.0.1:2"))
         for text, fault in (("# a\n\nsever: x\n", "line 3: sever is not a known key"),
                             ("tls: [a]", "line 1: tls needs"),
-                            ("tls: a\ntls: b\n", "line 2: tls is given twice"),
+                            ("tls: a\ntls: b\n", "line 2: tls is set twice"),
                             ("tls: a\n\tb: c", "line 2: invalid YAML"),
                             ("n1", "line 1: expected KEY: VALUE"), ("#" * 16385, "File too large")):
             self.configure(text)

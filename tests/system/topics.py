@@ -61,7 +61,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(read(self.member.path("t@2/whole_parts")), b"1\n")
         self.clog("topic create t --partitions 5")
         self.assertEqual(self.rows("topic show t")[1], ["t", "5", "9", "36", "bytes=1000000"])
-        self.assertIn("cannot be reduced", self.clog("topic create t --partitions 2", 1).stderr)
+        self.assertIn("can only be increased", self.clog("topic create t --partitions 2", 1).stderr)
         for words in "read 0..", "tail", "status", "reader list", "reader create r", "read --reader r", "trim 0":
             self.assertIn("only to partition 0 of the topic 't', which has 5", self.clog("--log t " + words).stderr)
         self.assertEqual(self.clog("--log t@1 read 0..").stderr, "")
@@ -70,7 +70,7 @@ class Alone(MemberTest, Steps):
         until(lambda: "partition_changed" in str(self.member.told()), 30, "the mount has warned")
 
         self.assertIn("nothing was changed: t@2: the partition is not empty", self.clog("topic remove t", 1).stderr)
-        self.assertIn("will no longer see the later ones", self.clog("log remove t@3").stderr)
+        self.assertIn("will no longer see the higher-numbered partitions", self.clog("log remove t@3").stderr)
         self.assertEqual([row[:2] for row in self.rows("topic list t")[1:]], [["t", "3"], ["t@4", "1"]])
         self.clog("reader create jobs")
         self.clog("reader delivery jobs attempts=1 dead_letter=t@1")
@@ -94,7 +94,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(self.rows("group show t g")[-1][1:], ["till%1B%221", "/127.0.0.1", "0,1,2"])
         for words in "move t g first", "remove t g", "pause t g":
             self.assertIn("nothing was changed: the group 'g' is active", self.clog("group " + words, 1).stderr)
-        self.assertIn("its next commit will undo this", self.clog("--log t reader move g 3").stderr)
+        self.assertIn("its next offset commit will undo this", self.clog("--log t reader move g 3").stderr)
         consumer.close()
         self.clog("--log t@2 reader remove g")
         self.clog("group move t g --since " + middle)

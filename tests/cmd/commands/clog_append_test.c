@@ -194,8 +194,8 @@ static void a_failure_says_how_many_lines_were_appended_before(void **state)
 		char part[128];
 		snprintf(part, sizeof part,
 		         at_once ? "stdin: %u lines were appended, but the rest were refused"
-		                 : "stdin: %u lines were appended; the outcome is unknown for the lines up to %u, and "
-		                   "later",
+		                 : "stdin: %u lines were appended; the outcome is unknown for the following lines up "
+		                   "to line %u, and the rest",
 		         before, 2 * before);
 		assert_failed(&outcome, CLOG_FAILED, part);
 		snprintf(part, sizeof part, "0 %u\n", before);
@@ -272,7 +272,7 @@ static void a_line_that_is_no_record_in_json_is_named(void **state)
 		fake_reset();
 		snprintf(text, sizeof text, "{\"value\":\"b25l\"}\n\n%s\n{\"value\":\"b25l\"}\n", wrong[i]);
 		const struct outcome outcome = RUN(clog_append, text, "--json");
-		assert_failed(&outcome, CLOG_FAILED, "stdin: line 3 is not a valid record: ");
+		assert_failed(&outcome, CLOG_FAILED, "stdin: line 3 is not a valid record (");
 		assert_int_equal(fake.next, 1);
 	}
 }

@@ -84,7 +84,7 @@ static void a_full_queue_is_waited_for_and_a_failure_ends_it(void **state)
 		fake.append_failure = -ENOSPC;
 		fake.append_refused = at_once;
 		const struct outcome outcome = RUN(clog_bench, "", "--records", "100", "--outstanding", "1");
-		assert_failed(&outcome, CLOG_FAILED, "stopped after 49 requests because one failed: it says so");
+		assert_failed(&outcome, CLOG_FAILED, "stopped after 49 requests because a request failed: it says so");
 		assert_true(number_after(outcome.out, "requests ") == 49);
 	}
 }
@@ -97,8 +97,7 @@ static void wrong_words_are_named(void **state)
 	outcome = RUN(clog_bench, "", "--size", "1044481");
 	assert_failed(&outcome, CLOG_USAGE, "invalid --size '1044481': expected 1 to 1044480");
 	outcome = RUN(clog_bench, "", "--size", "1Kb");
-	assert_failed(&outcome, CLOG_USAGE,
-	              "invalid --size '1Kb': expected 1 to 1044480: 'Kb' could mean bits; write 'KB'");
+	assert_failed(&outcome, CLOG_USAGE, "invalid --size '1Kb': 'Kb' could mean bits; write 'KB'");
 	outcome = RUN(clog_bench, "", "--seconds", "2 days");
 	assert_failed(&outcome, CLOG_USAGE, "invalid --seconds '2 days': expected 1 to 86400");
 	outcome = RUN(clog_bench, "", "--connections", "65");

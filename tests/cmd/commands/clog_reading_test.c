@@ -253,7 +253,7 @@ static void wrong_words_are_named(void **state)
 		assert_failed(&outcome, CLOG_USAGE, "invalid offset or range");
 	}
 	struct outcome outcome = RUN(clog_read, "");
-	assert_failed(&outcome, CLOG_USAGE, "missing offset, --since or --reader");
+	assert_failed(&outcome, CLOG_USAGE, "missing OFFSET, --since or --reader");
 	outcome = RUN(clog_read, "", "1", "2");
 	assert_failed(&outcome, CLOG_USAGE, "unexpected argument '2'");
 	outcome = RUN(clog_read, "", "--from", "1");

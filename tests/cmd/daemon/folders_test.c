@@ -114,8 +114,7 @@ static void mounts_in_each_other_are_refused(void **state)
 		struct clog_error err = {0};
 		char sentence[128];
 		assert_int_equal(folders_check_mounts(wrong[i][0], wrong[i][1], &err), -EINVAL);
-		snprintf(sentence, sizeof sentence,
-		         "%s and %s: two mounts cannot share a folder, or lie inside each other", wrong[i][0],
+		snprintf(sentence, sizeof sentence, "%s and %s: mount points cannot be the same or nested", wrong[i][0],
 		         wrong[i][1]);
 		assert_string_equal(err.text, sentence);
 	}

@@ -111,7 +111,7 @@ static void what_its_writer_did_not_mean_is_refused(void **state)
 	(void)state;
 #define QUOTES ": the value has curly quotes; use straight ones (\" or ')"
 #define INVISIBLE ": the value contains an invisible character; retype it"
-#define SEMICOLON ": the line ends with a semicolon; remove it, or quote the value if it belongs there"
+#define SEMICOLON ": the line ends with a semicolon; remove it, or quote the value if the semicolon is part of it"
 	refuse_text("name: n1\ndata: \u201c/x\u201d\n", "c.yaml, line 2: \u201c/x\u201d" QUOTES);
 	refuse_text("mount: [/a, \u2018/x\u2019]\n", "c.yaml, line 1: \u2018/x\u2019" QUOTES);
 	refuse_text("data: /x\u00a0\n", "c.yaml, line 1: /x\u00a0" INVISIBLE);
@@ -121,11 +121,11 @@ static void what_its_writer_did_not_mean_is_refused(void **state)
 	refuse_text("data: ~/x\n", "c.yaml, line 1: ~/x: ~ is not expanded here; write the full path");
 	refuse_text("data: $HOME/x\n",
 	            "c.yaml, line 1: $HOME/x: shell variables are not expanded here; write out the value");
-	refuse_text("mount: /a, /b\n", "c.yaml, line 1: /a, /b: write several folders as a list: [/one, /two]");
+	refuse_text("mount: /a, /b\n", "c.yaml, line 1: /a, /b: to specify several folders, use a list: [/one, /two]");
 	refuse_text("\xef\xbb\xbf# \u00e4\nmount:\n\t- /x\n",
 	            "c.yaml, line 3: YAML does not allow tabs for indentation; use spaces");
-	refuse_text("mode: 420\n",
-	            "c.yaml: 'mode: 420' looks like 0644 converted to decimal; write 644, or 0420 if you mean that");
+	refuse_text("mode: 420\n", "c.yaml: 'mode: 420' looks like 0644 converted to decimal; write 644 (or 0420 if "
+	                           "you really mean octal 420)");
 	accept_text("data: \"/x;\"\nname: '~/\u201c'\nmount: [/a;b, \"/a, /b\"]\nmode: 0420\n");
 	assert_string_equal(config.data, "/x;");
 	assert_string_equal(config.name, "~/\u201c");
@@ -198,7 +198,7 @@ static void mount_may_be_a_list(void **state)
 	refuse_text("mount: [/a, '']\n", "c.yaml, line 1: mount must not be empty");
 	refuse_text("mount: [/a]\nmont: /y\n", "c.yaml, line 2: unknown key 'mont'");
 	refuse_text("mount: [/a]\nguard: maybe\n", "c.yaml, line 2: guard must be yes or no");
-	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, line 2: mount is given twice");
+	refuse_text("mount: [/a]\nmount: /b\n", "c.yaml, line 2: mount is set more than once");
 }
 
 static void an_empty_value_is_named(void **state)
@@ -228,8 +228,8 @@ static void a_value_may_be_as_long_as_a_path_and_no_longer(void **state)
 static void a_key_given_twice_is_named(void **state)
 {
 	(void)state;
-	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, line 3: data is given twice");
-	refuse_text("data: /x\nhttp: a:1\nhttp: b:2\nhttp: c:3\n", "c.yaml, line 4: http is given twice");
+	refuse_text("data: /x\nname: a\ndata: /y\n", "c.yaml, line 3: data is set more than once");
+	refuse_text("data: /x\nhttp: a:1\nhttp: b:2\nhttp: c:3\n", "c.yaml, line 4: http is set more than once");
 	accept_text("data: /x\nhttp: \"a:1\"\nname: a\nhttp: b:2\n");
 	assert_string_equal(config.http, "b:2");
 }

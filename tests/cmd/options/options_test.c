@@ -67,9 +67,10 @@ static void kafka_has_defaults_and_bounds(void **state)
 	             "--kafka-partitions must be a number from 1 to 10000, not '10001'");
 	refuse_words(WORDS("--kafka-partitions", "0"), WORDS(),
 	             "--kafka-partitions must be a number from 1 to 10000, not '0'");
-	refuse_words(WORDS("--kafka-advertise", "0.0.0.0:1"), WORDS(),
-	             "--kafka-advertise: clients cannot connect to the wildcard address '0.0.0.0:1'; give a host name "
-	             "or a real address");
+	refuse_words(
+		WORDS("--kafka-advertise", "0.0.0.0:1"), WORDS(),
+		"--kafka-advertise: clients cannot connect to the wildcard address '0.0.0.0:1'; specify a host name "
+		"or a reachable address");
 	refuse_words(WORDS("--data", "/x", "--kafka-advertise", "h:1"), WORDS(),
 	             "--kafka-advertise needs --kafka HOST:PORT");
 }
@@ -229,7 +230,7 @@ static void members_that_start_together_are_told_of_each_other(void **state)
 	char *const text = options_render(&options);
 	assert_non_null(strstr(text, "\nbootstrap: yes\n"));
 	free(text);
-#define LIST "--bootstrap needs --join with the HOST:PORT of every initial member, including this one"
+#define LIST "--bootstrap needs --join with the HOST:PORT of every initial member, including this member"
 	refuse_words(WORDS("--data=/x"), WORDS("CLOG_BOOTSTRAP", "yes"), LIST);
 	refuse_words(WORDS("--data=/x", "--peer=n1:1", "--join=n1:1,dns:n:1", "--bootstrap"), WORDS(), LIST);
 #undef LIST

@@ -53,7 +53,8 @@ static void who_is_not_here_is_named(void **state)
 	refuse("no-such-user", "--owner: unknown user 'no-such-user'");
 	refuse("no-such-user:root", "--owner: unknown user 'no-such-user'");
 	refuse("root:no-such-group", "--owner: unknown group 'no-such-group'");
-	refuse(UNKNOWN, "--owner: no user has the id " UNKNOWN ", so give a group too: " UNKNOWN ":GROUP");
+	refuse(UNKNOWN, "--owner: no user has the id " UNKNOWN ", so there is no default group; specify one as " UNKNOWN
+	                ":GROUP");
 	refuse("-1:0", "--owner: unknown user '-1'");
 	refuse("+1:0", "--owner: unknown user '+1'");
 	refuse("12x:0", "--owner: unknown user '12x'");
