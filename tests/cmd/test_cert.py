@@ -119,7 +119,7 @@ class Renew(CertTest):
         self.openssl("x509 -req -in csr -CA ca/ca.pem -CAkey ca/ca-key.pem -copy_extensions copy -set_serial 1 -days 0 "
                      "-out app/cert.pem")
         self.assertRaises(subprocess.CalledProcessError, self.openssl, "x509 -in app/cert.pem -noout -checkend 1")
-        self.assertIn("is now valid for 365 days", self.warned("cert", "renew", "ca", "app"))
+        self.assertIn("is valid for 365 days (the old", self.warned("cert", "renew", "ca", "app"))
         self.assert_usable("app")
 
     def test_a_full_disk_changes_nothing(self):
@@ -151,7 +151,7 @@ class Renew(CertTest):
         before = self.files("n1")
         self.refused(1, "n1 is for the cluster 'prod', but the CA is for the cluster 'test'", "cert", "renew", "other",
                      "n1", "--new-key")
-        self.refused(1, "n1/ca.pem does not contain this CA's", "cert", "renew", "new", "n1", "--new-key")
+        self.refused(1, "n1/ca.pem does not contain the signing CA's", "cert", "renew", "new", "n1", "--new-key")
         self.put("n1/ca.pem", self.text("ca/ca.pem", "new/ca.pem"))
         self.refused(1, "use --new-key to reissue", "cert", "renew", "new", "n1")
         self.assert_replaced("n1", before)
@@ -167,7 +167,7 @@ class Renew(CertTest):
         self.done("cert", "renew", "ca", "n1", "--days", "1825")
         self.done("cert", "renew", "ca", "app", "--days", "7")
         self.assertEqual(self.warned("cert", "renew", "ca", "n1", "app"),
-                         "clog: the certificate in app is now valid for 365 days instead of 7; "
+                         "clog: the new certificate in app is valid for 365 days (the old one was for 7); "
                          "use --days to set a different lifetime\n")
         self.done("cert", "renew", "ca", "n1", "app", "--new-key")
         self.assertEqual((days("n1"), days("app")), (1825, 365))
@@ -222,7 +222,8 @@ class Install(CertTest):
     def test_each_part_finds_its_file_and_a_lost_host_is_named(self):
         self.warned(*"cert member ca n1 --host n1.example --host ::1 --out n1".split())
         self.assertEqual(self.install(self.text("n1/key.pem", "n1/ca.pem", "n1/cert.pem")),
-                         (0, "clog: the certificate in etc is no longer valid for the host '10.0.0.1'\n"))
+                         (0, "clog: unlike the old certificate, the new one in etc is not valid for the "
+                             "host '10.0.0.1'\n"))
         self.assert_replaced("etc", self.before, "ca.pem", "cert.pem", "key.pem")
         for name in ("ca.pem", "cert.pem", "key.pem"):
             self.assertEqual(self.text("etc/" + name), self.text("n1/" + name))
@@ -277,8 +278,8 @@ class Names(CertTest):
         self.warned("cert", "init", "other", "--cluster", "test")
         said = self.warned(*"cert member other n2 --host N1.example --host ::1 --out n1".split()).splitlines()
         self.assertEqual(len(said), 4, said)
-        for line, words in zip(said, ("was for the cluster 'prod' and is now for 'test'", "now for the member 'n2'",
-                                      "is no longer valid for the host '10.0.0.1'", "n1/clogd.yaml would overwrite")):
+        for line, words in zip(said, ("(cluster 'prod') with one for cluster 'test'", "with one for member 'n2'",
+                                      "is not valid for the host '10.0.0.1'", "n1/clogd.yaml would overwrite")):
             self.assertIn(words, line)
 
     def test_a_restore_takes_the_names_of_the_member_whose_folder_it_fills(self):

@@ -61,7 +61,7 @@ static void mistakes_are_named(void **state)
 		{"delay=1s delay=2s", "more than once"},
 		{"in_flight=none", "from 1 to 1024"},
 		{"attempts=none dead_letter=failed", "must be set together"},
-		{"retries=3", "unknown setting or missing '=' at 'retries"},
+		{"retries=3", "invalid setting 'retries"},
 	};
 	for (size_t i = 0; i < 2 * (sizeof cases / sizeof cases[0]); i++) {
 		struct service_delivery delivery;

@@ -67,7 +67,7 @@ class History(GapTest):
         self.backup(status=1)
         self.backup()
         self.assertIn(b"13 records in 7 logs, all whole", self.clog("verify", self.folder))
-        self.assertRegex(self.complaint, r"debug.old-\d+' holds records 5 to 5 of debug, which precede a gap")
+        self.assertRegex(self.complaint, r"gap after record 5, so records 5 to 5 are in a separate log, 'debug.old-\d+")
         expected = [("again", 0, b"new\n"), ("again.old", 0, b"1\n2\n3\n"), ("audit", 0, b"1\n2\n3\n4\n"),
                     ("debug", 7, b"8\n"), ("debug.old", 0, b"1\n2\n3\n"), ("debug.old", 5, b"6\n"), ("log", 0, b"")]
         for _ in range(2):  # the fragments of a restored cluster are not saved twice
@@ -111,10 +111,10 @@ class Crowded(GapTest):
                    f"'{self.net}.1:8080/v1/logs/[1-10000]' > /dev/null && "
                    "echo b > 1/lines && seq 2 > log/lines && echo 2 > log/first")
         self.assertRegex(self.backup(status=1), b"^2 records copied; the backup has 4 records in 10001 logs")
-        self.assertEqual(self.complaint.count("the backup holds too many logs"), 2)
+        self.assertEqual(self.complaint.count("has reached its maximum number of logs"), 2)
         self.shell("cd mnt && echo c > 1/lines && seq 2 > log/lines && echo 4 > log/first")
         self.assertRegex(self.backup(status=1), b"^1 records copied; the backup has 5 records in 10001 logs")
-        self.assertIn("the log 'log' was copied only up to a gap", self.complaint)
+        self.assertIn("the log 'log' was only partly copied", self.complaint)
         self.assertIn(b"3 records in 10001 logs", self.backup("--trim"))
 
 

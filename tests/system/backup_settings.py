@@ -110,7 +110,7 @@ class Settings(BackupTest):
         self.set("failed", {"compact": 1})
         self.clog("log", "compact", "failed")
         self.clog("--log", "jobs", "backup", self.folder)
-        self.assertIn("the dead-letter log 'failed' is included as an empty log, without its records", self.complaint)
+        self.assertIn("the records and settings of the dead-letter log 'failed' were not copied", self.complaint)
         self.clog("--log", "failed", "backup", self.folder)
         self.clog("verify", self.folder)
         before = self.shown(["jobs"])
@@ -130,7 +130,7 @@ class Rights(BackupTest):
         self.shell("cd mnt; mkdir -p failed jobs/readers/r; echo p, ops, jobs, read > acl; "
                    "echo attempts=2 dead_letter=failed > jobs/readers/r/delivery")
         self.clog("--tls", tls, "--log", "jobs", "backup", "-", "--records-only")
-        self.assertIn("reader 'r' of the log 'jobs' was saved without attempts= and dead_letter=", self.complaint)
+        self.assertIn("reader 'r' of the log 'jobs' was saved without its 'attempts' and 'dead_letter'", self.complaint)
 
 
 if __name__ == "__main__":

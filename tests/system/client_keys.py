@@ -151,7 +151,8 @@ class Keys(LogsTest):
             self.cfg(words)
         self.assertEqual(self.clog("log", "compact", "cfg", quiet=False),
                          b"compacted 10 records; below offset 10 the log keeps 5 records with 20 bytes\n")
-        self.assertIn("reader 'r' has keep=yes, so compaction stopped at offset 10", self.complaint)
+        self.assertIn("'r' is set to keep its unhandled records (keep=yes), so compaction stopped at offset 10",
+                      self.complaint)
         self.cfg("reader remove r")
         self.assertEqual(self.clog("log", "compact", "cfg"),
                          b"compacted 590 records; below offset 600 the log keeps 300 records with 1200 bytes\n")

@@ -121,7 +121,7 @@ class Exec(ExecTest):
                                     program=f"/dev/fd/{program.fileno()}", pass_fds=[program.fileno()])
                 self.assertTrue(printed.endswith(2 * record + b"%d\n1\n" % len(record)), printed)
                 self.assertRegex(self.said,
-                                 b"^$" if at_once else b"^clog: record 0: the command wrote a reply[^\n]*\n$")
+                                 b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
 
     @root_only
     def test_a_run_whose_plain_stdin_may_be_spoiled_is_never_acknowledged(self):

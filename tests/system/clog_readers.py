@@ -133,7 +133,7 @@ class Readers(ReadersTest):
         self.assertEqual(self.clog("reader", "delivery", "r"), b"in_flight=1\n")
         self.clog(*"reader delivery r dead_letter=failed timeout = 1m 30s IN_FLIGHT=1024 attempts=5".split())
         for settings, sentence in (("in_flight=1025", "1 to 1024"), ("in_flight=0", "1 to 1024"),
-                                   ("x=1", "unknown setting"),
+                                   ("x=1", "invalid setting 'x=1'"),
                                    ("timeout=5", "unit"), ("attempts=1", "set together"), ("default --json", "usage:"),
                                    ("timeout=1s timeout=2s", "more than once"),
                                    ("attempts=1 dead_letter=a/b", "1 to 255")):
@@ -165,7 +165,7 @@ class Readers(ReadersTest):
     def test_jobs_end_when_the_records_of_their_start_are_handled(self):
         command = f"[ $CLOG_OFFSET.$CLOG_ATTEMPT != 2.1 ] && {clog()} --server {ADDRESS} append"
         self.assertRegex(self.merged("read", "--reader=r", "--jobs=2", "--exec", command),
-                         rb"^.*exceeds the reader's in_flight=1.*\n3\n4\n.*attempt 1 failed.*\n5\n$")
+                         rb"^.*the reader allows only 1 at a time.*\n3\n4\n.*attempt 1 failed.*\n5\n$")
         self.assertEqual(self.readers()["r"], [3, 3, False])
         self.fails("read --reader r --jobs 1 --exec /nowhere", "cannot run")
         self.assertEqual(self.clog("read", "--reader=r", "--jobs=1", "--attempts=2", "--exec",
@@ -243,7 +243,7 @@ class LowLevel(ReadersTest):
         run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
         self.fails(run + "reads", "cannot use the dead-letter log")
         self.fails(run + "works --jobs 1", "upgrades the data format")
-        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: counting attempts locally")
+        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this worker will count failed attempts")
         self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")
 
 

@@ -116,7 +116,7 @@ class Usage(BackupTest):
                 ("--log c key remove k", "removed the key 'k' from the log 'c'"),
                 ("log remove c --force", "removed the log 'c' and its records"),
                 ("reader create r", f"created {reader} at offset 2"),
-                ("reader skip r 2", f"{reader} now counts 1 job as done"),
+                ("reader skip r 2", f"marked 1 job as done for {reader}"),
                 ("reader move r first", f"moved {reader} to offset 2"),
                 ("reader keep r on", f"set keep=yes for {reader}"),
                 ("reader delivery r --change timeout=5m",

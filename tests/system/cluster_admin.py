@@ -100,8 +100,8 @@ class ClusterAdmin(ClusterTest):
             if text != "voter\n":
                 self.assertEqual(errno.errorcode.get(self.put(role, b"leader\n")), "EINVAL")
         self.assert_told(self.follower, f"event=admin_failed file={role} text=leader uid=0 error=\"Invalid argument\" "
-                                        "reason=\"that member is a standby or a spare; only a voter can become "
-                                        "the leader\"", 3)
+                                        "reason=\"the specified member is a standby or a spare; only a voter can "
+                                        "become the leader\"", 3)
         self.assertEqual(self.put(f"cluster/{self.follower.name}/role", b"leader\n"), 0)
         until(lambda: all(self.leader(member) == self.follower.name for member in self.members), 30, "it leads")
         self.assertEqual(self.text("self/state"), "leader\n")

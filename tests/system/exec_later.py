@@ -104,7 +104,7 @@ class Settings(LaterTest):
             self.assertEqual(self.lag(), 1)
             self.stop(worker)
         printed = self.shell(f"{clog()} --server {ADDRESS} --log {self.log} read --reader r 2>&1")
-        self.assertRegex(printed, b"^clog: warning: [^\n]*delay is ignored without --exec\ntrue$")
+        self.assertRegex(printed, b"^clog: warning: ignoring the reader's 'delay' setting: [^\n]*\ntrue$")
 
     def test_a_worker_that_waits_for_the_reader_changes_too(self):
         self.queue()
@@ -230,7 +230,7 @@ class FirstLevel(LaterTest):
         self.queue(b"[ -e once ] || { : > once; echo release 300ms >&0; }", b"true")
         self.clog("token", "create", "worker", "--grant", "consume", "--out", token := self.member.folder + "/token")
         self.assertEqual(self.work(COMMAND, "--token-file", token), b"0.1\n0.1\n1.1\n")
-        self.assertRegex(self.said, b"^clog: timing the 'release' delay locally[^\n]*\n$")
+        self.assertRegex(self.said, b"^clog: this worker will delay postponed jobs itself[^\n]*\n$")
         self.assertEqual(read(self.member.path("status/level")), b"2\n")
 
 

@@ -93,7 +93,8 @@ class Words(JobsTest):
         self.assertEqual((rows, rows[0]["reason"]), (self.door.get(READER + "/failing").json["failing"], CLEAN_REASON))
         self.fails("reader skip r 0 x", "invalid offset 'x'", 2)
         self.fails("reader pause", "usage: clog reader pause [LOG/]NAME", 2)
-        self.fails("reader skip r 0 4 3", "skipped the preceding jobs, but stopped at offset 4:")
+        self.fails("reader skip r 0 4 3", "offset 4:")
+        self.assertIn("jobs listed before this one were skipped", self.complaint)
         self.assertEqual(([row[0] for row in self.failing()], self.reader().skipped), ([3], 1))
         self.assertRegex(self.member.told(), r"event=admin_done .*command=skip key=r log=log offset=0")
 

@@ -290,9 +290,9 @@ class Delivery(QueueTest):
         for text, error, reason in (("in_flight=0", errno.EINVAL, "from 1 to 1024"),
                                     ("in_flight=1025", errno.EINVAL, "from 1 to 1024"),
                                     ("timeout=5", errno.EINVAL, "invalid value for 'timeout': missing unit"),
-                                    ("inflight=3", errno.EINVAL, "unknown setting or missing '=' at 'inflight"),
+                                    ("inflight=3", errno.EINVAL, "invalid setting 'inflight"),
                                     ("attempts=3", errno.EINVAL, "must be set together"),
-                                    ("timeout=1s timeout=2s", errno.EINVAL, "timeout= is specified more than once"),
+                                    ("timeout=1s timeout=2s", errno.EINVAL, "'timeout' is specified more than once"),
                                     ("attempts=3 dead_letter=nowhere", errno.ENOENT, "create it first")):
             self.assertEqual(outcome(self.deliver, text), error, text)
             self.assert_told(self.member, reason)

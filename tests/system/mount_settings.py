@@ -114,7 +114,7 @@ class AtAMember(Settings):
         self.assertEqual(read(self.at("status/errors")), b"")
         cases = {"echo age=7x > $L/retention": "log/retention: invalid value for 'age': unknown unit 'x'",
                  "echo maybe > $R/keep": "log/readers/billing/keep: invalid value 'maybe': expected yes or no",
-                 "echo attempts=3 > $R/delivery": "log/readers/billing/delivery: attempts= and dead_letter= must",
+                 "echo attempts=3 > $R/delivery": "log/readers/billing/delivery: 'attempts' and 'dead_letter' must",
                  "echo attempts=3 dead_letter=no > $R/delivery": "log/readers/billing/delivery: the dead-letter log",
                  "echo 99999 > $L/first": "log/first: the offset is past the end of the log",
                  "echo x > $R/skip": "log/readers/billing/skip: the text contains something that is not a valid offset",

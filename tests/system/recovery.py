@@ -84,7 +84,7 @@ class Restore(ClusterTest):
         self.run_program([clog(), "restore", added.folder + "/copy", added.data, "--name", added.name])
         added.launch()
         self.assertNotEqual(added.process.wait(20), 0)
-        self.assertIn("To serve its records, remove the 'join' setting", added.told())
+        self.assertIn("To keep its records, remove the 'join' setting", added.told())
         self.assertNotIn("empty", added.told())
 
         usual, at = added.options, added.options.index("--join")

@@ -36,7 +36,7 @@ MISTAKES = (
     ({"http": "127.0.0.1:8400"}, "already in use by --grpc"),
     ({"http-name": "a,,b"}, "expected NAME or NAME:PORT"),
     ({"name": "n2"}, "belongs to member 'n1', not 'n2'"),
-    ({"join": "127.0.0.1:7401"}, "created or restored here"),
+    ({"join": "127.0.0.1:7401"}, "a one-member cluster of its own"),
     ({"tls": "none"}, "none/"),
     ({"tls": "n2"}, "the certificate belongs to member 'n2'"),
     ({"tls": "n2", "name": None}, "belongs to member 'n1', not 'n2'"),

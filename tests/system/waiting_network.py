@@ -94,7 +94,8 @@ class Interfaces(WaitingTest):
         self.assertEqual((self.clog("reader", "wake", "r", "0", "3", quiet=False), self.complaint),
                          (b"woke 1 record\n", "clog: nothing to wake at offset 3: that job is not waiting\n"))
         self.assertEqual(which(worker.next(take=1)), (b"a\n", 1))
-        self.fails("reader wake r 2 5 4", "woke the preceding jobs, but stopped at offset 5:")
+        self.fails("reader wake r 2 5 4", "offset 5:")
+        self.assertIn("jobs listed before this one were woken", self.complaint)
         self.assertIn("the log has no record at that offset yet", self.complaint)
         self.assertEqual([which(worker.next(take=1)), worker.event(take=1, at_once=True)], [(b"c\n", 1), "EMPTY"])
         self.assertEqual(json.loads(self.clog("reader", "wake", "r", "4", "--json")), {"woken": 1})

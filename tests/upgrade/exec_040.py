@@ -30,7 +30,7 @@ class Release(MemberTest):
                  "--exec", "cat; echo release 1h not yet >&0"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
             self.addCleanup(worker.stdout.close)
             self.addCleanup(worker.stderr.close)
-            self.assertIn(b"cannot store the delay for 'release'", worker.stderr.readline())
+            self.assertIn(b"cannot save the delay", worker.stderr.readline())
             until(lambda: read(self.member.path(log, "readers/r/holders")), what="it has the job again")
         self.member.put(NEW)
         self.member.hand_over()

@@ -11,7 +11,7 @@ import versions
 from versions import NEW, OLD, Installed, UpgradeTest, program, read, until
 
 QUEUE = "jobs/readers/r/"
-OLD_MEMBER = "member 'n3' runs an old version of clog that does not support retry=, delay=, pause or skip; upgrade it"
+OLD_MEMBER = "member 'n3' runs an old version of clog that does not support retry and delay settings"
 
 
 class Serving(Installed):
@@ -94,7 +94,7 @@ class Level4(UpgradeTest):
     def assert_old_programs_lose_nothing(self):
         folder = self.member.folder
         self.clog(OLD, self.member, "backup", "-", status=1)
-        self.assertIn("too old to back up a reader that is paused or has retry= or delay= set", self.complaint)
+        self.assertIn("too old to back up a reader that is paused or has a 'retry' or 'delay' setting", self.complaint)
         self.clog(NEW, self.member, "backup", folder + "/jobs")
         self.assert_is_newer(program(OLD), "verify", folder + "/jobs")
         self.assert_is_newer(program(OLD), "restore", folder + "/jobs", folder + "/never", "--name", "n1")

@@ -65,7 +65,8 @@ class Members(under_load.Serving):
         self.addCleanup(raw.close)
         topic = ("t", 2, 1, [], [("cleanup.policy", "compact"), week[::2]])
         self.assertEqual(raw.ask(CreateTopicsRequest[0]([topic], 0)).topic_errors, [("t", 0)])
-        self.assert_told(first, "delete.retention.ms was accepted but not stored: member 'n3' runs an old version")
+        self.assert_told(first, "delete.retention.ms was not saved, although the client was told that it was: "
+                                "member 'n3' runs an old version")
         for leader in last, first:
             self.let_lead(leader)
             self.assertEqual(raw.edit("t", large), (0, None))
@@ -174,7 +175,7 @@ class Founding(versions.UpgradeTest):
         self.begin()
         self.member.start()
         self.members[1].launch()
-        self.assert_told(self.members[1], "but this cluster is at format level 5; upgrade it")
+        self.assert_told(self.members[1], "so it cannot join this cluster (format level 5); upgrade it")
 
 
 if __name__ == "__main__":

@@ -140,7 +140,7 @@ static void a_cap_just_above_the_retention_warns_and_stops_no_trim(void **state)
 	several_found(&several, 1);
 	assert_int_equal(many_command(0, retain), 0);
 	assert_non_null(strstr(service_change_warning(many_service(0), &retain),
-	                       "the size cap is too close to the retention size"));
+	                       "can reach its size cap before retention deletes"));
 	many_fill(0, SERVICE_DEFAULT_LOG, 11, 1000);
 	several_pass(&several, 2000);
 	assert_int_equal(many_log(0, SERVICE_DEFAULT_LOG).first_offset, 1);

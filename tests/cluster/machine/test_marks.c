@@ -396,7 +396,7 @@ static void a_reader_stops_at_its_count_of_marks_until_the_level_rises(void **st
 		mark(2, offset, 1);
 	assert_int_equal(tables_reader(2)->failed_count, SERVICE_MARKS_MAX - 1);
 	assert_true(admits(2, (struct marks_need){1000, 1000, true}));
-	expect_stoppage("r2", "cannot create an internal log");
+	expect_stoppage("r2", "no room to store more waiting jobs");
 }
 
 static void readers_with_failed_jobs_only_probe_near_the_shared_limit(void **state)

@@ -81,7 +81,7 @@ static void another_clusters_name_is_refused(void **state)
 static void another_member_at_the_address_is_refused(void **state)
 {
 	rig.ends[1].self.member = 3;
-	expect_refusal("this address belongs to member 'n2', not to the member that was expected there");
+	expect_refusal("reached the wrong member: this address belongs to member 'n2'");
 }
 
 static void who_has_anothers_id_is_refused(void **state)

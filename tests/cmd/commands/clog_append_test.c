@@ -194,9 +194,8 @@ static void a_failure_says_how_many_lines_were_appended_before(void **state)
 		char part[128];
 		snprintf(part, sizeof part,
 		         at_once ? "stdin: %u lines were appended, but the rest were refused"
-		                 : "stdin: %u lines were appended; the outcome is unknown for the following lines up "
-		                   "to line %u, and the rest",
-		         before, 2 * before);
+		                 : "stdin: %u lines were appended, the next %u may or may not have been appended",
+		         before, before);
 		assert_failed(&outcome, CLOG_FAILED, part);
 		snprintf(part, sizeof part, "0 %u\n", before);
 		assert_string_equal(outcome.out, part);

@@ -106,7 +106,8 @@ static void a_retention_is_taken_as_people_and_their_programs_save_it(void **sta
 	                             8)),
 	                 EINVAL);
 	close(fd);
-	assert_true(mounted_told(m, "text=\"(the text is longer than 511 bytes or contains NUL bytes; is it UTF-16?)\""));
+	assert_true(mounted_told(m, "text=\"(expected at most 511 bytes of text without NUL bytes; if the text is "
+	                            "UTF-16, convert it to UTF-8)\""));
 }
 
 static void what_is_malformed_is_refused_and_told(void **state)

@@ -68,7 +68,7 @@ static void each_value_of_json_is_a_line_with_its_own_bytes(void **state)
 static void compressed_bytes_and_utf_16_are_not_lines(void **state)
 {
 	for (int json = 0; json < 2; json++) {
-		assert_split(json, PACKED, sizeof PACKED - 1, -EMEDIUMTYPE, "compressed with gzip");
+		assert_split(json, PACKED, sizeof PACKED - 1, -EMEDIUMTYPE, "looks like gzip data");
 		assert_split(json, "\x28\xb5\x2f\xfd\n", 5, -EMEDIUMTYPE, "zstd");
 		assert_split(json, "\x78\xda\x4b\n", 4, -EMEDIUMTYPE, "zlib");
 		assert_split(json, "BZh91AY&SY", 10, -EMEDIUMTYPE, "bzip2");
