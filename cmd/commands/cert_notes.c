@@ -44,8 +44,8 @@ const char *cert_notes_cluster(const char *authority, const char *told, char fou
 			fprintf(stderr, "clog: using the cluster name '%s' from %s for the new CA\n", found, folder);
 		else if (strcmp(told, found) != 0)
 			fprintf(stderr,
-			        "clog: the existing cluster is named '%s' (according to %s) and will reject "
-			        "certificates for '%s'; omit --cluster to keep the existing name\n",
+			        "clog: the existing cluster '%s' (see %s) will reject certificates made with "
+			        "--cluster %s; omit that option to keep the cluster's name\n",
 			        found, folder, told);
 		return told != NULL ? told : found;
 	}
@@ -80,9 +80,8 @@ static void take_name(const char **name, const char *found, const char *what, co
 		*name = found;
 	else if (strcmp(*name, found) != 0)
 		fprintf(stderr,
-		        "clog: the certificate in %s is for the %s '%s', so clogd will refuse to use it for the %s "
-		        "'%s'\n",
-		        folder, what, found, what, *name);
+		        "clog: clogd will refuse the certificate in %s: its %s name is '%s', but you specified '%s'\n",
+		        folder, what, found, *name);
 }
 
 void cert_notes_member(const char *data, const char **name, const char **cluster, struct tls_identity *member)
@@ -95,8 +94,7 @@ void cert_notes_member(const char *data, const char **name, const char **cluster
 	*member = summary.identity;
 	if (*name == NULL || *cluster == NULL)
 		fprintf(stderr,
-		        "clog: the certificate in %s is for the member '%s' of the cluster '%s'; using these names as "
-		        "the defaults\n",
+		        "clog: the default names come from the certificate in %s: member '%s', cluster '%s'\n",
 		        folder, member->name, member->cluster);
 	take_name(name, member->name, "member", folder);
 	take_name(cluster, member->cluster, "cluster", folder);
@@ -162,12 +160,12 @@ void cert_notes_changes(const char *folder, const struct tls_summary *before)
 		return;
 	if (strcmp(old->cluster, now->cluster) != 0)
 		fprintf(stderr,
-		        "clog: replaced the certificate in the folder %s (cluster '%s') with one for cluster '%s'; "
-		        "members of '%s' will reject it\n",
-		        folder, old->cluster, now->cluster, old->cluster);
+		        "clog: the new certificate in %s is for a different cluster ('%s'), so the members of '%s' "
+		        "will reject it\n",
+		        folder, now->cluster, old->cluster);
 	if (old->name[0] != '\0' && (old->kind != now->kind || strcmp(old->name, now->name) != 0))
-		fprintf(stderr, "clog: replaced the certificate in the folder %s (%s '%s') with one for %s '%s'\n",
-		                folder, kind_of(old), old->name, kind_of(now), now->name);
+		fprintf(stderr, "clog: the certificate in %s now belongs to the %s '%s' instead of the %s '%s'\n",
+		                folder, kind_of(now), now->name, kind_of(old), old->name);
 	for (size_t i = 0; i < before->host_count; i++)
 		if (!has_host(&after, before->hosts[i]))
 			fprintf(stderr, "clog: unlike the old certificate, the new one in %s is not valid for the "
@@ -209,7 +207,7 @@ void cert_notes_configuration(const char *folder)
 	char path[PATH_MAX];
 	if (snprintf(path, sizeof path, "%s/" CONFIGURATION, folder) < (int)sizeof path && access(path, F_OK) == 0)
 		fprintf(stderr,
-		        "clog: copy only the .pem files to the member's machine; copying %s too would overwrite its "
-		        "configuration. To renew a certificate, use 'clog cert renew' and 'clog cert install'\n",
+		        "clog: copy only the .pem files to the member's machine: %s would overwrite the configuration "
+		        "there. Next time, use 'clog cert renew'\n",
 		        path);
 }

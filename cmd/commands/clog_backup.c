@@ -47,8 +47,8 @@ static int begin(struct copy *copy)
 	const int status = settings_read(fetch->remote, save, copy, fetch->err);
 	/* Older members do not say that it is damage. */
 	if (fetch->err->code == -EUCLEAN || (fetch->err->code == -EHOSTUNREACH && copy->unclean)) {
-		backup_gap_report(copy, "cannot read the access list and the tokens: the data is corrupt. They are "
-		                        "outdated or missing in this backup, so set them again after a restore");
+		backup_gap_report(copy, "the access list and the tokens were not backed up because their data is "
+		                        "corrupt; set them again after a restore");
 		*fetch->err = (struct clog_error){0};
 		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 	}
@@ -80,7 +80,7 @@ static int tell(const struct copy *copy)
 	if (copy->reports == 0 || status != CLOG_OK)
 		return status;
 	clog_error_set(copy->fetch.err, -ENODATA,
-	               "the backup has the gaps reported above; everything else was saved and can be restored");
+	               "the backup is incomplete (see the messages above), but what it contains can be restored");
 	return CLOG_FAILED;
 }
 
@@ -198,8 +198,8 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 		return status;
 	if (copy.trim && !copy.trim_topic && copy.only != NULL &&
 	    service_topic_partitions(remote.service, copy.only) > 1)
-		fprintf(stderr, "clog: backing up all partitions, but --trim applies only to partition 0; use "
-		                "--trim-topic to trim all of them\n");
+		fprintf(stderr, "clog: --trim trims only partition 0 of this topic; to trim every partition after the "
+		                "backup, use --trim-topic\n");
 	status = run_into(&copy, argv[optind]);
 	progress_end();
 	backup_close(&copy.fetch.backup);

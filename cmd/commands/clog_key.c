@@ -245,7 +245,7 @@ static int take_options(struct words *words, int argc, char *argv[], struct clog
 			                   first_option(rivals));
 		words->given |= bit;
 		if (found == OPTION_KEY_IF_VERSION && !numbers_read(optarg, SERVICE_VERSION_SOME - 1, &words->version))
-			return clog_refuse(err, "invalid --if-version '%s': expected a version or tag number", optarg);
+			return clog_refuse(err, "invalid --if-version '%s': expected a number", optarg);
 		if (found == OPTION_KEY_IF_ABSENT || found == OPTION_KEY_IF_PRESENT)
 			words->version = found == OPTION_KEY_IF_ABSENT ? SERVICE_VERSION_NONE : SERVICE_VERSION_SOME;
 	}

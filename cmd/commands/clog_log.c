@@ -126,17 +126,17 @@ static int check_trim(struct remote *remote, const struct service_command *comma
 	const bool fell_short = log.whole_parts && log.first_offset < command->offset;
 	if (fell_short && log.first_offset == before->first_offset) {
 		clog_error_set(err, -EINVAL,
-		               "nothing was trimmed: this log is set to delete only whole files of records, and "
-		               "offset %" PRIu64 " is inside the oldest file; use --all, or run "
-		               "'clog retain %s --whole-parts no' first",
+		               "nothing was trimmed: with --whole-parts, the log is trimmed one whole file at a time, "
+		               "and offset %" PRIu64 " is in its first file; run 'clog retain %s --whole-parts no' "
+		               "and try again",
 		               command->offset, log.name);
 		return CLOG_FAILED;
 	}
 	report_command(remote, command, before);
 	if (fell_short)
 		fprintf(stderr,
-		        "clog: trimming stopped at offset %" PRIu64
-		        " because this log is set to delete only whole files of records (--whole-parts)\n",
+		        "clog: trimmed only up to offset %" PRIu64
+		        ": with --whole-parts, the log is trimmed one whole file at a time\n",
 		        log.first_offset);
 	return CLOG_OK;
 }
@@ -193,9 +193,8 @@ static void warn_of_lifting(const struct service_log *before, const struct servi
 static int explain_spared_keys(const char *name, struct clog_error *err)
 {
 	clog_error_set(err, -EPERM,
-	               "nothing was trimmed: the log is compacted, so trimming would delete the current values of "
-	               "keys. To delete only old values, run 'clog log compact %s'. To trim anyway, first run 'clog "
-	               "retain' with --expire-keys yes or --compact no",
+	               "cannot trim a compacted log: keys would lose their current values. To delete only old values, "
+	               "run 'clog log compact %s'; to allow trimming, use 'clog retain' with --expire-keys yes",
 	               name);
 	return CLOG_FAILED;
 }
@@ -266,8 +265,8 @@ static int remove_with_records(struct remote *remote, struct clog_error *err)
 	}
 	if (rc != 0 && uncompacted && !remote_log(remote).compact)
 		fprintf(stderr,
-		        "clog: the failed removal left compaction turned off for this log; check the log's retention "
-		        "limits too, as they may have been cleared\n");
+		        "clog: compaction is now off for this log, because the removal failed partway; if you keep the "
+		        "log, turn compaction back on and check its retention limits\n");
 	if (rc == 0 && uncompacted && isatty(STDERR_FILENO))
 		fprintf(stderr, "clog: if you create a log with this name again, " SERVICE_VERSIONS_RECUR "\n");
 	if (rc == 0 || !trimmed)
@@ -358,8 +357,8 @@ static int take_retention(const struct words *words, struct service_command *com
 	                                    .retain = {words->bytes, words->age_ns, words->cap},
 	                                    .kept = words->change || only_cap ? SERVICE_RETAIN_ALL & ~words->given : 0};
 	if ((words->all == (words->given != 0) && !only_cap) || (words->all && words->change))
-		return clog_refuse(err, "expected either limits (--bytes, --age, --cap), --all to keep all records, or "
-		                        "a flag such as --compact");
+		return clog_refuse(err, "specify either retention limits (--bytes, --age, --cap) or --all, which keeps "
+		                        "all records");
 	return CLOG_OK;
 }
 

@@ -203,13 +203,13 @@ static int check_read(const struct words *words, struct clog_error *err)
 	if (words->until_told && (words->follow || consume->reader != NULL))
 		return clog_refuse(err, "--until cannot be used with --follow or --reader");
 	if (words->kept && consume->reader != NULL)
-		return clog_refuse(err, "--reader and --kept cannot be used together: a reader cannot read records "
-		                        "that have been compacted");
+		return clog_refuse(err, "--reader and --kept cannot be used together: named readers cannot read the "
+		                        "compacted part of a log");
 	if (words->until_told && words->since_told && words->until_ns < words->since_ns)
 		return clog_refuse(err, "the --until time is earlier than the --since time");
 	const int beginnings = (words->range != NULL) + words->since_told + (consume->reader != NULL);
 	if (beginnings > 1)
-		return clog_refuse(err, "OFFSET, --since and --reader cannot be used together");
+		return clog_refuse(err, "specify only one starting point: OFFSET, --since or --reader");
 	if (beginnings == 0 && !words->until_told && !words->count_told && !words->kept)
 		return clog_refuse(err,
 		                   "missing OFFSET, --since or --reader; to read everything, run 'clog read %s%s0..'",

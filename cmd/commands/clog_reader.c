@@ -266,7 +266,7 @@ static int skip(struct remote *remote, struct words *words, const struct service
 {
 	int status = CLOG_OK;
 	for (int i = 0; status == CLOG_OK && i < words->count; i++)
-		status = change_at(remote, words, i, "; jobs listed before this one were skipped", err);
+		status = change_at(remote, words, i, "; the offsets listed before it were marked as done", err);
 	if (status == CLOG_OK)
 		report_change("marked %d job%s as done for the reader '%s/%s'", words->count,
 		              words->count == 1 ? "" : "s", remote_log(remote).name, reader->name);

@@ -68,19 +68,19 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		         remains->damaged_packs);
 	if (remains->lacking > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "records are missing from %" PRIu32
-		         " logs (the first is %s%s); after recovery there will be no other member to copy them from",
-		         remains->lacking, remains->lacks_kept ? "the compacted part of " : "", remains->lacking_name);
+		         "this member is missing records in %" PRIu32
+		         " log%s, including %s'%s'; if you recover from this member, those records are lost",
+		         remains->lacking, remains->lacking == 1 ? "" : "s",
+		         remains->lacks_kept ? "the compacted part of " : "", remains->lacking_name);
 	if (remains->lacking_agendas > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "the retry times and attempt counts of waiting jobs are missing for %" PRIu32
-		         " readers, so after recovery these jobs may run early",
-		         remains->lacking_agendas);
+		         "jobs may run early after recovery: this member is missing the retry times and attempt counts "
+		         "of %" PRIu32 " reader%s",
+		         remains->lacking_agendas, remains->lacking_agendas == 1 ? "" : "s");
 	if (remains->damage > 0 && remains->log_count > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "the logs are damaged between entries %" PRIu64 " and %" PRIu64
-		         ", so the counts above may be too low; after recovery there will be no other member to repair "
-		         "them from",
+		         "this member's data is damaged (Raft entries %" PRIu64 " to %" PRIu64
+		         ") and cannot be repaired after recovery; the record counts above may be too low",
 		         remains->damage_first_entry, remains->damage_last_entry);
 	else if (remains->damage > 0)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
@@ -89,13 +89,13 @@ static void find_doubts(const struct cluster_remains *remains, struct doubts *do
 		         remains->damage_first_offset, remains->damage_next_offset);
 	if (remains->probation)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "records that %s had acknowledged may be missing: its data folder was restored from a copy, "
-		         "or its log was truncated",
+		         "the member '%s' may be missing acknowledged records: its data folder was restored from a "
+		         "copy, or its log was truncated",
 		         remains->name);
 	if (remains->self == remains->member_count)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,
-		         "according to its own data, %s is not a member: it was either removed or had not finished "
-		         "joining",
+		         "'%s' is not a member of the cluster: its data folder shows that it was removed or never "
+		         "finished joining",
 		         remains->name);
 	else if (remains->members[remains->self].role != SERVICE_VOTER)
 		snprintf(next_doubt(doubts), DOUBT_SIZE,

@@ -118,8 +118,8 @@ static int fill_agendas(struct restoring *to, struct clog_error *err)
 		(void)fprintf(
 			stderr,
 			"clog: %" PRIu64
-			" waiting jobs were restored without their retry times and attempt counts, so they may run "
-			"early: the backup exceeds a cluster's capacity; use --log to restore a single log\n",
+			" jobs may run early: the backup has too many waiting jobs to restore all their retry times "
+			"and attempt counts; to avoid this, restore a single log with --log\n",
 			to->lost_slips);
 	return fill_finish(&to->fill, err);
 }

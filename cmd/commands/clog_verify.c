@@ -29,11 +29,11 @@ struct source {
 /* What follows offsets in a sentence: nothing for the default log. Valid until the next call. */
 static const char *of(const struct digest_log *log)
 {
-	static char text[sizeof " in the waiting-job data of " + SERVICE_LOG_NAME_SIZE];
+	static char text[sizeof " in the waiting-job data of the log ''" + SERVICE_LOG_NAME_SIZE];
 	const char *const hidden = cluster_is_agenda(log->name)      ? " in the waiting-job data"
 	                           : cluster_is_companion(log->name) ? " in the compacted part"
 	                                                             : "";
-	snprintf(text, sizeof text, "%s of %.*s", hidden, (int)strcspn(log->name, "/"), log->name);
+	snprintf(text, sizeof text, "%s of the log '%.*s'", hidden, (int)strcspn(log->name, "/"), log->name);
 	return log->id == SERVICE_DEFAULT_LOG ? "" : text;
 }
 
@@ -46,9 +46,10 @@ static bool tell_damage(const struct source *source)
 		for (size_t i = 0; i < log->count; i++)
 			if (log->ranges[i].damaged > 0)
 				fprintf(report,
-				        "%s: %" PRIu32 " of the records %" PRIu64 " to %" PRIu64 "%s are damaged\n",
-				        source->name, log->ranges[i].damaged, log->ranges[i].first,
-				        log->ranges[i].next - 1, of(log));
+				        "%s: found %" PRIu32 " damaged record%s between offsets %" PRIu64
+				        " and %" PRIu64 "%s\n",
+				        source->name, log->ranges[i].damaged, log->ranges[i].damaged == 1 ? "" : "s",
+				        log->ranges[i].first, log->ranges[i].next - 1, of(log));
 	return digest->damage > 0;
 }
 
@@ -83,8 +84,7 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 	if (!whole && !folders) {
 		fprintf(report,
 		        "%s and %s: records %" PRIu64 " to %" PRIu64
-		        "%s were not compared: a digest has one checksum per range of records, and the two sources "
-		        "cover this range differently\n",
+		        "%s were not compared: the two sources' checksums cover different ranges of records\n",
 		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}
@@ -279,8 +279,8 @@ int clog_verify(const struct target *target, int argc, char *argv[], struct clog
 	}
 	const int count = argc - optind;
 	if (digest ? count != 1 || any_cluster || json : count < 1 || count > SOURCES_MAX)
-		return clog_refuse(err, "expected either 1 to %d sources to verify, or only '--digest DIR'",
-		                   SOURCES_MAX);
+		return clog_refuse(err, "specify the sources to verify (at most %d), or use '--digest DIR' on its own",
+		                        SOURCES_MAX);
 	for (int i = 0; i < count; i++)
 		sources[i].name = argv[optind + i];
 	report = stdout;

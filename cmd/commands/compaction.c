@@ -71,8 +71,8 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 	}
 	if (log.whole_parts)
 		fprintf(stderr,
-		        "clog: compaction stopped early because this log is set to delete only whole files of records; "
-		        "to change that, run 'clog retain %s --whole-parts no'\n",
+		        "clog: compaction stopped early: with --whole-parts, the log is compacted one whole file at a "
+		        "time; to compact the rest, first run 'clog retain %s --whole-parts no'\n",
 		        log.name);
 	else if (!any)
 		fprintf(stderr,
@@ -95,8 +95,8 @@ static int explain(struct remote *remote, const struct service_command *command,
 	else if (status == -EIO)
 		clog_error_set(err, status,
 		               "compaction stopped at offset %" PRIu64
-		               " because a record is damaged; no values were dropped. Compaction will resume once the "
-		               "record is repaired. To find the record, run 'clog verify' on the leader's data folder",
+		               " and will resume once a damaged record is repaired; to find the record, run "
+		               "'clog verify' on the leader's data folder",
 		               log.first_offset);
 	else if (status == -EACCES || status == -EPROTONOSUPPORT)
 		remote_explain(remote, command, status, err);

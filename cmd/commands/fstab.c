@@ -159,8 +159,8 @@ int fstab_translate(int *argc, char ***argv, struct clog_error *err)
 	}
 	if (device >= 0 && !to.limits_reads && getpagesize() > SMALL_PAGE_SIZE)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: this kernel's page size is larger than 4 KiB, so drop_privileges requires "
-		                      "the mount option " MAX_READ,
+		                      "%s: add the mount option " MAX_READ "; drop_privileges needs it on kernels with "
+		                      "pages larger than 4 KiB",
 		                      to.folder);
 	words[count] = owner_flag(&to, given[SERVERS]);
 	*argc = (int)count + (words[count] != NULL);

@@ -89,12 +89,13 @@ static int report(const struct remote *remote, const struct service_redrive *red
 		        plural(redrive->foreign));
 	if (redrive->outdated > 0)
 		fprintf(stderr,
-		        "clog: skipped %" PRIu64 " outdated dead letter%s: the key has since been changed or removed\n",
+		        "clog: skipped %" PRIu64
+		        " dead letter%s whose key was updated or removed after the job was appended\n",
 		        redrive->outdated, plural(redrive->outdated));
 	if (redrive->unlabelled > 0)
 		fprintf(stderr,
-		        "clog: skipped %" PRIu64 " dead letter%s of unknown origin (no clog.log and clog.reader "
-		        "headers); use --unlabelled to send such records to '%s' anyway\n",
+		        "clog: skipped %" PRIu64 " dead letter%s with no headers naming the original log and reader; "
+		        "use --unlabelled to send such records to the log '%s' anyway\n",
 		        redrive->unlabelled, plural(redrive->unlabelled), log.name);
 	return CLOG_OK;
 }
