@@ -124,8 +124,8 @@ static const char *warning_of_keys(struct service *service, const struct service
 	const bool limits = command->kind == SERVICE_RETAIN || (command->kind == SERVICE_EXPIRE_KEYS && command->on);
 	struct service_log log;
 	if (switches && command->lifted != 0)
-		return "turning off compaction also removed the log's retention limits, so that no key loses its "
-		       "current value; set them again if you want old records deleted";
+		return "the log now keeps all records: turning off compaction also removed its retention limits; set "
+		       "them again if you want old records deleted";
 	if (!(switches || limits) || command->kept == SERVICE_RETAIN_ALL ||
 	    service_log(service, command->log, &log) != 0 || service_log_spares_keys(&log) ||
 	    (log.retain_bytes == 0 && log.retain_ns == 0))
@@ -165,8 +165,8 @@ const char *service_change_warning(struct service *service, const struct service
 		return "appends may fail because the log can reach its size cap before retention deletes old records; "
 		       "set 'cap' at least 1 MiB higher than 'bytes'";
 	if (warning == NULL && exposes_jobs(service, command))
-		return "retention may delete a reader's waiting jobs or turn them into dead letters; to prevent this, "
-		       "turn on 'keep' for that reader";
+		return "jobs that are waiting to run may now expire under the log's retention limits; to protect them, "
+		       "turn on 'keep' for their reader";
 	return warning;
 }
 
@@ -183,8 +183,8 @@ static const char *check_delay(const struct service_reader *reader, uint64_t ret
 	if (!service_delay_is_overtaken(reader->delivery.delay_ns, reader->keep, retain_ns))
 		return NULL;
 	snprintf(text, SERVICE_REASON_SIZE,
-	         "retention (age=%.24s) would delete records before the reader '%.64s' receives them "
-	         "(delay=%.24s); increase the age or turn on 'keep' for the reader",
+	         "records would be deleted after %.24s, but the reader '%.64s' delays them by %.24s; increase the "
+	         "retention age or turn on 'keep' for the reader",
 	         service_duration_print(retain_ns, age), reader->name,
 	         service_duration_print(reader->delivery.delay_ns, delay));
 	return text;
@@ -218,7 +218,7 @@ const char *service_change_flaw(struct service *service, const struct service_co
 	const struct service_delivery old = reader.delivery;
 	reader.delivery = command->delivery;
 	if (service_delivery_merge(&reader.delivery, command->kept, &old) < 0)
-		return "the reader has no dead-letter log yet, so you must set both 'attempts' and 'dead_letter'";
+		return "'attempts' and 'dead_letter' must be set together the first time";
 	const char *const flaw = service_delivery_flaw(&reader.delivery, log.id);
 	return flaw != NULL ? flaw : check_delay(&reader, log.retain_ns, text);
 }

@@ -22,7 +22,7 @@ static const struct {
 	[SERVICE_JOINING] = {"catching_up", true, "this member has joined the cluster but is not a voter yet",
                              "has joined but is not a voter yet"},
 	[SERVICE_STALLED] = {"stalled", false,
-                             "this member is stuck applying replicated entries; appends through it will wait",
+                             "this member has stopped making progress with replication; appends through it will wait",
                              "is not making progress"},
 	[SERVICE_DISK_HUNG] = {"stalled", false,
                                "a write to this member's disk is hanging; appends through it will wait",
@@ -35,8 +35,8 @@ static const struct {
                                "you free some space",
                                "has a full disk"},
 	[SERVICE_ON_PROBATION] = {"probation", true,
-                                  "the data folder is incomplete or may be an outdated copy; this member will not "
-                                  "count towards a majority until a leader has brought it up to date",
+                                  "this member does not count towards a majority until it has caught up with a "
+                                  "leader, because its data folder may be incomplete or outdated",
                                   "may have outdated data and does not count towards a majority yet"},
 	[SERVICE_DAMAGED] = {"damaged", true, "this member has damaged data on its disk that has not been repaired yet",
                              "has damaged data that has not been repaired yet"},
@@ -47,8 +47,8 @@ static const struct {
 	[SERVICE_SILENT] = {"stalled", false, "this member has not reported its health",
                             "has not reported its health yet"},
 	[SERVICE_READ_HUNG] = {"stalled", true,
-                               "a read or background job is hanging on this member's disk; repairs are stalled and "
-                               "trimming may not free space",
+                               "this member's disk is not responding to a read or a background task; repairs and disk "
+                               "cleanup may be delayed",
                                "has an unresponsive disk"},
 };
 
@@ -165,8 +165,8 @@ void service_health(const struct service_state *state, struct service_health *he
 		say(health, "removed", "this member was removed from the cluster and no longer accepts appends");
 	else if (state->duplicate != NULL && state->duplicate[0] != '\0')
 		say(health, "duplicate",
-		    "another clogd at %s is running as this member, using a copy of the data folder; stop one of the "
-		    "two",
+		    "this member is running twice: the clogd at %s uses a copy of the same data folder; stop one of "
+		    "the two",
 		    state->duplicate);
 	else if (state->condition == SERVICE_DISK_HUNG || state->condition == SERVICE_DISABLED)
 		say_condition(health, state->condition);
@@ -183,7 +183,7 @@ void service_health(const struct service_state *state, struct service_health *he
 	else if (state->voters_away > 0)
 		say_away(health, state);
 	else if (state->weak_condition != SERVICE_WELL)
-		say(health, "voter_behind", "member '%s' %s; do not stop any other member", state->weak,
+		say(health, "voter_behind", "member '%s' %s; keep all other members running", state->weak,
 		    conditions[state->weak_condition].other);
 	else if (state->certificate_refusal != NULL && state->certificate_refusal[0] != '\0')
 		say_refusal(health, state);

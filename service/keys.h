@@ -52,8 +52,8 @@ uint64_t service_key_tag(uint64_t version, uint64_t time_ns);
 /* Whether a key with this version, or SERVICE_VERSION_NONE, and time meets a condition: 0, -EEXIST or -ENOENT. */
 int service_key_judge(uint64_t condition, uint64_t version, uint64_t time_ns);
 #define SERVICE_VERSIONS_RECUR                                                                                         \
-	"a key's old version number may later refer to a different value; programs that saved version numbers must "   \
-	"read those keys again (tags avoid this; see 'clog key get --print-tag')"
+	"key version numbers may be reused for different values; programs that saved a version number must read the "  \
+	"key again"
 
 enum service_key_action {
 	SERVICE_KEY_PUT,    /* sets the key to the value */

@@ -68,7 +68,7 @@ const char *service_log_name_flaw(const char *name, size_t size)
 	if (size >= SERVICE_LOG_NAME_SIZE || !is_word(name, stem, false))
 		return "a log name must be 1 to 255 characters from A-Z a-z 0-9 . _ - and must not start with a dot";
 	if (at != NULL && !is_partition(at + 1, size - stem - 1))
-		return "'@' is allowed in a log name only before a partition number from 1 to 99999, as in orders@1";
+		return "'@' in a log name must be followed by a partition number (1 to 99999), as in 'orders@1'";
 	if (at != NULL && stem == strlen(SERVICE_DEFAULT_LOG_NAME) && memcmp(name, SERVICE_DEFAULT_LOG_NAME, stem) == 0)
 		return NULL;
 	for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
@@ -176,8 +176,8 @@ static const char *reader_reason(const struct service_command *command, int stat
 		               ? "the reader is in use by a Kafka consumer group; stop its consumers first"
 		               : NULL;
 	case -EOVERFLOW:
-		return "too many records were acknowledged or skipped out of order; acknowledge or skip the earlier "
-		       "ones first";
+		return "too many records were acknowledged or skipped while earlier ones are still unfinished; "
+		       "acknowledge or skip those first";
 	case -EEXIST:
 		return "a reader with that name already exists";
 	case -EMLINK:
@@ -214,8 +214,7 @@ const char *service_log_reason(struct service *service, const struct service_com
 	case -EEXIST:
 		return creates ? "a log with that name already exists" : NULL;
 	case -EMLINK:
-		return "too many logs (at most 10,000 besides the default log; a compacted log counts as two); remove "
-		       "one first";
+		return "too many logs (at most 10,000; each compacted log counts twice); remove one first";
 	case -EPROTONOSUPPORT:
 		return row->level > 1 || service_command_level(command) > 1 ? name_old_member(service, command, text)
 		                                                            : NULL;
@@ -237,8 +236,8 @@ const char *service_log_reason(struct service *service, const struct service_com
 		               : NULL;
 	case -EPERM:
 		if (command->kind == SERVICE_TRIM)
-			return "trimming a compacted log would delete keys' current values; compact it instead, or "
-			       "allow trimming by turning 'expire_keys' on or 'compact' off";
+			return "cannot trim a compacted log, because keys could lose their current values; to trim it "
+			       "anyway, turn on 'expire_keys'";
 		return command->kind == SERVICE_REMOVE_LOG ? "the default log 'log' cannot be removed" : NULL;
 	default:
 		return NULL;

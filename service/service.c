@@ -56,16 +56,14 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 		return "no such member";
 	case -EINVAL:
 		return kind == SERVICE_TRANSFER
-		               ? "the specified member is a standby or a spare; only a voter can become the leader"
+		               ? "only a voter can become the leader; make the member a voter first"
 		               : NULL;
 	case -EBUSY:
-		return "the cluster cannot work without the specified member, or another membership change is still in "
-		       "progress";
+		return "the cluster still needs that member, or another membership change is in progress";
 	case -EHOSTUNREACH:
 		return "cannot reach the leader or the specified member; nothing was changed";
 	case -EAGAIN:
-		return "nothing was changed: the specified member is still catching up, or the server is busy; try "
-		       "again";
+		return "the member is still catching up, or the server is busy; nothing was changed, so try again";
 	case -ENOSPC:
 		return "the cluster already has the maximum number of voters; make one of them a standby first";
 	case -ETIMEDOUT:

@@ -276,8 +276,8 @@ int gate_take(struct gate_caller *caller, const char *log)
 	if (rc != 0 || service_take_right(caller->service) != SERVICE_RIGHT_ADMIN)
 		return rc;
 	return explain(caller, gate_check(caller, AUTH_ADMIN, log),
-	               "only an administrator can start the cluster's first work queue because doing so upgrades the "
-	               "data format");
+	               "work queues are not enabled in this cluster yet; an administrator must start the first "
+	               "one");
 }
 
 void gate_commit(struct gate_caller *caller, struct service_command *command)

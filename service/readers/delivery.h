@@ -40,8 +40,8 @@ struct service_delivery {
 	"in_flight=N, timeout=TIME, retry=FIRST..MOST, delay=TIME, and attempts=N with dead_letter=LOG, all on one "   \
 	"line; or 'default'"
 #define SERVICE_DELIVERY_JSON_KEYS                                                                                     \
-	"in_flight, timeout_ms, retry_ms, retry_most_ms (needs retry_ms), delay_ms and attempts (all numbers), and "   \
-	"dead_letter (a log name)"
+	"in_flight, timeout_ms, retry_ms, retry_most_ms, delay_ms, attempts and dead_letter (a log name; the others "  \
+	"are numbers, and retry_most_ms requires retry_ms)"
 
 /* How a field is written. */
 enum service_form {

@@ -131,11 +131,10 @@ const char *service_redrive_reason(struct service *service, const struct service
 	case -EINVAL:
 		return "the dead-letter log cannot be the reader's own log";
 	case -EBUSY:
-		return "the dead-letter log's reader '" SERVICE_REDRIVE_READER
-		       "', which tracks redrives, is in use; stop its consumer first";
+		return "cannot redrive while another program is using the reader '" SERVICE_REDRIVE_READER
+		       "' of the dead-letter log; stop that program first";
 	case -EOVERFLOW:
-		return "too many dead letters were redriven out of order; redrive the older ones first, or skip them "
-		       "by advancing the dead-letter log's reader '" SERVICE_REDRIVE_READER "'";
+		return "too many dead letters were redriven out of order; redrive the older ones first";
 	default:
 		return NULL;
 	}

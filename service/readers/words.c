@@ -46,7 +46,7 @@ static int read_pause(struct text time, uint64_t *pause_ns, struct clog_error *e
 	if (size_of(time) == 0 || equals(time, "later"))
 		return 0;
 	if (!equals(time, "0") && service_parse_time(time.at, size_of(time), pause_ns, &cause) != 0)
-		return clog_error_set(err, -EINVAL, "'retry' needs a duration such as 30s, or 'later': %s",
+		return clog_error_set(err, -EINVAL, "invalid delay after 'retry' (use 'retry 30s' or 'retry later'): %s",
 		                      cause.text);
 	*pause_ns += *pause_ns == 0;
 	return 0;
@@ -58,7 +58,7 @@ static int read_release(struct text time, uint64_t *pause_ns, struct clog_error 
 	if (size_of(time) == 0 || equals(time, "0") ||
 	    service_parse_time(time.at, size_of(time), pause_ns, &cause) == 0)
 		return 0;
-	return clog_error_set(err, -EINVAL, "'release' takes an optional duration such as 10m: %s", cause.text);
+	return clog_error_set(err, -EINVAL, "invalid delay after 'release' (as in 'release 10m'): %s", cause.text);
 }
 
 const char *const service_word_names[] = {[SERVICE_WORD_OK] = "ok",

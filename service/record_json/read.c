@@ -310,8 +310,8 @@ int record_json_read(struct record_json_reader *reader, json_t *json, struct ser
 	rc = add(batch, value, NULL, err);
 	return rc != 0 ? rc
 	               : clog_error_set(err, 0,
-	                                "only the field 'value' was appended (decoded as base64); the other fields "
-	                                "were ignored");
+	                                "appended only the base64-decoded 'value' field of the JSON object; its other "
+	                                "fields were ignored");
 }
 
 int record_json_reader_init(struct record_json_reader *reader, enum record_json_mode mode, size_t size,

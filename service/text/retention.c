@@ -33,8 +33,8 @@ static const struct unit time_units[] = {{"d", UINT64_C(86400000000000)},
                                          {"ns", 1},
                                          {NULL, 0}};
 
-const char retention_allowed[] = "bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), or "
-                                 "'all' to keep everything; cap=SIZE may be added to either";
+const char retention_allowed[] = "one or more of bytes=SIZE, age=TIME and cap=SIZE, as in 'bytes=10GB age=7d' "
+                                 "('none' removes a limit), or 'all' to keep all records";
 
 static const char *skip_blanks(const char *text)
 {
@@ -66,7 +66,7 @@ static int take_amount(const char *key, size_t size, const char *amount, const c
 		return clog_error_set(err, -EINVAL, "invalid value for '%.*s': %s", (int)size, key, reason.text);
 	if (*limit == 0)
 		return clog_error_set(err, -EINVAL,
-		                      "%.*s=0 would %s no records; write 'none' for no limit, or leave it out",
+		                      "'%.*s' cannot be 0 (the log would %s no records); use 'none' for no limit",
 		                      (int)size, key, cap ? "accept" : "keep");
 	return 0;
 }

@@ -57,8 +57,8 @@ static bool is_answered(struct change *change)
 	const int status = service_unknown(change->command.status) ? -EHOSTUNREACH : change->command.status;
 	if (status != 0 && change->touched)
 		clog_error_set(&change->failure, status,
-		               "changed the group on all partitions, but cannot check whether a consumer has joined "
-		               "since and could undo the change: %s",
+		               "the group was changed, but an active consumer could overwrite the change; cannot check "
+		               "for active consumers: %s",
 		               service_error(status)->message);
 	else if (status != 0)
 		clog_error_set(&change->failure, status, "%s", service_error(status)->message);
@@ -72,8 +72,8 @@ static void on_verified(struct service_command *command, void *arg)
 	const int rc = is_answered(change) ? judge_find_group(change, &group) : -EIO;
 	if ((rc == 0 || rc == -ENOENT) && judge_runs(change, &group))
 		clog_error_set(&change->failure, -EBUSY,
-		               "a consumer joined the group '%s' while the group was being changed and may undo the "
-		               "change; stop the consumers and try again",
+		               "the change may be overwritten because a consumer has just joined the group '%s'; stop "
+		               "the consumers and try again",
 		               change->request.group);
 	finish(change);
 }

@@ -79,8 +79,8 @@ static void judge_self(const struct view *view)
 			continue;
 		if (own->loopback && !share_machine(view->self, other))
 			say(view->service,
-			    "this member advertises the loopback address %s, which Kafka clients of member '%s' on "
-			    "another machine cannot reach; use this machine's host name in --kafka",
+			    "remote Kafka clients cannot reach this member at the loopback address %s (member '%s' is "
+			    "on another machine); use this machine's host name in --kafka",
 			    own->address, other->name);
 		else if (strcasecmp(own->address, address_of(view, other)) == 0)
 			say(view->service,

@@ -4,15 +4,15 @@
 #include <assert.h>
 
 #define FIRST_LETTER 'A'
-#define STORAGE "clog manages its storage automatically"
+#define STORAGE "storage tuning is not supported; clog manages its files automatically"
 #define CODEC "compression is set for the whole cluster, not per topic"
 #define SYNCED "every record is synced to disk on a majority of voters before it is acknowledged"
-#define THROTTLE "replication is not throttled"
-#define ANY_TIME "clog accepts records with any timestamp"
-#define LOCAL "all records stay on the members' disks"
+#define THROTTLE "replication throttling is not supported"
+#define ANY_TIME "timestamp limits are not supported; records with any timestamp are accepted"
+#define LOCAL "tiered storage is not supported"
 #define FORMAT "clog supports only the record format of Kafka 0.11 and later"
-#define UNLIMITED "cleanup.policy does not include 'delete'"
-#define UNCOMPACTED "cleanup.policy does not include 'compact'"
+#define UNLIMITED "this setting applies only if cleanup.policy includes 'delete'"
+#define UNCOMPACTED "this setting applies only if cleanup.policy includes 'compact'"
 static_assert(SERVICE_RECORD_SIZE_MAX == 1044480, "a sentence names it");
 
 /* A row's place is its number: add new ones at the end, at a new level. */
@@ -29,7 +29,7 @@ static const struct {
 	[SERVICE_CONFIG_TIME_TYPE] = {"message.timestamp.type"},
 	[SERVICE_CONFIG_COMPRESSION] = {"compression.type", CODEC},
 	[SERVICE_CONFIG_MESSAGE_SIZE] = {"max.message.bytes",
-                                         "every topic has a fixed limit of 1044480 bytes per value"},
+                                         "the size limit is fixed at 1044480 bytes per record value"},
 	[SERVICE_CONFIG_INSYNC_REPLICAS] = {"min.insync.replicas", SYNCED},
 	[SERVICE_CONFIG_THROTTLED_LEADERS] = {"leader.replication.throttled.replicas", THROTTLE},
 	[SERVICE_CONFIG_THROTTLED_FOLLOWERS] = {"follower.replication.throttled.replicas", THROTTLE},
@@ -43,7 +43,7 @@ static const struct {
 	{"local.retention.bytes", LOCAL},
 	{"local.retention.ms", LOCAL},
 	{"max.compaction.lag.ms",
-         "compaction has no deadline; run 'clog log compact' to remove old values immediately"},
+         "a maximum compaction lag is not supported; run 'clog log compact' to compact the log now"},
 	{"message.downconversion.enable", FORMAT},
 	{"message.format.version", FORMAT},
 	{"message.timestamp.after.max.ms", ANY_TIME},
@@ -58,7 +58,7 @@ static const struct {
 	{"segment.index.bytes", STORAGE},
 	{"segment.jitter.ms", STORAGE},
 	{"segment.ms", STORAGE},
-	{"unclean.leader.election.enable", "only a member that has all acknowledged records can become the leader"},
+	{"unclean.leader.election.enable", "unclean leader election is not supported"},
 };
 static_assert(sizeof rows / sizeof rows[0] == SERVICE_CONFIGS, "each config has a row");
 static_assert(SERVICE_CONFIGS * (SERVICE_CONFIG_SIZE_MAX + 2) + 2 * SERVICE_CONFIG_LIST_SIZE_MAX < SERVICE_CONFIGS_SIZE,
