@@ -54,8 +54,8 @@ static const char *identify(struct acceptor_client *client, const struct channel
 	struct auth_principal user = {.kind = AUTH_USER, .uid = (uid_t)-1, .gid = (gid_t)-1}; /* TCP reveals no group */
 	switch (client->transport) {
 	case ACCEPTOR_UNLISTED:
-		client->outsider = "a token is required: clogd was started with --plaintext-from, so even TCP clients "
-		                   "on this machine need one";
+		client->outsider = "a token is required: local TCP clients are not trusted when clogd runs with "
+				   "--plaintext-from";
 		break;
 	case ACCEPTOR_LISTED:
 	case ACCEPTOR_TLS:

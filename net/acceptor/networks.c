@@ -105,8 +105,8 @@ static int parse_network(struct acceptor_network *network, const char *text, siz
 	*network = unmap(*network);
 	if (is_too_wide(network) || memcmp(network->bytes, zeros, sizeof zeros) == 0)
 		return clog_error_set(err, -EINVAL,
-		                      "%s: '%.*s' is too broad; specify only the network your clients are on (no "
-		                      "larger than /%u for IPv4 or /%u for public IPv6)",
+		                      "%s: '%.*s' is too broad; specify only your clients' network (the prefix length "
+		                      "must be at least %u for IPv4, or %u for public IPv6)",
 		                      label, shown, text, IPV4_PREFIX_MIN, IPV6_PREFIX_MIN);
 	const struct acceptor_network whole = widen(*network, network->bits);
 	if (memcmp(whole.bytes, network->bytes, sizeof whole.bytes) == 0)

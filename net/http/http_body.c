@@ -55,8 +55,8 @@ const char *http_body_types(const struct http_request *request)
 	if (body == HTTP_BODY_NONE)
 		return "this request must not have a body or a Content-Type header";
 	if (body == HTTP_BODY_RECORDS)
-		return "unsupported Content-Type: use application/octet-stream for one record, or application/x-ndjson "
-		       "or application/json for several; send plain text to /lines instead of /records";
+		return "unsupported Content-Type: expected application/octet-stream, application/x-ndjson or "
+		       "application/json; for plain text, use /lines instead of /records";
 	if (body == HTTP_BODY_LINES && request->browser)
 		return "unsupported Content-Type: a browser must send application/octet-stream, application/x-ndjson "
 		       "or application/json";

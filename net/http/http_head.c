@@ -184,7 +184,7 @@ static int take_upgrade(struct http_request *request, const struct http_lines *l
 	if (request->target.route->handler != http_tail_run || request->method != HTTP_GET || !request->whole)
 		return clog_error_set(
 			err, -EINVAL,
-			"cannot upgrade to a WebSocket: only GET requests to /tail with no body can be upgraded");
+			"cannot upgrade this request to a WebSocket; use GET /v1/logs/NAME/tail, without a body");
 	if (http_parse_header(lines, "sec-websocket-version", &version) != 0 || strcmp(version, "13") != 0 ||
 	    http_parse_header(lines, "sec-websocket-key", &key) != 0 ||
 	    http_websocket_key(key, request->accept_key) != 0)

@@ -186,7 +186,8 @@ static int take_line(struct record_json_reader *reader, const char *line, size_t
 	if (first < line + size && *first == '[')
 		return clog_error_set(err, -EINVAL,
 		                      "record %" PRIu32
-		                      " is an array; to send an array of records, use Content-Type: application/json",
+		                      " is a JSON array, but NDJSON needs one record per line; send arrays with "
+		                      "Content-Type: application/json",
 		                      index);
 	/* A record alone may be a text, which is no document of its own to all parsers. */
 	rc = http_saved_parse(line, size, JSON_DECODE_ANY | JSON_ALLOW_NUL, &json, &cause);
@@ -294,8 +295,8 @@ int http_json_retention(const char *text, size_t size, struct service_retention 
 	    !take_limit(cap, true, 1, &retention->cap) || !take_limit(bytes, kept != NULL, 1, &retention->bytes) ||
 	    !take_limit(seconds, kept != NULL, UINT64_C(1000000000), &retention->time_ns))
 		rc = clog_error_set(err, -EINVAL,
-		                    "invalid retention: expected {\"bytes\":SIZE,\"seconds\":TIME} and optionally "
-		                    "\"cap\":SIZE (0 means no limit); use PATCH to change a single limit");
+		                    "invalid retention: expected {\"bytes\":SIZE,\"seconds\":TIME}, optionally with "
+		                    "\"cap\":SIZE; use 0 for no limit, or PATCH to change only one field");
 	if (cap != NULL && retention->cap == 0)
 		retention->cap = SERVICE_CAP_NONE;
 	if (kept != NULL)
@@ -324,8 +325,8 @@ int http_json_word(const char *text, size_t size, struct service_word *word, str
 			      : "\"pause_ms\" (a number from 0 to 9223372036854, or a duration such as \"30s\")");
 	} else if (releases && pause_ms == 0 && (pause == NULL || reason_size > 0)) {
 		rc = clog_error_set(err, -EINVAL,
-		                    "invalid body: set \"pause_ms\" above 0 to postpone the job, or send no body to "
-		                    "release it immediately");
+		                    "invalid body: \"pause_ms\" is missing or 0; to release the job immediately, send "
+		                    "no body");
 	} else if (releases) {
 		word->pause_ns = (uint64_t)pause_ms * 1000000;
 		service_failure_copy(word->reason, reason, reason_size);

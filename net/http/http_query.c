@@ -147,7 +147,9 @@ static bool take_receipt(struct parameter *parameter, const char *name)
 	const char *const value = take_value(parameter, name, &parameter->target->has_ack);
 	if (value != NULL && *value != '\0' && http_receipt_decode(&parameter->target->receipt, value) != 0)
 		REFUSE(parameter,
-		       "invalid query parameter '%s': expected the Clog-Receipt header of the previous response", name);
+		       "invalid query parameter '%s': expected the value of the previous response's Clog-Receipt "
+		       "header",
+		       name);
 	return value != NULL;
 }
 
@@ -204,8 +206,8 @@ static int refuse_unknown(const struct http_target *target, const char *text, st
 	/* A guess such as key=NAME deserves the list of parameters rather than an alarm. */
 	if (is_secret(text) && !(http_target_is_keys(target) && strncmp(text, "key", strlen("key")) == 0))
 		return clog_error_set(err, -EINVAL,
-		                      "do not put secrets in the URL, where they may be logged; rotate this secret and "
-		                      "send tokens in the Authorization header");
+		                      "secrets are not accepted in the URL, which may be logged; rotate the one you "
+		                      "sent, and pass tokens in the Authorization header");
 	const char *more = takes_id(target) ? ", id" : "";
 	if (*query == '\0')
 		more = takes_id(target) ? "id" : "none";

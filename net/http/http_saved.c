@@ -39,7 +39,7 @@ int http_saved_take(struct http_saved *saved, const char *text, size_t size, str
 	if (letter < 0)
 		return 0;
 	if (size % 2 != 0)
-		return clog_error_set(err, -EINVAL, "the body looks like UTF-16 but is truncated; send UTF-8");
+		return clog_error_set(err, -EINVAL, "the request body looks like UTF-16; send it as UTF-8");
 	saved->made = malloc(size / 2);
 	if (saved->made == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
@@ -48,7 +48,7 @@ int http_saved_take(struct http_saved *saved, const char *text, size_t size, str
 	for (size_t i = bytes[0] >= 0xfe ? 2 : 0; i < size; i += 2) {
 		if (bytes[i + !letter] != 0 || bytes[i + (size_t)letter] > 0x7f) {
 			http_saved_finish(saved);
-			return clog_error_set(err, -EINVAL, "the body is UTF-16 with non-ASCII characters; send UTF-8");
+			return clog_error_set(err, -EINVAL, "the request body is UTF-16; send it as UTF-8");
 		}
 		saved->made[saved->size++] = (char)bytes[i + (size_t)letter];
 	}

@@ -35,8 +35,8 @@
 #define HTTP_REMOVED "removed"
 /* For a trim that a compacted log refuses. */
 #define HTTP_TRIM_ADVICE                                                                                               \
-	"to delete only superseded values, POST to the log's /compaction; to allow trimming, PUT true to its "         \
-	"/expire_keys"
+	"to compact the log, POST to /v1/logs/NAME/compaction; to allow trimming, PUT true to "                        \
+	"/v1/logs/NAME/expire_keys"
 
 #define HTTP_CONNECTIONS_MAX 1024         /* at a time; others wait to be accepted */
 #define HTTP_BODY_SIZE_MAX (12u << 20)    /* bytes of the body of a batch */
@@ -84,7 +84,7 @@ struct http {
 	struct http_worker *workers;
 	unsigned request_count; /* those without a connection, too */
 	size_t bodies_size;
-	uint64_t quiet_until_ms; /* for the event input_ambiguous */
+	uint64_t quiet_until_ms;       /* for the event input_ambiguous */
 	uint64_t lines_quiet_until_ms; /* for lines_refused */
 	bool split_long_lines;
 	int64_t date_s; /* of the last answer, and its text */
@@ -134,7 +134,7 @@ struct http_request {
 	enum http_method method;
 	struct http_target target;
 	uint32_t log; /* the id of the target's log, once it is found */
-	bool old; /* HTTP/1.0: no chunks, and the connection is closed */
+	bool old;     /* HTTP/1.0: no chunks, and the connection is closed */
 	/* Who asks. */
 	bool tls; /* its connection has it */
 	struct gate_caller caller;
@@ -142,8 +142,8 @@ struct http_request {
 	char content_type[HTTP_WORD_SIZE];
 	char accept[HTTP_WORD_SIZE];
 	enum { HTTP_IDENTITY, HTTP_GZIP, HTTP_OTHER_ENCODING } encoding; /* of the body */
-	bool browser;     /* by its User-Agent */
-	bool conditional; /* it has one of these: */
+	bool browser;                                                    /* by its User-Agent */
+	bool conditional;                                                /* it has one of these: */
 	char if_match[HTTP_WORD_SIZE];
 	char if_none_match[HTTP_WORD_SIZE];
 	char if_modified_since[HTTP_WORD_SIZE];
@@ -152,7 +152,7 @@ struct http_request {
 	struct trace_context trace; /* of the client's span; all 0: none */
 	void *attributes;           /* of the record in the body, encoded; NULL: none */
 	uint32_t attributes_size;
-	char *body;                 /* a NUL behind it */
+	char *body; /* a NUL behind it */
 	size_t body_size;
 	size_t body_max;      /* bytes that it may have */
 	size_t body_capacity; /* bytes that there is room for, and that are counted */

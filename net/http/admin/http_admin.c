@@ -56,8 +56,8 @@ static void refuse(struct http_request *request, int status)
 	else if (status == -ENOTEMPTY && service_log(request->http->service, command->log, &log) == 0 &&
 	         service_log_spares_keys(&log))
 		http_answer_advice(request, 409, NULL, status, reason,
-		                   "turn off compaction (PUT false to /v1/logs/NAME/compact), delete all records "
-		                   "(DELETE /v1/logs/NAME/records?below=NEXT_OFFSET), then try again");
+		                   "empty the log first: PUT false to /v1/logs/NAME/compact, then DELETE "
+		                   "/v1/logs/NAME/records?below=NEXT_OFFSET");
 	else if (status == -EPERM)
 		http_answer_advice(request, 403, NULL, status, reason, "trim the log instead");
 	else if (status == -EINVAL && command->kind == SERVICE_TRIM)

@@ -113,8 +113,8 @@ int http_origin_check(const struct http_place *place, const char *host, const ch
 	if (host != NULL && !place->tls && !is_proxy && !is_named(&asked, place->listen) &&
 	    !is_named(&asked, "localhost") && !is_address(&asked))
 		return clog_error_set(err, -EACCES,
-		                      "unknown host name in the Host header; to allow it (for a proxy or container, "
-		                      "for example), start clogd with --http-name");
+		                      "unknown host name in the Host header; to allow that name, start clogd with "
+		                      "--http-name");
 	if (origin != NULL && !is_here(place, host, is_proxy, origin))
 		return clog_error_set(err, -EACCES,
 		                      "cross-origin request refused; if clogd is behind a proxy, pass the proxy's "

@@ -47,7 +47,7 @@ static void refuse(struct http_request *request, int status)
 		                   "create the reader again if you need it, then repeat the request without a receipt");
 	else if (status == -EBUSY)
 		http_answer_advice(request, 409, NULL, status, "the reader is in use by another consumer",
-		                   "keep retrying to take over once that consumer stops");
+		                   "try again later; the reader becomes available when the other consumer stops");
 	else if (status == -ETIMEDOUT)
 		http_answer_advice(request, 504, NULL, status,
 		                   "timed out waiting for the acknowledgement to be committed",
@@ -209,7 +209,8 @@ void http_consumer_run(struct http_request *request)
 			"missing query parameter 'ack': pass the Clog-Receipt header of the previous response");
 	else if (receipt->token != 0 && receipt->reader != reader)
 		http_answer_advice(request, 410, NULL, -EIDRM,
-		                   "the receipt belongs to a different reader or to one that was removed",
+		                   "cannot acknowledge the records: the receipt was issued for a different or removed "
+		                   "reader",
 		                   "repeat the request without a receipt");
 	else if (receipt->offset > log->next_offset &&
 	         service_token_proof(request->http->service, reader, receipt->token) == SERVICE_PROOF_FULL)

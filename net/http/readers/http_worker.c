@@ -58,7 +58,7 @@ static void answer(struct http_request *request, int status)
 	else if (status == -ECANCELED)
 		http_answer_advice(
 			request, 409, NULL, -EBUSY,
-			"this worker no longer holds the job: the lease expired or the receipt was already used",
+			"this worker no longer holds the job: its lease expired, or a result was already reported",
 			"take the next job; this one will be redelivered if it is still unfinished");
 	else if (status == -EIDRM)
 		http_answer_advice(request, 410, NULL, status, "the reader was removed",
@@ -70,7 +70,7 @@ static void answer(struct http_request *request, int status)
 	else if (puts_off && (status == -ENOSPC || status == -EPROTONOSUPPORT))
 		http_answer_advice(request, service_error(status)->http, NULL, status,
 		                   status == -ENOSPC
-		                           ? "cannot postpone the job: not enough space to store its new due time"
+		                           ? "cannot postpone the job: not enough space to save the delay"
 		                           : "cannot postpone the job: a member is unreachable or is running an older "
 		                             "version of clog",
 		                   "take the next job; this one will be redelivered, possibly earlier than requested");
@@ -224,7 +224,7 @@ void http_worker_run(struct http_request *request)
 		                  "/take returned");
 	else if (!takes && receipt->reader != reader->id)
 		http_answer_advice(request, 410, NULL, -EIDRM,
-		                   "the receipt belongs to a different reader or to one that was removed",
+		                   "invalid receipt: it was issued for a different or removed reader",
 		                   "take the next job");
 	else if (http_allow_verdict(request, gate_take(&request->caller, http_request_log(request))))
 		rc = create(request, reader, words > 0 ? &word : NULL);

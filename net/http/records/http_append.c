@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define PATH_SIZE (SERVICE_LOG_NAME_SIZE + 24)
-#define OWN_JSON "to store your own JSON unchanged, POST it to /v1/lines or /v1/logs/NAME/lines"
+#define OWN_JSON "to store plain JSON as it is, POST it to /v1/logs/NAME/lines or /v1/lines"
 
 /* Joins texts that are known to fit. With snprintf this costs more than the append itself. */
 static void join(char *to, const char *const *texts)
@@ -146,8 +146,8 @@ static int decode_records(const struct http_request *request, const char *body, 
 {
 	if (request->attributes != NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "headers such as Clog-Key require application/octet-stream; with JSON, set "
-		                      "\"key\", \"headers\" and \"producer_time\" in each record instead");
+		                      "HTTP headers such as Clog-Key cannot be used with a JSON body; set \"key\", "
+		                      "\"headers\" or \"producer_time\" in each record instead");
 	if (request->target.route->body == HTTP_BODY_BOOK)
 		return http_json_produce(body, size, builder, err);
 	return (http_request_is_type(request, "application/json") ? http_json_list : http_json_lines)(body, size,

@@ -95,11 +95,12 @@ static int take_one(struct service_attributes *attributes, const struct http_lin
 		             : clog_error_set(err, -EINVAL, "invalid Clog-Producer-Time header: %s", cause.text);
 	else if (strcasecmp(name, "header") == 0 || strncasecmp(name, "header-", strlen("header-")) == 0)
 		return clog_error_set(err, -EINVAL,
-		                      "unknown header: send a record's headers as 'Clog-Headers: NAME=VALUE,...'");
+		                      "Clog-Header and Clog-Header-* are not supported; send a record's headers as "
+		                      "'Clog-Headers: NAME=VALUE,...'");
 	else if (strcasecmp(name, "omitted") == 0)
 		return clog_error_set(err, -EINVAL,
-		                      "cannot append the record: the Clog-Omitted header means that its key or headers "
-		                      "were left out when you read it; read and append the record as JSON instead");
+		                      "cannot append an incomplete copy of a record (the request has a Clog-Omitted "
+		                      "header); read the original as JSON and append that");
 	else
 		return 0;
 	if (rc == 0 && http_parse_header(lines, header->name, &text) != 0)

@@ -66,7 +66,7 @@ static int take_attributes(struct http_request *request, const struct http_lines
 		return rc;
 	if (service_attributes_decode(attributes,
 	                              (struct service_bytes){request->attributes, request->attributes_size}) != 0)
-		return clog_error_set(err, -EINVAL, "the record's attributes are malformed");
+		return clog_error_set(err, -EINVAL, "the record's key, headers or timestamp are malformed");
 	if (attributes->null)
 		return clog_error_set(err, -EINVAL, "Clog-Null cannot be used with PUT; use DELETE to remove a key");
 	if (attributes->key.data != NULL &&
@@ -83,8 +83,8 @@ int http_keys_take(struct http_request *request, const struct http_lines *lines,
 	/* The empty key needs ?name=, so that an unset variable in a script changes nothing. */
 	if (!lists(request) && target->key.data == NULL)
 		return clog_error_set(err, -EINVAL,
-		                      "missing key: put it after /keys/ or in ?name=; to list the keys, GET /keys "
-		                      "without the trailing slash");
+		                      "missing key name: use /keys/NAME or /keys/?name=NAME; to list the keys, GET "
+		                      "/keys (no trailing slash)");
 	if (request->method == HTTP_POST && target->to.data == NULL)
 		return clog_error_set(err, -EINVAL,
 		                      "missing query parameter 'to': use POST with ?to=NAME to rename a key, or PUT to "
@@ -318,7 +318,8 @@ static void judge(struct http_request *request, uint64_t version, uint32_t size)
 		/* The key is as it was, so the new name has stopped the rename. */
 		http_answer_advice(request, 409, NULL, -EEXIST,
 		                   "cannot rename the key: a key with the new name already exists",
-		                   "choose another name, or omit replace=false to overwrite it");
+		                   "choose another name, or remove 'replace=false' from the URL to overwrite the "
+		                   "existing key");
 	} else if (keys->tries >= SERVICE_KEY_TRIES_MAX) {
 		http_answer_error(request, -EAGAIN,
 		                  "cannot change the key: too many conflicts with concurrent writers");

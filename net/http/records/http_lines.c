@@ -26,11 +26,11 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 	const char *const format = parse_compression(text, size);
 	if (format != NULL)
 		return clog_error_set(err, -EMEDIUMTYPE,
-		                      "the body looks like %s data, not text; send it uncompressed, or gzip it once "
-		                      "and set Content-Encoding: gzip",
+		                      "the request body looks like %s data, not text; send plain text, or gzipped text "
+		                      "with Content-Encoding: gzip",
 		                      format);
 	if (parse_is_utf16(text, size))
-		return clog_error_set(err, -EMEDIUMTYPE, "the body is in UTF-16; send UTF-8");
+		return clog_error_set(err, -EMEDIUMTYPE, "the request body is UTF-16; send it as UTF-8");
 	return 0;
 }
 
@@ -44,8 +44,8 @@ static int add(struct output *output, char *line, size_t size)
 	if (size >= SERVICE_RECORD_SIZE_MAX && !output->cuts)
 		return clog_error_set(output->err, -EMSGSIZE,
 		                      "line %" PRIu32
-		                      " is too long (at most %u bytes with its newline); to split long lines, start "
-		                      "clogd with --long-lines split (not available for compacted logs)",
+		                      " is too long (at most %u bytes, including the newline); shorten it, or start "
+		                      "clogd with '--long-lines split' (compacted logs never split lines)",
 		                      number, SERVICE_RECORD_SIZE_MAX);
 	const char behind = line[size];
 	line[size] = '\n';
@@ -60,7 +60,7 @@ static int add(struct output *output, char *line, size_t size)
 	if (rc == -EMSGSIZE)
 		return clog_error_set(
 			output->err, rc,
-			"the lines are too large for one request (at most %u bytes, including keys and headers)",
+			"the request is too large: its lines, with their keys and headers, exceed %u bytes",
 			SERVICE_BATCH_SIZE_MAX);
 	return rc == 0 ? 0
 	               : clog_error_set(output->err, rc, "%s",
@@ -141,8 +141,8 @@ static int add_value(struct output *output, char *begin, const char *end)
 static int refuse_json(const struct output *output)
 {
 	return clog_error_set(output->err, -EINVAL,
-	                      "invalid JSON at value %" PRIu32
-	                      ": expected a sequence of objects or a single array; send anything else as text/plain",
+	                      "invalid JSON in item %" PRIu32
+	                      " of the body: expected JSON objects or one JSON array; send other data as text/plain",
 	                      output->line_count + 1);
 }
 
