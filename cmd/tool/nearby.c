@@ -134,9 +134,8 @@ void nearby_explain(struct clog_error *err)
 		clog_error_set(err, -ECONNREFUSED, "the member on this machine is still starting");
 	else if (local_list(NULL, others) > 0 && !local_trusts(&trusted, others[0].uid))
 		clog_error_set(err, -ECONNREFUSED,
-		               "nothing is listening on " TARGET_SERVERS
-		               ", and the member on this machine belongs to another user; if you trust that user, pass "
-		               "--server %u@local/%s",
+		               "not connecting to the clogd on this machine because another user runs it; if you trust "
+		               "that user, pass --server %u@local/%s",
 		               (unsigned)others[0].uid, others[0].name);
 	else
 		clog_error_set(

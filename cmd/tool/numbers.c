@@ -67,12 +67,12 @@ static void warn(const char *option, const char *text, uint64_t time_ns, uint64_
 		        option, text, local);
 	if (parts.tm_gmtoff != 0 && lacks_zone(text))
 		fprintf(stderr,
-		        "clog: %s %s has no time zone and is read as UTC (%s here); append %s for local time, or Z for "
-		        "UTC\n",
+		        "clog: %s %s has no time zone, so it is read as UTC (%s in your time zone); if you meant local "
+		        "time, append %s\n",
 		        option, text, local, zone);
 	/* A second's grace for the time of a record from a clock that is a little ahead. An end in the future hides nothing. */
 	if (time_ns > now_ns + SECOND_NS && strcmp(option, "--since") == 0)
-		fprintf(stderr, "clog: %s %s is in the future (%s), so clog will use the current end of the log\n",
+		fprintf(stderr, "clog: %s %s is in the future (%s), so all existing records are skipped\n",
 		        option, text, local);
 }
 

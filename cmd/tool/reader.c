@@ -40,8 +40,8 @@ static void explain(const struct reader *reader, int status)
 	const struct service_log log = remote_log(reader->remote);
 	if (status == -ESTALE && reader->offset >= service_log_start(&log) && reader->offset < log.first_offset) {
 		clog_error_set(reader->err, status,
-		               "cannot read record %" PRIu64 ": the log has been compacted below offset %" PRIu64
-		               "; use 'clog read --kept' to read the records that compaction kept",
+		               "cannot read record %" PRIu64 ": records before offset %" PRIu64
+		               " have been compacted; use 'clog read --kept' to read the ones that remain",
 		               reader->offset, log.first_offset);
 	} else if (status == -ESTALE) {
 		clog_error_set(reader->err, status,

@@ -30,7 +30,7 @@ static int write_json(const struct service_read *read, bool as_text, struct clog
 	if (line.base64 && as_text && !warned) {
 		fprintf(stderr,
 		        "clog: record %" PRIu64
-		        " is not valid UTF-8; such records are printed in base64 as \"value\" instead of \"text\"\n",
+		        " is not valid UTF-8; such records are printed as base64 in the \"value\" field\n",
 		        record.offset);
 		warned = true;
 	}

@@ -304,7 +304,7 @@ int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struc
 		*offset = read.record.offset;
 		service_read_end(remote->service, &read);
 	}
-	return status == 0 ? CLOG_OK : remote_fail(remote, status, "cannot find the offset for that time", err);
+	return status == 0 ? CLOG_OK : remote_fail(remote, status, "cannot find the offset for the specified time", err);
 }
 
 int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)

@@ -123,13 +123,13 @@ void topics_hint(struct remote *remote, const struct target *target, enum topics
 	const uint64_t count = ask_number(remote, topics_request(SERVICE_TOPIC_COUNT, topic, NULL), "partitions");
 	if (count > 1 && use == TOPICS_KEYED)
 		fprintf(stderr,
-		        "clog: this applies only to partition 0 of the topic '%s'; the other partitions are the logs "
-		        "%s@1 to %s@%" PRIu64 "\n",
+		        "clog: this command applies only to partition 0 of the topic '%s'; the other partitions are "
+		        "the logs %s@1 to %s@%" PRIu64 "\n",
 		        topic, topic, topic, count - 1);
 	else if (count > 1 && (uint64_t)partition < count)
 		fprintf(stderr,
-		        "clog: this applies only to partition %" PRId32 " of the topic '%s', which has %" PRIu64
-		        " partitions%s; for all of them, use '%s%s%s'\n",
+		        "clog: this command applies only to partition %" PRId32 " of the topic '%s', which has %" PRIu64
+		        " partitions%s; for the whole topic, use '%s%s%s'\n",
 		        partition, topic, count,
 		        use == TOPICS_REMOVE && (uint64_t)partition + 1 < count
 		                ? " (Kafka clients will no longer see the higher-numbered partitions)"
