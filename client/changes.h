@@ -5,7 +5,7 @@
 #include "proto/clog.pb-c.h"
 #include "service/service.h"
 
-#define CHANGES_OLDER "the settings 'retry', 'delay' and 'cap', or changing only some settings"
+#define CHANGES_OLDER "this kind of settings change"
 #define CHANGES_REQUEST_SIZE 128u /* bytes that the new settings and the keys to lift add to a request */
 
 /* The parts of a request, which it points to. */

@@ -59,7 +59,7 @@ static void begin(struct order *order, struct client *client, size_t size, const
 /* ---- Commands ---- */
 
 #define COMMAND_PATH "/clog.v1.Clog/Command"
-#define NO_JOBS "pausing readers, or listing and skipping failing records"
+#define NO_JOBS "pausing readers or managing failing jobs"
 #define NO_AGENDA "listing waiting jobs or waking them"
 
 /* Takes in what an answer says of a log. Gives the command's status. */

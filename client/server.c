@@ -186,7 +186,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	if (!server->heard && client->credentials.tls == NULL && size >= strlen(CHANNEL_REFUSED) &&
 	    memcmp(data, CHANNEL_REFUSED, strlen(CHANNEL_REFUSED)) == 0) {
 		fail(server, -EACCES,
-		     "the server requires TLS: this client's address is not in its --plaintext-from list");
+		     "the server requires TLS: this client's address is not in the server's --plaintext-from list");
 		return;
 	}
 	server->heard_ms = client_now(client);

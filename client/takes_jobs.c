@@ -180,11 +180,10 @@ static void finish_handed_back(struct job *job)
 	struct queue *queue = job->queue;
 	const char *flaw = NULL;
 	if (puts_off(job) && queue->words != WORDS_ALL)
-		flaw = "the job will be redelivered immediately: the server is too old to support 'release TIME'; "
-		       "upgrade clogd";
+		flaw = "the job was released without the requested delay because the server is too old; upgrade clogd";
 	else if (queue->words == WORDS_OK && (job->word.kind == SERVICE_WORD_FAIL || job->word.pause_ns != 0))
-		flaw = "the server is too old to support the worker replies 'retry TIME' and 'fail', so the job was "
-		       "counted as an ordinary failed attempt; upgrade clogd";
+		flaw = "the server is too old to support 'retry TIME' or 'fail', so a plain 'retry' was used instead; "
+		       "upgrade clogd";
 	if (flaw != NULL)
 		client_say(queue->exchange.client, queue->exchange.server, flaw);
 	job->doubtful = false;

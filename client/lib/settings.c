@@ -99,7 +99,7 @@ int clog_reader_set_delivery(struct clog_log *log, const char *name, const struc
 	                                               .attempts = delivery->attempts,
 	                                               .timeout_ns = delivery->timeout_ns}};
 	if ((delivery->attempts != 0) != (delivery->dead_letter != NULL))
-		return refuse(log, -EINVAL, "attempts and dead_letter must be set together");
+		return refuse(log, -EINVAL, "'attempts' and 'dead_letter' must be set together");
 	const int status = lib_find_reader(log, name, &reader);
 	if (status != 0)
 		return status;

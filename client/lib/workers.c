@@ -57,7 +57,7 @@ static const char *sentence_of(const struct clog_worker *worker, int status)
 	case -ECANCELED:
 		return "this worker no longer holds the record; it may have been given to another worker";
 	case -ETIMEDOUT:
-		return "timed out waiting for the worker's reply to be committed; it may still take effect";
+		return "timed out waiting for the cluster to confirm the request; it may still take effect";
 	case -EIDRM:
 		return "the reader was removed";
 	default:

@@ -50,16 +50,12 @@ struct lacked {
 #define WITH_REASON OF(THROTTLE, ERROR, MESSAGE, EMPTY)
 
 #define ACLS KAFKA_SECURITY_DISABLED, "use 'clog acl' to manage access"
-#define SCRAM KAFKA_UNSUPPORTED_VERSION, "clients authenticate with certificates or tokens"
+#define SCRAM KAFKA_UNSUPPORTED_VERSION, "SCRAM is not implemented; use a client certificate or a token"
 #define TOKENS KAFKA_DELEGATION_TOKEN_AUTH_DISABLED, "use 'clog token' to manage tokens"
 #define QUOTAS KAFKA_UNSUPPORTED_VERSION, "quotas are not implemented"
-#define PLACING                                                                                                        \
-	KAFKA_UNSUPPORTED_VERSION,                                                                                     \
-		"every member stores all partitions, and the cluster's leader is the leader of every partition"
+#define PLACING KAFKA_UNSUPPORTED_VERSION, "partition replicas and leaders cannot be reassigned"
 #define TRANSACTIONS KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "transactions are not implemented"
-#define OTHER                                                                                                          \
-	KAFKA_UNSUPPORTED_VERSION,                                                                                     \
-		"only the Kafka 2.8 client protocol is implemented, not newer or inter-broker requests"
+#define OTHER KAFKA_UNSUPPORTED_VERSION, "inter-broker APIs and APIs newer than Kafka 2.8 are not implemented"
 
 static void refuse(struct request *request);
 

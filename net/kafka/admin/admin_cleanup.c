@@ -38,8 +38,8 @@ const char *admin_cleanup_plan(const struct admin_settings *settings, const stru
 		cleanup->kept = old == SERVICE_POLICY_COMPACT ? 0 : SERVICE_RETAIN_ALL & ~settings->named;
 	}
 	if (settings->forgets_policy && log->compact)
-		return "the topic is compacted, and AlterConfigs would reset cleanup.policy; include that setting in "
-		       "the request";
+		return "missing cleanup.policy: an AlterConfigs request for a compacted topic must include this "
+		       "setting";
 	return (policy & SERVICE_POLICY_COMPACT) != 0 ? settings->compaction_flaw : NULL;
 }
 

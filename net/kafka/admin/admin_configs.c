@@ -86,7 +86,8 @@ static bool check_all(struct request *request)
 	}
 	if (new_logs > state.log_room)
 		admin_refuse(request, KAFKA_POLICY_VIOLATION,
-		             "too many logs (at most 10,000 in a cluster; a compacted partition counts as two)");
+		             "cannot enable compaction: the cluster would exceed its limit of 10,000 logs (each "
+		             "compacted partition counts as two)");
 	return new_logs <= state.log_room;
 }
 

@@ -90,7 +90,7 @@ static const char *take_meaning(struct request *request, enum service_config con
 	case SERVICE_CONFIG_RETENTION_MS:
 	case SERVICE_CONFIG_RETENTION_BYTES:
 		if (operation > ADMIN_DELETE)
-			return "can only be set or deleted";
+			return "does not support this operation; use SET or DELETE";
 		return take_limit(request, config, value) ? NULL : "must be an integer, or -1 for no limit";
 	case SERVICE_CONFIG_LAG_MS:
 		settings->lag_named = true;
@@ -118,7 +118,7 @@ static const char *take(struct request *request, enum service_config config, int
 	struct admin_settings *settings = settings_of(request);
 	const bool is_list = service_config_is_list(config);
 	if (operation < ADMIN_SET || operation > (is_list ? ADMIN_SUBTRACT : ADMIN_APPEND))
-		return "can only be set or deleted";
+		return "does not support this operation; use SET or DELETE";
 	const char *const old = settings->values[config];
 	settings->given |= SERVICE_CONFIG_BIT(config);
 	settings->values[config] = value;
@@ -248,7 +248,7 @@ int admin_store_last(struct request *request)
 		if (shown.source == ADMIN_FROM_TOPIC && shown.value != NULL && strcmp(shown.value, value) == 0)
 			continue;
 		snprintf(sentence, sizeof sentence,
-		         "the topic setting %s was not saved, although the client was told that it was: %s", shown.name,
+		         "the topic setting %s was not saved, although the request reported success: %s", shown.name,
 		         why_unstored(request));
 		conn_tell(request->connection, now->name, sentence);
 		break;

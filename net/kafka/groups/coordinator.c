@@ -180,8 +180,7 @@ static struct answer find(struct request *request)
 		               "unsupported coordinator type: only group coordinators are supported");
 	if (!group_name_encode(asked->key, name))
 		return refusal(KAFKA_INVALID_GROUP_ID,
-		               "invalid group ID: expected 1 to 255 bytes after percent-encoding (all but A-Z, a-z, "
-		               "0-9, '.', '_' and '-' take 3 bytes)");
+		               "invalid group ID: empty or too long (at most 255 bytes after percent-encoding)");
 	const int16_t code = check_right(request);
 	if (code == KAFKA_GROUP_AUTHORIZATION_FAILED)
 		return refusal(code, request->connection->caller.refusal);

@@ -123,8 +123,8 @@ static bool would_starve(struct request *request, const struct group *group)
 		if (service_topic_flaw(topic) == NULL && gate_has(caller, AUTH_CONSUME, topic) &&
 		    !gate_has(&leader, GATE_ANY, topic)) {
 			conn_tell(request->connection, topic,
-			          "cannot join the group: the consumer that assigns its partitions is logged in as a "
-			          "user with no access to this topic; use a different group.id");
+			          "cannot join the group: the consumer that leads the group has no access to this "
+			          "topic; use a different group.id");
 			return true;
 		}
 	}
@@ -191,7 +191,7 @@ void membership_answer(void *waiter, int16_t code, const struct group *group, co
 	struct request *request = waiter;
 	if (code == KAFKA_GROUP_MAX_SIZE_REACHED || code == KAFKA_MESSAGE_TOO_LARGE)
 		conn_tell(request->connection, NULL,
-		          "too many consumer groups or group members, or their metadata is too large");
+		          "consumer group limit exceeded: too many groups, too many members or too much metadata");
 	if (request->api == &membership_sync_api) {
 		if (member != NULL)
 			coordinator_note_sync(request, group->name, member);

@@ -95,8 +95,8 @@ static const char *refusal_of(int status)
 	case ERANGE:
 		return "cannot commit the group's offset: it is past the end of the partition";
 	case EBUSY:
-		return "cannot commit the group's offset: the group's named reader is in use by another consumer or "
-		       "worker";
+		return "cannot commit the group's offset: another client is using the named reader that stores the "
+		       "offset";
 	case ENOSPC:
 		return "cannot commit the group's offset: the disk is full";
 	case EMLINK:
@@ -105,8 +105,8 @@ static const char *refusal_of(int status)
 	case EINVAL:
 		return "the offset commit lists the same partition twice";
 	case EPROTONOSUPPORT:
-		return "cannot commit the group's offset: all members must be online and upgraded the first time "
-		       "consumer groups are used";
+		return "cannot commit the group's offset: a cluster member is offline or too old to support consumer "
+		       "groups";
 	default:
 		return "cannot commit the group's offset: the data on disk is corrupt";
 	}
@@ -153,8 +153,8 @@ static void on_committed(struct service_command *command, void *arg)
 			const bool stored_bare = row++->metadata == NULL && *error == KAFKA_OK;
 			if (stored_bare && has_metadata(asked, &asked->topics.items[i].partitions.items[k]))
 				conn_tell(request->connection, topic->name,
-				          "the offset was committed without its metadata; to store metadata, all "
-				          "members must be online and upgraded");
+				          "the offset was committed without its metadata because a cluster member is "
+				          "offline or needs an upgrade");
 		}
 	}
 	request_reply(request);
@@ -297,8 +297,8 @@ static int16_t add_deletion(struct request *request, const char *topic, const st
 	if (service_reader_find(request->kafka->service, log.id, name, &reader) == 0 &&
 	    !service_reader_resets(&reader)) {
 		conn_tell(request->connection, topic,
-		          "cannot delete the group's offset through Kafka: the group's named reader was created or "
-		          "configured outside Kafka; use 'clog group remove'");
+		          "cannot delete the group's offset: the group was created or configured outside Kafka; use "
+		          "'clog group remove'");
 		return KAFKA_POLICY_VIOLATION;
 	}
 	return offsets_add(request, topic, partition->index, (struct service_commit){.offset = SERVICE_COMMIT_RESET});

@@ -166,7 +166,7 @@ static void on_appended(struct service_append *append, void *arg)
 		const struct rewind_batch refused = arrival_of(request, part);
 		rewind_watch(&request->kafka->rewinds, &refused, listener_now(request->kafka));
 		conn_tell(request->connection, part->topic->name,
-		          "batch rejected: the leader has no record of this producer's earlier batches; the producer "
+		          "batch rejected: the leader does not know this producer's last sequence number; the producer "
 		          "must resend its oldest pending batch");
 	}
 	if (append->status == 0 && part->stat != NULL)

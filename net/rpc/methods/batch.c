@@ -22,18 +22,18 @@ const char *batch_check(const Log__V1__ProduceRequest *request)
 	if (request->n_values + request->n_records > BATCH_VALUES_MAX)
 		return "too many records in one request (at most 65536)";
 	if (request->n_encoded_attributes > 0 && request->n_encoded_attributes != request->n_values)
-		return "invalid request: 'encoded_attributes' must have one item for each item of 'values'";
+		return "invalid request: 'encoded_attributes' and 'values' must have the same number of items";
 	for (size_t i = 0; i < request->n_records; i++)
 		false_null = false_null || is_false_null(request->records[i]);
 	if (false_null)
 		return "invalid request: 'null_value' cannot be used together with 'value' or 'newline'";
 	if (request->n_locks > SERVICE_APPEND_LOCKS || (request->n_locks > 0 && request->locks[0] == 0) ||
 	    (request->n_locks > 1 && request->locks[1] == 0))
-		return "invalid request: 'locks' must contain at most two tokens, and none may be 0";
+		return "invalid request: 'locks' accepts at most two lock tokens, which must be non-zero";
 	if (request->session == 0 && (request->session_key != 0 || request->sequence != 0))
 		return "invalid request: 'session_key' and 'sequence' require 'session'";
 	if (request->session != 0 && (request->session_key == 0 || request->sequence == 0))
-		return "invalid request: 'session' requires 'session_key' and a 'sequence' of at least 1";
+		return "invalid request: 'session_key' and 'sequence' must be non-zero when 'session' is set";
 	return NULL;
 }
 

@@ -20,9 +20,9 @@ static bool take_kept(struct call *call, char *const *lift, size_t count, unsign
 		if ((setting & SERVICE_DELIVERY_ASIDE) != 0)
 			setting = SERVICE_DELIVERY_ASIDE;
 		if (setting == 0)
-			return refuse(call, "unknown setting in 'lift', the list of settings to remove");
+			return refuse(call, "cannot remove an unknown setting; check the names in the 'lift' field");
 		if ((setting & set) != 0)
-			return refuse(call, "cannot both set and remove ('lift') the same setting in one request");
+			return refuse(call, "cannot both set and remove the same setting in one request");
 		command->kept &= ~setting;
 	}
 	return true;
@@ -58,9 +58,9 @@ bool change_take_delivery(struct call *call, const Clog__V1__ReaderRequest *requ
 	const unsigned set = settings_in(delivery) | (named ? SERVICE_DELIVERY_DEAD_LETTER : 0);
 	if (call->method != &command_change_delivery) {
 		if (request->n_lift > 0)
-			return refuse(call, "the 'lift' field (settings to remove) is only valid in ChangeDelivery");
+			return refuse(call, "the 'lift' field is only valid in a ChangeDelivery call");
 		if ((set & SERVICE_DELIVERY_ASIDE) != 0 && (set & SERVICE_DELIVERY_ASIDE) != SERVICE_DELIVERY_ASIDE)
-			return refuse(call, "attempts and dead_letter must be set together");
+			return refuse(call, "'attempts' and 'dead_letter' must be set together");
 	} else if (message->base.n_unknown_fields > 0) {
 		return refuse(call, "this member is too old to support one of the delivery settings; upgrade clogd");
 	} else if (!take_kept(call, request->lift, request->n_lift, SERVICE_DELIVERY_ALL, set, command)) {

@@ -218,8 +218,8 @@ static bool message(struct call *call, const void *data, size_t size)
 		return false;
 	else if (would_run_early(call, request, &reader))
 		call_refuse(call, -EINVAL,
-		            "this client is too old to honor the reader's delay setting; upgrade the client or add "
-		            "--jobs 1");
+		            "this client is too old to honor the reader's delay setting; upgrade the client (or use "
+		            "--jobs 1 as a workaround)");
 	else
 		renew(call, request);
 	return true;

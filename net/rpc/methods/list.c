@@ -235,8 +235,7 @@ const char *list_backup_loss(struct service *service, const struct service_comma
 		return "this client is too old to back up the due times of scheduled jobs (they would run early after "
 		       "a restore); upgrade the client";
 	if (level < SERVICE_AGENDA_LEVEL && command->many_marks)
-		return "this client is too old to back up a reader with this many waiting jobs (acknowledgements would "
-		       "be lost); upgrade the client";
+		return "this client is too old to back up a reader that has so many waiting jobs; upgrade the client";
 	for (struct service_reader reader = {0}; service_reader_next(service, id, reader.name, &reader);) {
 		const unsigned needed = MAX(service_flags_level(SERVICE_OF_READER, service_reader_flags(&reader)),
 		                            service_delivery_level(&reader.delivery));

@@ -106,12 +106,12 @@ static void take_answer(struct call *call, const struct sent *sent)
 		acknowledge(call, sent);
 	else if (status == -EEXIST && ((const struct produce *)call->state)->batch.by_key)
 		fail(call, status,
-		     "conditional append refused: a record with one of these keys may have been written since the "
-		     "expected offset");
+		     "conditional append refused: a key in this request may have changed since 'expected_offset'; read "
+		     "the keys again");
 	else
 		fail(call, status,
-		     status == -EINVAL ? "cannot append: the producer sent the wrong session key or reused a sequence "
-		                         "number for a different record"
+		     status == -EINVAL ? "cannot append: the session key is wrong, or the sequence number was already "
+		                         "used for a different record"
 		                       : NULL);
 }
 

@@ -151,12 +151,10 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 			own->healthy_ms = now_ms;
 		if (connection_silent(call->connection, now_ms))
 			call_finish(call, STATUS_ABORTED,
-			            "the client did not answer a keepalive ping, so the call was ended and another "
-			            "consumer can now use the reader");
+			            "the call was ended because the client did not answer a keepalive ping");
 		else if (now_ms >= own->healthy_ms + RPC_UNHELD_MS)
 			call_refuse(call, -EHOSTUNREACH,
-			            "this member could not keep the reader reserved for this consumer (the reader's "
-			            "timeout may have expired); retry the call");
+			            "this member could not renew the consumer's lock on the reader; retry the call");
 	}
 }
 

@@ -143,8 +143,8 @@ static bool message(struct call *call, const void *data, size_t size)
 		            "invalid request: 'take' must be at most 4096 (at most 1 if 'token' is set)");
 	} else if (has_stray_field(request)) {
 		call_refuse(call, -EINVAL,
-		            "invalid request: 'final' requires 'failed'; 'pause_ns' requires 'failed' or 'unseen'; "
-		            "'reason' requires 'failed' or 'pause_ns'");
+		            "invalid request: 'final', 'pause_ns' or 'reason' is set but does not apply to the "
+		            "requested action");
 	} else if (work->reader != 0 || start(call, request)) {
 		if (request->pid != 0)
 			work->worker.pid = request->pid;
