@@ -318,11 +318,9 @@ int loop_check_certificates(const struct identity *own, const struct cluster_net
 	                         strcmp(identity->cluster, own->cluster) == 0))
 		return 0;
 	return clog_error_set(err, -EACCES,
-	                      "%s: the certificate is for %s '%s' of cluster '%s', but this is member '%s' of cluster "
-	                      "'%s'; create the certificates with --cluster %s to keep the existing records, or move "
-	                      "the data folder aside to start over",
-	                      network->tls_folder, identity->kind == TLS_MEMBER ? "member" : "client", identity->name,
-	                      identity->cluster, own->name, own->cluster, own->cluster);
+	                      "%s: the certificate is for cluster '%s', but the data folder belongs to cluster '%s'; "
+	                      "create the certificates with --cluster %s, or move the data folder aside to start over",
+	                      network->tls_folder, identity->cluster, own->cluster, own->cluster);
 }
 
 int cluster_loop_connect(struct cluster_loop *loop, const struct cluster_network *network, struct clog_error *err)

@@ -166,8 +166,8 @@ int open_known_identity(struct cluster *cluster, const struct cluster_options *o
 	if (options->name != NULL && strcmp(options->name, cluster->identity.name) != 0)
 		return clog_error_set(
 			err, -EINVAL,
-			"%s: the data folder belongs to member '%s', not '%s'; use the old name to keep the records "
-		        "(clog cluster init %s=HOST ...), or move the folder aside to start over",
+			"%s: the data folder belongs to member '%s', not '%s'; keep the name '%s', or move the folder "
+			"aside to start over",
 			cluster->data, cluster->identity.name, options->name, cluster->identity.name);
 	return 0;
 }
@@ -272,8 +272,8 @@ int open_check_membership(const struct cluster *cluster, struct clog_error *err)
 	    machine->members.count == 1)
 		return clog_error_set(err, -EINVAL,
 		                      "%s: cannot join a cluster: this data folder already holds a one-member cluster "
-		                      "of its own. To keep its records, remove the 'join' setting until a second "
-		                      "member has joined this one; to join a different cluster, move the folder aside",
+		                      "of its own; remove the 'join' setting to keep its records, or move the folder "
+		                      "aside to start over",
 		                      cluster->data);
 	if (machine->members.count > 0 && !machine_members_has(&machine->members, id))
 		observe_event(OBSERVE_WARNING, "not_in_cluster", OBSERVE_TEXT("name", cluster->identity.name),

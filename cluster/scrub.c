@@ -110,9 +110,9 @@ static bool take_retry(struct cluster *cluster)
 		return false;
 	tell_damage(cluster);
 	observe_event(OBSERVE_ERROR, "file_unreadable", OBSERVE_TEXT("path", scrub->retry.path),
-	              OBSERVE_TEXT("advice", "check the disk. clogd keeps the unreadable file, which may prevent "
-	                                     "freeing disk space. If no other member can repair it, trim the log past "
-	                                     "its records; see 'Unreadable files' in operate/disks.md"));
+	              OBSERVE_TEXT("advice", "check the disk; if no other member can repair the file, trim the log "
+	                                     "past the file's records to free its space (see 'Unreadable files' in "
+	                                     "operate/disks.md)"));
 	return true;
 }
 

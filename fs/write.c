@@ -28,8 +28,8 @@ bool write_is_cut(const struct write *write)
 		if (!fs->told_hidden && process_is_running(pid)) {
 			fs->told_hidden = true;
 			observe_event(OBSERVE_WARNING, "process_hidden", OBSERVE_NUMBER("pid", (uint64_t)pid),
-			              OBSERVE_TEXT("effect", "cannot read this process's file size limit (ulimit -f), "
-			                                     "so writes that the limit truncates will go undetected"));
+			              OBSERVE_TEXT("effect", "cannot read the writer's file size limit (ulimit -f), so "
+			                                     "clogd cannot detect records that were cut short by it"));
 		}
 		limit = RLIM_INFINITY;
 	}

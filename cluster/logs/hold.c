@@ -186,8 +186,8 @@ static void warn_of_times(struct cluster *cluster, const struct hold_claim *clai
 		OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
 		OBSERVE_NUMBER("pid", claim->hold->worker.pid),
 		OBSERVE_TEXT("advice", row->reader.delivery.delay_ns != 0
-	                                       ? "the reader's 'delay' setting is ignored for this consumer because it "
-	                                         "applies only to workers; read from the reader's 'take' file instead"
+	                                       ? "the reader's 'delay' setting applies only to workers, so this "
+	                                         "consumer gets records immediately; use the 'take' file instead"
 	                                       : "this consumer gets records before they are due: due times apply only "
 	                                         "to workers; read from the reader's 'take' file instead"));
 }

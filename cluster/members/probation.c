@@ -92,8 +92,8 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 	if ((!later && !longer) || (probation_on(cluster) && !later) || votes_alone(cluster) || MUTANT(NO_PROBATION))
 		return;
 	if (!probation_on(cluster))
-		tell(cluster, later ? "the data folder is an out-of-date copy: another member has seen this member "
-		                      "running since the copy was made"
+		tell(cluster, later ? "the data folder is an out-of-date copy: this member has run since the copy was "
+		                      "made"
 		                    : "the data folder is an old copy: it is missing entries that this member had "
 		                      "already acknowledged to the leader");
 	begin(cluster, later ? told->your_start : cluster->start);

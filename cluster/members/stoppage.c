@@ -31,7 +31,7 @@ static const char *limit_of(const struct catalog *table, const struct readers_ro
 	if (row->reader.waiting > 0 && row->reader.waiting + all_waiting >= SERVICE_WAITING_MAX)
 		return "the limit on waiting jobs has been reached";
 	if (!marks_admit(table, row, (struct marks_need){.slips = true}))
-		return "too many jobs were acknowledged out of order";
+		return "there is no room to track more finished jobs while older ones are unfinished";
 	if (row->agenda == 0 && lacks_marks(table, row))
 		return "there is no room to store more waiting jobs; free up disk space or remove unused logs";
 	return NULL;

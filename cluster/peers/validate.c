@@ -92,7 +92,7 @@ const char *validate_message(const struct cluster *cluster, const struct message
 	case MESSAGE_VOTE_RESULT:
 		/* A vote is for the term that this member has, and one before the vote for the next. */
 		return message->vote_result.granted && message->term > term + message->vote_result.pre
-		               ? "the message is a vote for a Raft term in which this member was not a candidate"
+		               ? "received a vote for an election that this member did not start"
 		               : NULL;
 	case MESSAGE_APPEND:
 		return check_leader(cluster, message, message->append.entry, message->append.entry_term);

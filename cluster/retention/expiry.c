@@ -30,8 +30,8 @@ static bool trusts_clock(struct cluster *cluster)
 	if (expiry->told_steady_ms != cluster->clock.steady_ms)
 		observe_event(
 			OBSERVE_INFO, "retention_waits",
-			OBSERVE_TEXT("reason", "clogd has just started or the clock has jumped; existing records will "
-		                               "not be trimmed by age until the clock has been stable for an hour"));
+			OBSERVE_TEXT("reason", "existing records will not be trimmed by age for an hour, because clogd "
+			                       "has just started or the clock has jumped"));
 	expiry->told_steady_ms = cluster->clock.steady_ms;
 	return false;
 }

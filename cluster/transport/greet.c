@@ -51,9 +51,8 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 	const struct origin_side other = {hello->cluster, is_member(transport, hello->member)};
 	if (hello->cluster != 0 && self->cluster != 0 && !origin_agrees(own, other))
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "'%s' and '%s' belong to different clusters (created separately, or split by 'clog recover'), "
-		         "which cannot be merged; to switch clusters, move the data folder to a safe place and restart "
-		         "with --join",
+		         "members '%s' and '%s' belong to different clusters, which cannot be merged; to switch a "
+		         "member to the other cluster, move its data folder to a safe place and restart it with --join",
 		         hello->name, self->name);
 	else if (origin_is_recovered(self->cluster) && hello->level == 0)
 		snprintf(

@@ -51,7 +51,7 @@ bool transport_knows_other(const struct transport *transport, uint64_t member, c
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		if (members[i].id != member || strcmp(members[i].name, name) == 0)
 			continue;
-		snprintf(sentence, WIRE_REFUSAL_SIZE, "'%s' is using the member id that belongs to '%s'", name,
+		snprintf(sentence, WIRE_REFUSAL_SIZE, "member '%s' is using the id of member '%s'", name,
 		         members[i].name);
 		return true;
 	}

@@ -101,8 +101,8 @@ struct service_log *backup_gap_add(struct copy *copy, const struct service_log *
 	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
 		backup_gap_report(copy,
-		                  "the log '%s' was only partly copied: the backup has reached its maximum number of "
-		                  "logs; use --trim to drop removed logs, or back up into an empty folder",
+		                  "the log '%s' was only partly copied: the backup holds too many logs; use --trim to "
+		                  "drop removed logs, or back up into an empty folder",
 		                  like->name);
 	return made;
 }
@@ -253,8 +253,9 @@ static int retry(struct copy *copy, struct source *source, struct service_log *k
 		begin_at(&start, above->next_offset, above->stream_end);
 	}
 	if (rc < 0 && rc != -EIO && rc != -EMLINK)
-		backup_gap_report(copy, "cannot fill a gap in the backup of the log '%s': %s", kept->name,
-		                  remote_meaning(rc));
+		backup_gap_report(copy,
+		                  "cannot copy the older records of the log '%s' that are missing from the backup: %s",
+		                  kept->name, remote_meaning(rc));
 	return rc == CLOG_FAILED ? rc : CLOG_OK;
 }
 

@@ -164,8 +164,8 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 	const int rc = backup_fetch_kept_damage(&copy->fetch, source->log.id, offset, end);
 	if (rc == 0)
 		backup_gap_report(copy,
-		                  "a key of the log '%s' will be outdated or missing in the backup: a record between "
-		                  "offsets %" PRIu64 " and %" PRIu64 " is damaged, and no member has an intact copy",
+		                  "the backup of the log '%s' may lack a key's latest value: a record between offsets "
+		                  "%" PRIu64 " and %" PRIu64 " is damaged, and no member has an intact copy",
 		                  source->log.name, damaged, *offset - 1);
 	return rc;
 }
@@ -211,8 +211,8 @@ int backup_kept_follow(struct copy *copy, struct source *source, struct service_
 	if (time(NULL) - following->since_s < (time_t)READING_HOURS_MAX * 3600)
 		return CLOG_OK;
 	clog_error_set(copy->fetch.err, -ETIMEDOUT,
-	               "backup aborted: copying the compacted log '%s' took over %d hours, so deleted keys could "
-	               "reappear after a restore",
+	               "backup aborted: copying the compacted log '%s' took more than %d hours, so the copy may have "
+	               "missed key deletions",
 	               kept->name, READING_HOURS_MAX);
 	return CLOG_FAILED;
 }

@@ -203,7 +203,7 @@ int backup_list(struct copy *copy)
 		return CLOG_FAILED;
 	const int rc = state->size > 0 ? cluster_saved_decode(state->data, state->size, keep_readers, copy) : 0;
 	if (rc != 0) {
-		clog_error_set(copy->fetch.err, rc, "%s: cannot carry over the readers from the previous backup: %s",
+		clog_error_set(copy->fetch.err, rc, "%s: cannot load the readers saved by the previous backup: %s",
 		               copy->fetch.backup.path,
 		               rc == -EOVERFLOW ? "they have too many scheduled or retrying jobs" : strerror(-rc));
 		return CLOG_FAILED;

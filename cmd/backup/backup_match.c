@@ -28,9 +28,8 @@ static struct source *source_of(struct copy *copy, const struct service_log *kep
 static int refuse_record(const struct copy *copy, const struct service_log *kept)
 {
 	clog_error_set(copy->fetch.err, -EINVAL,
-	               "%s: nothing was changed: the backup has record %" PRIu64
-	               " of the log '%s', but this cluster does not. Either it is a different cluster, or it lost "
-	               "records in a restore or recovery; use another folder",
+	               "%s: cannot update this backup: it has record %" PRIu64 " of the log '%s', but the cluster does "
+	               "not (wrong cluster, or records were lost); back up into another folder",
 	               copy->fetch.backup.path, kept->next_offset - 1, kept->name);
 	return CLOG_FAILED;
 }
@@ -152,8 +151,8 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 static void leave_out(struct copy *copy, struct source *source)
 {
 	backup_gap_report(copy,
-	                  "the log '%s' was not copied: the backup has reached its maximum number of logs; use --trim "
-	                  "to drop removed logs from the backup, or back up into an empty folder",
+	                  "the log '%s' was not copied: the backup holds too many logs; use --trim to drop removed "
+	                  "logs, or back up into an empty folder",
 	                  source->log.name);
 	source->log.name[0] = '\0';
 }

@@ -39,10 +39,9 @@ void backup_print_fragments(const struct backup_state *state, const char *prefix
 		const bool exists = origin->id == id && !backup_is_fragment(state, origin);
 		if (exists)
 			fprintf(file,
-			        "%s: the log '%s' has a gap after record %" PRIu64 ", so records %" PRIu64
-			        " to %" PRIu64 " are in a separate log, '%s'\n",
-			        prefix, origin->name, log->next_offset - 1, log->first_offset, log->next_offset - 1,
-			        log->name);
+			        "%s: records %" PRIu64 " to %" PRIu64 " of the log '%s' are stored as a separate log, "
+			        "'%s', because the records that follow them are missing\n",
+			        prefix, log->first_offset, log->next_offset - 1, origin->name, log->name);
 		else
 			fprintf(file,
 			        "%s: the log '%s' holds records %" PRIu64 " to %" PRIu64 " of a removed log\n",

@@ -97,7 +97,7 @@ static int hold(struct jobs_source *source)
 	struct remote *remote = source->remote;
 	int rc = client_consumer_open(&source->consumer, &remote->loop, remote->service, &source->reader, source->end);
 	if (rc != 0)
-		return remote_fail(remote, rc, "cannot acquire the reader", source->err);
+		return remote_fail(remote, rc, "cannot start consuming from the reader", source->err);
 	const int status = source->options->command != NULL ? jobs_run(source) : print_all(source);
 	rc = client_consumer_commit(source->consumer, CLIENT_DEADLINE_MS);
 	client_consumer_close(source->consumer);
@@ -108,7 +108,8 @@ static int hold(struct jobs_source *source)
 	if ((source->error != 0 && !goes_on) || rc == -EIDRM)
 		return explain(source, rc == -EIDRM ? rc : source->error);
 	struct clog_error notice = {0};
-	clog_error_set(goes_on ? &notice : source->err, rc, "the most recent records may be delivered again: %s",
+	clog_error_set(goes_on ? &notice : source->err, rc,
+	               "cannot save the reader's offset, so some records may be delivered again: %s",
 	               rc == -ECANCELED ? "the reader was moved, or another consumer took it over"
 	                                : remote_meaning(rc));
 	if (goes_on)
@@ -139,7 +140,7 @@ static int take(struct jobs_source *source)
 		return status;
 	if (!may_hold_instead(source))
 		return explain(source, source->error);
-	fprintf(stderr, "clog: this worker will %s itself because the cluster cannot: %s\n",
+	fprintf(stderr, "clog: the cluster cannot %s, so this worker will do it locally: %s\n",
 	        source->answer.word.kind == SERVICE_WORD_RELEASE ? "delay postponed jobs" : "count failed attempts",
 	        client_sentence(source->remote->clients[0]));
 	source->lacks_takes = true;

@@ -54,9 +54,8 @@ static int delegate(struct jobs *jobs, uint32_t log)
 	rc = set_delivery(jobs, delivery);
 	if (rc == 0)
 		fprintf(stderr,
-		        "clog: this worker cannot write dead letters because the cluster's disks are full; setting "
-		        "attempts=%" PRIu32 " dead_letter=%s on the reader until clog exits, so that the cluster "
-		        "writes them instead\n",
+		        "clog: the cluster's disks are full; temporarily setting attempts=%" PRIu32 " dead_letter=%s "
+		        "on the reader so that failed jobs can still become dead letters\n",
 		        delivery.attempts, jobs->source->dead_letter.log);
 	return rc;
 }
@@ -71,7 +70,7 @@ void dead_letter_finish(struct jobs *jobs)
 		rc = set_delivery(jobs, delivery);
 	}
 	if (rc != 0 && rc != -ENOENT)
-		fprintf(stderr, "clog: cannot undo --attempts and --dead-letter, so they may stay in effect for the "
+		fprintf(stderr, "clog: cannot remove the temporary 'attempts' and 'dead_letter' settings from the "
 		                "reader: %s\n",
 		        remote_meaning(rc));
 }

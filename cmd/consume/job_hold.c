@@ -61,8 +61,8 @@ static bool fetch(struct job *job)
 	const bool acknowledged = source->answer.word.kind == SERVICE_WORD_OK;
 	if (same && acknowledged)
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " is being delivered again, although it was already processed: the "
-		        "reader was moved, or the acknowledgement was not saved (for example after a timeout)\n",
+		        "clog: record %" PRIu64 " is being delivered again: its acknowledgement was not saved, or the "
+		        "reader was rewound\n",
 		        read.record.offset);
 	job->attempt = same && !acknowledged ? source->answer.attempt : 1;
 	job->read = read;

@@ -85,8 +85,8 @@ static void report(const struct job *job)
 		                                : "a member runs an old version of clog");
 	else if (take->status == -EPROTONOSUPPORT)
 		fprintf(stderr,
-		        "clog: record %" PRIu64 " will be retried after the normal retry delay: the server is too old "
-		        "to support the command's reply ('retry TIME' or 'fail')\n",
+		        "clog: record %" PRIu64 ": the server is too old to support 'retry TIME' or 'fail'; retrying "
+		        "after the normal delay instead\n",
 		        take->offset);
 	else if (take->status != 0)
 		fprintf(stderr, "clog: record %" PRIu64 " may be delivered again: %s\n", take->offset,

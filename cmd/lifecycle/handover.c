@@ -215,8 +215,8 @@ void handover_postpone(struct handover *handover)
 {
 	handover->postponed = true;
 	observe_event(OBSERVE_WARNING, "handover_postponed",
-	              OBSERVE_TEXT("reason", "writes are waiting for the cluster to become available, and reloading "
-	                                     "now would make them fail"));
+	              OBSERVE_TEXT("reason", "the reload is postponed so that pending writes do not fail; they are "
+	                                     "waiting for the cluster to become available"));
 }
 
 void handover_cancel(struct handover *handover)

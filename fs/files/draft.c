@@ -22,7 +22,7 @@
 
 #define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
 #define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
-#define NOT_RECREATED "ignored the deletion of this file: it can only be replaced, so the old content stays in effect"
+#define NOT_RECREATED "this file cannot be deleted, only overwritten; its old content stays in effect"
 
 /* ---- Processes ---- */
 
@@ -275,7 +275,8 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	struct clog_error err = {0};
 	int rc;
 	if (draft->spoiled)
-		rc = clog_error_set(&err, -EINVAL, "cannot set the access list: an earlier part of it was refused");
+		rc = clog_error_set(&err, -EINVAL,
+		                    "cannot set the access list: an earlier write to this open file failed");
 	else if (write->position != 0 && (uint64_t)write->position != draft->text.size)
 		rc = clog_error_set(
 			&err, -EINVAL,

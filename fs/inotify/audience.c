@@ -70,8 +70,8 @@ bool audience_gets_names(struct watched_log *log)
 	if (hides && !log->told_nameless) {
 		char reason[SERVICE_LOG_NAME_SIZE + 160];
 		snprintf(reason, sizeof reason,
-		         "inotify events for %s/keys will omit key names because user %u may be watching and is not "
-		         "allowed to list keys; give that user a separate mount",
+		         "inotify events for %s/keys will omit key names to hide them from user %u, who is not allowed "
+		         "to list keys; give that user a separate mount",
 		         log->name, (unsigned)access_unpack(log->keys->blind_user).uid);
 		inotify_warn(log->inotify->fs, reason);
 	}

@@ -310,8 +310,8 @@ void inotify_start(struct fs *fs, bool wanted)
 	struct inotify *const inotify = possible ? calloc(1, sizeof *inotify) : NULL;
 	if (wanted && inotify == NULL)
 		inotify_warn(fs, possible ? "out of memory"
-		                          : "inotify events are disabled: clogd is not running as the --owner user, "
-		                            "so --mode must give that user read access via the group or other bits");
+		                          : "inotify events are disabled; to enable them, run clogd as the --owner "
+		                            "user, or add group or other read permission to --mode");
 	fs->inotify = inotify;
 	if (inotify != NULL) {
 		inotify->fs = fs;

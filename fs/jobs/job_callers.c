@@ -251,9 +251,8 @@ static bool look_at_handler(struct job *job)
 		tell_of_child(job, "the handler failed, so the job will be delivered again");
 		job_take_give_up(job, SERVICE_TAKE_FAILED);
 	} else {
-		tell_of_child(job, "the job stays in progress until the handler's child process exits, because clogd "
-		                   "cannot see whether the handler failed; have the handler reply 'retry' when it "
-		                   "fails");
+		tell_of_child(job, "cannot get the handler's exit status, so the job stays in progress until the "
+		                   "handler's child process exits; make the handler write 'retry' when it fails");
 		fs->told_of_child = true;
 	}
 	return false;
@@ -304,8 +303,8 @@ static void tell_of_starvation(const struct job *job)
 	job_path(job, path);
 	observe_event(OBSERVE_WARNING, "worker_starved", OBSERVE_TEXT("file", path),
 	              OBSERVE_NUMBER("pid", (uint64_t)opener_of(job)),
-	              OBSERVE_TEXT("advice", "the worker cannot read its job because all of its threads are blocked on "
-	                                     "'take'; open 'take' with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
+	              OBSERVE_TEXT("advice", "the worker is stuck: all of its I/O threads are blocked on the 'take' "
+	                                     "file; open it with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
 }
 
 static bool look_at_pool(struct job *job, uint64_t now_ms)

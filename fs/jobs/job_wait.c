@@ -182,9 +182,8 @@ static void note_ok(const struct job_wait *wait)
 		observe_event(OBSERVE_WARNING, "acknowledged_ahead", OBSERVE_TEXT("file", path),
 		              OBSERVE_NUMBER("pid", handle->kept->pid),
 		              OBSERVE_TEXT("advice",
-		                           "a crash could lose records: a plain 'ok' acknowledges everything the "
-		                           "program has read, even lines it has not processed yet; write 'ok 1' after "
-		                           "each line instead"));
+		                           "write 'ok 1' after each line: a plain 'ok' also acknowledges lines that "
+		                           "the program has buffered but not processed, so a crash could skip them"));
 	}
 	handle->kept->counted = MAX(handle->kept->counted, wait->position);
 }

@@ -96,12 +96,12 @@ static int refuse_decline(struct job *job, const struct write *write)
 	if (service_word_parse(&word, write->data, write->size, NULL) != 0 || word.kind != SERVICE_WORD_RELEASE ||
 	    word.pause_ns == 0)
 		return job_words_refuse(job, -EINVAL,
-		                        "'release', 'retry' and 'fail' work only on 'take'; close 'pending' to have "
-		                        "its records delivered again");
+		                        "'release', 'retry' and 'fail' work only on the 'take' file; close the "
+		                        "'pending' file to have its records delivered again");
 	job_kept(job)->flags |= JOB_DECLINED;
 	return job_words_refuse(job, -EINVAL,
-	                        "'release TIME' works only on 'take', not on 'pending'; close and reopen 'pending' "
-	                        "before replying 'ok'");
+	                        "'release TIME' works only on the 'take' file; close and reopen the 'pending' file to "
+	                        "continue");
 }
 
 static int read_decline(struct job *job, const struct write *write, uint64_t position, enum job_saying *saying)
@@ -120,11 +120,14 @@ static int read_decline(struct job *job, const struct write *write, uint64_t pos
 	if (service_word_parse(&job->word, write->data, write->size, &err) != 0)
 		return job_words_refuse(job, -EINVAL, err.text);
 	if (job->word.kind == SERVICE_WORD_RETRY && !(kept->flags & JOB_SHOWN))
-		return job_words_refuse(job, -ENODATA, "cannot reply 'retry' before reading a job");
+		return job_words_refuse(job, -ENODATA,
+		                        "no job to retry; read a job from this file before writing 'retry'");
 	if (job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0 && !(kept->flags & JOB_SHOWN))
-		return job_words_refuse(job, -ENODATA, "cannot reply 'release TIME' before reading a job");
+		return job_words_refuse(job, -ENODATA,
+		                        "no job to postpone; read a job from this file before writing 'release TIME'");
 	if (job->word.kind == SERVICE_WORD_FAIL && find_progress(job, write, &position) != 0)
-		return job_words_refuse(job, -ENODATA, "cannot reply 'fail' before reading a job");
+		return job_words_refuse(job, -ENODATA,
+		                        "no job to mark as failed; read a job from this file before writing 'fail'");
 	*saying = kept->flags & JOB_SHOWN ? JOB_SAYS_DECLINE : JOB_SAYS_NOTHING;
 	return 0;
 }
@@ -160,5 +163,7 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 	}
 	*saying = JOB_SAYS_OK;
 	const int rc = flags & JOB_DECLINED ? -EALREADY : find_progress(job, write, position);
-	return rc == -ENODATA ? job_words_refuse(job, rc, "cannot reply 'ok' before reading anything") : rc;
+	return rc == -ENODATA
+	               ? job_words_refuse(job, rc, "nothing to acknowledge; read from this file before writing 'ok'")
+	               : rc;
 }

@@ -14,8 +14,7 @@
 #include <linux/fuse.h>
 #include <string.h>
 
-#define IRREVOCABLE                                                                                                    \
-	"cannot change a key's file after it is written, because the log is not compacted"
+#define IRREVOCABLE "changing an existing key's file requires a compacted log"
 
 static void report(struct fs *fs, fuse_req_t req, const struct key_change *change, int status)
 {
@@ -100,9 +99,8 @@ static void settled(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	const bool repeats = !is_over && !fs->draining && is_worth_repeating(status);
 	if (!is_over && !(repeats && mover->state.has_failed))
 		calls_report(fs, mover->state.log, keys_key(&mover->state.name), mover->state.uid, status,
-		             repeats ? "a program deleted the key, but the deletion is not committed yet; clogd will "
-		                       "keep trying"
-		                     : "a program deleted the key's file, but the deletion could not be committed");
+		             repeats ? "cannot delete the key yet; clogd will keep trying"
+		                     : "cannot delete the key, although removing its file appeared to succeed");
 	mover->change = NULL;
 	mover->state.has_failed = true;
 	mover->state.due_ms = uv_now(fs->poll.loop) + MOVE_HOLD_MS;

@@ -278,8 +278,8 @@ void connection_resume(struct fs *fs)
 	job_resume(fs);
 	if (!head->sends_flock)
 		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
-		              OBSERVE_TEXT("advice", "flock on keys locks them only in this mount; for cluster-wide "
-		                                     "locks, stop clogd and start it again (a reload is not enough)"));
+		              OBSERVE_TEXT("advice", "flock locks on key files apply only to this mount; to make them "
+		                                     "cluster-wide, restart clogd (a reload is not enough)"));
 	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
 		process_saved(fs, requests, head->waiting_size);
 	free(requests);

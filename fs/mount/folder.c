@@ -110,8 +110,8 @@ static int check_empty(const char *path, DIR *directory, struct clog_error *err)
 	    !placeholder_is(folder, "append"))
 		return clog_error_set(
 			err, -ENOTEMPTY,
-			"%s: a program wrote to 'append' here while clog was not mounted, so that data is not in the "
-		        "log; move the file elsewhere and append it after mounting (the folder contains %s)",
+			"%s: the mount point is not empty: data written to 'append' before mounting is not in the log; "
+			"move that file away and append it after mounting (the folder contains %s)",
 			path, names);
 	if (count > 0)
 		return clog_error_set(err, -ENOTEMPTY, "%s: the mount point is not empty: it contains %s", path, names);

@@ -57,8 +57,7 @@ uint32_t kernel_patience_ms(void)
 		return 0;
 	observe_event(OBSERVE_WARNING, "requests_time_out", OBSERVE_TEXT("setting", by_most ? longest : of_all),
 	              OBSERVE_NUMBER("seconds", timeout_s),
-	              OBSERVE_TEXT("effect", "blocking reads of 'follow' will fail with EINTR, and flock with ENOLCK, "
-	                                     "after half of the kernel's FUSE request timeout; set the timeout to 0 to "
-	                                     "disable it"));
+	              OBSERVE_TEXT("effect", "the kernel's FUSE request timeout makes long waits fail (reads of "
+	                                     "'follow' with EINTR, flock with ENOLCK); set it to 0 to disable it"));
 	return timeout_s * 1000 / 2;
 }
