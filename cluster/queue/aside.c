@@ -342,6 +342,12 @@ static bool begin(struct queue *queue, const struct readers_row *row, const stru
 	return goes_on;
 }
 
+bool aside_is_imminent(struct queue *queue)
+{
+	return timetable_count(&queue->agenda.jobs, JOBS_SPENT) > 0 && queue->aside.from == 0 &&
+	       !room_is_short(queue->cluster) && !queue->cluster->machine.logs.lost;
+}
+
 void aside_advance(struct queue *queue, const struct readers_row *row)
 {
 	unsigned count = 0;

@@ -88,7 +88,7 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 		queue->patience_ms *= 2;
 	}
 	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
-	return !dispatch_inherits(cluster, row) && queue_busy(queue) == 0 &&
+	return !dispatch_inherits(cluster, row) && queue_busy(queue) == 0 && !aside_is_imminent(queue) &&
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
 }
 

@@ -190,7 +190,9 @@ void settle_answer(struct cluster *cluster);
 
 /* Whether retention waits for the queue's jobs to become dead letters. */
 bool aside_is_awaited(struct queue *queue, const struct readers_row *row);
-/* Makes dead letters of some of these, and of the spent ones. */
+/* Whether a spent job is about to become a dead letter, and neither a failure nor a full disk delays that. */
+bool aside_is_imminent(struct queue *queue);
+/* Makes dead letters of some jobs of either kind. */
 void aside_advance(struct queue *queue, const struct readers_row *row);
 /* Reports a TICKET_SET_ASIDE whose entry is applied. */
 void aside_done(const struct ticket *ticket);

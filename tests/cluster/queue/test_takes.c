@@ -326,6 +326,26 @@ static void takes_and_holds_have_the_reader_in_turns(void **state)
 	assert_true(other.held && other.offset == 4);
 }
 
+static void a_hold_gets_no_record_that_is_about_to_become_a_dead_letter(void **state)
+{
+	static struct service_hold hold;
+	jobs_found(3, 3);
+	JOBS_DELIVER(.in_flight = 2, .attempts = 1, .dead_letter = jobs_failed);
+	struct service_take *take = jobs_take(1, 0, 1);
+	several_pass(&several, 5000);
+	hold = (struct service_hold){.reader = jobs_reader, .token = 1};
+	memory_disk_set_resident(several_member(&several, 0)->memory, 0, 0);
+	several.stalled[0] = true; /* so the leader cannot read the record yet */
+	jobs_end(1, take, SERVICE_TAKE_FAILED);
+	assert_int_equal(service_hold(many_service(2), &hold, changed, NULL), 0);
+	several_pass(&several, 1000);
+	several.stalled[0] = false;
+	several_pass(&several, 1000);
+	assert_true(hold.held);
+	assert_int_equal(hold.offset, 1);
+	assert_int_equal(many_log(0, jobs_failed).next_offset, 1);
+}
+
 static void a_hold_that_waits_for_a_stuck_worker_does_not_stop_the_others(void **state)
 {
 	static struct service_hold hold;
@@ -414,6 +434,7 @@ int main(void)
 		several_test(a_forward_move_that_goes_to_the_next_leader_does_not_go_back),
 		several_test(a_trim_leaves_the_place_of_a_reader_without_workers),
 		several_test(takes_and_holds_have_the_reader_in_turns),
+		several_test(a_hold_gets_no_record_that_is_about_to_become_a_dead_letter),
 		several_test(a_hold_that_waits_for_a_stuck_worker_does_not_stop_the_others),
 		several_test(a_waiting_take_notices_a_move_and_a_removal),
 		several_test(every_member_lists_who_has_which_record),
