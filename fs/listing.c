@@ -17,6 +17,8 @@
 #include <sys/param.h>
 
 #define LOGS_NUMBER ((unsigned)NODE_EXTENDED)
+#define LEVEL_FROM_THE_START 5U /* the first that clusters start at, */
+#define ENTRIES_AT_THE_START 3U /* which takes so many entries */
 
 /* An answer being filled. */
 struct listing {
@@ -124,6 +126,14 @@ static enum node_kind listed_end(const struct fs *fs)
 	return state.logs_entry == 0 ? NODE_READERS : NODE_KIND_LIMIT;
 }
 
+/* For the same reason, a new cluster lists no parts/ until somebody creates or changes a log or a reader. */
+static bool hides_parts(const struct fs *fs)
+{
+	struct service_state state;
+	service_state(fs->service, &state);
+	return state.level >= LEVEL_FROM_THE_START && state.logs_entry <= ENTRIES_AT_THE_START;
+}
+
 /* Adds the nodes that have a name of their own; each one's number is its kind's. */
 static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 {
@@ -143,7 +153,7 @@ static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 			(void)node_make(keep, listing->log.id, kind, listing->log.stream_begin, &node);
 		/* Who reads all files of a folder would wait in follow for ever, and consume a reader's records. */
 		if (node_is_follow(node) || kind == NODE_READER_TAKE || kind == NODE_READER_PENDING ||
-		    (kind == NODE_LEADER && node_number(node) == 0))
+		    (kind == NODE_LEADER && node_number(node) == 0) || (kind == NODE_PARTS && hides_parts(listing->fs)))
 			continue;
 		if (!add(listing, type->name, node, kind))
 			return;

@@ -63,6 +63,14 @@ class Alone(Steps, MemberTest):
         self.assertIn(b"\nlevel    5\n\n", self.clog("status"))
         self.assertNotIn("level_raised", self.member.told())
 
+    def test_a_copy_of_a_new_clusters_log_has_no_parts_as_in_the_releases(self):
+        self.member.level = None
+        self.member.start()
+        self.assertEqual(self.shell("echo needle >> mnt/append; grep -rl needle mnt/log | sort; ls mnt/log/parts"),
+                         b"mnt/log/records/0\nmnt/log/stream\n00000000000000000000.log\n")
+        os.mkdir(self.member.path("log/readers/r"))
+        self.assertIn("parts", os.listdir(self.member.path("log")))
+
     def test_a_cluster_that_has_run_keeps_its_level(self):
         self.member.level = 4
         self.member.start()
