@@ -4,18 +4,20 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #define PROC_PATH_SIZE 64u
+#define LOOK_MS 10
 
 /* Makes a list of size bytes of words, each of which ends with a NUL. */
 static char **split(const char *text, size_t size)
@@ -145,15 +147,18 @@ bool running_has_open(pid_t pid, const char *target)
 	return pid > 0 && any_descriptor(pid, has_target, target);
 }
 
+/* It asks the lock itself, since a listing of /proc/locks may miss a line while other locks change. */
 void running_await_stop(const char *data, const char *mount)
 {
+	char path[PATH_MAX];
 	struct statfs filesystem;
-	const pid_t holder = running_holder(data);
-	if (holder == 0 || statfs(mount, &filesystem) != 0 || filesystem.f_type == FUSE_SUPER_MAGIC)
+	if (statfs(mount, &filesystem) != 0 || filesystem.f_type == FUSE_SUPER_MAGIC ||
+	    snprintf(path, sizeof path, "%s/lock", data) >= (int)sizeof path)
 		return;
-	const int process = (int)syscall(SYS_pidfd_open, holder, 0); /* readable once it has ended */
-	if (process < 0)
+	const int lock = open(path, O_RDONLY | O_CLOEXEC);
+	if (lock < 0)
 		return;
-	(void)poll(&(struct pollfd){.fd = process, .events = POLLIN}, 1, RUNNING_STOP_MS);
-	close(process);
+	for (int past_ms = 0; past_ms < RUNNING_STOP_MS && flock(lock, LOCK_SH | LOCK_NB) != 0; past_ms += LOOK_MS)
+		(void)poll(NULL, 0, LOOK_MS);
+	close(lock);
 }
