@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import select
 import signal
 import subprocess
 import urllib.request
@@ -31,7 +32,9 @@ class Guide(member.MemberTest):
         super().setUp()
         start, = [block for place, block in blocks(START) if place == HERE]
         pid = int(self.shell(start))
-        self.addCleanup(until, lambda: not member.mounts_below(self.member.folder), 60, "it has unmounted")
+        process = os.pidfd_open(pid)
+        self.addCleanup(os.close, process)
+        self.addCleanup(until, lambda: select.select([process], [], [], 0)[0], 60, "it has ended")
         self.addCleanup(os.kill, pid, signal.SIGTERM)
 
     def follow(self, page, mark):

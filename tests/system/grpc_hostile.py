@@ -210,7 +210,12 @@ class Hostile(MemberTest):
             try:
                 self.client.channel.unary_unary("/clog.v1.Clog/" + name)(bytes(data), timeout=20)
             except grpc.RpcError as error:
-                self.assertIn(error.code().name, ("INVALID_ARGUMENT", "OUT_OF_RANGE"), (seed, turn, name, bytes(data)))
+                codes = ["INVALID_ARGUMENT", "OUT_OF_RANGE"]
+                if error.code().name == "NOT_FOUND":
+                    asked = type(message).FromString(bytes(data))
+                    if asked.log or asked.log_id:  # the bytes happen to name a log, which does not exist
+                        codes.append("NOT_FOUND")
+                self.assertIn(error.code().name, codes, (seed, turn, name, bytes(data)))
 
     def test_a_slow_reader_has_its_own_pace_and_takes_no_memory(self):
         count = 100
