@@ -96,14 +96,14 @@ void outcome_of_garbled(struct job *job)
 	const uint64_t offset = job->read.record.offset;
 	if (input_fs_insist(&jobs->source->handlers->inputs.fs)) {
 		fprintf(stderr,
-		        "clog: record %" PRIu64 ": running the command again: it wrote a reply to its stdin, which may "
-		        "have overwritten input that it had not read yet\n",
+		        "clog: record %" PRIu64 ": running the command again: it may have overwritten unread input by "
+		        "writing a reply to its stdin\n",
 		        offset);
 	} else {
 		clog_error_set(
 			jobs->source->err, -ENOTSUP,
-			"record %" PRIu64 " stays unacknowledged: the command wrote a reply to its stdin, which may "
-			"have overwritten unread input; write replies to the file \"$CLOG_WORDS\" instead",
+			"record %" PRIu64 " stays unacknowledged: the command may have overwritten unread input by "
+			"writing a reply to its stdin; write replies to \"$CLOG_WORDS\" instead",
 			offset);
 		jobs->status = CLOG_FAILED;
 	}
