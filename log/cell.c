@@ -101,7 +101,7 @@ static int load(struct log_disk *disk, const char *path, bool durably, struct lo
 		rc = settle(cell, disk, handle, value, size);
 	disk->close(disk, handle);
 	if (corrupt)
-		return clog_error_set(err, -EBADMSG, "%s: corrupt: both copies of its contents are invalid", path);
+		return clog_error_set(err, -EBADMSG, "%s: corrupt: the file contains no valid data", path);
 	if (rc != 0)
 		return clog_error_set(err, rc, "%s: %s", path, strerror(rc == LOG_CELL_UNREADABLE ? EIO : -rc));
 	return 0;

@@ -88,7 +88,7 @@ static int add_store(struct log *log, const struct log_tail *begin, uint64_t fir
 	else if (rc != 0)
 		failed(err, path, rc);
 	else if (base.entry + 1 != first_entry)
-		rc = corrupt(err, path, "the segment's header and its file name disagree on where it starts");
+		rc = corrupt(err, path, "the segment file's name does not match its header");
 	struct log_segment *segment = rc == 0 ? segment_create(&base) : NULL;
 	if (rc == 0)
 		rc = segment == NULL ? -ENOMEM : log_add_segment(log, segment);
@@ -286,7 +286,7 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 	if (lost)
 		mark = (struct store_mark){.tail = segment->base, .position = STORE_FRAMES, .end = STORE_UNREADABLE};
 	else if (rc == -EBADMSG)
-		return corrupt(err, path, "invalid sync marker in the file's header");
+		return corrupt(err, path, "the file's header is damaged");
 	else if (rc != 0)
 		return failed(err, path, rc);
 	rc = read_last(log, segment, &mark, lost, path, err);
@@ -304,8 +304,8 @@ static int open_segments(struct log *log, const struct log_tail *base, bool inst
 {
 	if (log->segment_count > 0 && !tail_same(&log->segments[0]->base, base))
 		return clog_error_set(err, -EBADMSG,
-		                      "%s: corrupt: a segment file is missing: the oldest one starts at entry %llu, "
-		                      "but the log starts at entry %llu",
+		                      "%s: corrupt: the first segment file is missing (the files start at entry %llu "
+		                      "instead of %llu)",
 		                      log->path, (unsigned long long)log->segments[0]->base.entry + 1,
 		                      (unsigned long long)base->entry + 1);
 	if (log->segment_count == 0 && base->entry > 0 && !installing)

@@ -146,7 +146,7 @@ int auth_setting_check(const struct auth_setting *setting, struct clog_error *er
 	if (strncmp(setting->key, AUTH_TOKEN_KEY, prefix) != 0 ||
 	    token_decode(&token, setting->key + prefix, setting->value, setting->size) == 0)
 		return 0;
-	return clog_error_set(err, -EINVAL, "invalid token data: unrecognized format");
+	return clog_error_set(err, -EINVAL, "cannot store the token: its format is not recognized");
 }
 
 int auth_setting_level(const struct auth_setting *setting)

@@ -100,7 +100,7 @@ static int read_subject(struct acl *acl, struct rule *rule, const char *text, un
 	if (strcmp(text, AUTH_ANONYMOUS_NAME) == 0)
 		rule->kind = AUTH_ANONYMOUS;
 	if (rule->kind == AUTH_TOKEN)
-		return fail(line, "rules cannot apply to tokens: a token's rights are fixed when it is created", err);
+		return fail(line, "a rule cannot name a token: a token's rights are set when it is created", err);
 	if (!found && strchr(text, ':') != NULL)
 		return fail(line, "unknown kind of subject: expected user:, cert: or jwt:", err);
 	if (!is_any_or_name(rule->name))
@@ -157,7 +157,7 @@ static int read_rule(struct acl *acl, char *text, unsigned line, struct clog_err
 	struct rule rule = {0};
 	int status = read_subject(acl, &rule, fields[1], line, err);
 	if (status == 0 && !is_any_or_name(fields[2]))
-		status = fail(line, "invalid object: expected a log name or *", err);
+		status = fail(line, "invalid log name in the rule: expected a name or *", err);
 	rule.object = fields[2];
 	if (status == 0 && acl->strict && (is_quoted(rule.name) || is_quoted(rule.object)))
 		status = fail(line, "remove the single quotes around the name", err);
@@ -338,8 +338,8 @@ int auth_acl_keeps(const char *text, size_t size, const struct auth_principal *a
 	/* The name comes last: where there is little room, the advice is what counts. */
 	return keeps ? 0
 	             : clog_error_set(err, -EINVAL,
-	                              "you would lose the right 'admin'; confirm with clog acl --force (HTTP: "
-	                              "?force=true), or add a rule for %s",
+	                              "this change removes your own 'admin' right; use 'clog acl --force' "
+	                              "(HTTP: ?force=true), or add a rule for %s",
 	                              auth_text(author, name));
 }
 

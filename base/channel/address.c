@@ -193,9 +193,9 @@ int channel_admit(const char *service, const char *listen, bool guarded, struct 
 	if (channel_is_loopback((struct sockaddr *)address))
 		return 0;
 	return clog_error_set(err, -EACCES,
-	                      "%s is reachable from other machines, so it requires certificates (--tls DIR); without "
-	                      "them, %s can listen only on 127.0.0.1 or [::1]",
-	                      listen, service);
+	                      "%s: cannot listen on %s without TLS; use --tls DIR, or listen on "
+	                      "127.0.0.1 or [::1]",
+	                      service, listen);
 }
 
 int channel_listen(uv_tcp_t *listener, const char *service, const char *listen, bool guarded, int backlog,

@@ -175,7 +175,7 @@ int channel_listen(struct uv_tcp_s *listener, const char *service, const char *l
                    struct clog_error *err);
 /* Why it was widened. */
 #define CHANNEL_WIDENED                                                                                                \
-	"listening on all addresses: the host name resolves to a loopback address, which other machines cannot reach"
+	"listening on all interfaces so that other machines can connect: here the host name resolves to loopback"
 
 /* ---- Names ----
  *

@@ -107,13 +107,13 @@ int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
 const char *local_refusal(int status)
 {
 	if (status == -EXDEV)
-		return "cannot authenticate locally from outside clogd's container or sandbox; use a certificate or "
-		       "token";
-	if (status == -ESRCH)
-		return "cannot authenticate locally: hidepid or ProtectProc= hides this process from clogd; use a "
+		return "cannot identify your user: you and clogd are in different containers or sandboxes; use a "
 		       "certificate or token";
-	return "cannot authenticate locally: clogd cannot tell whether this process is in a container or sandbox; use "
-	       "a certificate or token";
+	if (status == -ESRCH)
+		return "cannot identify your user: clogd cannot see your process in /proc (hidepid or ProtectProc=); "
+		       "use a certificate or token";
+	return "cannot identify your user: clogd cannot check whether you are in a container; use a certificate or "
+	       "token";
 }
 
 /* ---- Addresses ---- */

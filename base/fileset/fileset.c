@@ -156,8 +156,7 @@ const char *fileset_reason(int error)
 {
 	switch (error) {
 	case FILESET_OWN_MOUNT:
-		return "the file is inside clog's own mount, which is not available at startup; copy it outside the "
-		       "mount";
+		return "the file is inside clog's own mount; use a copy outside the mount";
 	case -ETIMEDOUT:
 		return "the filesystem is not responding";
 	case -ECHILD:

@@ -260,10 +260,10 @@ int tls_context_check_identity(const struct tls_context *context, const struct t
 	if (found->kind == wanted->kind && strcmp(found->cluster, wanted->cluster) == 0 &&
 	    strcmp(found->name, wanted->name) == 0)
 		return 0;
-	return clog_error_set(
-		err, -EACCES,
-		"%s: the new certificate was issued for '%s' in the cluster '%s'; expected '%s' in the cluster '%s'",
-		folder, found->name, found->cluster, wanted->name, wanted->cluster);
+	return clog_error_set(err, -EACCES,
+	                      "%s: the new certificate must keep the name '%s' (cluster '%s'), but it is for '%s' "
+	                      "(cluster '%s')",
+	                      folder, wanted->name, wanted->cluster, found->name, found->cluster);
 }
 
 int tls_context_renew(struct tls_context **context, const char *folder, const struct fileset *files,

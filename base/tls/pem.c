@@ -211,7 +211,7 @@ static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err
 	if (rc == 0 && bounds != 2 * count)
 		return clog_error_set(
 			err, -EBADMSG,
-			INPUT " is truncated or corrupt, or contains something other than certificates and one key");
+			INPUT " is not valid PEM: expected only complete certificates and at most one key");
 	if (rc == 0 && parts->chain == NULL && (parts->key != NULL || parts->authorities == NULL))
 		return clog_error_set(err, -EBADMSG, INPUT " contains %s",
 		                      parts->key != NULL ? "a key without its certificate"

@@ -61,7 +61,7 @@ int tls_folder_summary(struct tls_summary *summary, const char *folder, struct c
 		summary->end_s = tls_seconds_of(X509_get0_notAfter(first));
 		tls_issue_cluster(first, summary->identity.cluster);
 		if (!tls_name_ok(summary->identity.cluster))
-			rc = clog_error_set(err, -EBADMSG, "%s/%s does not name a clog cluster", folder, name);
+			rc = clog_error_set(err, -EBADMSG, "%s/%s is not the CA of a clog cluster", folder, name);
 	}
 	sk_X509_pop_free(certificates, X509_free);
 	return rc;
@@ -84,8 +84,7 @@ static int check_trusted(const struct tls_authority *authority, const char *fold
 	return found ? 0
 	             : clog_error_set(
 			       err, -EACCES,
-			       "%s/%s does not contain the signing CA's certificate: the folder was set up by a "
-			       "different CA",
+			       "cannot renew with this CA: %s/%s trusts only a different CA",
 			       folder, name);
 }
 
@@ -100,7 +99,8 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 		                      folder, name);
 	if (ASN1_TIME_compare(X509_get0_notAfter(old), X509_get0_notAfter(authority->certificate)) >= 0)
 		return clog_error_set(err, -ERANGE,
-		                      "cannot extend %s/%s: a certificate cannot outlive its CA; replace the CA first",
+		                      "cannot renew %s/%s: it is already valid until the CA expires; replace the "
+		                      "CA first",
 		                      folder, name);
 	EVP_PKEY *key = NULL;
 	struct clog_error why;

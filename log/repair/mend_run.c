@@ -96,8 +96,8 @@ static int check_link(struct log_job *job, const char *path)
 	if (same && job->mended.first_entry == job->mended.last_entry)
 		return 0;
 	return clog_error_set(&job->error, -EBADMSG,
-	                      "%s: cannot repair the log: the entries copied from another member do not line up with "
-	                      "local entry %llu",
+	                      "%s: cannot repair the log: the copy from another member does not match this log "
+	                      "at entry %llu",
 	                      path, (unsigned long long)job->after.entry + 1);
 }
 

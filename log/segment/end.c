@@ -223,9 +223,8 @@ int log_check_end(struct log *log, struct clog_error *err)
 	if (entry <= log->tail.entry || goes_on(log))
 		return 0;
 	return clog_error_set(err, -EBADMSG,
-	                      "%s: the newest records are missing: the log ends at entry %llu, but this checkpoint "
-	                      "file says it reached entry %llu; restore the last segment file, or delete the "
-	                      "checkpoint file to continue without them",
+	                      "%s: the newest records are missing (the log ends at entry %llu instead of %llu); "
+	                      "restore the last segment file, or delete this checkpoint file to accept the loss",
 	                      path, (unsigned long long)log->tail.entry, (unsigned long long)entry);
 }
 
@@ -242,8 +241,8 @@ int log_check_mixed(const struct log *log, struct clog_error *err)
 	segment_path(path, log->path, log->stale_store, LOG_SUFFIX_STORE);
 	return clog_error_set(
 		err, -EBADMSG,
-		"%s: this segment file is from an older copy of the data folder and may hold uncommitted records; move "
-	        "the data folder aside, then start with an empty one or with the complete copy",
+		"%s: cannot use the data folder: this file comes from an older copy of it; move the folder aside, then "
+		"restore a complete copy or start with an empty one",
 		path);
 }
 
