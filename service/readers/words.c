@@ -46,8 +46,8 @@ static int read_pause(struct text time, uint64_t *pause_ns, struct clog_error *e
 	if (size_of(time) == 0 || equals(time, "later"))
 		return 0;
 	if (!equals(time, "0") && service_parse_time(time.at, size_of(time), pause_ns, &cause) != 0)
-		return clog_error_set(err, -EINVAL, "invalid delay after 'retry' (use 'retry 30s' or 'retry later'): %s",
-		                      cause.text);
+		return clog_error_set(err, -EINVAL,
+		                      "invalid delay after 'retry' (use 'retry 30s' or 'retry later'): %s", cause.text);
 	*pause_ns += *pause_ns == 0;
 	return 0;
 }

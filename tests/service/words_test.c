@@ -47,9 +47,9 @@ static void other_texts_are_refused_with_the_cause(void **state)
 	                                       {"okay", "unknown reply"},
 	                                       {"failed", "unknown reply"},
 	                                       {"ok 1", "unexpected text after 'ok'"},
-	                                       {"release now", "such as 10m"},
-	                                       {"retry tomorrow", "such as 30s"},
-	                                       {"retry 503 from the shop", "such as 30s"}};
+	                                       {"release now", "as in 'release 10m'"},
+	                                       {"retry tomorrow", "use 'retry 30s'"},
+	                                       {"retry 503 from the shop", "use 'retry 30s'"}};
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		struct service_word word;
 		struct clog_error err = {0};

@@ -243,7 +243,7 @@ static void an_append_beneath_is_named_by_the_next_start(void **state)
 	assert_int_equal(touch(m, "append"), 0);
 	assert_int_equal(mounted_start(m, &guarded), -ENOTEMPTY);
 	assert_non_null(strstr(m->err->text, m->folder));
-	assert_non_null(strstr(m->err->text, "a program wrote to 'append' here while clog was not mounted"));
+	assert_non_null(strstr(m->err->text, "data written to 'append' before mounting is not in the log"));
 }
 
 /* What is mounted from here on, this process alone sees. */
