@@ -126,7 +126,7 @@ class Keys(LogsTest):
                 ("key get a --append", "does not accept --append", 2), ("key rename a a", "the same", 2),
                 ("key put", "usage: clog key put KEY [VALUE]", 2), ("append", "every record needs a key", 1),
                 ("append --lines", "every record needs a key", 1),
-                ("trim --all", "would delete the current values", 1)):
+                ("trim --all", "keys would lose their current values", 1)):
             self.fails("--log cfg " + words, sentence, status)
         self.fails("key get a", "'clog retain log --compact'")
         self.cfg("key put a", status=1)

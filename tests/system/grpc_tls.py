@@ -71,7 +71,7 @@ class Alone(MemberTest):
         self.member.process.send_signal(signal.SIGHUP)
         until(lambda: "event=certificates_kept" in self.member.told(), 20, "it is told")
         self.assert_told(self.member,
-                         "was issued for 'two' in the cluster 'test'; expected 'one' in the cluster 'test'")
+                         "must keep the name 'one' (cluster 'test'), but it is for 'two' (cluster 'test')")
         self.assertEqual(self.shown(), after)
         self.assertEqual(self.client().produce(b"still"), 3)
 

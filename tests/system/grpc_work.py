@@ -292,7 +292,7 @@ class Scripted(unittest.TestCase, clog_pb2_grpc.ClogServicer, log_pb2_grpc.LogSe
                  ["unseen later", "resume", "unseen"])):
             error, sentence, _ = self.outcome(*scripts, word=("release_for", ctypes.c_uint64(1), b"why"))
             until(lambda wanted=["take", *heard]: self.heard == wanted, what="the server hears it")
-            self.assertEqual((error, "too old to support 'release TIME'" in sentence),
+            self.assertEqual((error, "without the requested delay because the server is too old" in sentence),
                              (0, False) if heard[-1] == "unseen later" else (errno.EPROTONOSUPPORT, True), heard)
 
     def test_refusals_and_malformed_answers(self):
@@ -314,7 +314,7 @@ class FirstLevel(WorkTest):
         def deliver(**delivery):
             return refusal(client.clog.SetDelivery, named(delivery=delivery))
         self.assertEqual((code(client.clog.ListReaders, named()), deliver()[0]), (StatusCode.OK, denied))
-        self.assertIn("doing so upgrades the data format", refusal(Worker(client, take=1).next)[1])
+        self.assertIn("an administrator must start the first one", refusal(Worker(client, take=1).next)[1])
         self.deliver(attempts=9, dead_letter="secret")
         self.assertEqual(client.clog.ListReaders(named()).readers[0].delivery.dead_letter, "")
         status, sentence = deliver(attempts=1, dead_letter="secret")

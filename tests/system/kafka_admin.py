@@ -92,7 +92,7 @@ class Topics(AdminTest):
         self.assertIsNone(outcome(self.admin.alter_configs([ConfigResource("topic", "t", self.settings())])))
         self.assertEqual(self.raw.edit("t", ("retention.ms", 1, None)), (0, None))
         self.assertEqual(self.raw.edit("t", ("retention.bytes", 0, "1"), ("retention.ms", 2, "1")),
-                         (40, "retention.ms can only be set or deleted"))
+                         (40, "retention.ms does not support this operation; use SET or DELETE"))
         self.assertEqual(limits(), ("-1", "4096"))
         outcome(self.admin.alter_configs([ConfigResource("topic", "t", {"retention.ms": str(2 ** 63 - 1)})]))
         self.assertEqual(limits(), (str(2 ** 63 - 1), "-1"))

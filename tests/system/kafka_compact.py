@@ -57,7 +57,7 @@ class Compacted(AdminTest):
                             (("delete.retention.ms", SET, "1d"), "integer")]:
             self.refused(self.raw.edit("t", edit), 40, words)
         self.refused(outcome(self.admin.alter_configs([ConfigResource("topic", "t", {"retention.ms": "1"})])),
-                     "INVALID_CONFIG", "would reset cleanup.policy")
+                     "INVALID_CONFIG", "missing cleanup.policy")
         self.assertEqual(self.logs_have(), ["1", "0", "age=1d"])
         self.assertEqual(self.edit((POLICY, DELETE, None), (LAG, DELETE, None)), ("delete", -1, -1))
         self.assertEqual(self.logs_have(), ["0", "0", none])
@@ -73,7 +73,7 @@ class Compacted(AdminTest):
                                       message_timestamp_type="CreateTime", delete_retention_ms=str(DAY)))
         self.assertIsNone(outcome(self.admin.create_partitions([NewPartitions("tw", 2)])))
         self.assertEqual(self.logs_have("tw"), ["1", "1", "age=1d"])
-        self.refused(self.create("tx", 5000, cleanup_policy="compact"), "POLICY_VIOLATION", "counts as two")
+        self.refused(self.create("tx", 5000, cleanup_policy="compact"), "POLICY_VIOLATION", "counts twice")
         self.assertEqual(self.logs(), ["t", "t@1", "tw", "tw@1"])
         self.check_creators_wait_for_each_other()
 
@@ -149,7 +149,7 @@ class Compacted(AdminTest):
 
     def check_deleting(self):
         self.assertEqual(self.raw.delete_records("t", 7), (44, -1))
-        self.assert_told(self.member, "trimming a compacted log would delete keys' current values")
+        self.assert_told(self.member, "cannot trim a compacted log, because keys could lose their current values")
         self.edit((POLICY, APPEND, "delete"))
         self.assertEqual(self.raw.delete_records("t", 7), (0, 7))
         self.assertEqual((self.raw.offset("t", -2)[2], self.raw.fetch("t", 6)), (7, [(1, -1, [])]))

@@ -107,7 +107,7 @@ class Settings(SettingsTest):
         for edits in ([("segment.ms", SET, "1" * 65)], [("flush.ms", SET, "1\nA1")], [(LEADERS, SET, "1" * 1025)],
                       [(FOLLOWERS, APPEND, "0:1")] * 9):
             self.assertEqual(self.edit(*edits), {"cleanup.policy": "compact"})
-            self.assert_told(self.member, edits[0][0] + " was not saved, although the client was told that it was: the")
+            self.assert_told(self.member, edits[0][0] + " was not saved, although the request reported success: the")
         self.assertEqual(self.raw.delete_topic("t"), 0)
         large = {LEADERS: "1" * 1022, FOLLOWERS: "1" * 1022}  # 2 KiB
         topics = [NewTopic(f"t{number}", 1, 1, config=large) for number in range(160)]
@@ -167,7 +167,7 @@ class FromLevel1(SettingsTest):
         write(self.member.path("append"), b"x")
         self.assertIsNone(self.create("t", 2, retention_ms="-1", delete_retention_ms=WEEK, **IGNORED))
         self.assert_told(self.member,
-                         "ms was not saved, although the client was told that it was: the cluster's data format")
+                         "ms was not saved, although the request reported success: the cluster's data format")
         self.assertEqual((self.shown(), self.text("status/level")), ({"retention.ms": "-1"}, "3"))
         self.edit(("cleanup.policy", SET, "compact"), ("min.compaction.lag.ms", SET, WEEK))
         self.assertEqual(self.text("status/level"), "4")

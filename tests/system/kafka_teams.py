@@ -147,7 +147,7 @@ class Alone(MemberTest, Steps):
         self.assertNotEqual(commit(self.raw, 4200, "state"), 0)
         self.member.stop()
         self.assertIn("past the end", self.member.told())
-        self.assertNotIn("upgraded", self.member.told())
+        self.assertNotIn("without its metadata", self.member.told())
 
     def test_a_client_that_left_before_it_was_identified_is_reported_so(self):
         self.member.process.send_signal(signal.SIGSTOP)

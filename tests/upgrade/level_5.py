@@ -65,7 +65,7 @@ class Members(under_load.Serving):
         self.addCleanup(raw.close)
         topic = ("t", 2, 1, [], [("cleanup.policy", "compact"), week[::2]])
         self.assertEqual(raw.ask(CreateTopicsRequest[0]([topic], 0)).topic_errors, [("t", 0)])
-        self.assert_told(first, "delete.retention.ms was not saved, although the client was told that it was: "
+        self.assert_told(first, "delete.retention.ms was not saved, although the request reported success: "
                                 "member 'n3' runs an old version")
         for leader in last, first:
             self.let_lead(leader)

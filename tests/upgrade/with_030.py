@@ -61,7 +61,7 @@ class Clients(Served):
         self.script("echo delay=1h > mnt/log/readers/r/delivery")
         self.assertEqual(running.wait(20), 1)
         self.assertEqual(self.script("echo job >> mnt/append; $old read --reader r --exec cat", status=1), b"")
-        self.assertIn("upgrade the client or add --jobs 1", self.complaint)
+        self.assertIn("upgrade the client (or use --jobs 1 as a workaround)", self.complaint)
         self.assertEqual(outcome(read, self.far("0.3.0") + "/log/readers/r/pending"), errno.EINVAL)
         self.assertEqual(read(self.far("0.4.0") + "/log/readers/r/pending"), b"job\n")
         self.assertEqual(self.script("echo delay=1ms > mnt/log/readers/r/delivery\n"
