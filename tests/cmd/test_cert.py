@@ -151,7 +151,7 @@ class Renew(CertTest):
         before = self.files("n1")
         self.refused(1, "n1 is for the cluster 'prod', but the CA is for the cluster 'test'", "cert", "renew", "other",
                      "n1", "--new-key")
-        self.refused(1, "n1/ca.pem does not contain the signing CA's", "cert", "renew", "new", "n1", "--new-key")
+        self.refused(1, "n1/ca.pem trusts only a different CA", "cert", "renew", "new", "n1", "--new-key")
         self.put("n1/ca.pem", self.text("ca/ca.pem", "new/ca.pem"))
         self.refused(1, "use --new-key to reissue", "cert", "renew", "new", "n1")
         self.assert_replaced("n1", before)
@@ -179,7 +179,7 @@ class Renew(CertTest):
         self.assertIn("because the CA expires then; replace the CA", self.warned("cert", "renew", "short", "c"))
         self.assertEqual(self.openssl("x509 -in c/cert.pem -noout -enddate"),
                          self.openssl("x509 -in short/ca.pem -noout -enddate"))
-        self.refused(1, "a certificate cannot outlive its CA", "cert", "renew", "short", "c")
+        self.refused(1, "it is already valid until the CA expires", "cert", "renew", "short", "c")
 
     def test_links_stay_and_so_do_the_names_of_a_secret(self):
         os.mkdir(self.path("links"))
@@ -252,14 +252,14 @@ class Install(CertTest):
         self.done("cert", "renew", "ca", "n1", "--new-key")
         whole = self.text("n1/cert.pem", "n1/key.pem")
         for text, sentence in (("", "is empty"), ("kafka: n1:9092\n", "no certificate in PEM"),
-                               (whole[:-60], "truncated"), (whole[:300], "truncated"),
+                               (whole[:-60], "is not valid PEM"), (whole[:300], "is not valid PEM"),
                                ("x" * (256 * 1024 + 1), "at most 262144 bytes"),
                                (self.text("n1/key.pem"), "a key without its certificate"),
                                (whole + self.text("app/key.pem"), "one key"),
                                (whole + self.text("app/cert.pem"), "than one member or client"),
                                (self.text("n1/cert.pem"), "does not match the certificate"),
                                (self.text("app/cert.pem", "app/key.pem"),
-                                "'app' in the cluster 'prod'; expected 'n1'"),
+                                "keep the name 'n1' (cluster 'prod'), but it is for 'app' (cluster 'prod')"),
                                (self.text("new/ca.pem"), "cannot be loaded: etc/cert.pem")):
             status, said = self.install(text)
             self.assertEqual(status, 1, sentence)
@@ -272,13 +272,15 @@ class Names(CertTest):
         self.assertIn("cluster name 'prod' from ./ca", self.warned("cert", "init", "new"))
         self.assertIn("URI:clog://prod\n", self.openssl("x509 -in new/ca.pem -noout -ext subjectAltName"))
         self.done("cert", "init", "same", "--cluster", "prod")
-        self.assertIn("will reject certificates for 'clog'", self.warned("cert", "init", "other", "--cluster", "clog"))
+        self.assertIn("will reject certificates made with --cluster clog",
+                      self.warned("cert", "init", "other", "--cluster", "clog"))
 
     def test_issuing_over_a_folder_says_what_changes(self):
         self.warned("cert", "init", "other", "--cluster", "test")
         said = self.warned(*"cert member other n2 --host N1.example --host ::1 --out n1".split()).splitlines()
         self.assertEqual(len(said), 4, said)
-        for line, words in zip(said, ("(cluster 'prod') with one for cluster 'test'", "with one for member 'n2'",
+        for line, words in zip(said, ("a different cluster ('test'), so the members of 'prod' will reject it",
+                                      "now belongs to the member 'n2'",
                                       "is not valid for the host '10.0.0.1'", "n1/clogd.yaml would overwrite")):
             self.assertIn(words, line)
 
@@ -286,8 +288,8 @@ class Names(CertTest):
         """The backup is missing, which restore finds out later. The manual's recipe is tested with a real one."""
         def said(*words):
             return self.run_clog("restore", "nothing", *words)[2]
-        self.assertIn("is for the member 'n1' of the cluster 'prod'", said("n1/data"))
-        self.assertIn("will refuse to use it for the cluster 'clog'", said("n1/data", "--cluster", "clog"))
+        self.assertIn(": member 'n1', cluster 'prod'", said("n1/data"))
+        self.assertIn("its cluster name is 'prod', but you specified 'clog'", said("n1/data", "--cluster", "clog"))
         self.assertNotIn("certificate", said("n1/data", "--cluster", "prod", "--name", "n1") + said("app/data"))
 
 

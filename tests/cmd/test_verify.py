@@ -150,7 +150,7 @@ class Verify(member.MemberTest):
         status, said = self.verify(self.member.data, self.copy)
         self.assertEqual(status, 1, said)
         self.assertIn("copy: damage found in 1 places\n", said)
-        self.assertIn("copy: 1 of the records 4096 to 8191 are damaged\n", said)
+        self.assertIn("copy: found 1 damaged record between offsets 4096 and 8191\n", said)
         self.assertIn("differ in record 5000\n", said)
         self.assertNotIn("differ in record 5001\n", said)
         self.assertEqual(self.verify("--digest", self.copy)[0], 1)

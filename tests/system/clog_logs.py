@@ -90,9 +90,9 @@ class Current(LogsTest):
                                 ("log create status", "are reserved"),
                                 ("--log orders acl show", "does not accept --log"),
                                 ("trim", "or --all"), ("trim 1 --all", "or --all"), ("trim x y", "invalid offset"),
-                                ("retain", ", --all to keep"), ("retain --bytes 0", "delete every record"),
+                                ("retain", "or --all, which keeps"), ("retain --bytes 0", "delete every record"),
                                 ("retain --age 5", "invalid --age '5': "),
-                                ("retain --all --age 1d", ", --all to keep")):
+                                ("retain --all --age 1d", "or --all, which keeps")):
             self.fails(words, sentence, 2)
         self.assertEqual(self.logs(), {"log": [0] * 5, "orders": [0] * 5})
 

@@ -79,7 +79,7 @@ class Readers(ReadersTest):
         for words, sentence in (("reader", "subcommand: list"), ("reader move r", "first"),
                                 ("reader keep r 2", "yes|no"),
                                 ("reader create a/b/c", "1 to 255"), ("read --since soon", "--since 'soon': "),
-                                ("read 0 --reader r", "OFFSET, --since and --reader cannot be used together"),
+                                ("read 0 --reader r", "only one starting point: OFFSET, --since or --reader"),
                                 ("read 0 --exec true", "needs --reader"),
                                 ("read 0 -f", "open-ended range"), ("read --reader r --attempts 1", "need --exec"),
                                 (run + "true --attempts 0", "at least 1"),
@@ -242,8 +242,9 @@ class LowLevel(ReadersTest):
             self.clog("token", "create", name, "--grant", grant, "--out", f"{self.member.folder}/{name}")
         run = f"read --reader r --exec false --attempts 2 --dead-letter failed --token-file {self.member.folder}/"
         self.fails(run + "reads", "cannot use the dead-letter log")
-        self.fails(run + "works --jobs 1", "upgrades the data format")
-        self.assertRegex(self.merged(*(run + "works").split()), rb"^clog: this worker will count failed attempts")
+        self.fails(run + "works --jobs 1", "an administrator must start the first one")
+        self.assertRegex(self.merged(*(run + "works").split()),
+                         rb"^clog: the cluster cannot count failed attempts, so this worker will do it locally")
         self.assertEqual(self.clog("--log=failed", "read", "0.."), b"a\nb\n$(exit 1)\n")
 
 

@@ -61,7 +61,8 @@ class Usage(BackupTest):
     def test_surprises_are_said(self):
         self.clog("append", "--lines", feed=b"a\nb\n")
         for zone, when, said in (("UTC0", "2027", "seconds since 1970"), ("UTC0", "2400-01-01", "in the future"),
-                                 ("CET-1", "2020-01-01 09:00", "2020-01-01 10:00:00 CET here); append +0100"),
+                                 ("CET-1", "2020-01-01 09:00",
+                                  "2020-01-01 10:00:00 CET in your time zone); if you meant local time, append +0100"),
                                  ("CET-1", "20200101", "read as UTC"), ("UTC0", "2020-01-01", ""), ("CET-1", "0", ""),
                                  ("CET-1", "2020-01-01T09:00-05:00", ""), ("CET-1", "2020-01-01Z", ""),
                                  ("CET-1", "-1h", ""), ("CET-1", "yesterday 09:00", ""), ("CET-1", "1577869200", "")):

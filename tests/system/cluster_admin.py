@@ -16,8 +16,8 @@ REFUSED = {
 }
 ALLOWED = {
     "log/first": 'allowed="the lowest offset to keep, as a decimal number no higher than the log\'s \'next\'"',
-    "log/retention": """allowed="bytes=SIZE and/or age=TIME (such as bytes=10GB age=7d; 'none' removes a limit), """
-                     """or 'all' to keep everything; cap=SIZE may be added to either" """
+    "log/retention": """allowed="one or more of bytes=SIZE, age=TIME and cap=SIZE, as in 'bytes=10GB age=7d' """
+                     """('none' removes a limit), or 'all' to keep all records" """
                      """reason="invalid value for 'bytes': """
                      """'Gb' could mean bits; write 'GB' for bytes\"""",
     "cluster/n3/role": 'allowed="voter, standby, spare or leader"',
@@ -100,8 +100,8 @@ class ClusterAdmin(ClusterTest):
             if text != "voter\n":
                 self.assertEqual(errno.errorcode.get(self.put(role, b"leader\n")), "EINVAL")
         self.assert_told(self.follower, f"event=admin_failed file={role} text=leader uid=0 error=\"Invalid argument\" "
-                                        "reason=\"the specified member is a standby or a spare; only a voter can "
-                                        "become the leader\"", 3)
+                                        "reason=\"only a voter can become the leader; make the member "
+                                        "a voter first\"", 3)
         self.assertEqual(self.put(f"cluster/{self.follower.name}/role", b"leader\n"), 0)
         until(lambda: all(self.leader(member) == self.follower.name for member in self.members), 30, "it leads")
         self.assertEqual(self.text("self/state"), "leader\n")

@@ -118,7 +118,7 @@ class Local(member.MemberTest):
         self.clog("token", "create", "box", "--grant", "produce", "--out", "token")
         hide, processes = "mount -t tmpfs none srv", ("--pid", "--fork", "--mount-proc")
         for container in sandbox(hide), sandbox(f"{hide}; mkdir 'srv/my data'", *processes):
-            self.assertIn("from outside clogd's container or sandbox",
+            self.assertIn("you and clogd are in different containers or sandboxes",
                           self.clog("acl", "show", status=1, user=container))
             self.clog("append", "--server", "local", "--token-file", "token", feed="a\n", user=container)
         os.mkdir(self.folder + "/volume")
@@ -193,7 +193,7 @@ class Local(member.MemberTest):
         self.stop(alone)
         self.clog("cluster", "init", "--portable", *HOSTS)
         self.shell("mkdir other; cd other; ../clog cluster init n2 --cluster prod")
-        for name, advice in (("n1", "clog cluster init n2=HOST"), ("other/n2", "with --cluster clog")):
+        for name, advice in (("n1", "keep the name 'n2'"), ("other/n2", "with --cluster clog")):
             refused = subprocess.run(["clogd", "--data", "tried", "--tls", name, "--peer", "127.0.0.1:7402"],
                                      cwd=self.folder, env=self.environment,
                                      capture_output=True, text=True, timeout=30, check=False)

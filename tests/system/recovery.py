@@ -49,7 +49,8 @@ class Recovery(ClusterTest):
         self.assertEqual(read(self.left.path("log/stream")), b"before\nafter\n")
 
         lost.launch()
-        until(lambda: "split by 'clog recover'" in lost.told(), 20, "an old member is refused, and says why")
+        until(lambda: "different clusters, which cannot be merged" in lost.told(), 20,
+              "an old member is refused, and says why")
         lost.kill()
         self.assertEqual(self.voters(self.left), 1)
 
@@ -84,7 +85,7 @@ class Restore(ClusterTest):
         self.run_program([clog(), "restore", added.folder + "/copy", added.data, "--name", added.name])
         added.launch()
         self.assertNotEqual(added.process.wait(20), 0)
-        self.assertIn("To keep its records, remove the 'join' setting", added.told())
+        self.assertIn("remove the 'join' setting to keep its records", added.told())
         self.assertNotIn("empty", added.told())
 
         usual, at = added.options, added.options.index("--join")

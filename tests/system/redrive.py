@@ -133,7 +133,7 @@ class Alone(Queue, LogsTest):
         self.shell("{ cat > /dev/null; echo fail >&0; } <> mnt/jobs/readers/r/take")
         self.assert_told(self.member, "offset=0 attempts=1 dead_letter=failed")
         self.assertIn(b"sent 0 ", self.redrive("r", quiet=False))
-        self.assertIn("skipped 1 outdated dead letter", self.complaint)
+        self.assertIn("skipped 1 dead letter whose key was updated or removed", self.complaint)
         self.assertEqual(self.post(None)[1]["outdated"], 1)
         if not sanitized():
             lib = ctypes.CDLL(os.path.join(os.path.dirname(clog()), "../client/lib/libclog.so.0.1.0"))

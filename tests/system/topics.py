@@ -134,7 +134,7 @@ class Alone(MemberTest, Steps):
             self.assertEqual(self.offsets(), [offset, 0, offset])
         self.assertEqual(self.door.get(topic + "/groups/g").json["offsets"][0]["lag"], 3)
         ask("PUT", "/v1/logs/t@2/expire_keys", "true")
-        self.assertIn("nothing was changed: t: trimming a compacted log", self.clog("topic trim t --all", 1).stderr)
+        self.assertIn("nothing was changed: t: cannot trim a compacted log", self.clog("topic trim t --all", 1).stderr)
         self.assertEqual(ask("DELETE", topic).status, 409)
         self.assertEqual(ask("DELETE", topic + "?force=true").json["changed"], 3)
         self.assertEqual(self.logs(), ["log"])
