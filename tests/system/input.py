@@ -62,7 +62,7 @@ class Input(MemberTest):
                 (gzip.compress(b"a\n")[:-1], "text/plain", packed, 400, "unexpected end of data"),
                 (b"a\nb\nc\n", "text/plain", packed, 400, "cannot decompress the request body as gzip"),
                 (gzip.compress(b"a\n"), "text/plain", {}, 415, "Content-Encoding: gzip"),
-                (gzip.compress(gzip.compress(b"a\n")), "text/plain", packed, 415, "gzip it once"),
+                (gzip.compress(gzip.compress(b"a\n")), "text/plain", packed, 415, "gzip data, not text"),
                 (b"a\n", "text/plain", {"Content_Encoding": "zstd"}, 415, "unsupported Content-Encoding: use gzip"),
                 (b"a\n", "multipart/form-data", {}, 415, "text/plain"),
                 (b"a\n", "text/plain", {"User_Agent": "Mozilla/5.0"}, 415, "browser"),

@@ -132,7 +132,7 @@ class Plaintext(MemberTest):
     def check_other_networks(self, token):
         self.assert_curl(403, REFUSAL, UNLISTED, "-H", "Authorization: Bearer " + token)
         self.remote(clog(), "--server", UNLISTED + ":8400", "status", status=1)
-        self.assertIn("this client's address is not in its --plaintext-from list", self.complaint)
+        self.assertIn("this client's address is not in the server's --plaintext-from list", self.complaint)
         kcat = self.spawn([*self.neighbour, "kcat", "-b", UNLISTED + ":9092", "-L"], stderr=subprocess.DEVNULL)
         for event in ("http_refused", "rpc_refused", "kafka_refused"):
             until(lambda event=event: any(f"event={event} " in line and "10.96.0.2" in line and REFUSAL in line

@@ -103,8 +103,8 @@ static void requests_that_say_two_things_are_refused(void **state)
 	assert_ended(client, client_ask(client, PRODUCE, &request->base), "3", "'record' and 'values'");
 	assert_ended(client, client_ask(client, PRODUCE, &under_session(0, 1, 0)->base), "3", "require 'session'");
 	assert_ended(client, client_ask(client, PRODUCE, &under_session(0, 0, 1)->base), "3", "require 'session'");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 0, 1)->base), "3", "'session' requires");
-	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, 0)->base), "3", "'session' requires");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 0, 1)->base), "3", "'session' is set");
+	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, 0)->base), "3", "'session' is set");
 	assert_ended(client, client_ask(client, PRODUCE, &under_session(1, 1, UINT64_MAX)->base), "3",
 	             "invalid request");
 	assert_int_equal(client->door.append_count, 0);
@@ -134,7 +134,7 @@ static void what_a_session_refuses_is_told(void **state)
 		int failure;
 		const char *status, *error, *words;
 	} all[] = {{-EKEYEXPIRED, "10", "EKEYEXPIRED", "session has expired"},
-	           {-EINVAL, "3", "EINVAL", "wrong session key"}};
+	           {-EINVAL, "3", "EINVAL", "session key is wrong"}};
 	struct client *client = *state;
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		client->door.failure = all[i].failure;
