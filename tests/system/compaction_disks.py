@@ -173,7 +173,7 @@ class Three(CompactedTest):
         first = self.listed()["first"]
         self.assertEqual([rot(member.data, needle) for member in self.members[:2]], [copies] * 2)
         self.compact(status=1)
-        self.assertIn("because a record is damaged; no values were dropped", self.complaint)
+        self.assertIn("and will resume once a damaged record is repaired", self.complaint)
         self.assert_told(leader, "event=compaction_failed", 1)
         until(lambda: json.loads(self.clog("status", "--json"))["health"] == "damaged", what="health names the cause")
         self.assertEqual(self.listed()["first"], first)

@@ -53,7 +53,7 @@ class CopiedDisk(ClusterTest):
         # Two of three, of which one has forgotten what the other never had: they elect nobody.
         second.launch()
         third.launch()
-        until(lambda: "event=probation " in third.told() and "may be an outdated copy" in health(third), 30,
+        until(lambda: "event=probation " in third.told() and "may be incomplete or outdated" in health(third), 30,
               "n3 notices")
         late = threading.Thread(target=self.append, args=(second, b"late\n"), daemon=True)
         late.start()
@@ -81,7 +81,7 @@ class CopiedDisk(ClusterTest):
         for one, other in ((original, self.address(4)), (twin, self.address(2))):
             until(lambda m=one, a=other: f"event=duplicate_member name=n2 address={a}" in m.told(), 30,
                   "an event tells of the other one")
-            until(lambda m=one, a=other: "is running as this member" in health(m) and a in health(m), 30,
+            until(lambda m=one, a=other: "member is running twice" in health(m) and a in health(m), 30,
                   "health names the other one")
         self.append(original, b"4\n")
         self.assert_told(twin, "event=duplicate_shut_out", 1)
@@ -90,7 +90,7 @@ class CopiedDisk(ClusterTest):
         until(lambda: "n2 cannot be reached" in health(self.members[0]), 30, "the others miss the original")
         original.launch()
         until(lambda: health(original) == "ok\n", 30, "the original is back")
-        self.assertIn("is running as this member", health(twin))
+        self.assertIn("member is running twice", health(twin))
         self.assertNotIn("event=probation", original.told())
         self.assertEqual(twin.stop(), 0)
         until(lambda: health(original) == "ok\n", 30, "it is over")

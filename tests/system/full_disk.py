@@ -117,7 +117,7 @@ class Clog(MemberTest):
                                "--dead-letter", "dead", "--exec", 'test "$CLOG_OFFSET" != 0'],
                               capture_output=True, timeout=60, check=False)
         self.assertEqual(said.returncode, 0, said.stderr)
-        self.assertIn(b"setting attempts=1 dead_letter=dead on the reader until clog exits", said.stderr)
+        self.assertIn(b"temporarily setting attempts=1 dead_letter=dead on the reader", said.stderr)
         self.assertEqual(read(member.path("dead/stream")), b"poison")
         self.assertEqual(read(member.path("log/readers/r/lag")), b"0\n")
         self.assertNotIn(b"attempts", read(member.path("log/readers/r/delivery")))

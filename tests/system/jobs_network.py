@@ -94,7 +94,7 @@ class Words(JobsTest):
         self.fails("reader skip r 0 x", "invalid offset 'x'", 2)
         self.fails("reader pause", "usage: clog reader pause [LOG/]NAME", 2)
         self.fails("reader skip r 0 4 3", "offset 4:")
-        self.assertIn("jobs listed before this one were skipped", self.complaint)
+        self.assertIn("the offsets listed before it were marked as done", self.complaint)
         self.assertEqual(([row[0] for row in self.failing()], self.reader().skipped), ([3], 1))
         self.assertRegex(self.member.told(), r"event=admin_done .*command=skip key=r log=log offset=0")
 

@@ -19,7 +19,7 @@ from stubs import Client
 from wait import until
 
 LOG = "/v1/logs/cfg"
-LIFTED, EXPOSED = "also removed the log's retention limits", "so retention can delete a key's current value"
+LIFTED, EXPOSED = "also removed its retention limits", "so retention can delete a key's current value"
 
 
 class KeysTest(AllInterfacesTest):
@@ -104,7 +104,7 @@ class Tags(KeysTest):
         """A value is lost, and another gets its version. No condition from the first may change the second."""
         version = self.cfg("key", "put", "k", "lost")
         tag, etag = self.tag("k"), self.door.get(LOG + "/keys/k").headers["etag"]
-        self.assertIn("old version number may later refer", go_back())
+        self.assertIn("key version numbers may be reused", go_back())
         self.assertEqual(self.cfg("key", "put", "k", "new"), version)
         for words in (("put", "k", "x"), ("put", "k", "x", "--append"), ("remove", "k"), ("rename", "k", "l")):
             self.cfg("key", *words, "--if-version", str(tag), status=4)

@@ -297,7 +297,7 @@ class Removals(Closes):
         self.assertEqual([run_reader("open('mnt/acl').close()"), run_first("os.unlink('mnt/acl')"),
                           run_second("os.unlink('mnt/acl'); os.unlink('mnt/log/retention')")], [0] * 3)
         self.end_of(first)
-        self.assert_told(self.member, "ignored the deletion of this file", 1)
+        self.assert_told(self.member, "this file cannot be deleted, only overwritten", 1)
         self.assertEqual(read(acl), OLD_LIST)
         self.member.hand_over()
         self.assertEqual(run_second(f"put('mnt/acl', {NEW_LIST}); put('mnt/log/retention', b'age=1d')"), 0)

@@ -78,8 +78,8 @@ class Listeners(MemberTest):
         for name in "cert.pem", "key.pem":
             shutil.copy(self.folder("other-one/" + name), self.folder("test-one/" + name))
         self.member.process.send_signal(signal.SIGHUP)
-        self.await_event("event=certificates_kept .*was issued for 'one' in the cluster 'other'; "
-                         "expected 'one' in the cluster 'test'")
+        self.await_event(r"event=certificates_kept .*must keep the name 'one' \(cluster 'test'\), "
+                         r"but it is for 'one' \(cluster 'other'\)")
         self.assertEqual(self.foreign.post("/v1/records", b"x").status, 401)
         self.assertEqual(self.own.post("/v1/records", b"x").status, 201)
 

@@ -22,9 +22,9 @@ TAKEN = ("127.0.0.2", 8080)  # by the test
 # Keys that differ from RIGHT (None: left out), and words of the refusal.
 MISTAKES = (
     ({"port": "80"}, "'port'"),
-    ({"http": "0.0.0.0:8080"}, "HTTP can listen only on 127.0.0.1"),
-    ({"grpc": "0.0.0.0:8400"}, "gRPC can listen only on 127.0.0.1"),
-    ({"peer": "0.0.0.0:7400"}, "is reachable from other machines"),
+    ({"http": "0.0.0.0:8080"}, "HTTP: cannot listen on 0.0.0.0:8080 without TLS"),
+    ({"grpc": "0.0.0.0:8400"}, "gRPC: cannot listen on 0.0.0.0:8400 without TLS"),
+    ({"peer": "0.0.0.0:7400"}, "cannot listen on 0.0.0.0:7400 without TLS"),
     ({"peer": "0.0.0.0:7400", "tls": "n1"}, "--advertise"),
     ({"advertise": "300.0.0.1:7400"}, "invalid IPv4 address"),
     ({"grpc": "a..b:8400"}, "two dots in a row"),
@@ -41,8 +41,8 @@ MISTAKES = (
     ({"tls": "n2"}, "the certificate belongs to member 'n2'"),
     ({"tls": "n2", "name": None}, "belongs to member 'n1', not 'n2'"),
     ({"tls": "client"}, "clogd needs a member certificate"),
-    ({"tls": "foreign"}, "of cluster 'other'"),
-    ({"tls": "foreign", "peer": None}, "of cluster 'other'"),
+    ({"tls": "foreign"}, "is for cluster 'other'"),
+    ({"tls": "foreign", "peer": None}, "is for cluster 'other'"),
     ({"tls": "expired"}, "expired"),
     ({"jwt-keys": "none"}, "none: No such file"),
     ({"jwt-keys": "n1"}, "n1/ca.pem: contains no public key"),

@@ -17,7 +17,7 @@ from stubs import clog_pb2
 SERVER = "127.0.0.1:8400"
 DELIVERY, RETENTION = "jobs/readers/r/delivery", "jobs/retention"
 ALL = "in_flight=16 timeout=5m retry=10s..1h delay=1m attempts=20 dead_letter=failed"
-OVERTAKES = "(age=1m) would delete records before the reader 'r' receives them (delay=1m)"
+OVERTAKES = "records would be deleted after 1m, but the reader 'r' delays them by 1m"
 SECOND_NS = 10 ** 9
 INVALID_CONFIG = 40
 
@@ -50,7 +50,7 @@ class Settings(MemberTest):
             file.write(b"bytes=none")
             self.member.hand_over()  # before the close, which sets it
         self.assert_settings("in_flight=4 retry=10s..1h delay=1m", "age=2d")
-        for name, text, cause in ((DELIVERY, "attempts=3\n", "no dead-letter log yet"),
+        for name, text, cause in ((DELIVERY, "attempts=3\n", "must be set together the first time"),
                                   (RETENTION, "age=1m\n", OVERTAKES)):
             with self.assertRaises(OSError) as refusal:
                 self.write(name, text)

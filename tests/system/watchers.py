@@ -263,7 +263,7 @@ class Unprivileged(Watching):
 
     def test_an_owner_who_would_lose_access_gets_a_warning_instead(self):
         self.start(f"{users.OWNER}:{users.GROUP}", "600")
-        self.assert_told(self.member, "--mode must give that user read access")
+        self.assert_told(self.member, "add group or other read permission to --mode")
 
 
 class Restarts(Watching):
