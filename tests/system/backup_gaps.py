@@ -67,7 +67,8 @@ class History(GapTest):
         self.backup(status=1)
         self.backup()
         self.assertIn(b"13 records in 7 logs, all whole", self.clog("verify", self.folder))
-        self.assertRegex(self.complaint, r"gap after record 5, so records 5 to 5 are in a separate log, 'debug.old-\d+")
+        self.assertRegex(self.complaint,
+                         r"records 5 to 5 of the log 'debug' are stored as a separate log, 'debug.old-\d+")
         expected = [("again", 0, b"new\n"), ("again.old", 0, b"1\n2\n3\n"), ("audit", 0, b"1\n2\n3\n4\n"),
                     ("debug", 7, b"8\n"), ("debug.old", 0, b"1\n2\n3\n"), ("debug.old", 5, b"6\n"), ("log", 0, b"")]
         for _ in range(2):  # the fragments of a restored cluster are not saved twice
@@ -111,7 +112,7 @@ class Crowded(GapTest):
                    f"'{self.net}.1:8080/v1/logs/[1-10000]' > /dev/null && "
                    "echo b > 1/lines && seq 2 > log/lines && echo 2 > log/first")
         self.assertRegex(self.backup(status=1), b"^2 records copied; the backup has 4 records in 10001 logs")
-        self.assertEqual(self.complaint.count("has reached its maximum number of logs"), 2)
+        self.assertEqual(self.complaint.count("the backup holds too many logs"), 2)
         self.shell("cd mnt && echo c > 1/lines && seq 2 > log/lines && echo 4 > log/first")
         self.assertRegex(self.backup(status=1), b"^1 records copied; the backup has 5 records in 10001 logs")
         self.assertIn("the log 'log' was only partly copied", self.complaint)
@@ -155,7 +156,7 @@ class Damage(GapTest):
         self.damage("log", 2, 5)
         stream = self.clog("backup", "-", status=1)
         self.assertIn(b"6 records in 3 logs, all whole", self.clog("verify", "-", feed=stream))
-        self.assertIn("holds records 3 to 4 of log", self.complaint)
+        self.assertIn("records 3 to 4 of the log 'log' are stored as a separate log", self.complaint)
         self.replace("-", stream)
         self.assertEqual(self.logs(), [("log", 6, large(6) + large(7)), ("log.old", 0, large(0) + large(1)),
                                        ("log.old", 3, large(3) + large(4))])

@@ -230,10 +230,10 @@ class Waiting(JobsBackupTest):
             self.assertRegex(self.clog("verify", data, other, feed=digest), b"^[^\n]* 5 records compared, the same\n$")
         pack, = (path for path in glob.glob(data + "/log/*.pack") if b"the mail server" in read(path))
         os.rename(pack, self.folder + "/aside")
-        self.assertIn(b"records 0 to 3 in the waiting-job data of jobs are damaged",
-                      self.clog("verify", data, status=1))
-        self.assertIn(b"warning: the retry times and attempt counts of waiting jobs are missing for 1 readers",
-                      self.clog("recover", data))
+        self.assertRegex(self.clog("verify", data, status=1),
+                         b"damaged records? between offsets 0 and 3 in the waiting-job data of the log 'jobs'")
+        self.assertIn(b"warning: jobs may run early after recovery: this member is missing the retry times and "
+                      b"attempt counts of 1 reader", self.clog("recover", data))
         os.rename(self.folder + "/aside", pack)
         said = self.clog("recover", data, "--yes", "--force")
         self.assertIn(b"logs          2, with 5 records\n", said)
@@ -289,7 +289,7 @@ class Marks(JobsBackupTest):
         self.skip(range(1, count, 2))
         places, marks = before = self.marks()
         self.assertEqual((places, len(marks)), ({"r": 0, "after": 0}, MARKS_PAGE + 11))
-        with self.assertRaisesRegex(grpc.RpcError, "acknowledgements would be lost"):
+        with self.assertRaisesRegex(grpc.RpcError, "too old to back up a reader that has so many waiting jobs"):
             self.ask_as_040()
         self.assertEqual(len(self.ask_as_040("other").marks), 4)
         self.clog("backup", self.folder)
@@ -316,7 +316,7 @@ class Marks(JobsBackupTest):
             self.shell(f"mkdir -p mnt/{log}/readers/r; seq 6200 > mnt/{log}/lines")
             self.ask_as_040("a")
             self.skip(range(1, 6200, 2), log=log)
-        with self.assertRaisesRegex(grpc.RpcError, "acknowledgements would be lost"):
+        with self.assertRaisesRegex(grpc.RpcError, "too old to back up a reader that has so many waiting jobs"):
             self.ask_as_040("a")
         self.ask_as_040("jobs")
 

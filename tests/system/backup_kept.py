@@ -233,7 +233,7 @@ class Damage(KeptTest):
         self.put((b"8", large(b"8")), (b"9", large(b"9")))
         self.assertEqual((rot(self.member.data, b"<2>"), rot(self.member.data, b"<8>")), (2, 1))
         self.assertRegex(self.clog("verify", self.member.data, status=1),
-                         rb"1 of the records 0 to 6 in the compacted part of cfg are damaged")
+                         rb"found 1 damaged record between offsets 0 and 6 in the compacted part of the log 'cfg'")
         self.backup(status=1)
         self.assertEqual(re.findall(r"offsets (\d+) and (\d+)", self.complaint), [("102", "102"), ("108", "108")])
         self.replace(self.folder)

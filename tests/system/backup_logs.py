@@ -150,7 +150,7 @@ class Logs(ManyLogsTest):
                       self.clog("verify", self.member.data, "/dev/stdin", feed=digest))
         checksum = digest.split(b"\n10 4096 ")[1][:8]
         said = self.clog("verify", self.member.data, "/dev/stdin", feed=digest.replace(checksum, b"0" * 8), status=1)
-        self.assertIn(b"differ in records 10 to 4095 of orders\n", said)
+        self.assertIn(b"differ in records 10 to 4095 of the log 'orders'\n", said)
         lines = digest.splitlines(True)
         for i in range(len(lines)):
             self.clog("verify", "/dev/stdin", feed=b"".join(lines[:i] + lines[i + 1:]), status=1)
@@ -174,18 +174,19 @@ class Logs(ManyLogsTest):
         whole = read(pack)
         self.member.process.send_signal(signal.SIGSTOP)  # its scrub could repair the first flaw before verify sees it
         for position, sentence in ((len(whole) - 1, b"damage found in 1 places"),
-                                   (whole.index(b"last order"), b"5000 of orders are damaged")):
+                                   (whole.index(b"last order"),
+                                    rb"damaged records? between offsets \d+ and 5000 of the log 'orders'")):
             with open(pack, "wb") as file:
                 file.write(whole[:position] + bytes([whole[position] ^ 1]) + whole[position + 1:])
-            self.assertIn(sentence, self.clog("verify", data, status=1))
+            self.assertRegex(self.clog("verify", data, status=1), sentence)
         self.member.process.send_signal(signal.SIGCONT)
         self.assertIn(b"3 records in 4 logs", self.clog("backup", self.folder, status=1))
         self.assertIn("cannot read record 10 of the log 'orders'", self.complaint)
         self.assertEqual(self.member.stop(), 0)
         self.assertIn(b"warning: 1 files of old records are damaged", self.clog("recover", data))
         os.remove(pack)
-        self.assertIn(b"3 of the records 0 to 2 are damaged", self.clog("verify", data, status=1))
-        self.assertIn(b"warning: records are missing from 2 logs", self.clog("recover", data))
+        self.assertIn(b"found 3 damaged records between offsets 0 and 2\n", self.clog("verify", data, status=1))
+        self.assertIn(b"warning: this member is missing records in 2 logs", self.clog("recover", data))
 
 
 class Readers(BackupTest):

@@ -230,7 +230,8 @@ class FirstLevel(LaterTest):
         self.queue(b"[ -e once ] || { : > once; echo release 300ms >&0; }", b"true")
         self.clog("token", "create", "worker", "--grant", "consume", "--out", token := self.member.folder + "/token")
         self.assertEqual(self.work(COMMAND, "--token-file", token), b"0.1\n0.1\n1.1\n")
-        self.assertRegex(self.said, b"^clog: this worker will delay postponed jobs itself[^\n]*\n$")
+        self.assertRegex(self.said,
+                         b"^clog: the cluster cannot delay postponed jobs, so this worker will do it locally[^\n]*\n$")
         self.assertEqual(read(self.member.path("status/level")), b"2\n")
 
 
