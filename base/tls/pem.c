@@ -211,7 +211,7 @@ static int take_parts(struct tls_parts *parts, BIO *text, struct clog_error *err
 	if (rc == 0 && bounds != 2 * count)
 		return clog_error_set(
 			err, -EBADMSG,
-			INPUT " is not valid PEM: expected only complete certificates and at most one key");
+			INPUT " is truncated or invalid: expected only PEM certificates and at most one key");
 	if (rc == 0 && parts->chain == NULL && (parts->key != NULL || parts->authorities == NULL))
 		return clog_error_set(err, -EBADMSG, INPUT " contains %s",
 		                      parts->key != NULL ? "a key without its certificate"

@@ -473,7 +473,7 @@ class Table(member.MemberTest):
             return answer.status, b"?force=true), or add a rule for cert:ops" in answer.body
         alone, shared = b"p, alice, log, *\n", b"p, alice, log, *\np, ops, log, admin\n"
         self.run_program([clog(), "acl", "set", "-", *target], alone, status=1)
-        self.assertRegex(self.complaint, "would lose the right 'admin'.* --force")
+        self.assertRegex(self.complaint, "removes your own 'admin' right.* --force")
         self.assertEqual(put("", alone), (400, True))
         self.assertEqual(put("", shared), (200, False))
         self.assertEqual(put("", None, "DELETE"), (200, False))

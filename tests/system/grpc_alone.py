@@ -229,7 +229,7 @@ class Alone(MemberTest):
         self.member.options = ("--grpc", "0.0.0.0:8400")
         self.member.launch()
         self.assertEqual(self.member.ended(), 1)
-        self.assert_told(self.member, "(--tls DIR); without them, gRPC can listen only on 127.0.0.1")
+        self.assert_told(self.member, "gRPC: cannot listen on 0.0.0.0:8400 without TLS; use --tls DIR")
         self.member.options = ("--grpc", ADDRESS)
         self.member.start()
         until(lambda: self.client.check() == stubs.SERVING)

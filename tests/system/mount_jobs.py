@@ -81,7 +81,7 @@ class Words(JobsTest):
         self.append(b"a")
         sized = self.open()
         self.assertEqual([outcome(sized.write, word) for word in (b"fail", b"release")], [errno.ENODATA, 0])
-        self.assert_told(self.member, "cannot reply 'fail' before reading a job")
+        self.assert_told(self.member, "no job to mark as failed; read a job from this file")
         self.assertEqual(self.numbers(self.open()), [0, 1])
 
     def test_a_refused_word_is_explained_and_bars_ok(self):
@@ -90,12 +90,12 @@ class Words(JobsTest):
             take.read()
             self.assertEqual([outcome(take.write, word) for word in (b"retry 5", b"ok", b"retry 0 soon")],
                              [errno.EINVAL, errno.EALREADY, 0])
-        self.assert_told(self.member, "'retry' needs a duration such as 30s")
+        self.assert_told(self.member, "invalid delay after 'retry' (use 'retry 30s'")
         with self.open("pending") as pending:
             pending.read()
             self.assertEqual([outcome(pending.write, word) for word in (b"release", b"retry 1s", b"fail")],
                              [errno.EINVAL] * 3)
-        self.assert_told(self.member, "'release', 'retry' and 'fail' work only on 'take'", 1)
+        self.assert_told(self.member, "'release', 'retry' and 'fail' work only on the 'take' file", 1)
         with open(self.path("take"), "r+b") as buffered:
             buffered.read()
             buffered.write(b"retry 0 at the close")
@@ -228,7 +228,7 @@ class Waiting(JobsTest):
             for script in scripts:
                 self.run_program([*shell, "-c", f"{{ {script}; echo ok >&0; }} <> {TAKE}"], status=1)
         self.assertEqual(self.place(), 0)
-        self.assert_told(self.member, "cannot reply 'ok' before reading anything")
+        self.assert_told(self.member, "nothing to acknowledge; read from this file before writing 'ok'")
 
     @needs_status
     def test_a_failed_handlers_child_does_not_keep_the_record(self):

@@ -341,7 +341,7 @@ class SeveralUsers(member.MemberTest):
                 self.elsewhere("put", "a", "2")
                 file.wait_for("modify")
             self.assertEqual(set(folder.take()) - {"modify own"}, {"modify"})
-            self.assert_told(self.member, "events for cfg/keys will omit key names because user 61011")
+            self.assert_told(self.member, "events for cfg/keys will omit key names to hide them from user 61011")
             self.member.hand_over()
             self.elsewhere("put", "secret", "1")
             self.assertEqual(folder.wait_for("modify"), ["modify"])

@@ -138,7 +138,7 @@ class AtAMember(Later):
             pending.read()
             self.assertEqual([outcome(pending.write, word) for word in (b"release 1h", b"ok", b"ok 1")],
                              [errno.EINVAL, errno.EALREADY, errno.EALREADY])
-        self.assert_says("'release TIME' works only on 'take'")
+        self.assert_says("'release TIME' works only on the 'take' file")
         self.assertEqual(self.place(), 0)
 
     def test_wake_takes_offsets_or_all(self):

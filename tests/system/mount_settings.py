@@ -82,7 +82,7 @@ class AtAMember(Settings):
                     self.assertIn(error if shell == ["bash"] else "", self.complaint)
             self.sh("echo age=1h > $L/retention", shell, status=1)
         self.assertEqual((len(self.applied("delivery")), len(self.applied("retention"))), (1, 1))
-        self.assert_says("would delete records before the reader 'billing' receives them (delay=1h)")
+        self.assert_says("but the reader 'billing' delays them by 1h;")
 
     def test_a_shell_that_keeps_the_file_open_goes_on_after_a_refusal(self):
         for shell in SHELLS:

@@ -163,7 +163,7 @@ class Plaintext(MemberTest):
         # The peers' port stays closed to other machines.
         self.run_program([*self.member.command()[:1], "--check", "--data", "other", "--peer", LISTED + ":7400",
                           "--plaintext-from", "10.97.0.0/24"], status=2)
-        self.assertIn("--peer can listen only on 127.0.0.1", self.complaint)
+        self.assertIn(f"--peer: cannot listen on {LISTED}:7400 without TLS", self.complaint)
 
     def test_a_member_with_tls_serves_both_kinds_at_one_port(self):
         self.local("cert", "init", "ca", "--cluster", "test")

@@ -160,12 +160,12 @@ static void what_is_wrong_is_told_with_its_line(void **state)
 	         "line 1: invalid subject"},
 		{"p, al\xc3\xa4, log, produce", "line 1: the rule contains a non-ASCII character"},
 		{"p, group:staff, log, produce", "line 1: unknown kind of subject"},
-		{"p, token:ci, log, produce", "line 1: rules cannot apply to tokens"},
+		{"p, token:ci, log, produce", "line 1: a rule cannot name a token"},
 		{"p, user:01, log, produce", "line 1: invalid user ID"},
 		{"p, user:4294967295, log, produce", "line 1: invalid user ID"},
 		{"p, user:99999999999, log, produce", "line 1: invalid user ID"},
-		{"p, alice, , produce", "line 1: invalid object"},
-		{"p, alice, l*g, produce", "line 1: invalid object"},
+		{"p, alice, , produce", "line 1: invalid log name"},
+		{"p, alice, l*g, produce", "line 1: invalid log name"},
 	};
 	for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
 		struct clog_error err = {0};
@@ -336,7 +336,7 @@ static void who_sets_a_list_has_to_stay_able_to_admin(void **state)
 		assert_int_equal(auth_acl_keeps(list, size, &root, "log", &err), 0);
 	}
 	assert_int_equal(auth_acl_keeps("# nobody", 8, &alice, "log", &err), -EINVAL);
-	assert_string_equal(err.text, "you would lose the right 'admin'; confirm with clog acl --force (HTTP: "
+	assert_string_equal(err.text, "this change removes your own 'admin' right; use 'clog acl --force' (HTTP: "
 	                              "?force=true), or add a rule for cert:alice");
 }
 

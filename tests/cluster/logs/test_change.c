@@ -113,8 +113,8 @@ static void retention_cannot_overtake_a_delay_whichever_is_set_first(void **stat
 	char text[SERVICE_REASON_SIZE];
 	assert_int_equal(race(&age, &delay), -EINVAL);
 	assert_non_null(strstr(service_log_reason(many_service(1), &delay.command, -EINVAL, text),
-	                       "(age=1s) would delete records before the reader"));
-	assert_non_null(strstr(text, "' receives them (delay=1m)"));
+	                       "records would be deleted after 1s, but the reader"));
+	assert_non_null(strstr(text, "' delays them by 1m;"));
 }
 
 /* Gives what turning compact off has lifted of a retention with all limits. */

@@ -421,7 +421,7 @@ static void a_reader_may_add_ranges_while_it_has_less_than_is_free(void **state)
 	fill(1, SERVICE_RANGES_SIZE_MAX / 2);
 	assert_true(!admits(1, none) && admits(2, many));
 	assert_true(marks_can_acknowledge(&tables[0].readers, tables_reader(1), 5));
-	expect_stoppage("r1", "acknowledged out of order");
+	expect_stoppage("r1", "no room to track more finished jobs");
 	fill(2, SERVICE_RANGES_SIZE_MAX / 4 * 3 + 100);
 	assert_true(!admits(2, none) && admits(3, many));
 	assert_int_equal(TABLES(MOVE_READER, .log = TABLES_LOG, .reader = 1), 0);

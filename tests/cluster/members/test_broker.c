@@ -150,7 +150,7 @@ static void a_wrong_address_shows_only_where_it_has_to_change(void **state)
 	serve(1, (struct service_broker){.address = "b:9092", .uncertified = true});
 	expect_health("oko", "certificate does not cover");
 	serve(1, (struct service_broker){.address = "127.0.0.1:9092", .loopback = true});
-	expect_health("oko", "on another machine cannot reach");
+	expect_health("oko", "remote Kafka clients cannot reach this member");
 }
 
 static void the_only_broker_may_be_on_loopback(void **state)

@@ -445,7 +445,7 @@ static void retention_counts_the_jobs_that_it_cannot_save(void **state)
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 0"), 0);
 	struct service_take *stuck = jobs_take(0, 0, 2);
 	const struct service_command retain = {.kind = SERVICE_RETAIN, .log = jobs_log, .retain = {.time_ns = 1}};
-	assert_non_null(strstr(service_change_warning(many_service(0), &retain), "may delete a reader's waiting jobs"));
+	assert_non_null(strstr(service_change_warning(many_service(0), &retain), "waiting to run may now expire"));
 	several_pass(&several, 30000);
 	assert_int_equal(many_log(0, jobs_log).first_offset, 0);
 	several_pass(&several, 40000);

@@ -45,9 +45,9 @@ static void set_recovered(void)
 static void an_old_member_of_a_recovered_cluster_is_refused(void **state)
 {
 	set_recovered();
-	expect_refusal("refused by the other member: 'n1' and 'n2' belong to different clusters (created separately, "
-	               "or split by 'clog recover')");
-	assert_true(was_told("move the data folder to a safe place and restart with --join"));
+	expect_refusal("refused by the other member: members 'n1' and 'n2' belong to different clusters, "
+	               "which cannot be merged");
+	assert_true(was_told("move its data folder to a safe place and restart it with --join"));
 }
 
 static void a_new_member_that_has_not_got_to_the_recovery_is_welcome(void **state)
@@ -89,7 +89,7 @@ static void who_has_anothers_id_is_refused(void **state)
 	rig.ends[1].member_count = 1;
 	rig.ends[1].members[0].id = 1;
 	memcpy(rig.ends[1].members[0].name, "other", 6);
-	expect_refusal("'n1' is using the member id that belongs to 'other'");
+	expect_refusal("'n1' is using the id of member 'other'");
 }
 
 static void who_is_found_with_anothers_id_is_not_spoken_to(void **state)
@@ -100,7 +100,7 @@ static void who_is_found_with_anothers_id_is_not_spoken_to(void **state)
 	sent = 0;
 	say(0);
 	RUN_UNTIL(was_told("event=peer_unreachable"));
-	assert_true(was_told("'n2' is using the member id that belongs to 'other'"));
+	assert_true(was_told("'n2' is using the id of member 'other'"));
 	assert_int_equal(rig.ends[1].received, 0);
 	assert_int_equal(way(), CLUSTER_WAY_NONE);
 }
@@ -186,9 +186,9 @@ static void expect_no_listening(const char *listen, const char *address, int sta
 
 static void without_certificates_only_this_machine_is_listened_to(void **state)
 {
-	expect_no_listening("0.0.0.0:0", NULL, -EACCES, "is reachable from other machines");
-	expect_no_listening("[::]:0", NULL, -EACCES, "is reachable from other machines");
-	expect_no_listening("192.0.2.1:7400", NULL, -EACCES, "is reachable from other machines");
+	expect_no_listening("0.0.0.0:0", NULL, -EACCES, "cannot listen on 0.0.0.0:0 without TLS");
+	expect_no_listening("[::]:0", NULL, -EACCES, "cannot listen on [::]:0 without TLS");
+	expect_no_listening("192.0.2.1:7400", NULL, -EACCES, "cannot listen on 192.0.2.1:7400 without TLS");
 	expect_no_listening("nonsense", NULL, -EINVAL, "nonsense");
 }
 
