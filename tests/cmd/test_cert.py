@@ -252,7 +252,7 @@ class Install(CertTest):
         self.done("cert", "renew", "ca", "n1", "--new-key")
         whole = self.text("n1/cert.pem", "n1/key.pem")
         for text, sentence in (("", "is empty"), ("kafka: n1:9092\n", "no certificate in PEM"),
-                               (whole[:-60], "is not valid PEM"), (whole[:300], "is not valid PEM"),
+                               (whole[:-60], "is truncated"), (whole[:300], "is truncated"),
                                ("x" * (256 * 1024 + 1), "at most 262144 bytes"),
                                (self.text("n1/key.pem"), "a key without its certificate"),
                                (whole + self.text("app/key.pem"), "one key"),
