@@ -126,12 +126,14 @@ static enum node_kind listed_end(const struct fs *fs)
 	return state.logs_entry == 0 ? NODE_READERS : NODE_KIND_LIMIT;
 }
 
-/* For the same reason, a new cluster lists no parts/ until somebody creates or changes a log or a reader. */
+/* For the same reason, a new cluster lists no parts/ until somebody creates or changes a log, or adds a reader. */
 static bool hides_parts(const struct fs *fs)
 {
 	struct service_state state;
+	struct service_reader reader = {0};
 	service_state(fs->service, &state);
-	return state.level >= LEVEL_FROM_THE_START && state.logs_entry <= ENTRIES_AT_THE_START;
+	return state.level >= LEVEL_FROM_THE_START && state.logs_entry <= ENTRIES_AT_THE_START &&
+	       !service_reader_next(fs->service, SERVICE_DEFAULT_LOG, reader.name, &reader);
 }
 
 /* Adds the nodes that have a name of their own; each one's number is its kind's. */

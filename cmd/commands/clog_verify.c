@@ -41,7 +41,8 @@ static bool tell_damage(const struct source *source)
 {
 	const struct digest *const digest = &source->digest;
 	if (digest->damage > 0)
-		fprintf(report, "%s: damage found in %" PRIu64 " places\n", source->name, digest->damage);
+		fprintf(report, "%s: found %" PRIu64 " damaged place%s\n", source->name, digest->damage,
+		        digest->damage == 1 ? "" : "s");
 	for (const struct digest_log *log = digest->logs; log < digest->logs + digest->count; log++)
 		for (size_t i = 0; i < log->count; i++)
 			if (log->ranges[i].damaged > 0)

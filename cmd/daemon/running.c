@@ -152,7 +152,7 @@ void running_await_stop(const char *data, const char *mount)
 {
 	char path[PATH_MAX];
 	struct statfs filesystem;
-	if (statfs(mount, &filesystem) != 0 || filesystem.f_type == FUSE_SUPER_MAGIC ||
+	if ((statfs(mount, &filesystem) == 0 && filesystem.f_type == FUSE_SUPER_MAGIC) ||
 	    snprintf(path, sizeof path, "%s/lock", data) >= (int)sizeof path)
 		return;
 	const int lock = open(path, O_RDONLY | O_CLOEXEC);

@@ -149,7 +149,7 @@ class Verify(member.MemberTest):
         self.spoil(self.copy, b"record 5000\n")
         status, said = self.verify(self.member.data, self.copy)
         self.assertEqual(status, 1, said)
-        self.assertIn("copy: damage found in 1 places\n", said)
+        self.assertIn("copy: found 1 damaged place\n", said)
         self.assertIn("copy: found 1 damaged record between offsets 4096 and 8191\n", said)
         self.assertIn("differ in record 5000\n", said)
         self.assertNotIn("differ in record 5001\n", said)

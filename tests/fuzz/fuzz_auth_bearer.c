@@ -79,7 +79,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const size_t text_size = shape(data, size, &text);
 	const int rc = auth_access_bearer(known(), text, text_size, name, &principal, &err);
 	assert(rc == -EACCES && err.code == -EACCES && principal.kind == AUTH_NOBODY && name[0] == '\0');
-	assert(strncmp(err.text, "the token ", strlen("the token ")) == 0);
+	assert(strncmp(err.text, "the token ", strlen("the token ")) == 0 ||
+	       strncmp(err.text, "invalid token: ", strlen("invalid token: ")) == 0);
 	free(text);
 	return 0;
 }

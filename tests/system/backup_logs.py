@@ -173,7 +173,7 @@ class Logs(ManyLogsTest):
         pack, = glob.glob(data + "/log/*.pack")
         whole = read(pack)
         self.member.process.send_signal(signal.SIGSTOP)  # its scrub could repair the first flaw before verify sees it
-        for position, sentence in ((len(whole) - 1, b"damage found in 1 places"),
+        for position, sentence in ((len(whole) - 1, b"found 1 damaged place"),
                                    (whole.index(b"last order"),
                                     rb"damaged records? between offsets \d+ and 5000 of the log 'orders'")):
             with open(pack, "wb") as file:

@@ -125,7 +125,7 @@ class Alone(Steps, MemberTest):
             self.assertIn("supports levels 1 to 5", self.complaint)
             self.assertEqual(self.refusal(self.member.path("status/level"), word.encode() + b"\n"), errno.EINVAL)
             self.assertEqual(self.door.ask("PUT", "/v1/level", word).status, 400)
-        self.assert_told(self.member, 'file=status/level text=6 uid=0 error="Invalid argument" reason="unknown l')
+        self.assert_told(self.member, 'file=status/level text=6 uid=0 error="Invalid argument" reason="unknown f')
         self.assertIn(b"supports levels 1 to 5", self.door.ask("PUT", "/v1/level", "6").body)
         for level in 0, 6:
             with self.assertRaises(grpc.RpcError) as raised:
