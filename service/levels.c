@@ -7,11 +7,11 @@
 #include <string.h>
 
 static const struct service_level levels[] = {
-	[1] = {"0.1.0", "no log"},
-	[2] = {"0.2.0", "only one log"},
-	[3] = {"0.3.0", "no work queues, keys or long names"},
-	[4] = {"0.4.0", "no retries, delays, pauses, compaction, compression or caps"},
-	[5] = {"0.5.0", "no due times, locks or right 'read'"},
+	[1] = {"0.1.0"},
+	[2] = {"0.2.0"},
+	[3] = {"0.3.0"},
+	[4] = {"0.4.0"},
+	[5] = {"0.5.0"},
 };
 static_assert(sizeof levels / sizeof levels[0] == SERVICE_LEVEL_MAX + 1, "each level has a row");
 static_assert(sizeof CLOG_VERSION <= SERVICE_VERSION_SIZE, "other members show all of the version");

@@ -17,7 +17,6 @@ struct service;
 
 struct service_level {
 	const char *since; /* the first version that understands it */
-	const char *lack;  /* completes "a version below it has ..." */
 };
 /* The static row of a level from 1 to SERVICE_LEVEL_MAX; NULL for any other number. */
 const struct service_level *service_level(uint64_t level);

@@ -61,11 +61,9 @@ static bool is_apart(const struct transport *transport, const struct wire_hello 
 			hello->name);
 	else if (hello->level < self->needed_level)
 		snprintf(sentence, WIRE_REFUSAL_SIZE,
-		         "member '%s' runs an older clogd that has %s, so it cannot join this cluster (format level "
-		         "%u); upgrade it to match '%s', which runs " CLOG_VERSION,
-		         hello->name,
-		         service_level(hello->level < CATALOG_LEVEL ? CATALOG_LEVEL : hello->level + 1)->lack,
-		         self->needed_level, self->name);
+		         "member '%s' cannot join: its clogd is too old for this cluster's format level (%u); "
+		         "upgrade it to " CLOG_VERSION,
+		         hello->name, self->needed_level);
 	else
 		return false;
 	return true;

@@ -30,9 +30,9 @@ uint32_t backup_checksum(const void *data, size_t size)
 int backup_fail(const char *path, int rc, struct clog_error *err)
 {
 	return clog_error_set(err, rc, "%s: %s", path,
-	                      rc == -EBADMSG           ? "corrupt, truncated, or not a backup"
-	                      : rc == -EOVERFLOW       ? "cannot load the work queues: they have too many "
-	                                                 "scheduled or retrying jobs"
+	                      rc == -EBADMSG ? "corrupt, truncated, or not a backup"
+	                      : rc == -EOVERFLOW
+	                              ? "cannot load the work queues: too many jobs are scheduled or awaiting a retry"
 	                      : rc == -EPROTONOSUPPORT ? "written by a newer version of clog"
 	                                               : strerror(-rc));
 }

@@ -156,8 +156,8 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 	const uint64_t damaged = *offset;
 	if (source->continues && damaged < source->following.log.next_offset) {
 		backup_gap_report(copy,
-		                  "the backup of the log '%s' was not updated: no member has an intact copy of one of "
-		                  "its records; back up into an empty folder to skip the damaged record",
+		                  "the backup of the log '%s' was not updated: a record is damaged on every member. To "
+		                  "back up without it, start a new backup in an empty folder",
 		                  source->log.name);
 		return -ECANCELED;
 	}

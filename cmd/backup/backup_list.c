@@ -205,7 +205,7 @@ int backup_list(struct copy *copy)
 	if (rc != 0) {
 		clog_error_set(copy->fetch.err, rc, "%s: cannot load the readers saved by the previous backup: %s",
 		               copy->fetch.backup.path,
-		               rc == -EOVERFLOW ? "they have too many scheduled or retrying jobs" : strerror(-rc));
+		               rc == -EOVERFLOW ? "too many jobs are scheduled or awaiting a retry" : strerror(-rc));
 		return CLOG_FAILED;
 	}
 	state->marks = copy->marks.data;

@@ -284,7 +284,9 @@ static int wake(struct remote *remote, struct words *words, const struct service
 		if (status != CLOG_OK)
 			return status;
 		if (!all && command->woken_count == 0)
-			fprintf(stderr, "clog: nothing to wake at offset %" PRIu64 ": that job is not waiting\n",
+			fprintf(stderr,
+			        "clog: nothing to wake at offset %" PRIu64
+			        ": that job is not scheduled for later or awaiting a retry\n",
 			        command->offset);
 		woken += command->woken_count;
 	}

@@ -85,7 +85,7 @@ static bool compare_range(const struct source *a, const struct digest_range *lef
 	if (!whole && !folders) {
 		fprintf(report,
 		        "%s and %s: records %" PRIu64 " to %" PRIu64
-		        "%s were not compared: the two sources' checksums cover different ranges of records\n",
+		        "%s were not compared: their checksums were computed over different ranges\n",
 		        a->name, b->name, first, next - 1, of(log));
 		return true;
 	}

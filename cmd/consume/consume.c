@@ -110,7 +110,7 @@ static int hold(struct jobs_source *source)
 	struct clog_error notice = {0};
 	clog_error_set(goes_on ? &notice : source->err, rc,
 	               "cannot save the reader's offset, so some records may be delivered again: %s",
-	               rc == -ECANCELED ? "the reader was moved, or another consumer took it over"
+	               rc == -ECANCELED ? "the reader's offset was changed, or another consumer took over the reader"
 	                                : remote_meaning(rc));
 	if (goes_on)
 		clog_say(&notice);

@@ -46,6 +46,6 @@ int fusermount_check(const char *folder, bool served, bool allow_other, struct c
 		return clog_error_set(err, -EPERM, "%s: --allow-other needs user_allow_other in " CONFIGURATION,
 		                      folder);
 	if (!served && access(folder, W_OK) != 0 && (errno == EACCES || errno == EPERM))
-		return clog_error_set(err, -EACCES, "%s: fusermount3 needs permission to write to the folder", folder);
+		return clog_error_set(err, -EACCES, "%s: fusermount3 needs write access to the mount point", folder);
 	return 0;
 }

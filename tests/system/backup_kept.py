@@ -247,7 +247,7 @@ class Damage(KeptTest):
         self.put((b"a", b"1"))
         self.assertEqual(rot(self.member.data, b"<2>"), 2)
         self.backup(status=1)
-        self.assertIn("was not updated: no member has an intact copy", self.complaint)
+        self.assertIn("was not updated: a record is damaged on every member", self.complaint)
         self.replace(self.folder)
         self.assert_keys()
         self.assertEqual(read(self.member.path("status/health")), b"ok\n")

@@ -85,7 +85,7 @@ class Level3(UpgradeTest):
         """0.2.0 can neither join nor open a data folder, and harms nothing."""
         late = self.add_member(4)
         late.launch()
-        until(lambda: re.search("'n4' runs an older clogd that has no .*keys", late.told()), 30, "it is told why")
+        until(lambda: re.search("'n4' cannot join: .* format level .3.", late.told()), 30, "it is told why")
         late.kill()
         self.members.pop().close()
         self.assert_old_refuses_data(member)

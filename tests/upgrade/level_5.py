@@ -175,7 +175,7 @@ class Founding(versions.UpgradeTest):
         self.begin()
         self.member.start()
         self.members[1].launch()
-        self.assert_told(self.members[1], "so it cannot join this cluster (format level 5); upgrade it")
+        self.assert_told(self.members[1], "too old for this cluster's format level (5); upgrade it")
 
 
 if __name__ == "__main__":

@@ -184,7 +184,7 @@ class Upgrade(UpgradeTest):
         """The first release can neither join nor open a data folder, and harms nothing."""
         late = self.add_member(4)
         late.launch()
-        until(lambda: "'n4' runs an older clogd that has only one log" in late.told(), 30, "it is told why")
+        until(lambda: "'n4' cannot join: its clogd is too old" in late.told(), 30, "it is told why")
         late.kill()
         self.assertNotIn("n4", os.listdir(self.member.path("cluster")))
         self.assert_old_refuses_data(member)
