@@ -19,7 +19,7 @@ pid_t running_holder(const char *data);
 /* Whether a process has a descriptor whose link in /proc is target: a true path, or "socket:[INODE]". True also where
  * /proc does not tell. False for pid 0. */
 bool running_has_open(pid_t pid, const char *target);
-/* Unmounting stops a clogd, but umount(8) returns before that has released its data folder. So if a process has the data
+/* Unmounting stops a clogd, but umount(8) returns before that has released its data folder. So if a process has the
  * folder and `mount` is not mounted, this waits up to RUNNING_STOP_MS until it has released the folder. */
 void running_await_stop(const char *data, const char *mount);
 #define RUNNING_STOP_MS 10000

@@ -23,8 +23,8 @@ void http_saved_finish(struct http_saved *saved);
  * seconds may be texts of digits, or end with .0. -EINVAL, -ENOMEM, each with a sentence. */
 int http_saved_parse(const char *text, size_t size, size_t flags, struct json_t **json, struct clog_error *err);
 /* In the top level of a parsed request, replaces the strings that stand for sizes, durations and yes or no with the
- * numbers and booleans that they mean: "bytes":"50MiB", "seconds":"7d", "pause_ms":"30s", "final":"yes". -EINVAL, -ENOMEM,
- * each with a sentence. */
+ * numbers and booleans that they mean: "bytes":"50MiB", "seconds":"7d", "pause_ms":"30s", "final":"yes". -EINVAL,
+ * -ENOMEM, each with a sentence. */
 int http_saved_convert(struct json_t *json, struct clog_error *err);
 
 #endif

@@ -1,5 +1,5 @@
-"""The program of docs/operate/from-kafka.md moves a topic and its groups. A second clogd plays Kafka, with a topic whose
-offsets have gaps and do not begin at 0."""
+"""The program of docs/operate/from-kafka.md moves a topic and its groups. A second clogd plays Kafka, with a topic
+whose offsets have gaps and do not begin at 0."""
 
 import re
 import subprocess

@@ -140,7 +140,7 @@ class Operate(machines.MachinesTest):
         self.admin.shell("seq 2 | admin/kcat.sh -P -t orders -p 0; seq 3 | admin/kcat.sh -P -t orders -p 1")
 
     def start_prometheus(self):
-        self.admin.shell(f"mount -t tmpfs doc /usr/share/doc; ln -s {ROOT} /usr/share/doc/clog\n"  # as the package has it
+        self.admin.shell(f"mount -t tmpfs doc /usr/share/doc; ln -s {ROOT} /usr/share/doc/clog\n"  # as in the package
                          "install -d -o prometheus /var/lib/prometheus")
         self.follow("Prometheus", MONITORING)
 

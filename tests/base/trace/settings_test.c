@@ -241,7 +241,8 @@ static void an_unsupported_value_counts_as_unset(void **state)
 {
 	(void)state;
 	ignore(WITH("OTEL_EXPORTER_OTLP_ENDPOINT", "c:4317"), "invalid URL 'c:4317'");
-	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "unix:///c"), "TRACES_ENDPOINT: invalid URL 'unix:///c'");
+	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "unix:///c"),
+	       "TRACES_ENDPOINT: invalid URL 'unix:///c'");
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_TIMEOUT", "7", "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "7s"), "'7s'");
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_COMPRESSION", "gzip"), "unsupported value 'gzip'");
 	ignore(WITH(COLLECTOR, "OTEL_EXPORTER_OTLP_HEADERS", "a=b,c"), "OTLP_HEADERS is invalid: expected a list");

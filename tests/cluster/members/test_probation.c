@@ -261,7 +261,8 @@ static void expect_replaced_entries_refused(bool indexed)
 	for (int start = 0; start < 2; start++) {
 		struct clog_error err;
 		assert_int_equal(several_try_open(&several, 0, SEVERAL_NONE, &err), -EBADMSG);
-		assert_non_null(strstr(err.text, "01.store: cannot use the data folder: this file comes from an older"));
+		assert_non_null(
+			strstr(err.text, "01.store: cannot use the data folder: this file comes from an older"));
 	}
 	several_restore(&several, 0, copy, false);
 	several_open(&several, 0);
