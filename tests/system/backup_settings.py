@@ -100,7 +100,7 @@ class Settings(BackupTest):
                 self.fill(log)
                 ask(str(log), 3)
                 self.set(log, {name: text})
-                with self.assertRaisesRegex(grpc.RpcError, "too old to back up one of .* settings"):
+                with self.assertRaisesRegex(grpc.RpcError, "too old to back up (one of|some) .* settings"):
                     ask(str(log), 3)
                 self.assertEqual([len(ask(str(log), level).readers) for level in (0, 4, 5)], [1, 1, 1])
 

@@ -183,7 +183,7 @@ class Readers(ReadersTest):
         self.clog(*"reader delivery r timeout=1s attempts=1 dead_letter=failed".split())
         command = f"[ $CLOG_OFFSET != 0 ] || {clog()} --server {ADDRESS} --log failed tail --from 0 -f | head -1"
         self.assertRegex(self.merged("read", "--reader=r", "--exec", command),
-                         rb"record 0 may be delivered again: .*timeout")
+                         rb"record 0 may be delivered again: .*timed out")
         self.assertEqual((self.clog("--log=failed", "read", "0"), self.readers()["r"][0]), (b"a\n", 3))
 
     def test_a_mount_over_the_network_has_readers_parts_and_times(self):

@@ -52,7 +52,7 @@ class FirstUse(member.MemberTest):
         self.assertEqual(self.shell("ls mnt").split(),
                          [b"acl", b"append", b"cluster", b"leader", b"log", b"records", b"self", b"status"])
         self.assertEqual(self.shell("ls mnt/log").split(),
-                         b"append append_time compact due expire_keys first help keys lines locks next parts readers "
+                         b"append append_time compact due expire_keys first help keys lines locks next readers "
                          b"records retention since stream whole_parts".split())
         self.assertEqual(self.shell("readlink mnt/append mnt/records"), b"log/append\nlog/records\n")
         listing = self.shell("ls -l mnt mnt/log mnt/cluster/one mnt/status mnt/records").decode()
@@ -103,8 +103,7 @@ class FirstUse(member.MemberTest):
     def test_recursive_programs_come_to_an_end(self):
         self.shell("echo needle >> mnt/append")
         found = self.shell("grep -rl needle mnt/log; true", status=0).split()
-        self.assertEqual(sorted(found), [b"mnt/log/parts/00000000000000000000.log", b"mnt/log/records/0",
-                                         b"mnt/log/stream"])
+        self.assertEqual(sorted(found), [b"mnt/log/records/0", b"mnt/log/stream"])
         self.shell("find mnt -ls")
         self.shell("du -s mnt")
         self.shell("cp -r mnt/records/. copy && cp mnt/log/stream stream && cmp copy/0 stream")

@@ -19,7 +19,8 @@ from stubs import Client
 from wait import until
 
 LOG = "/v1/logs/cfg"
-LIFTED, EXPOSED = "also removed its retention limits", "so retention can delete a key's current value"
+LIFTED = "the log now keeps all records: turning off compaction also removed its retention limits"
+EXPOSED = "so retention can delete a key's current value"
 
 
 class KeysTest(AllInterfacesTest):

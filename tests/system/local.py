@@ -157,7 +157,7 @@ class Local(member.MemberTest):
         self.assertIn("127.0.0.1:1:", self.notice("status"))
         self.assertIn("127.0.0.1:2:", self.notice("status", CLOG_SERVER="127.0.0.1:2"))
         for text, fault in (("# a\n\nsever: x\n", "line 3: sever is not a known key"),
-                            ("tls: [a]", "line 1: tls needs"),
+                            ("tls: [a]", "line 1: tls must be a path"),
                             ("tls: a\ntls: b\n", "line 2: tls is set twice"),
                             ("tls: a\n\tb: c", "line 2: invalid YAML"),
                             ("n1", "line 1: expected KEY: VALUE"), ("#" * 16385, "File too large")):

@@ -33,7 +33,7 @@ class OpenJobs(JobsTest):
         odd = range(1, RECORDS, 2)
         self.skip(odd[:MARKS_MAX - 1])
         until(lambda: self.health()[0] == "queue_stopped", what="health reports the queue")
-        self.assertRegex(self.health()[1], r"^reader 'r' of log 'log' .*run 'clog cluster raise'$")
+        self.assertRegex(self.health()[1], r"^reader 'r' of log 'log' .*run 'clog cluster raise' to allow more$")
         self.assertEqual(self.door.get("/v1/status").json["health"], "queue_stopped")
         self.assertEqual((self.door.get("/readyz").status, self.door.get("/readyz").body), (200, b"ready\n"))
         self.clog("cluster", "raise", quiet=False)

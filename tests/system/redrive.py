@@ -76,7 +76,7 @@ class Alone(Queue, LogsTest):
         command = f"{clog()} --server {ADDRESS} --log jobs reader redrive r"
         self.assertRegex(self.shell(command + " 2>&1"),
                          b"^sent 1 dead letter back to the log jobs\nclog: skipped 1 dead letter from other readers\n"
-                         b"clog: skipped 1 record without .* --unlabelled")
+                         b"clog: skipped 1 dead letter with no headers .* --unlabelled")
         self.assert_told(self.member, "command=redrive key=r log=jobs dead_letter=failed offset=3 sent=1")
         self.assertEqual(json.loads(self.shell(command + " 0..1 2 --unlabelled --json 2> /dev/null")),
                          {"sent": 1, "foreign": 1, "unlabelled": 0, "damaged": 0, "outdated": 0})

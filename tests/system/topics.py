@@ -61,7 +61,7 @@ class Alone(MemberTest, Steps):
         self.assertEqual(read(self.member.path("t@2/whole_parts")), b"1\n")
         self.clog("topic create t --partitions 5")
         self.assertEqual(self.rows("topic show t")[1], ["t", "5", "9", "36", "bytes=1000000"])
-        self.assertIn("can only be increased", self.clog("topic create t --partitions 2", 1).stderr)
+        self.assertIn("the number cannot be reduced", self.clog("topic create t --partitions 2", 1).stderr)
         for words in "read 0..", "tail", "status", "reader list", "reader create r", "read --reader r", "trim 0":
             self.assertIn("only to partition 0 of the topic 't', which has 5", self.clog("--log t " + words).stderr)
         self.assertEqual(self.clog("--log t@1 read 0..").stderr, "")

@@ -218,7 +218,7 @@ class Follower(ClientTest, ClusterTest):
         self.assertEqual([row["why"] for row in door.get(READER + "/waiting").json["waiting"]], ["retry"])
         self.clog("reader", "wake", "r", "all", status=1)
         self.assertIn(f"'{other.name}' is unreachable; start or remove it (all members must be online the first time "
-                      "you use 'wake'", self.complaint)
+                      "you use the commands 'wake'", self.complaint)
         refusal = hand_back("release")
         self.assertEqual((refusal.status, refusal.json["error"]["message"][:23]), (409, "cannot postpone the job"))
         self.assertEqual(door.get("/v1/level").json, 4)

@@ -33,7 +33,7 @@ static void two_that_were_founded_apart_refuse_each_other(void **state)
 {
 	rig.ends[1].self.cluster = 78;
 	expect_refusal("event=peer_refused");
-	RUN_UNTIL(was_told("refused by the other member: 'n1' and 'n2' belong to different clusters"));
+	RUN_UNTIL(was_told("refused by the other member: members 'n1' and 'n2' belong to different clusters"));
 }
 
 /* n2's cluster was recovered from a log of n1's. */

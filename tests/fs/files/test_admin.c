@@ -139,7 +139,7 @@ static void what_is_malformed_is_refused_and_told(void **state)
 	close(fd);
 	assert_int_equal(m->fake->commands, 0);
 	assert_true(mounted_told(
-		m, "event=admin_refused file=log/retention text=\"bytes=10Gb\" uid=0 allowed=\"bytes=SIZE "));
+		m, "event=admin_refused file=log/retention text=\"bytes=10Gb\" uid=0 allowed=\"one or more of"));
 	assert_true(
 		mounted_told(m, " reason=\"invalid value for 'bytes': 'Gb' could mean bits; write 'GB' for bytes\""));
 	assert_true(mounted_told(m, "event=admin_refused file=cluster/one/role text=Leader uid=0 allowed=\"voter, "));
