@@ -73,7 +73,7 @@ const char *service_level_outlook(struct service *service, char text[SERVICE_LEV
 		known = known && members[i].level != 0;
 	}
 	snprintf(text, SERVICE_LEVEL_TEXT_SIZE,
-	         "can be raised to %u: 'clog cluster raise' enables all features, but you cannot downgrade afterwards",
+	         "can be raised to %u: 'clog cluster raise' enables all features and rules out a downgrade",
 	         SERVICE_LEVEL_MAX);
 	return known ? text : NULL;
 }

@@ -15,7 +15,7 @@ from stubs import clog_pb2
 from wait import until
 
 RAISED = b"level 5: members need clog 0.5.0 or later, so you can no longer downgrade to 0.4.0\n"
-HINT = "can be raised to 5: 'clog cluster raise' enables all features, but you cannot downgrade afterwards"
+HINT = "can be raised to 5: 'clog cluster raise' enables all features and rules out a downgrade"
 
 
 class Steps:
