@@ -220,7 +220,7 @@ class Rehearsal(unittest.TestCase):
 
     def use_a_token(self):
         """The job without a certificate is refused until the access list names its service account."""
-        self.assertRaisesRegex(AssertionError, ACCOUNT + " may do nothing", self.run_example, "token")
+        self.assertRaisesRegex(AssertionError, ACCOUNT + "' has no rights", self.run_example, "token")
         pod = self.cluster.running(0)
         pod.execute("sh", "-c", f"printf 'p, cert:*, *, *\\np, jwt:{ACCOUNT}, log, produce\\n' | clog acl set -")
         self.run_example("token")

@@ -184,7 +184,7 @@ static void what_does_not_follow_or_fails_its_checksum_is_refused(void **state)
 	assert_int_equal(add(&backup, 104, 10, "x", &err), -EBADMSG);
 	assert_int_equal(add(&backup, 102, 9, "x", &err), -EBADMSG);
 	assert_int_equal(backup_add(&backup, 0, &wrong, "x", &err), -EBADMSG);
-	assert_string_equal(err.text, "record 103 of log fails its checksum");
+	assert_string_equal(err.text, "record 103 of the log 'log' is corrupt (checksum mismatch)");
 	assert_int_equal(backup_finish(&backup, &err), 0);
 	assert_int_equal(backup.state.logs->next_offset, 103);
 	backup_close(&backup);
@@ -213,7 +213,7 @@ static void folders_of_other_things_are_left_alone(void **state)
 	(void)state;
 	assert_int_equal(mkdir("other", 0700), 0);
 	touch("other/letter");
-	expect_refused("other", -ENOTEMPTY, "it holds \"letter\"");
+	expect_refused("other", -ENOTEMPTY, "it contains 'letter'");
 	assert_int_equal(access("other/log", F_OK), -1);
 	make("member");
 	touch("member/identity");
@@ -289,7 +289,7 @@ static void no_changed_byte_or_lost_chunk_of_a_stream_goes_unseen(void **state)
 	memmove(data + at, data + at + lost, size - at - lost);
 	store("stream", data, size - lost);
 	assert_int_equal(read_all("-", &err), -EBADMSG);
-	assert_string_equal(err.text, "stdin: records of log are missing");
+	assert_string_equal(err.text, "stdin: records of the log 'log' are missing");
 }
 
 static void a_damaged_record_is_an_error(void **state)
@@ -305,7 +305,7 @@ static void a_damaged_record_is_an_error(void **state)
 	*record ^= 1;
 	store(path, data, size);
 	assert_int_equal(read_all("b", &err), -EBADMSG);
-	assert_non_null(strstr(err.text, "record 100 of log: it is damaged"));
+	assert_non_null(strstr(err.text, "record 100 of the log 'log': it is damaged"));
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(read_all("b", &err), -EBADMSG);
 	expect_refused("b", -EBADMSG, "record 100 of the log 'log' is missing");
