@@ -93,7 +93,7 @@ class Interfaces(WaitingTest):
         self.assertEqual(which(worker.next(take=1)), (b"b\n", 2))
         self.assertEqual((self.clog("reader", "wake", "r", "0", "3", quiet=False), self.complaint),
                          (b"woke 1 record\n", "clog: nothing to wake at offset 3: that job is not scheduled for later "
-                                             "or awaiting a retry\n"))
+                                              "or awaiting a retry\n"))
         self.assertEqual(which(worker.next(take=1)), (b"a\n", 1))
         self.fails("reader wake r 2 5 4", "offset 5:")
         self.assertIn("jobs listed before this one were woken", self.complaint)
