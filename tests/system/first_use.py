@@ -7,6 +7,8 @@ import time
 
 import member
 
+LISTS_PARTS = member.LOG != "log"  # a new cluster with only the default log does not
+
 
 class FirstUse(member.MemberTest):
     """One member, an empty log."""
@@ -52,8 +54,8 @@ class FirstUse(member.MemberTest):
         self.assertEqual(self.shell("ls mnt").split(),
                          [b"acl", b"append", b"cluster", b"leader", b"log", b"records", b"self", b"status"])
         self.assertEqual(self.shell("ls mnt/log").split(),
-                         b"append append_time compact due expire_keys first help keys lines locks next readers "
-                         b"records retention since stream whole_parts".split())
+                         sorted(b"append append_time compact due expire_keys first help keys lines locks next readers "
+                                b"records retention since stream whole_parts".split() + [b"parts"] * LISTS_PARTS))
         self.assertEqual(self.shell("readlink mnt/append mnt/records"), b"log/append\nlog/records\n")
         listing = self.shell("ls -l mnt mnt/log mnt/cluster/one mnt/status mnt/records").decode()
         self.assertNotIn("?", listing)
@@ -103,7 +105,8 @@ class FirstUse(member.MemberTest):
     def test_recursive_programs_come_to_an_end(self):
         self.shell("echo needle >> mnt/append")
         found = self.shell("grep -rl needle mnt/log; true", status=0).split()
-        self.assertEqual(sorted(found), [b"mnt/log/records/0", b"mnt/log/stream"])
+        parts = [b"mnt/log/parts/00000000000000000000.log"] * LISTS_PARTS
+        self.assertEqual(sorted(found), [*parts, b"mnt/log/records/0", b"mnt/log/stream"])
         self.shell("find mnt -ls")
         self.shell("du -s mnt")
         self.shell("cp -r mnt/records/. copy && cp mnt/log/stream stream && cmp copy/0 stream")
