@@ -58,8 +58,8 @@ class Admin(member.MemberTest):
         self.assertEqual(self.text("log/retention"), "all\n")
         self.shell("echo bytes=10Gb > mnt/log/retention", status=1)
         self.assertIn("Invalid argument", self.complaint)
-        until(lambda: f"event=admin_refused file={member.LOG}/retention text=\"bytes=10Gb\" uid=0 allowed=\"one or more"
-              in self.member.told(), what="the event log says what is allowed")
+        until(lambda: f"event=admin_refused file={member.LOG}/retention text=\"bytes=10Gb\" uid=0 allowed=\""
+              "one or more of bytes=SIZE" in self.member.told(), what="the event log says what is allowed")
         self.assertEqual(self.text("log/retention"), "all\n")
         self.shell("echo 'bytes=10GiB age=7d' > mnt/log/retention")
         self.assertEqual(self.text("log/retention"), "bytes=10GiB age=7d\n")

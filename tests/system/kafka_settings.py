@@ -107,7 +107,8 @@ class Settings(SettingsTest):
         for edits in ([("segment.ms", SET, "1" * 65)], [("flush.ms", SET, "1\nA1")], [(LEADERS, SET, "1" * 1025)],
                       [(FOLLOWERS, APPEND, "0:1")] * 9):
             self.assertEqual(self.edit(*edits), {"cleanup.policy": "compact"})
-            self.assert_told(self.member, edits[0][0] + " was not saved, although the request reported success: the")
+            self.assert_told(self.member, edits[0][0] + " was not saved, although the request reported success: "
+                             "the value may be too long")
         self.assertEqual(self.raw.delete_topic("t"), 0)
         large = {LEADERS: "1" * 1022, FOLLOWERS: "1" * 1022}  # 2 KiB
         topics = [NewTopic(f"t{number}", 1, 1, config=large) for number in range(160)]

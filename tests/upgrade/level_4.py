@@ -11,7 +11,8 @@ import versions
 from versions import NEW, OLD, Installed, UpgradeTest, program, read, until
 
 QUEUE = "jobs/readers/r/"
-OLD_MEMBER = "member 'n3' runs an old version of clog that does not support retry and delay settings"
+OLD_MEMBER = ("member 'n3' runs an old version of clog that does not support retry and delay settings, "
+              "pausing readers or skipping records; upgrade it")
 
 
 class Serving(Installed):

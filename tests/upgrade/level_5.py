@@ -39,7 +39,8 @@ class Members(under_load.Serving):
                 self.assertRegex(self.complaint, "the action is none of|does not support the right 'read'|"
                                                  "too old to support the 'read' right")
             self.assert_all_show("acl", BEFORE)
-        self.assert_told(new, "member 'n3' runs an old version of clog that does not support the right 'read'", 2)
+        self.assert_told(new, "member 'n3' runs an old version of clog that does not support the right 'read'; "
+                         "upgrade it", 2)
         self.assertNotIn("access_failed", last.told())
 
         for version in NEW, OLD, NEW:
