@@ -230,29 +230,19 @@ static int settle_frame(const void *bytes, size_t size, uint64_t position, void 
 	return settle_add(log->settle, bytes, size, position);
 }
 
-/* Makes the mark durable as it was read, or as it was made in place of a lost one, and wipes the place after the last frame. */
-static int settle_end(struct log *log, struct log_segment *segment, const struct store_mark *mark, bool lost)
-{
-	struct log_disk *disk = log->disk;
-	int rc = lost ? store_write_page(disk, segment->handle, &segment->base, mark, &segment->mark)
-	              : store_settle_mark(disk, segment->handle, &segment->mark, mark);
-	/* The wipe may remove what the mark tells of. */
-	if (rc == 0 && mark->end != STORE_OPEN)
-		rc = disk->sync(disk, segment->handle);
-	if (rc == 0)
-		rc = store_wipe(disk, segment->handle, segment->position);
-	return rc == 0 ? disk->sync(disk, segment->handle) : rc;
-}
-
 /* Reads the last store up to its mark, and on to the first place where no valid frame stands. What is past the mark may
  * not be on the disk, though it is read: it is written again, and so is the mark. */
 static int read_last(struct log *log, struct log_segment *segment, struct store_mark *mark, bool lost, const char *path,
                      struct clog_error *err)
 {
 	struct settle settle = {.disk = log->disk, .handle = segment->handle, .cell = &segment->mark, .mark = mark};
+	struct store_mark latest;
+	const int near = near_read(log->disk, segment->handle, mark, &latest);
+	if (near != 0 && near != -EBADMSG)
+		return failed(err, path, near);
 	struct recovery recovery = {.handle = segment->handle,
-	                            .goal = mark->tail,
-	                            .goal_position = mark->position,
+	                            .goal = latest.tail,
+	                            .goal_position = latest.position,
 	                            .beyond = !log->read_only || lost,
 	                            .beyond_cb = log->read_only ? NULL : settle_frame};
 	log->settle = &settle;
@@ -261,11 +251,14 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 	log->settle = NULL;
 	if (rc != 0)
 		return rc;
+	/* The owner of a log that is only read may have written frames over the cell since the head was read. */
+	if (near != 0 && !log->read_only)
+		end_lose_near(segment, mark);
 	rc = settled == 0 ? end_judge(log, segment, mark, lost) : settled;
 	if (rc == -EBADMSG)
 		return corrupt(err, path, "the start of the file is unreadable and later entries are also damaged");
 	if (rc == 0 && !log->read_only)
-		rc = settle_end(log, segment, mark, lost);
+		rc = settle_end(log->disk, segment, mark, lost);
 	return rc == 0 ? 0 : failed(err, path, rc);
 }
 
@@ -293,6 +286,7 @@ static int open_last(struct log *log, struct log_segment *segment, struct clog_e
 	if (rc != 0)
 		return rc;
 	segment->marked = mark.tail.entry;
+	segment->near.named = mark.near ? near_position(mark.position) : 0;
 	segment->there = size;
 	log->end = mark.end;
 	log->tail = log->durable = segment->end;

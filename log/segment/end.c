@@ -121,6 +121,15 @@ void end_mark(const struct log *log, const struct log_segment *segment, struct s
 
 /* ---- The last store ---- */
 
+void end_lose_near(const struct log_segment *segment, struct store_mark *mark)
+{
+	/* Frames reach the cell only after a later mark in the head: it is that one which is lost. */
+	const bool overrun = segment->position + FRAME_HEADER_SIZE > near_position(mark->position);
+	mark->near = false;
+	if (mark->end != STORE_CONTINUED)
+		mark->end = overrun ? STORE_UNREADABLE : STORE_SHORTENED;
+}
+
 /* A frame that was made after the next entry was committed is neither torn nor left from a truncation. */
 static int expect_no_later(struct store_scan *scan)
 {
@@ -219,7 +228,7 @@ int log_check_end(struct log *log, struct clog_error *err)
 		return fail_last(log, "the segment file after this one is missing", err);
 	/* A member writes its checkpoint when it stops. */
 	if (log->end == STORE_SHORTENED && entry < log->tail.entry)
-		return fail_last(log, "the file is truncated, so the newest records may be lost", err);
+		return fail_last(log, "the file is truncated or its end is damaged, so the newest records may be lost", err);
 	if (entry <= log->tail.entry || goes_on(log))
 		return 0;
 	return clog_error_set(err, -EBADMSG,

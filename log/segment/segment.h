@@ -1,5 +1,6 @@
 /* log/segment/ has the files of one segment: its data (store.c, read through window.c), its index (index.c,
- * index_file.c, runs.c), scanning it at a start (recover.c, settle.c), and the log's end (tail.c, end.c).
+ * index_file.c, runs.c), scanning it at a start (recover.c, settle.c), and the log's end (tail.c, end.c,
+ * near.c).
  *
  * May use: frame/; reading/lazy.c, which stands in for an index; and reading/read.c and writing/states.c, to check
  * the log's end.
@@ -11,6 +12,7 @@
 #include <limits.h>
 
 #include "log/segment/index.h"
+#include "log/segment/near.h"
 #include "log/segment/store.h"
 
 struct log_segment {
@@ -35,7 +37,8 @@ struct log_segment {
 	uint32_t map_size;
 	uint32_t scattered;      /* extents that were read one by one for want of the map */
 	struct log_cell mark;    /* the cell, while the store is written */
-	uint64_t marked;         /* the entry that the mark names */
+	uint64_t marked;         /* the entry that the mark in the head names */
+	struct near near;
 	uint64_t mends;          /* counts them: who read it before has seen what is not there any more */
 	struct log_segment *next_dropped;
 	unsigned pins;           /* reads and jobs under way */

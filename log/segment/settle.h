@@ -5,7 +5,7 @@
 #ifndef CLOG_LOG_SEGMENT_SETTLE_H
 #define CLOG_LOG_SEGMENT_SETTLE_H
 
-#include "log/segment/store.h"
+#include "log/segment/segment.h"
 
 /* Frames on their way back to the store that they were read from, gathered to write them in large pieces. */
 struct settle {
@@ -22,5 +22,7 @@ struct settle {
 int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t position);
 /* Writes what is left, after no error, and frees the buffer. Returns rc, or the disk's error. */
 int settle_finish(struct settle *settle, int rc);
+/* Makes the mark durable as it was read, or as it was made in place of a lost one, and wipes the place after the last frame. */
+int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost);
 
 #endif

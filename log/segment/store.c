@@ -13,7 +13,9 @@
 #define HEAD_CHECKSUM (HEAD_SIZE - 4)
 #define MARK_SIZE (TAIL_SIZE + 8u)
 #define MARK_END (TAIL_SIZE - 4) /* where a tail has zeros: the file's size, with enum store_end in the lowest bits */
-#define MARK_END_BITS 7u
+#define MARK_END_BITS 3u
+#define MARK_NEAR 4u
+#define MARK_SIZE_BITS (~(MARK_END_BITS | MARK_NEAR))
 #define SCAN_PIECE (1u << 20)
 
 static void encode_head(unsigned char *head, const struct log_tail *base)
@@ -27,7 +29,7 @@ static void encode_head(unsigned char *head, const struct log_tail *base)
 static void encode_mark(unsigned char *value, const struct store_mark *mark)
 {
 	tail_encode(value, &mark->tail);
-	put_u32(value + MARK_END, ((uint32_t)mark->size & ~MARK_END_BITS) | mark->end);
+	put_u32(value + MARK_END, ((uint32_t)mark->size & MARK_SIZE_BITS) | (mark->near ? MARK_NEAR : 0) | mark->end);
 	put_u64(value + TAIL_SIZE, mark->position);
 }
 
@@ -93,25 +95,37 @@ int store_write_head(struct log_disk *disk, int handle, const struct log_tail *b
 	return rc == 0 ? pages_write(disk, handle, head, sizeof head, 0) : rc;
 }
 
-int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, struct store_mark *mark)
+int store_read_mark_at(struct log_disk *disk, int handle, uint64_t at, struct log_cell *cell, struct store_mark *mark)
 {
 	unsigned char value[MARK_SIZE];
-	int rc = log_cell_read(cell, disk, handle, STORE_MARK, value, sizeof value);
+	int rc = log_cell_read(cell, disk, handle, at, value, sizeof value);
 	if (rc != 0)
 		return rc == -ENODATA ? -EBADMSG : rc;
 	tail_decode(value, &mark->tail);
 	mark->position = take_u64(value + TAIL_SIZE);
-	mark->size = take_u32(value + MARK_END) & ~MARK_END_BITS;
+	mark->size = take_u32(value + MARK_END) & MARK_SIZE_BITS;
+	mark->near = (take_u32(value + MARK_END) & MARK_NEAR) != 0;
 	mark->end = (enum store_end)(take_u32(value + MARK_END) & MARK_END_BITS);
 	/* Its checksum is right, but no frame can end there: it is not one that was written here. */
 	return mark->position < STORE_FRAMES || mark->position % FRAME_ALIGN != 0 ? -EBADMSG : 0;
 }
 
-int store_write_mark(struct log_disk *disk, int handle, struct log_cell *cell, const struct store_mark *mark)
+int store_write_mark_at(struct log_disk *disk, int handle, uint64_t at, struct log_cell *cell,
+                        const struct store_mark *mark)
 {
 	unsigned char value[MARK_SIZE];
 	encode_mark(value, mark);
-	return log_cell_write(cell, disk, handle, STORE_MARK, value, sizeof value);
+	return log_cell_write(cell, disk, handle, at, value, sizeof value);
+}
+
+int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, struct store_mark *mark)
+{
+	return store_read_mark_at(disk, handle, STORE_MARK, cell, mark);
+}
+
+int store_write_mark(struct log_disk *disk, int handle, struct log_cell *cell, const struct store_mark *mark)
+{
+	return store_write_mark_at(disk, handle, STORE_MARK, cell, mark);
 }
 
 int store_settle_mark(struct log_disk *disk, int handle, const struct log_cell *cell, const struct store_mark *mark)

@@ -16,10 +16,10 @@
 enum store_end {
 	STORE_OPEN,       /* nothing, as far as is known */
 	STORE_CONTINUED,  /* another store */
-	STORE_SHORTENED,  /* the end of a file that was longer */
+	STORE_SHORTENED,  /* the end of a file that was longer, or a near mark that is lost */
 	STORE_UNREADABLE, /* a page that could not be read; or the mark's own was such a page */
 };
-_Static_assert(STORE_UNREADABLE == 3, "other versions use these numbers: add new ones at the end");
+_Static_assert(STORE_UNREADABLE == 3, "other versions use these numbers, and the next bit is the flag near");
 
 /* What is known to be durable: the log up to an end, which is at a position of the store. */
 struct store_mark {
@@ -27,6 +27,7 @@ struct store_mark {
 	uint64_t position;
 	uint64_t size; /* that the file has at least */
 	enum store_end end;
+	bool near; /* there may be a later one ahead of the frames (near.h) */
 };
 
 /* Fills the first page: the head for a segment that follows base, and a mark that nothing is durable yet. */
@@ -45,6 +46,10 @@ int store_read_head(struct log_disk *disk, int handle, struct log_tail *base);
  * LOG_CELL_UNREADABLE. */
 int store_read_mark(struct log_disk *disk, int handle, struct log_cell *cell, struct store_mark *mark);
 int store_write_mark(struct log_disk *disk, int handle, struct log_cell *cell, const struct store_mark *mark);
+/* The same two for a cell at another position than STORE_MARK. */
+int store_read_mark_at(struct log_disk *disk, int handle, uint64_t at, struct log_cell *cell, struct store_mark *mark);
+int store_write_mark_at(struct log_disk *disk, int handle, uint64_t at, struct log_cell *cell,
+                        const struct store_mark *mark);
 /* Writes a mark that was read in its place again, as it is. */
 int store_settle_mark(struct log_disk *disk, int handle, const struct log_cell *cell, const struct store_mark *mark);
 

@@ -55,12 +55,20 @@ void job_destroy(struct log_job *job)
 	free(job);
 }
 
+static bool mark_is_behind(const struct log *log, const struct log_segment *segment)
+{
+	return log->durable.entry > segment->marked || segment->near.named != 0;
+}
+
 /* The durable mark names what was durable before this job: it is written under the sync that the new frames need
  * anyway. */
 static void plan_mark(const struct log *log, struct job_step *step, uint32_t position)
 {
 	const struct log_segment *segment = step->segment;
-	step->marks = log->durable.entry > segment->marked;
+	const struct log_frame *next = log_pending_frame(log, log->durable.entry + 1);
+	step->marks = mark_is_behind(log, segment);
+	/* The scrub sets `marked` to 0 for a head that has to be written again. */
+	step->may_be_near = next != NULL && log_frame_header(next)->version >= NEAR_FRAME_VERSION && segment->marked > 0;
 	step->mark = (struct store_mark){.tail = log->durable, .position = position, .size = segment->there};
 }
 
@@ -76,7 +84,8 @@ static int plan_step(struct log *log, struct log_job *job, struct log_segment *s
 	                          .create = !segment->created,
 	                          .there = segment->there,
 	                          .bare = segment->bare,
-	                          .cell = segment->mark};
+	                          .cell = segment->mark,
+	                          .near = segment->near};
 	if (step->create && segment->overflow) {
 		step->overflow = true;
 	} else if (step->create) {
@@ -120,7 +129,7 @@ int log_write_begin(struct log *log, bool idle, struct log_job **job)
 		return log->failure.code;
 	struct log_segment *last = log_last_segment(log);
 	bool frames = log->pending_first < log->pending_end;
-	bool behind = last != NULL && last->created && log->durable.entry > last->marked;
+	bool behind = last != NULL && last->created && mark_is_behind(log, last);
 	if (log->write != NULL || (log->waits.code != 0 && !log->write_again) || (!frames && !(idle && behind)))
 		return 0;
 	struct log_job *made = job_create(log, JOB_WRITE);
@@ -307,6 +316,7 @@ static void end_step(struct log *log, const struct job_step *step)
 {
 	step->segment->created = true;
 	step->segment->mark = step->cell;
+	step->segment->near = step->near;
 	step->segment->there = step->there;
 	step->segment->bare = step->bare;
 	if (step->marks)

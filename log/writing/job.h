@@ -43,9 +43,11 @@ struct job_step {
 	bool create;
 	bool prepared;  /* made from the prepared file */
 	bool overflow;  /* or from the overflow store */
-	bool marks;     /* the durable mark is written too */
+	bool marks;     /* the durable mark is written too; afterwards: into the head */
+	bool may_be_near;
 	uint64_t there, bare; /* of the segment */
 	struct log_cell cell;
+	struct near near;
 	struct store_mark mark;
 	size_t piece_count;
 };

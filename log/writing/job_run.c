@@ -116,18 +116,26 @@ static int open_source(struct log_job *job, struct job_step *step, char source[P
 	return rc == 0 ? 0 : job_fail(job, source, "write", rc);
 }
 
-static int write_frames(struct log_job *job, struct job_step *step, const struct job_piece *pieces, const char *path)
+static int write_mark(struct log_disk *disk, struct job_step *step, uint64_t end)
+{
+	const uint64_t written = step->bare != 0 ? step->bare : step->there;
+	const struct near_round round = {.end = end, .limit = step->may_be_near ? written : 0};
+	const int rc = near_write(&step->near, disk, step->handle, &step->cell, step->mark, round);
+	step->marks = rc > 0;
+	return rc < 0 ? rc : 0;
+}
+
+static int write_frames(struct log_job *job, struct job_step *step, const struct job_piece *pieces, uint64_t end,
+                        const char *path)
 {
 	/* Into a store that has its name, a failed write is final. */
 	struct log_disk *disk = step->create ? reserve_disk(&job->reserve) : job->disk;
-	int rc = 0;
+	int rc = step->marks ? write_mark(disk, step, end) : 0;
 	/* The first page may hold acknowledged records. */
 	pages_set_patience(LOG_PATIENCE_MS);
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
 		rc = pages_write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
 	pages_set_patience(0);
-	if (rc == 0 && step->marks)
-		rc = store_write_mark(disk, step->handle, &step->cell, &step->mark);
 	/* Only now is it known how large a new store is. */
 	if (rc == 0 && step->create)
 		rc = store_settle_mark(
@@ -195,7 +203,7 @@ static int write_step(struct log_job *job, struct job_step *step, const struct j
 		rc = make_room(job, step, end, path);
 	job->waits = log_lacks(rc);
 	if (rc == 0) {
-		rc = write_frames(job, step, pieces, path);
+		rc = write_frames(job, step, pieces, end, path);
 		job->waits = step->create && log_lacks(rc);
 	}
 	if (rc == 0 && step->create)

@@ -259,6 +259,7 @@ void job_end_truncate(struct log *log, struct log_job *job)
 	if (segment != NULL) {
 		segment->pins--;
 		segment->mark = job->cell;
+		segment->near = (struct near){0};
 		segment->marked = job->mark.tail.entry;
 	}
 	if (job->handle >= 0)

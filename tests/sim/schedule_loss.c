@@ -1,13 +1,17 @@
 /* Pages that cannot be read, and files that go missing or are cut short. Both may take entries that the member has
  * acknowledged without leaving a trace of them: then it must start on probation. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "log/segment/store.h"
+#include "log/segment/near.h"
 #include "tests/sim/look.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/sim.h"
+
+#define NEAR_LOOKS 100U /* for a member that is in a run of small rounds, */
+#define NEAR_LOOK_MS 20U /* so far apart */
 
 /* One of the files of a folder, drawn while they are listed; and its last store. */
 struct files {
@@ -73,6 +77,59 @@ static void note_loss(struct node *node, enum fault fault)
 	node->rotted = node->lossy = true;
 }
 
+/* Whether the store has frames that only its near mark covers. */
+static bool read_marks(const struct node *node, const char *path, struct store_mark *head, struct store_mark *latest)
+{
+	struct log_disk *disk = memory_disk_door(node->memory);
+	const int handle = disk->open(disk, path, O_RDONLY);
+	if (handle < 0)
+		return false;
+	const bool ahead = store_read_mark(disk, handle, &(struct log_cell){0}, head) == 0 &&
+	                   near_read(disk, handle, head, latest) == 0 && latest->position > head->position;
+	disk->close(disk, handle);
+	return ahead;
+}
+
+/* Zeroes the store from within those frames on: up to the near mark, which then tells what is lost, or through it. */
+static void wipe_near(struct node *node, const char *path)
+{
+	static const unsigned char zeros[2 * MEMORY_PAGE_SIZE];
+	struct world *world = &node->sim->world;
+	struct store_mark head, latest;
+	if (!read_marks(node, path, &head, &latest))
+		return;
+	const bool through = world_chance(world, 500);
+	const size_t from = world_between(world, head.position, latest.position - 1);
+	const size_t to = through ? near_position(head.position) + (size_t)LOG_CELL_SIZE : latest.position;
+	world_trace(world, "%s: %s is zeroed from %zu to %zu", node->name, path, from, to);
+	memory_disk_poke(node->memory, path, from, zeros, to - from);
+	node->sim->counts.events[through ? SIM_NEAR_LOST : SIM_NEAR_ROT]++;
+	if (through) {
+		note_loss(node, FAULT_MISSING);
+		return;
+	}
+	schedule_mark_damaged(node, node->durable);
+	node->rotted = true;
+}
+
+static void fire_near(void *arg, uint64_t looks)
+{
+	struct sim *sim = arg;
+	struct store_mark head, latest;
+	struct files files;
+	bool has_copies;
+	if (sim->schedule.calm || looks == NEAR_LOOKS)
+		return;
+	struct node *node = victim(sim, &has_copies);
+	if (node == NULL || !list(node, NODE_DATA "/log", &files) || !read_marks(node, files.last, &head, &latest)) {
+		world_after(&sim->world, NEAR_LOOK_MS * WORLD_MS, fire_near, sim, looks + 1);
+		return;
+	}
+	node_die(node, NODE_POWER);
+	if (list(node, NODE_DATA "/log", &files))
+		wipe_near(node, files.last);
+}
+
 void schedule_unreadable(struct sim *sim)
 {
 	struct world *world = &sim->world;
@@ -121,6 +178,10 @@ void schedule_missing(struct sim *sim)
 	struct world *world = &sim->world;
 	struct files files;
 	bool has_copies;
+	if (world_chance(world, 400)) {
+		fire_near(sim, 0);
+		return;
+	}
 	struct node *node = victim(sim, &has_copies);
 	if (node == NULL)
 		return;

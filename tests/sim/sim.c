@@ -164,6 +164,8 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_FETCHED] = "fetched",
                                                          [SIM_INSTALLED] = "installed",
                                                          [SIM_PACK_ROT] = "pack_rot",
+                                                         [SIM_NEAR_ROT] = "near_rot",
+                                                         [SIM_NEAR_LOST] = "near_lost",
                                                          [SIM_GRANTED] = "granted",
                                                          [SIM_LAPSED] = "lapsed",
                                                          [SIM_ADVANCED] = "advanced",

@@ -40,6 +40,8 @@ enum sim_event {
 	SIM_FETCHED,   /* of the leader's, for its base */
 	SIM_INSTALLED, /* a base with an archive */
 	SIM_PACK_ROT,
+	SIM_NEAR_ROT,  /* of frames that only the near mark covers */
+	SIM_NEAR_LOST,
 	SIM_GRANTED,   /* a reader, to a process */
 	SIM_LAPSED,    /* a lease, and another process got the reader */
 	SIM_HUNG,      /* a holder, until it lost its reader */
