@@ -13,6 +13,7 @@
 #define NOTICE_AGAIN_MS 60000u /* after which one is told again */
 #define TICK_MS 50u            /* how often times are looked at */
 #define LOOK_MS 500u           /* how often it is looked whom to dial */
+#define BUSY_READS 16u         /* in a tick: the next message comes well before a delayed acknowledgement is due */
 #define LISTEN_BACKLOG 128
 
 /* A connection that was dialled, or is to be. */
@@ -40,6 +41,7 @@ struct guest {
 	struct channel *channel;
 	struct wire_reader reader;
 	uint64_t since_ms, heard_ms;
+	unsigned reads;  /* since the last tick */
 	uint64_t member; /* 0: it has not said who it is */
 	uint64_t run;    /* of its process; 0: it does not say */
 	bool copy;       /* it runs on a copy of its data folder */
