@@ -228,7 +228,7 @@ int log_check_end(struct log *log, struct clog_error *err)
 		return fail_last(log, "the segment file after this one is missing", err);
 	/* A member writes its checkpoint when it stops. */
 	if (log->end == STORE_SHORTENED && entry < log->tail.entry)
-		return fail_last(log, "the file is truncated or its end is damaged, so the newest records may be lost", err);
+		return fail_last(log, "the file's end is missing or damaged, so the newest records may be lost", err);
 	if (entry <= log->tail.entry || goes_on(log))
 		return 0;
 	return clog_error_set(err, -EBADMSG,

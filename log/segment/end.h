@@ -24,7 +24,8 @@ int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base
 /* While a log is opened: sets it in all stores but the last, where a crash or an older version has left it out. A full
  * disk does without. If a copied folder has a stale store, sets log->stale_store instead, and keeps the evidence. */
 int end_note_all(struct log *log, struct clog_error *err);
-/* The last store was read up to the segment's end, and the near mark that its head names is lost: notes that in `mark`. */
+/* The last store was read up to the segment's end, and the near mark that its head names is lost: notes that in
+ * `mark`. */
 void end_lose_near(const struct log_segment *segment, struct store_mark *mark);
 /* The last store was read up to the segment's end: updates mark->end. -EIO if the store does not read as it did before.
  * With `lost`, there was no mark to go by: -EBADMSG if a later frame shows that the log does not end there, and -EIO if

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 /* A start also wipes the header after the last frame. */
 static_assert(2 * NEAR_ROUND_SIZE_MAX + FRAME_HEADER_SIZE <= PAGES_SIZE - LOG_CELL_SIZE, "small rounds spare the cell");
@@ -16,13 +17,15 @@ uint64_t near_position(uint64_t position)
 /* Counts the round, and returns whether the near mark pays. */
 static bool count_round(struct near *near, uint64_t begin, struct near_round round)
 {
+	/* The smallest stores hold too few rounds for a whole streak. */
+	const uint64_t enough = MIN(NEAR_STREAK, 1 + round.limit / LOG_SEGMENT_SIZE_MIN);
 	if (round.end == 0)
 		return false;
 	if (round.end - begin > NEAR_ROUND_SIZE_MAX || near_position(round.end) + (uint64_t)LOG_CELL_SIZE > round.limit)
 		near->streak = 0;
 	else if (near->streak < NEAR_STREAK)
 		near->streak++;
-	return near->streak == NEAR_STREAK;
+	return near->streak >= enough;
 }
 
 /* Both slots are written, because the place may hold a cell of an earlier life of the file. */

@@ -1,8 +1,8 @@
 /* The near mark: a copy of the durable mark just ahead of the frames, which spares small rounds the write of the head.
  *
- * A round that changes both the head and the end of a store is two requests to the disk. So during a run of small rounds
- * the mark goes into a cell at the end of the page after the frames' page, and the kernel writes both pages as one. The
- * head is written once for each page, and its flag `near` says that the cell for its position exists.
+ * A round that changes both the head and the end of a store is two requests to the disk. So during a run of small
+ * rounds the mark goes into a cell at the end of the page after the frames' page, and the kernel writes both pages as
+ * one. The head is written once for each page, and its flag `near` says that the cell for its position exists.
  *
  * While the head has that flag on the disk, that cell has a valid slot:
  * - The cell is written, and synced, one round before the head names it.
@@ -34,8 +34,8 @@ struct near_round {
 
 /* The position of the cell for frames that end here. */
 uint64_t near_position(uint64_t position);
-/* Writes a round's mark before its frames are written; it is durable after the next sync. Returns whether it went into the
- * head, whose cell is `head`, or the disk's error. */
+/* Writes a round's mark before its frames are written; it is durable after the next sync. Returns whether it went into
+ * the head, whose cell is `head`, or the disk's error. */
 int near_write(struct near *near, struct log_disk *disk, int handle, struct log_cell *head, struct store_mark mark,
                struct near_round round);
 /* Gives the latest mark of a store whose head has that one. -EBADMSG if the head names a cell that is lost, or the

@@ -68,7 +68,8 @@ static void plan_mark(const struct log *log, struct job_step *step, uint32_t pos
 	const struct log_frame *next = log_pending_frame(log, log->durable.entry + 1);
 	step->marks = mark_is_behind(log, segment);
 	/* The scrub sets `marked` to 0 for a head that has to be written again. */
-	step->may_be_near = next != NULL && log_frame_header(next)->version >= NEAR_FRAME_VERSION && segment->marked > 0;
+	step->may_be_near = segment->marked > 0 && next != NULL &&
+	                    log_frame_header(next)->version >= NEAR_FRAME_VERSION;
 	step->mark = (struct store_mark){.tail = log->durable, .position = position, .size = segment->there};
 }
 

@@ -125,6 +125,20 @@ static void only_a_round_that_reaches_the_cell_takes_a_second_sync(void **state)
 	assert_int_equal(syncs, 44);
 }
 
+static void large_rounds_between_few_small_ones_take_no_second_sync(void **state)
+{
+	log_close(log_under_test);
+	log_under_test = script_open_sized(memory_disk_door(disk), 1U << 20);
+	append(1, 160);
+	syncs = 0;
+	memory_disk_watch(disk, count_syncs, NULL);
+	for (int i = 0; i < 5; i++) {
+		append(NEAR_STREAK - 1, 160);
+		append(1, 2 * MEMORY_PAGE_SIZE);
+	}
+	assert_int_equal(syncs, 5 * NEAR_STREAK);
+}
+
 static struct memory_disk *crashed_copy(void)
 {
 	struct memory_disk *copy = memory_disk_clone(disk);
@@ -245,7 +259,8 @@ static void truncate_at(uint64_t entry)
 /* The log opens without damage or doubt, and again after a large round and another crash. */
 static int judge(struct memory_disk *copy, void *arg, struct clog_error *err)
 {
-	const struct log_options options = {.disk = memory_disk_door(copy), .path = "log", .segment_size = SEGMENT_SIZE};
+	const struct log_options options = {
+		.disk = memory_disk_door(copy), .path = "log", .segment_size = SEGMENT_SIZE};
 	uint64_t least = durable;
 	for (int life = 0; life < 2; life++) {
 		struct log *log;
@@ -295,6 +310,7 @@ int main(void)
 		TEST(frames_that_older_versions_can_read_never_get_the_flag),
 		TEST(an_idle_log_has_its_mark_in_the_head),
 		TEST(only_a_round_that_reaches_the_cell_takes_a_second_sync),
+		TEST(large_rounds_between_few_small_ones_take_no_second_sync),
 		TEST(no_stretch_of_damage_passes_for_a_torn_tail),
 		TEST(damage_that_only_the_near_mark_covers_has_its_exact_extent),
 		TEST(a_lost_cell_counts_as_a_lost_end_until_that_is_accepted),
