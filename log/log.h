@@ -352,6 +352,10 @@ enum log_read_kind {
 	LOG_READ_RANGE,  /* records from an offset on, for log_read_next */
 	LOG_READ_FRAMES, /* whole frames from an entry on, as bytes, for log_frame_parse */
 	LOG_READ_LOCATE, /* as STAT, of the record that has the byte at a position; viewed reads only */
+	/* Viewed reads only: a block (blocks.h) with the record at the offset. That is the archive's block as it is
+	 * stored, whatever the size, if it lies between begin_offset and end_offset. Otherwise it begins with that
+	 * record. */
+	LOG_READ_BLOCK,
 	LOG_READ_STATE, /* the user's state at an entry: the base, or the end of a sealed segment. It always has to wait */
 };
 
@@ -364,6 +368,7 @@ struct unpacked;
 struct log_read {
 	enum log_read_kind kind;
 	uint64_t offset;   /* asked: the record (STAT, RECORD), or the first one (RANGE) */
+	uint64_t begin_offset, end_offset; /* asked: no record outside these (BLOCK) */
 	uint64_t position; /* asked: the first byte in the joined stream (STREAM) */
 	uint64_t entry;    /* asked: the first one (FRAMES), or that of the state */
 	uint32_t size;     /* asked: bytes at most, up to LOG_READ_SIZE_MAX; of RANGE and FRAMES at least one comes */
@@ -380,7 +385,7 @@ struct log_read {
 	struct log_record record; /* the answer (STAT, RECORD) */
 	const void *data;         /* the answer (but STAT): borrowed from the read until its next use */
 	uint32_t data_size;       /* bytes there; fewer than asked where a segment or what is in memory ends */
-	uint32_t record_count;    /* the answer (RANGE): records there */
+	uint32_t record_count;    /* the answer (RANGE, BLOCK): records there */
 	uint64_t record_stream;   /* the answer, if viewed: the position of the first record's first byte */
 	struct log_bytes record_attributes; /* the answer, if asked (STAT, RECORD, LOCATE): borrowed like data */
 	/* From log_read_begin on: if it reads a compressed block of the archive, the offset after that block; else 0. */
@@ -390,6 +395,9 @@ struct log_read {
 	struct log_pack_file *pack; /* with block: it reads from the archive */
 	const struct log_block *block;
 	struct unpacked *unpacked; /* that block, if it is compressed */
+	bool as_stored;            /* BLOCK: that block is the answer; */
+	struct log_record last;    /* or else the last record that was added, */
+	uint32_t block_stream_size; /* and the bytes of all */
 	struct log_extent *extents; /* the plan of a viewed read from a segment */
 	size_t extent_count, extent_capacity;
 	struct log_disk *disk;

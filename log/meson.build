@@ -3,9 +3,9 @@ zstd_dep = dependency('libzstd')
 
 log_lib = static_library('log',
   'cell.c', 'crc.c', 'disk.c', 'file.c', 'listing.c', 'log.c', 'open.c', 'pages.c',
-  'archive/archive.c', 'archive/archive_file.c', 'archive/pack.c', 'archive/unpacked.c',
+  'archive/archive.c', 'archive/archive_file.c', 'archive/block.c', 'archive/pack.c', 'archive/unpacked.c',
   'frame/frame.c', 'frame/frame_code.c', 'frame/join.c', 'frame/notes.c', 'frame/salvage.c',
-  'reading/lazy.c', 'reading/read.c', 'reading/read_run.c', 'reading/view.c',
+  'reading/lazy.c', 'reading/read.c', 'reading/read_run.c', 'reading/view.c', 'reading/view_plan.c',
   'repair/mend.c', 'repair/mend_run.c', 'repair/scrub.c', 'repair/scrub_pack.c', 'repair/uncached.c', 'repair/verify.c',
   'segment/end.c', 'segment/index.c', 'segment/index_file.c', 'segment/near.c', 'segment/recover.c',
   'segment/runs.c', 'segment/segment.c', 'segment/settle.c', 'segment/store.c', 'segment/tail.c', 'segment/window.c',

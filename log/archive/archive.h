@@ -1,5 +1,5 @@
-/* log/archive/ keeps the live records of deleted segments in packs. pack.c has their format, and unpacked.c caches
- * their decompressed blocks.
+/* log/archive/ keeps the live records of deleted segments in packs. pack.c has their format, block.c that of
+ * their blocks, and unpacked.c caches decompressed ones.
  *
  * May use: frame/, segment/ and reading/; and writing/job.c and writing/job_run.c, because its writes are jobs.
  *

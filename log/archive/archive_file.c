@@ -1,4 +1,5 @@
 /* The files of the archive: opened, written, read and deleted. */
+#include "log/archive/block.h"
 #include "log/crc.h"
 #include "log/listing.h"
 #include "log/reading/read.h"
@@ -152,7 +153,11 @@ void archive_read_begin(struct log *log, struct log_read *read, const struct arc
 	read->block = &piece->file->directory.blocks[piece->block];
 	read->record = (struct log_record){0};
 	read->pack->pins++;
-	if (read->block->codec == PACK_PLAIN)
+	/* Only decompressing a block can show that its damage has passed. */
+	read->as_stored = read->kind == LOG_READ_BLOCK && !piece->damaged &&
+	                  read->block->offset >= read->begin_offset &&
+	                  read->block->offset + read->block->count <= read->end_offset;
+	if (read->block->codec == PACK_PLAIN || read->as_stored)
 		return;
 	read->compressed_end = read->block->offset + read->block->count;
 	/* Only the disk can show that damage has passed. */
@@ -186,11 +191,13 @@ static int load_block(struct log_read *read, const unsigned char **bytes)
 	read->handle = -1;
 	if (rc != 0)
 		return rc;
+	if (read->as_stored)
+		return block_answer_stored(read, *bytes);
 	return read->block->codec == PACK_PLAIN ? pack_block_check(read->block, *bytes, NULL) : unpack(read, *bytes);
 }
 
 /* The answer outlasts the read's reference to an unpacked block, so a single record is copied out of it. */
-static int copy_record(struct log_read *read, struct pack_cursor *cursor)
+static int copy_record(struct log_read *read, struct log_cursor *cursor)
 {
 	const uint32_t size = read->kind == LOG_READ_RECORD ? cursor->record.size : 0;
 	if (read_reserve_out(read, (size_t)size + cursor->attributes.size + 1) != 0)
@@ -201,7 +208,7 @@ static int copy_record(struct log_read *read, struct pack_cursor *cursor)
 	return 0;
 }
 
-static int take_stream(struct log_read *read, struct pack_cursor *cursor)
+static int take_stream(struct log_read *read, struct log_cursor *cursor)
 {
 	uint32_t skip = (uint32_t)(read->position - cursor->position);
 	if (read_reserve_out(read, read->block->plain_size) != 0)
@@ -212,33 +219,33 @@ static int take_stream(struct log_read *read, struct pack_cursor *cursor)
 		       left < wanted ? left : wanted);
 		read->data_size += left < wanted ? left : wanted;
 		skip = 0;
-	} while (read->data_size < read->size && pack_cursor_next(cursor));
+	} while (read->data_size < read->size && log_cursor_next(cursor));
 	read->data = read->out;
 	return 0;
 }
 
-static int take_records(struct log_read *read, struct pack_cursor *cursor)
+static int take_records(struct log_read *read, struct log_cursor *cursor)
 {
 	int rc;
 	do {
 		cursor->record.crc32c = crc32c(cursor->data, cursor->record.size);
 		rc = view_take(read, &cursor->record, cursor->data,
 		               read->attributes ? cursor->attributes : (struct log_bytes){0});
-	} while (rc == 0 && read->kind == LOG_READ_RANGE && pack_cursor_next(cursor));
+	} while (rc == 0 && view_has_many(read) && log_cursor_next(cursor));
 	return read->data_size > 0 ? 0 : rc;
 }
 
 int archive_read_run(struct log_read *read, bool wait)
 {
-	struct pack_cursor cursor;
+	struct log_cursor cursor;
 	const unsigned char *bytes = NULL;
 	/* No pack is kept open, and opening may block. */
 	const int rc = read->unpacked != NULL ? 0 : wait ? load_block(read, &bytes) : -EAGAIN;
-	if (rc != 0)
+	if (rc != 0 || read->as_stored)
 		return rc;
 	pack_cursor_begin(&cursor, read->block, read->unpacked != NULL ? read->unpacked->bytes : bytes);
 	do {
-		if (!pack_cursor_next(&cursor))
+		if (!log_cursor_next(&cursor))
 			return -EBADMSG;
 	} while (view_by_position(read) ? read->position - cursor.position >= cursor.record.size
 	                                : read->offset != cursor.record.offset);
@@ -246,12 +253,12 @@ int archive_read_run(struct log_read *read, bool wait)
 	read->record_stream = cursor.position;
 	if (read->kind == LOG_READ_STREAM)
 		return take_stream(read, &cursor);
-	if (read->unpacked != NULL && read->kind != LOG_READ_RANGE && copy_record(read, &cursor) != 0)
+	if (read->unpacked != NULL && !view_has_many(read) && copy_record(read, &cursor) != 0)
 		return -ENOMEM;
 	/* A range has its attributes among its data. These would point into a block that may go before the answer. */
-	if (read->attributes && read->kind != LOG_READ_RANGE)
+	if (read->attributes && !view_has_many(read))
 		read->record_attributes = cursor.attributes;
-	return read->kind == LOG_READ_RECORD || read->kind == LOG_READ_RANGE ? take_records(read, &cursor) : 0;
+	return read->kind == LOG_READ_RECORD || view_has_many(read) ? take_records(read, &cursor) : 0;
 }
 
 void archive_read_end(struct log *log, struct log_read *read)

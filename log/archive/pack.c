@@ -1,28 +1,22 @@
 #include "log/archive/pack.h"
 
 #include "base/buffer/buffer.h"
+#include "log/archive/block.h"
 #include "log/bytes.h"
 #include "log/crc.h"
-#include "log/frame/notes.h"
 #include "log/state.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <zstd.h>
-#include <zstd_errors.h>
 
 #define PACK_MAGIC 0x4b434150474f4c43u /* "CLOGPACK" */
 #define PACK_VERSION 1u
 #define COMPRESSED_VERSION 2U /* of a pack with a compressed block */
-#define COMPRESSED_ROW_SIZE (PACK_ROW_SIZE + 8U)
+#define COMPRESSED_ROW_SIZE LOG_BLOCK_HEAD_SIZE
 #define ZSTD_LEVEL 1
 #define HEAD_CHECKSUM (PACK_HEAD_SIZE - 4)
-/* A record begins with its size, in which these bits say what comes before its bytes. */
-#define STAMPED (1u << 31)    /* entry, term and time; else they are those of the record before */
-#define ATTRIBUTED (1u << 30) /* a note with its attributes (notes.h) */
-#define STAMP_SIZE 24u
-#define PLAIN_SIZE_MAX (8 + STAMP_SIZE + LOG_RECORD_SIZE_MAX + LOG_ATTRIBUTES_SIZE_MAX) /* of a block */
 
 struct log_pack {
 	struct buffer bytes; /* of the blocks */
@@ -120,7 +114,7 @@ int log_pack_add(struct log_pack *pack, uint32_t log, uint64_t position, const s
 {
 	if (record->size > LOG_RECORD_SIZE_MAX || attributes.size > LOG_ATTRIBUTES_SIZE_MAX)
 		return -EMSGSIZE;
-	const size_t most = 8 + STAMP_SIZE + (size_t)record->size + attributes.size;
+	const size_t most = block_record_size(record, attributes);
 	const int rc = reserve(pack, most);
 	if (rc != 0)
 		return rc;
@@ -134,21 +128,8 @@ int log_pack_add(struct log_pack *pack, uint32_t log, uint64_t position, const s
 			.log = log, .offset = record->offset, .position = position,
 			.place = (uint32_t)pack->bytes.size};
 	}
-	const bool stamped = block->count == 0 || record->entry != pack->last.entry ||
-	                     record->term != pack->last.term || record->time_ns != pack->last.time_ns;
-	unsigned char *at = buffer_end(&pack->bytes);
-	put_u32(at, record->size | (stamped ? STAMPED : 0) | (attributes.size > 0 ? ATTRIBUTED : 0));
-	at += 4;
-	if (stamped) {
-		put_u64(at, record->entry);
-		put_u64(at + 8, record->term);
-		put_u64(at + 16, record->time_ns);
-		at += STAMP_SIZE;
-	}
-	if (attributes.size > 0)
-		at = note_put(at, attributes);
-	if (record->size > 0)
-		at = mempcpy(at, data, record->size);
+	const unsigned char *at = block_put_record(buffer_end(&pack->bytes), record,
+	                                           block->count == 0 ? NULL : &pack->last, data, attributes);
 	pack->bytes.size = (size_t)(at - (unsigned char *)pack->bytes.data);
 	pack->last = *record;
 	block->size = (uint32_t)pack->bytes.size - block->place;
@@ -158,26 +139,24 @@ int log_pack_add(struct log_pack *pack, uint32_t log, uint64_t position, const s
 	return 0;
 }
 
+int log_pack_add_block(struct log_pack *pack, const struct log_block *block, const void *stored)
+{
+	log_pack_end_block(pack);
+	pack->compresses = pack->compresses || block->codec != PACK_PLAIN;
+	const int rc = reserve(pack, block->plain_size);
+	if (rc != 0)
+		return rc;
+	pack->blocks[pack->block_count] = *block;
+	pack->blocks[pack->block_count++].place = (uint32_t)pack->bytes.size;
+	pack->saved_size += block->plain_size - block->size;
+	return buffer_add(&pack->bytes, stored, block->size);
+}
+
 void pack_set_base(unsigned char *bytes, size_t size, uint64_t base)
 {
 	put_u64(bytes + 24, base);
 	put_u32(bytes + HEAD_CHECKSUM, crc32c(bytes, HEAD_CHECKSUM));
 	memcpy(bytes + size - PACK_HEAD_SIZE, bytes, PACK_HEAD_SIZE);
-}
-
-static void encode_row(unsigned char *at, const struct log_block *block, size_t row_size)
-{
-	put_u32(at, block->log);
-	put_u32(at + 4, block->count);
-	put_u64(at + 8, block->offset);
-	put_u64(at + 16, block->position);
-	put_u32(at + 24, block->stream_size);
-	put_u32(at + 28, block->size);
-	put_u32(at + 32, block->checksum);
-	if (row_size == PACK_ROW_SIZE)
-		return;
-	put_u32(at + 36, block->plain_size | (uint32_t)block->codec << 24);
-	put_u32(at + 40, block->plain_checksum);
 }
 
 /* Writes the rest of both edges of a pack whose first directory is written. */
@@ -206,7 +185,7 @@ void log_pack_encode(const struct log_pack *pack, void *data)
 		struct log_block block = pack->blocks[i];
 		block.checksum = crc32c((const char *)pack->bytes.data + block.place, block.size);
 		block.plain_checksum = block.codec == PACK_PLAIN ? block.checksum : block.plain_checksum;
-		encode_row(at, &block, directory.row_size);
+		block_encode_row(at, &block, directory.row_size);
 	}
 	memcpy(at, pack->bytes.data, pack->bytes.size);
 	finish_edges(data, &directory);
@@ -222,24 +201,12 @@ bool pack_restore_edges(const struct pack_directory *directory, unsigned char *b
 {
 	const uint64_t before = edges_sum(directory, bytes);
 	for (size_t i = 0; i < directory->count; i++)
-		encode_row(bytes + margin(i, directory->row_size), &directory->blocks[i], directory->row_size);
+		block_encode_row(bytes + margin(i, directory->row_size), &directory->blocks[i], directory->row_size);
 	finish_edges(bytes, directory);
 	return edges_sum(directory, bytes) != before;
 }
 
 /* ---- Blocks ---- */
-
-int pack_block_check(const struct log_block *block, const unsigned char *stored, unsigned char *plain)
-{
-	if (crc32c(stored, block->size) != block->checksum)
-		return -EBADMSG;
-	if (block->codec == PACK_PLAIN)
-		return 0;
-	const size_t size = ZSTD_decompress(plain, block->plain_size, stored, block->size);
-	if (ZSTD_getErrorCode(size) == ZSTD_error_memory_allocation)
-		return -ENOMEM;
-	return size == block->plain_size && crc32c(plain, size) == block->plain_checksum ? 0 : -EBADMSG;
-}
 
 unsigned char *pack_block_room(const struct pack_directory *directory)
 {
@@ -249,60 +216,15 @@ unsigned char *pack_block_room(const struct pack_directory *directory)
 	return malloc(size);
 }
 
-void pack_cursor_begin(struct pack_cursor *cursor, const struct log_block *block, const unsigned char *bytes)
+static int check_block(const struct log_block *block, const unsigned char *stored, struct buffer *room)
 {
-	*cursor = (struct pack_cursor){.at = bytes,
-	                               .end = bytes + block->plain_size,
-	                               .record.offset = block->offset - 1,
-	                               .position = block->position};
-}
-
-/* Passes over bytes. NULL when there are not so many. */
-static const unsigned char *take(struct pack_cursor *cursor, size_t size)
-{
-	if ((size_t)(cursor->end - cursor->at) < size)
-		return NULL;
-	cursor->at += size;
-	return cursor->at - size;
-}
-
-bool pack_cursor_next(struct pack_cursor *cursor)
-{
-	struct log_record *record = &cursor->record;
-	const unsigned char *at = take(cursor, 4);
-	if (at == NULL)
-		return false;
-	const uint32_t word = take_u32(at);
-	if (word & STAMPED) {
-		at = take(cursor, STAMP_SIZE);
-		if (at == NULL)
-			return false;
-		record->entry = take_u64(at);
-		record->term = take_u64(at + 8);
-		record->time_ns = take_u64(at + 16);
-	}
-	cursor->attributes = (struct log_bytes){0};
-	if (word & ATTRIBUTED && !note_take(&cursor->at, cursor->end, &cursor->attributes))
-		return false;
-	cursor->position += record->size;
-	record->offset++;
-	record->size = word & ~(STAMPED | ATTRIBUTED);
-	cursor->data = take(cursor, record->size);
-	return cursor->data != NULL && record->size <= LOG_RECORD_SIZE_MAX;
-}
-
-static int check_block(const struct log_block *block, const unsigned char *stored, unsigned char *room)
-{
-	struct pack_cursor cursor;
-	const int rc = pack_block_check(block, stored, room);
+	struct log_cursor cursor;
+	const int rc = log_block_open(&cursor, block, stored, room);
 	if (rc != 0)
 		return rc;
-	pack_cursor_begin(&cursor, block, block->codec == PACK_PLAIN ? stored : room);
-	bool right = (take_u32(cursor.at) & STAMPED) != 0;
-	for (uint32_t i = 0; right && i < block->count; i++)
-		right = pack_cursor_next(&cursor);
-	right = right && cursor.position + cursor.record.size == block->position + block->stream_size;
-	return right && cursor.at == cursor.end ? 0 : -EBADMSG;
+	while (log_cursor_next(&cursor))
+		;
+	return log_cursor_ended(&cursor, block) ? 0 : -EBADMSG;
 }
 
 /* ---- The directory ---- */
@@ -323,28 +245,6 @@ static int decode_head(struct pack_directory *directory, const unsigned char *he
 	return fits && directory->count > 0 ? 0 : -EBADMSG;
 }
 
-static bool decode_row(struct log_block *block, const unsigned char *at, size_t row_size)
-{
-	const bool longer = row_size > PACK_ROW_SIZE;
-	const uint32_t word = take_u32(at + (longer ? 36 : 28));
-	*block = (struct log_block){.log = take_u32(at),
-	                            .count = take_u32(at + 4),
-	                            .offset = take_u64(at + 8),
-	                            .position = take_u64(at + 16),
-	                            .stream_size = take_u32(at + 24),
-	                            .size = take_u32(at + 28),
-	                            .checksum = take_u32(at + 32),
-	                            .plain_checksum = take_u32(at + (longer ? 40 : 32)),
-	                            .plain_size = word & 0xffffff,
-	                            .codec = longer ? word >> 24 : PACK_PLAIN};
-	const bool coded = block->codec == PACK_PLAIN
-	                           ? block->size == block->plain_size && block->checksum == block->plain_checksum
-	                           : block->codec == PACK_ZSTD && block->size < block->plain_size &&
-	                                     block->plain_size <= PLAIN_SIZE_MAX;
-	return coded && block->count > 0 && block->offset < LOG_RUN_VOID && block->position < LOG_RUN_VOID &&
-	       4 * (uint64_t)block->count + block->stream_size <= block->plain_size;
-}
-
 static int decode_rows(struct pack_directory *directory, const unsigned char *head, const unsigned char *at)
 {
 	const size_t edge = margin(directory->count, directory->row_size);
@@ -356,7 +256,7 @@ static int decode_rows(struct pack_directory *directory, const unsigned char *he
 	uint64_t place = edge, plain_size = 2 * margin(directory->count, PACK_ROW_SIZE);
 	bool right = true;
 	for (struct log_block *block = blocks; block < blocks + directory->count; block++, at += directory->row_size) {
-		right = decode_row(block, at, directory->row_size) && right;
+		right = block_decode_row(block, at, directory->row_size) && right;
 		block->place = (uint32_t)place;
 		place += block->size;
 		plain_size += block->plain_size;
@@ -383,11 +283,10 @@ int pack_parse(struct pack_directory *directory, const unsigned char *bytes, siz
 	rc = decode_rows(directory, bytes, bytes + PACK_HEAD_SIZE);
 	if (rc != 0)
 		return rc;
-	unsigned char *const room = pack_block_room(directory);
-	rc = room == NULL ? -ENOMEM : 0;
+	struct buffer room = {0};
 	for (uint32_t i = 0; rc == 0 && i < directory->count; i++)
-		rc = check_block(&directory->blocks[i], bytes + directory->blocks[i].place, room);
-	free(room);
+		rc = check_block(&directory->blocks[i], bytes + directory->blocks[i].place, &room);
+	buffer_finish(&room);
 	return rc;
 }
 

@@ -3,27 +3,12 @@
 #ifndef CLOG_LOG_ARCHIVE_PACK_H
 #define CLOG_LOG_ARCHIVE_PACK_H
 
-#include "log/views.h"
+#include "log/blocks.h"
 
 #define PACK_HEAD_SIZE 40u
 #define PACK_ROW_SIZE 36u           /* of the directory; longer in a pack with compressed blocks */
 #define PACK_BLOCK_SIZE (64u << 10) /* bytes at most, but for a block of one record */
 #define PACK_COMPRESSED_BLOCK_SIZE (256U << 10) /* the same, before compression */
-
-enum pack_codec { PACK_PLAIN, PACK_ZSTD };
-
-/* Consecutive records of one log, under one checksum. */
-struct log_block {
-	uint64_t offset, position; /* of the first one */
-	uint32_t log, count;
-	uint32_t stream_size; /* bytes of the records alone */
-	uint32_t place, size; /* in the file */
-	uint32_t checksum;    /* of the bytes there */
-	/* Of the bytes once they are decompressed. A plain block has the same values twice. */
-	uint32_t plain_checksum;
-	unsigned plain_size : 24;
-	unsigned codec : 8; /* an enum pack_codec */
-};
 
 struct pack_directory {
 	struct log_block *blocks; /* the caller frees them */
@@ -49,17 +34,7 @@ int pack_block_check(const struct log_block *block, const unsigned char *stored,
 /* Room for the plain bytes of any block of a directory, for the caller to free. NULL without memory. */
 unsigned char *pack_block_room(const struct pack_directory *directory);
 
-/* A pass over the records of a block. */
-struct pack_cursor {
-	const unsigned char *at, *end;
-	struct log_record record; /* crc32c is not set */
-	uint64_t position;
-	const void *data;
-	struct log_bytes attributes;
-};
-/* Begins one, over plain bytes that pack_block_check has passed. */
-void pack_cursor_begin(struct pack_cursor *cursor, const struct log_block *block, const unsigned char *bytes);
-/* Goes to the next record. False at the end, and where the bytes are no record. */
-bool pack_cursor_next(struct pack_cursor *cursor);
+/* Begins a pass over plain bytes that pack_block_check has passed. */
+void pack_cursor_begin(struct log_cursor *cursor, const struct log_block *block, const unsigned char *bytes);
 
 #endif

@@ -19,5 +19,7 @@ struct join {
 uint32_t join_items(struct join *join);
 /* The same, as it is done where the processor has no instructions for more. */
 uint32_t join_items_plain(struct join *join);
+/* As join_items, but each item's bytes follow its size (4), as in a block. */
+uint32_t join_sized_items(struct join *join);
 
 #endif

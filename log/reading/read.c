@@ -152,6 +152,7 @@ static int begin_viewed(struct log *log, struct log_read *read)
 int log_read_begin(struct log *log, struct log_read *read)
 {
 	assert(read->kind != (read->viewed ? LOG_READ_FRAMES : LOG_READ_LOCATE));
+	assert(read->kind != LOG_READ_BLOCK || (read->viewed && read->offset < read->end_offset));
 	read->disk = log->disk;
 	read->folder = log->path;
 	read->status = 0;
@@ -159,6 +160,7 @@ int log_read_begin(struct log *log, struct log_read *read)
 	read->data = NULL;
 	read->data_size = read->record_count = 0;
 	read->compressed_end = 0;
+	read->as_stored = false;
 	if (read->kind == LOG_READ_STATE)
 		return read_state_begin(log, read);
 	if (read->viewed)

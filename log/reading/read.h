@@ -1,5 +1,5 @@
-/* log/reading/ serves reads: of entries and records (read.c, read_run.c), of one log among many (view.c), and without
- * loading a whole index (lazy.c).
+/* log/reading/ serves reads: of entries and records (read.c, read_run.c), of one log among many (view.c, view_plan.c),
+ * and without loading a whole index (lazy.c).
  *
  * May use: frame/, segment/ and archive/; and writing/states.c, which also reads the states that it stores.
  *

@@ -1,4 +1,5 @@
 /* The part of a read that may block: files only, on any thread. */
+#include "log/archive/block.h"
 #include "log/frame/join.h"
 #include "log/pages.h"
 #include "log/reading/read.h"
@@ -413,6 +414,8 @@ void log_read_run(struct log_read *read, bool wait)
 	int rc = read->kind == LOG_READ_STATE ? read_state_run(read, wait)
 	         : read->viewed               ? run_viewed(read, wait)
 	                                      : run_plain(read, wait);
+	if (rc == 0 && read->kind == LOG_READ_BLOCK && !read->as_stored)
+		block_answer_end(read);
 	/* A store that ends before what is durable in it is as damaged as one whose bytes changed. */
 	read->status = rc == -ENODATA ? -EBADMSG : rc;
 	read->unreadable = rc == -EIO || (rc != 0 && pages_missed() != missed);

@@ -1,5 +1,6 @@
 #include "log/reading/view.h"
 
+#include "log/archive/block.h"
 #include "log/frame/join.h"
 #include "log/frame/notes.h"
 #include "log/reading/read.h"
@@ -10,21 +11,11 @@
 #include <sys/uio.h>
 
 #define NEAR 4096u                /* bytes: copying so many costs less than another system call */
-#define EXTENTS_MAX 4096u         /* in one read */
-#define PLAN_SIZE_MAX (4u << 20)  /* bytes of items in one read, but for the last one */
 #define REACH_SIZE_MAX (1u << 18) /* bytes that one system call reads or gathers for further extents */
-#define PLAN_AHEAD 12u            /* runs: each one's row of the index is a cache miss */
 #define USUAL_ATTRIBUTES_SIZE 48U  /* bytes of attributes that a range reserves for each record */
 #define GATHER_MIN 8u             /* extents */
 #define GATHER_MAX 128u           /* extents in one system call */
 #define GATHER_GAP_MAX (1u << 19) /* mean bytes between them: gathering looks at every page in between */
-
-/* Items of the log that lie side by side in a store. */
-struct log_extent {
-	uint32_t position, size;
-	uint32_t record, count;         /* in the index */
-	uint32_t frame, frame_position; /* a stream needs no headers, and has them for its first extent only */
-};
 
 /* ---- Finding the segment ---- */
 
@@ -89,123 +80,6 @@ struct log_segment *view_segment(const struct log *log, const struct log_read *r
 	return found;
 }
 
-/* ---- Planning ---- */
-
-static struct index_run run_at(const struct log_index *index, const struct view *view, uint32_t k, bool checked)
-{
-	return view->runs != NULL ? view->runs[k] : lazy_run(index->lazy, view, k, checked);
-}
-
-/* Finds the record that is asked for, and its run k. False where the view has a hole. */
-static bool locate(struct log_read *read, const struct log_index *index, const struct view *view, uint32_t *k,
-                   uint32_t *record)
-{
-	const bool by_position = view_by_position(read);
-	const uint64_t asked = by_position ? read->position - view->span.position : read->offset - view->span.offset;
-	uint32_t low = 0, high = view->count;
-	while (high - low > 1) {
-		const uint32_t middle = low + (high - low) / 2;
-		const struct index_run probe = run_at(index, view, middle, false);
-		if ((by_position ? probe.position : probe.offset) <= asked)
-			low = middle;
-		else
-			high = middle;
-	}
-	*k = low;
-	const struct index_run run = run_at(index, view, low, true);
-	const uint32_t stream = index_stream_at(index, run.record);
-	const uint64_t within = asked - (by_position ? run.position : run.offset);
-	if (within >= (by_position ? index_stream_at(index, run.record + run.count) - stream : run.count))
-		return false;
-	*record = by_position ? index_record_at(index, stream + (uint32_t)within) : run.record + (uint32_t)within;
-	read->record.offset = view->span.offset + run.offset + (*record - run.record);
-	read->record.size = index_record_size(index, *record);
-	read->record.entry = read->segment->base.entry + 1 +
-	                     index_frame_at(index, index_record(index, *record).position);
-	read->record_stream = view->span.position + run.position + (index_record(index, *record).stream - stream);
-	read->skip = by_position ? read->position - read->record_stream : 0;
-	return *record - run.record < run.count;
-}
-
-/* Adds a record to the plan. -ENODATA when the plan has to end before it. */
-static int plan_record(struct log_read *read, const struct log_index *index, uint32_t record, uint32_t size)
-{
-	const uint32_t position = index_record(index, record).position;
-	if (size > LOG_RECORD_SIZE_MAX || (uint64_t)position + ITEM_HEADER_SIZE + size > read->limit)
-		return -ENODATA;
-	struct log_extent *last = read->extent_count > 0 ? &read->extents[read->extent_count - 1] : NULL;
-	if (last == NULL || last->position + last->size != position || last->record + last->count != record) {
-		if (read->extent_count == EXTENTS_MAX)
-			return -ENODATA;
-		const uint32_t frame = last == NULL || read->kind == LOG_READ_RANGE ? index_frame_at(index, position)
-		                                                                    : 0;
-		if (log_reserve((void **)&read->extents, &read->extent_capacity, read->extent_count, sizeof *last) != 0)
-			return -ENOMEM;
-		last = &read->extents[read->extent_count++];
-		*last = (struct log_extent){.position = position,
-		                            .record = record,
-		                            .frame = frame,
-		                            .frame_position = index_frame(index, frame)};
-	}
-	last->size += ITEM_HEADER_SIZE + size;
-	last->count++;
-	return 0;
-}
-
-static int plan_records(struct log_read *read, const struct log_index *index, const struct view *view,
-                        uint32_t k, uint32_t record)
-{
-	struct index_run run = run_at(index, view, k, true);
-	const bool stream = read->kind == LOG_READ_STREAM, range = read->kind == LOG_READ_RANGE;
-	uint64_t answer = 0, planned = 0;
-	for (;;) {
-		const uint32_t size = index_record_size(index, record);
-		answer += range ? read_range_size(size) : size;
-		if (range && planned > 0 && answer > read->size)
-			return 0;
-		const int rc = plan_record(read, index, record, size);
-		if (rc != 0)
-			return planned > 0 ? 0 : rc == -ENODATA ? -EBADMSG : rc;
-		planned += ITEM_HEADER_SIZE + size;
-		if ((!stream && !range) || answer >= read->skip + read->size || planned >= PLAN_SIZE_MAX)
-			return 0;
-		if (++record < run.record + run.count)
-			continue;
-		if (++k == view->count)
-			return 0;
-		if (index->lazy == NULL && k + PLAN_AHEAD < view->count)
-			__builtin_prefetch(&index->records[view->runs[k + PLAN_AHEAD].record]);
-		const uint32_t offset = run.offset + run.count;
-		run = run_at(index, view, k, true);
-		if (run.offset != offset)
-			return 0;
-		record = run.record;
-	}
-}
-
-int view_plan(struct log_read *read, const struct log_index *index)
-{
-	const struct log_tail *base = &read->segment->base;
-	struct index_run all = {.count = index->record_count};
-	const struct view plain = {
-		.span = {.offset = base->next_offset, .position = base->stream_size}, .runs = &all, .count = 1};
-	const struct view *view = index->runs != NULL ? runs_view(index->runs, read->log)
-	                          : read->log == 0    ? &plain
-	                                              : NULL;
-	uint32_t k, record;
-	read->record = (struct log_record){.entry = base->entry + 1};
-	read->extent_count = 0;
-	if (view == NULL || !locate(read, index, view, &k, &record) || index_is_lost(index, record))
-		return -EBADMSG;
-	return index_record(index, record).position < read->limit ? plan_records(read, index, view, k, record)
-	                                                          : -ENOENT;
-}
-
-uint32_t view_first_record(const struct log_read *read)
-{
-	return read->extents[0].record;
-}
-
 /* ---- Passing over damage ---- */
 
 /* The lowest offset from one on that a segment's span has, and its index does not know to be lost; UINT64_MAX for
@@ -249,6 +123,8 @@ int view_take(struct log_read *read, const struct log_record *record, const void
 {
 	if (read->data_size == 0)
 		read->record = *record;
+	if (read->kind == LOG_READ_BLOCK)
+		return block_answer_add(read, record, data, attributes);
 	if (read->kind != LOG_READ_RANGE) {
 		read->data = data;
 		read->data_size = record->size;
@@ -423,6 +299,14 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 		if (rc == 0)
 			rc = view_take(read, &record, bytes + at + ITEM_HEADER_SIZE, attributes);
 		at += ITEM_HEADER_SIZE + record.size;
+		if (rc != 0 || read->kind != LOG_READ_BLOCK || walk->attributed)
+			continue;
+		struct join join = {.bytes = bytes + at, .size = size - at, .offset = serial + 1};
+		join.left = extent->count - k - 1;
+		const uint32_t joined = block_answer_join(read, &join);
+		walk->offset += joined;
+		k += joined;
+		at = size - (uint32_t)join.size;
 	}
 	return rc;
 }

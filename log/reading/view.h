@@ -4,6 +4,19 @@
 
 #include "log/state.h"
 
+/* Items of the log that lie side by side in a store. */
+struct log_extent {
+	uint32_t position, size;
+	uint32_t record, count;         /* in the index */
+	uint32_t frame, frame_position; /* a stream needs no headers, and has them for its first extent only */
+};
+
+/* Whether the answer is many records, each with what its frame's header says. */
+static inline bool view_has_many(const struct log_read *read)
+{
+	return read->kind == LOG_READ_RANGE || read->kind == LOG_READ_BLOCK;
+}
+
 /* Whether a read asks by position in the stream, not by offset. */
 static inline bool view_by_position(const struct log_read *read)
 {

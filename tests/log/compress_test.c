@@ -1,5 +1,6 @@
 /* Packs with compressed blocks. */
 #include "log/archive/unpacked.h"
+#include "log/blocks.h"
 #include "log/bytes.h"
 #include "log/crc.h"
 #include "log/scrub.h"
@@ -299,6 +300,62 @@ static void two_ranges_of_one_block_borrow_nothing_from_it(void **state)
 	many_destroy(many);
 }
 
+static int read_block(struct many *many, struct log_read *read, uint64_t begin, uint64_t end, struct log_block *block)
+{
+	read->kind = LOG_READ_BLOCK;
+	read->viewed = read->attributes = true;
+	read->size = 64 * RECORD_SIZE;
+	read->begin_offset = begin;
+	read->end_offset = end;
+	const int rc = many_read(many->log, read);
+	return rc == 0 ? log_block_decode(block, read->data, read->data_size) : rc;
+}
+
+static void a_block_is_read_as_it_is_stored_unless_that_shows_too_much(void **state)
+{
+	const struct source source = {2 * BLOCK_COUNT, UINT32_MAX};
+	struct many *const many = create(&source);
+	struct log_read read = {.offset = BLOCK_COUNT + 5};
+	struct log_block block = {0};
+	assert_int_equal(read_block(many, &read, BLOCK_COUNT, source.count, &block), 0);
+	assert_true(block.codec == PACK_ZSTD && block.offset == BLOCK_COUNT && block.count == BLOCK_COUNT);
+	const size_t place = damage_find(many->memory, MANY_PACK, (const char *)read.data + LOG_BLOCK_HEAD_SIZE,
+	                                 block.size, 0);
+	assert_int_equal(read_block(many, &read, BLOCK_COUNT + 1, source.count, &block), 0);
+	assert_true(block.codec == PACK_PLAIN && block.offset == read.offset);
+	assert_int_equal(read_block(many, &read, 0, BLOCK_COUNT + 8, &block), 0);
+	assert_true(block.codec == PACK_PLAIN && block.offset == read.offset && block.count == 3);
+	damage_flip(many->memory, MANY_PACK, place + 100);
+	assert_int_equal(read_block(many, &read, 0, source.count, &block), -EBADMSG);
+	assert_true(lacks(many, &source));
+	log_read_finish(&read);
+	many_destroy(many);
+}
+
+static void a_pack_of_blocks_that_were_read_equals_the_original(void **state)
+{
+	const struct source source = {3 * BLOCK_COUNT, 2 * BLOCK_COUNT};
+	struct many *const many = create(&source);
+	struct log_read read = {0};
+	struct log_block block = {0};
+	struct log_pack *pack;
+	size_t size;
+	assert_int_equal(log_pack_create(&pack), 0);
+	for (; read.offset < source.count; read.offset += block.count) {
+		assert_int_equal(read_block(many, &read, 0, source.count, &block), 0);
+		assert_int_equal(log_pack_add_block(pack, &block, (const char *)read.data + LOG_BLOCK_HEAD_SIZE), 0);
+	}
+	unsigned char *const original = encode(&source, &size), *const copy = test_malloc(size);
+	assert_int_equal(log_pack_size(pack), size);
+	log_pack_encode(pack, copy);
+	assert_memory_equal(copy, original, size);
+	test_free(copy);
+	free(original);
+	log_pack_destroy(pack);
+	log_read_finish(&read);
+	many_destroy(many);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -313,6 +370,8 @@ int main(void)
 		cmocka_unit_test(an_unknown_codec_or_a_huge_plain_size_is_refused),
 		cmocka_unit_test(packs_that_have_shrunk_well_do_not_count_as_small),
 		cmocka_unit_test(two_ranges_of_one_block_borrow_nothing_from_it),
+		cmocka_unit_test(a_block_is_read_as_it_is_stored_unless_that_shows_too_much),
+		cmocka_unit_test(a_pack_of_blocks_that_were_read_equals_the_original),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

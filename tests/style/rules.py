@@ -99,7 +99,7 @@ SECOND_DOORS = {
         "base/channel": "framing local",
         "base/observe": "durations",
         "client": "keeper",
-        "log": "crc disk scrub space views",
+        "log": "blocks crc disk scrub space views",
         "service": "append attributes budget change command compression cursor errors flags health keys levels locks logs "
                    "read refresh times topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
