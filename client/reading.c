@@ -47,7 +47,7 @@ static size_t pack(const struct service_read *read, struct service_log *log, boo
 	request.offset = read->kind == SERVICE_STREAM ? 0 : read->offset;
 	request.position = read->kind == SERVICE_STREAM || read->kind == SERVICE_LOCATE ? read->position : 0;
 	request.time_ns = read->kind == SERVICE_SEEK ? read->time_ns : 0;
-	request.size = read->kind == SERVICE_STREAM || read->kind == SERVICE_RANGE ? read->size : 0;
+	request.size = service_read_gives_bytes(read->kind) || read->kind == SERVICE_RANGE ? read->size : 0;
 	request.attributes = read->kind == SERVICE_RANGE;
 	request.kept = read->kept;
 	request.stale = stale;
@@ -90,9 +90,10 @@ static bool matches(const struct service_read *read, const Clog__V1__ReadRespons
 /* Its bytes stay where they have arrived. */
 static int take_stream(struct service_read *read, const unsigned char *at, const unsigned char *end)
 {
+	const uint32_t most = read->kind == SERVICE_STREAM ? read->size : CLIENT_ANSWER_SIZE_MAX;
 	read->data_size = 0;
 	for (struct framing_field field; at < end;) {
-		if (!framing_take_field(&at, end, &field) || (field.tag == TAG_DATA && field.number > read->size))
+		if (!framing_take_field(&at, end, &field) || (field.tag == TAG_DATA && field.number > most))
 			return -EPROTO;
 		if (field.tag == TAG_DATA) {
 			read->data = field.data;
@@ -113,7 +114,7 @@ static int take(struct reading *reading, uint64_t *reach)
 		return rc;
 	if (read->kind == SERVICE_RANGE)
 		return range_take(read, data, size, &reading->range, reach);
-	if (read->kind == SERVICE_STREAM)
+	if (service_read_gives_bytes(read->kind))
 		return take_stream(read, data, data + size);
 	if (read->kind == SERVICE_KEYS) {
 		rc = listing_take(read, data, size, &reading->range);
@@ -161,7 +162,7 @@ static void done(struct task *task, int status)
 	}
 	if (status == 0)
 		status = take(reading, &reach);
-	if (read->kind != SERVICE_STREAM)
+	if (!service_read_gives_bytes(read->kind))
 		exchange_finish(&task->exchange);
 	read->status = status;
 	if ((status == 0 || status == -ENOENT) && reach > 0)

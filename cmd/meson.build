@@ -36,12 +36,12 @@ clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', '
   'consume/input_file.c', 'consume/input_fs.c', 'consume/job_end.c', 'consume/job_hold.c',
   'consume/job_take.c', 'consume/jobs.c', 'consume/outcome.c', 'consume/relay.c', 'consume/sidecar.c', link_with: consumer_lib,
   include_directories: root, implicit_include_directories: false,
-  dependencies: [options_dep, lifecycle_dep, fs_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep, record_json_dep,
+  dependencies: [options_dep, lifecycle_dep, fs_dep, log_dep, service_dep, auth_dep, channel_dep, error_dep, uv_dep, jansson_dep, record_json_dep,
     dependency('libcrypto')])
 clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
-  dependencies: [options_dep, fs_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
+  dependencies: [options_dep, fs_dep, log_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 
-backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_code.c', 'backup/backup_origin.c', 'backup/backup_reader.c',
+backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_block.c', 'backup/backup_code.c', 'backup/backup_origin.c', 'backup/backup_reader.c',
   'backup/backup_slips.c', 'backup/backup_state.c', 'backup/fill.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, zstd_dep, dependency('threads')])

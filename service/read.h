@@ -46,12 +46,21 @@ enum service_read_kind {
 	/* The keys that begin with `prefix`, after `key`, or from the first if that is null, for service_keys_next:
 	 * about size bytes of them, and at least one if there is any. */
 	SERVICE_KEYS = 9,
+	/* A block of log/blocks.h with the record at the offset, in data: about size bytes, or a block of the archive
+	 * as it is stored, which may begin earlier. The caller checks it. Members before 0.5.0 answer -EINVAL. */
+	SERVICE_BLOCK = 10,
 };
 
 /* Whether every version serves the kind. It needs neither a log's views nor its keys. */
 static inline bool service_read_is_basic(enum service_read_kind kind)
 {
 	return kind == SERVICE_STAT || kind == SERVICE_RECORD || kind == SERVICE_STREAM || kind == SERVICE_RANGE;
+}
+
+/* Whether the answer is only bytes, of which `size` are asked for. */
+static inline bool service_read_gives_bytes(enum service_read_kind kind)
+{
+	return kind == SERVICE_STREAM || kind == SERVICE_BLOCK;
 }
 
 /* Whether the answer has record_position. */

@@ -239,7 +239,8 @@ static void read_refreshed(void *arg)
 
 int service_read(struct service *service, struct service_read *read, service_read_cb cb, void *arg)
 {
-	assert((read->kind != SERVICE_STREAM && read->kind != SERVICE_RANGE) || read->size <= SERVICE_READ_SIZE_MAX);
+	assert((!service_read_gives_bytes(read->kind) && read->kind != SERVICE_RANGE) ||
+	       read->size <= SERVICE_READ_SIZE_MAX);
 	read->status = 0;
 	read->data = NULL;
 	read->data_size = 0;

@@ -14,7 +14,6 @@ struct record_read {
 	struct service_read *asked;
 	uint64_t deadline_ms; /* while it waits */
 	bool absent;          /* it waits because the record is nowhere here */
-	uint64_t next_offset; /* of its log when it began */
 };
 
 /* Buffers larger than this are not kept: many readers of large records would hold much memory for ever. */
@@ -82,7 +81,8 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	static const enum log_read_kind kinds[] = {
 		[SERVICE_STAT] = LOG_READ_STAT,     [SERVICE_RECORD] = LOG_READ_RECORD,
 		[SERVICE_STREAM] = LOG_READ_STREAM, [SERVICE_RANGE] = LOG_READ_RANGE,
-		[SERVICE_POSITION] = LOG_READ_STAT, [SERVICE_LOCATE] = LOG_READ_LOCATE};
+		[SERVICE_POSITION] = LOG_READ_STAT, [SERVICE_LOCATE] = LOG_READ_LOCATE,
+		[SERVICE_BLOCK] = LOG_READ_BLOCK};
 	read->kind = kinds[asked->kind];
 	read->offset = asked->offset;
 	read->position = asked->position;
@@ -93,7 +93,8 @@ static int bound(const struct cluster *cluster, struct record_read *whole)
 	struct service_log log;
 	if (!served_log(cluster, asked->log, &log))
 		return served_absence(cluster, asked->log);
-	whole->next_offset = log.next_offset;
+	read->end_offset = log.next_offset;
+	read->begin_offset = log.first_offset;
 	if (asked->kind == SERVICE_LOCATE)
 		return asked->position >= log.stream_end ? -ENOENT : asked->position < log.stream_begin ? -ESTALE : 0;
 	if (asked->kind != SERVICE_STREAM && asked->offset >= log.next_offset)
@@ -167,8 +168,9 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 		asked->status = -EIO;
 	}
 	if (asked->status == 0) {
-		const uint64_t range =
-			asked->kind == SERVICE_RANGE ? cut_range(asked, read->log.record_count, read->next_offset) : 0;
+		uint64_t range = asked->kind == SERVICE_BLOCK ? read->log.record_count : 0;
+		if (asked->kind == SERVICE_RANGE)
+			range = cut_range(asked, read->log.record_count, read->log.end_offset);
 		observe_add(OBSERVE_READ_RECORDS, range + (asked->kind == SERVICE_RECORD));
 		observe_add(OBSERVE_READ_BYTES, asked->data_size);
 		if (asked->kind == SERVICE_STREAM || (asked->kind == SERVICE_RANGE && range > 1))

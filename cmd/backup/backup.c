@@ -142,8 +142,7 @@ static int write_state(const struct backup *backup, const struct backup_chunk *f
 	return rc == 0 ? 0 : clog_error_set(err, rc, "cannot write %s: %s", path, strerror(-rc));
 }
 
-/* To a stream. */
-static int put(const struct backup_chunk *chunk, struct clog_error *err)
+int backup_put_chunk(const struct backup_chunk *chunk, struct clog_error *err)
 {
 	const struct backup_head head = backup_head_of(chunk);
 	return output_write(&head, sizeof head, err) == 0 && output_write(chunk->data, chunk->size, err) == 0 ? 0
@@ -166,7 +165,7 @@ int backup_begin(struct backup *backup, const struct cluster_saved *saved, struc
 	struct backup_chunk plan = {.kind = BACKUP_PLAN};
 	backup->fill.compresses = backup->state.compresses;
 	const int rc = encode_state(&backup->state, saved, &plan, err);
-	return rc == 0 && backup->streams ? put(&plan, err) : rc;
+	return rc == 0 && backup->streams ? backup_put_chunk(&plan, err) : rc;
 }
 
 /* Older versions read a folder's first chunk only. They would delete fragments, so these come first, and stop them. */
@@ -179,9 +178,9 @@ static int put_end(struct backup *backup, struct clog_error *err)
 	if (rc == 0 && slips->size > 0 && backup->streams)
 		rc = output_write(slips->data, slips->size, err) == 0 ? 0 : -EIO;
 	if (rc == 0 && fragments && backup->streams)
-		rc = put(&origins, err);
+		rc = backup_put_chunk(&origins, err);
 	if (rc != 0 || backup->streams)
-		return rc == 0 ? put(&end, err) : rc;
+		return rc == 0 ? backup_put_chunk(&end, err) : rc;
 	return fragments ? write_state(backup, &origins, &end, err)
 	                 : write_state(backup, &end, backup->state.ids[0] != 0 ? &origins : NULL, err);
 }
@@ -244,7 +243,7 @@ void backup_take_over(struct backup *backup, const struct service_log *log, uint
 	walk(backup, &span, log->id, extend_by, backup, NULL);
 }
 
-static int end_chunk(struct backup *backup, struct clog_error *err)
+int backup_end_chunk(struct backup *backup, struct clog_error *err)
 {
 	struct backup_chunk chunk = {.kind = BACKUP_RECORDS,
 	                             .data = backup->chunk,
@@ -254,7 +253,7 @@ static int end_chunk(struct backup *backup, struct clog_error *err)
 		backup_chunk_compress(&chunk);
 	backup->chunk_size = 0;
 	backup->chunk_attributes = false;
-	return chunk.size == 0 ? 0 : put(&chunk, err);
+	return chunk.size == 0 ? 0 : backup_put_chunk(&chunk, err);
 }
 
 int backup_break(struct backup *backup, struct clog_error *err)
@@ -264,9 +263,23 @@ int backup_break(struct backup *backup, struct clog_error *err)
 	if (!backup->streams || backup->state.many || backup->last.record.entry == 0)
 		return 0;
 	backup->state.many = true;
-	const int rc = end_chunk(backup, err);
+	const int rc = backup_end_chunk(backup, err);
 	backup_origins_encode(&backup->state, &origins);
-	return rc == 0 ? put(&origins, err) : rc;
+	return rc == 0 ? backup_put_chunk(&origins, err) : rc;
+}
+
+int backup_add_item(struct backup *backup, struct fill_record *item, struct clog_error *err)
+{
+	backup_extend(backup, item);
+	if (!backup->streams) {
+		item->log = backup_origin(&backup->state, backup_log(&backup->state, item->log));
+		return fill_archive(&backup->fill, item, err);
+	}
+	backup->chunk_size += backup_record_encode(item, backup->chunk_size > 0 ? &backup->last : NULL,
+	                                           backup->chunk + backup->chunk_size);
+	backup->chunk_attributes = backup->chunk_attributes || item->attributes.size > 0;
+	backup->last = *item;
+	return backup->chunk_size < CHUNK_SIZE ? 0 : backup_end_chunk(backup, err);
 }
 
 int backup_add(struct backup *backup, uint32_t id, const struct service_record *record, const void *data,
@@ -294,17 +307,8 @@ int backup_add(struct backup *backup, uint32_t id, const struct service_record *
 		return clog_error_set(err, -EBADMSG,
 		                      "record %" PRIu64 " of the log '%s' is corrupt (checksum mismatch)",
 		                      record->offset, log->name);
-	backup_extend(backup, &item);
 	progress_add(1, record->size);
-	if (!backup->streams) {
-		item.log = backup_origin(&backup->state, log);
-		return fill_archive(&backup->fill, &item, err);
-	}
-	backup->chunk_size += backup_record_encode(&item, backup->chunk_size > 0 ? &backup->last : NULL,
-	                                           backup->chunk + backup->chunk_size);
-	backup->chunk_attributes = backup->chunk_attributes || item.attributes.size > 0;
-	backup->last = item;
-	return backup->chunk_size < CHUNK_SIZE ? 0 : end_chunk(backup, err);
+	return backup_add_item(backup, &item, err);
 }
 
 /* ---- The end ---- */
@@ -375,7 +379,7 @@ static int free_space(struct backup *backup, struct clog_error *err)
 
 int backup_finish(struct backup *backup, struct clog_error *err)
 {
-	int rc = backup->streams ? end_chunk(backup, err) : fill_finish(&backup->fill, err);
+	int rc = backup->streams ? backup_end_chunk(backup, err) : fill_finish(&backup->fill, err);
 	if (rc == 0)
 		rc = put_end(backup, err);
 	if (rc != 0)

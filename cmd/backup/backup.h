@@ -13,10 +13,12 @@
 #include <stdio.h>
 
 struct cluster_saved;
+struct ranges_block;
 
 #define BACKUP_LOG "log"     /* in the folder: the records, as packs */
 #define BACKUP_STATE "state" /* everything else */
 #define BACKUP_LOCK "backup.lock"
+#define BACKUP_BLOCKS_LEVEL 5U /* of a cluster whose stream no older version needs to read */
 
 /* ---- Slips ---- */
 
@@ -122,6 +124,7 @@ uint32_t backup_count(const struct backup_state *state, uint64_t *records);
 struct backup {
 	const char *path; /* "-": a stream, to stdout */
 	bool streams;
+	bool carries_blocks; /* set by the caller: a stream may have compressed blocks, which 0.4.0 cannot read */
 	struct backup_state state; /* at first the folder's; the caller adds, trims and drops logs */
 	/* Private. */
 	int lock;
@@ -150,6 +153,11 @@ void backup_extend(struct backup *backup, const struct fill_record *item);
 /* Adds a log's next record. -EBADMSG where its bytes fail its checksum, or it does not follow. */
 int backup_add(struct backup *backup, uint32_t id, const struct service_record *record, const void *data,
                struct clog_error *err);
+/* Adds records of a block, which continue the log: those below the offset `end`, and up to an entry. The block's cursor
+ * stays at the record of a later entry, if it meets one. A compressed block that is wanted whole stays as it is
+ * stored. */
+int backup_add_block(struct backup *backup, uint32_t id, struct ranges_block *block, uint64_t end, uint64_t last_entry,
+                     struct clog_error *err);
 /* Announces that a log will go on at a higher offset. In a stream, the records of a fragment have to be added again. */
 int backup_break(struct backup *backup, struct clog_error *err);
 /* Makes the records durable, then the state, and frees the space of records that it no longer names. */

@@ -55,6 +55,7 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 /* Of a state that ends with a count of slips, without attributes and with them. */
 #define AGENDAS_VERSION 11U
 #define AGENDAS_ATTRIBUTES_VERSION 12U
+#define BLOCK_VERSION 13U /* of records that are one block of log/blocks.h */
 #define ZSTD_LEVEL 1
 
 /* The version that introduced a kind. */
@@ -65,6 +66,8 @@ static uint16_t version_of(enum backup_kind kind)
 
 static uint16_t lowest_version(const struct backup_chunk *chunk)
 {
+	if (chunk->is_block)
+		return BLOCK_VERSION;
 	if (chunk->compressed)
 		return COMPRESSED_VERSION;
 	if (chunk->slip_count > 0)
@@ -124,6 +127,36 @@ static int decompress(struct backup_chunk *chunk)
 	return 0;
 }
 
+void backup_chunk_carry(struct backup_chunk *chunk, const struct log_block *block, const void *stored)
+{
+	log_block_encode(block, chunk->data);
+	memcpy(chunk->data + LOG_BLOCK_HEAD_SIZE, stored, block->size);
+	chunk->size = LOG_BLOCK_HEAD_SIZE + block->size;
+	chunk->is_block = true;
+}
+
+/* Replaces a compressed block by its records, which take at most twice its plain size. */
+static int unblock(struct backup_chunk *chunk)
+{
+	struct buffer room = {0};
+	struct log_block block;
+	struct log_cursor cursor;
+	struct fill_record before = {0};
+	if (log_block_decode(&block, chunk->data, chunk->size) != 0 || block.codec == PACK_PLAIN)
+		return -EBADMSG;
+	int rc = log_block_open(&cursor, &block, chunk->data + LOG_BLOCK_HEAD_SIZE, &room);
+	for (chunk->size = 0; rc == 0 && log_cursor_next(&cursor);) {
+		const struct fill_record item = {block.log, cursor.position, cursor.record, cursor.data,
+		                                 cursor.attributes};
+		chunk->size += backup_record_encode(&item, chunk->size > 0 ? &before : NULL, chunk->data + chunk->size);
+		before = item;
+	}
+	if (rc == 0 && !log_cursor_ended(&cursor, &block))
+		rc = -EBADMSG;
+	buffer_finish(&room);
+	return rc;
+}
+
 static int read_all(FILE *file, void *data, size_t size)
 {
 	return fread(data, 1, size, file) == size ? 0 : ferror(file) ? -errno : -EBADMSG;
@@ -169,6 +202,9 @@ static bool take_version(struct backup_chunk *chunk, uint16_t version)
 	case COMPRESSED_VERSION:
 		chunk->attributes = true;
 		return chunk->kind == BACKUP_RECORDS || chunk->kind == BACKUP_SLIPS;
+	case BLOCK_VERSION:
+		chunk->attributes = true;
+		return chunk->kind == BACKUP_RECORDS;
 	default:
 		chunk->attributes = false;
 		return version == version_of(chunk->kind);
@@ -198,6 +234,8 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 		return -EBADMSG;
 	if (version == AGENDAS_VERSION || version == AGENDAS_ATTRIBUTES_VERSION)
 		return take_slip_count(chunk);
+	if (version == BLOCK_VERSION)
+		return unblock(chunk);
 	return version == COMPRESSED_VERSION ? decompress(chunk) : 0;
 }
 

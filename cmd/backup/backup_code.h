@@ -28,6 +28,7 @@ struct backup_chunk {
 	unsigned level; /* of a state that is written: its data's */
 	bool attributes; /* one of its records has attributes; of a state: one of the backup's */
 	bool compressed; /* records or slips that are written: backup_chunk_compress has made the data */
+	bool is_block;   /* records that are written: backup_chunk_carry has made it */
 	uint64_t reader;     /* of slips: its id */
 	uint64_t slip_count; /* of a state: how many the backup has; stored behind the data, unless it is 0 */
 };
@@ -40,6 +41,8 @@ struct backup_head backup_head_of(const struct backup_chunk *chunk);
 /* Compresses a chunk of records or slips, if that makes it smaller. Its data then lies behind the plain bytes, where
  * there must be room for as many again. */
 void backup_chunk_compress(struct backup_chunk *chunk);
+/* Makes a block, as it is stored, the data of a chunk of records. */
+void backup_chunk_carry(struct backup_chunk *chunk, const struct log_block *block, const void *stored);
 /* Gives a state that is to be written its count of slips, if there are any. Its data must have room for that. */
 void backup_chunk_count_slips(struct backup_chunk *chunk, uint64_t count);
 /* Reads the next chunk into chunk->data, checked and plain. -EBADMSG also at the file's end, -EPROTONOSUPPORT, -ENOMEM,
@@ -50,6 +53,13 @@ int backup_chunk_read(struct backup_chunk *chunk, FILE *file);
 size_t backup_record_encode(const struct fill_record *item, const struct fill_record *before, unsigned char *data);
 /* Decodes the record at *at over the one before it, and moves *at past it; crc32c is not set. -EBADMSG. */
 int backup_record_decode(struct fill_record *item, const struct backup_chunk *chunk, size_t *at);
+
+/* Writes a chunk to the stream. */
+int backup_put_chunk(const struct backup_chunk *chunk, struct clog_error *err);
+/* Writes the stream's records that have gathered, if there are any. */
+int backup_end_chunk(struct backup *backup, struct clog_error *err);
+/* Adds a log's next record, which is checked. */
+int backup_add_item(struct backup *backup, struct fill_record *item, struct clog_error *err);
 
 /* Adds the slips of a plain chunk, whose data has room for as many bytes again. Fails as backup_slips_add. */
 int backup_slips_take(struct backup_slips *slips, const struct backup_chunk *plain);

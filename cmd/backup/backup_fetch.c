@@ -55,6 +55,19 @@ static int add_range(struct ranges *ranges, const struct service_read *read)
 	return CLOG_OK;
 }
 
+static int add_block(struct ranges *ranges, struct ranges_block *block)
+{
+	const struct copying *const to = ranges->arg;
+	struct backup_fetch *const fetch = to->fetch;
+	const int rc = backup_add_block(&fetch->backup, to->id, block, ranges->end, fetch->last_entry, fetch->err);
+	const uint64_t next = backup_log(&fetch->backup.state, to->id)->next_offset;
+	fetch->count += next - ranges->offset;
+	ranges->offset = next;
+	if (block->cursor.record.offset == next && block->cursor.record.entry > fetch->last_entry)
+		ranges->end = next;
+	return rc == 0 ? CLOG_OK : CLOG_FAILED;
+}
+
 static int add_one(struct reader *reader, const struct service_read *read)
 {
 	struct copying *const to = reader->arg;
@@ -98,6 +111,7 @@ int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *l
 	                        .end = end,
 	                        .size = RANGES_SIZE,
 	                        .take = add_range,
+	                        .take_block = add_block,
 	                        .arg = &to};
 	for (unsigned failures = 0;;) {
 		const uint64_t before = ranges.offset;

@@ -130,11 +130,27 @@ static int end_pack(struct fill *fill, struct clog_error *err)
 	return before == 0 ? start(fill, &fill->chore, rc, err) : before;
 }
 
-int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_error *err)
+static int begin_pack(struct fill *fill)
 {
-	int rc = fill->pack == NULL ? log_pack_create(&fill->pack) : 0;
+	const int rc = fill->pack == NULL ? log_pack_create(&fill->pack) : 0;
 	if (rc == 0 && fill->compresses)
 		log_pack_compress(fill->pack);
+	return rc;
+}
+
+int fill_archive_block(struct fill *fill, const struct log_block *block, const void *stored, struct clog_error *err)
+{
+	int rc = begin_pack(fill);
+	if (rc == 0)
+		rc = log_pack_add_block(fill->pack, block, stored);
+	if (rc != 0)
+		return not_kept(&(struct fill_record){.record.offset = block->offset}, rc, err);
+	return log_pack_plain_size(fill->pack) < FILL_PACK_SIZE ? 0 : end_pack(fill, err);
+}
+
+int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_error *err)
+{
+	int rc = begin_pack(fill);
 	if (rc == 0)
 		rc = log_pack_add(fill->pack, item->log, item->position, &item->record, item->data, item->attributes);
 	if (rc != 0)

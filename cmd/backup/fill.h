@@ -2,7 +2,7 @@
 #ifndef CLOG_CMD_BACKUP_FILL_H
 #define CLOG_CMD_BACKUP_FILL_H
 
-#include "log/views.h"
+#include "log/blocks.h"
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -43,6 +43,8 @@ struct fill {
 int fill_append(struct fill *fill, const struct fill_record *item, struct clog_error *err);
 /* The same, but puts a record of any log into the archive. */
 int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_error *err);
+/* The same with a whole block, as it is stored. */
+int fill_archive_block(struct fill *fill, const struct log_block *block, const void *stored, struct clog_error *err);
 /* Makes all of it durable, and known to be: what is opened read-only later has it. */
 int fill_finish(struct fill *fill, struct clog_error *err);
 /* Waits for what is under way, whatever becomes of it, and frees the rest; once, before the log is closed. */

@@ -125,6 +125,7 @@ static int run(struct copy *copy)
 	struct service_state state;
 	service_state(fetch->remote->service, &state);
 	fetch->backup.state.compresses = state.compresses;
+	fetch->backup.carries_blocks = state.level >= BACKUP_BLOCKS_LEVEL;
 	fetch->last_entry = UINT64_MAX;
 	fetch->backup.state.entry = 1; /* found anew from the records: a restored cluster may be below the old one */
 	if (backup_list(copy) != CLOG_OK || backup_match(copy) != CLOG_OK || begin(copy) != CLOG_OK)

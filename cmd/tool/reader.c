@@ -189,10 +189,19 @@ static int give_range(struct ranges *ranges, const struct service_read *read)
 	return status == CLOG_OK ? reader->pause(reader) : status;
 }
 
-static int give_piece(struct ranges *ranges, const struct service_read *read)
+/* A block's records are larger than their bytes alone, so these fit into as much room. */
+static int give_block(struct ranges *ranges, struct ranges_block *block)
 {
 	struct reader *const reader = ranges->arg;
-	return reader->give_joined(reader, read->data, read->data_size);
+	struct log_cursor *const cursor = &block->cursor;
+	uint64_t offset = ranges->offset;
+	if (buffer_reserve(&reader->joined, block->head.plain_size) != 0)
+		return -ENOMEM;
+	char *const begin = reader->joined.data, *at = begin;
+	for (; offset < ranges->end && log_cursor_next(cursor); offset++)
+		at = mempcpy(at, cursor->data, cursor->record.size);
+	reader->offset = ranges->offset = offset;
+	return reader->give_joined(reader, begin, (size_t)(at - begin));
 }
 
 /* Gives the records that are there already, if they are many. A read that fails is left to the cursors, which know what to do. */
@@ -204,15 +213,13 @@ static int catch_up(struct reader *reader)
 	                        .offset = reader->offset,
 	                        .end = reader->end < there ? reader->end : there,
 	                        .size = RANGES_SIZE,
-	                        .take = give_piece,
+	                        .take = give_range,
+	                        .take_block = reader->give_joined != NULL ? give_block : NULL,
 	                        .arg = reader};
 	if (ranges.offset >= ranges.end || ranges.end - ranges.offset < READER_MANY)
 		return CLOG_OK;
-	int status = reader->give_joined != NULL ? ranges_run_joined(&ranges) : CLOG_OK;
-	reader->offset = ranges.offset;
-	ranges.take = give_range;
-	if (status == CLOG_OK)
-		status = ranges_run(&ranges);
+	const int status = ranges_run(&ranges);
+	buffer_finish(&reader->joined);
 	return status < 0 ? CLOG_OK : status;
 }
 

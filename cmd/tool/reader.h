@@ -2,6 +2,7 @@
 #ifndef CLOG_CMD_TOOL_READER_H
 #define CLOG_CMD_TOOL_READER_H
 
+#include "base/buffer/buffer.h"
 #include "service/cursor.h"
 
 #include <stdbool.h>
@@ -32,6 +33,7 @@ struct reader {
 	struct clog_error *err;
 	/* Private. */
 	struct remote *remote;
+	struct buffer joined; /* for give_joined */
 	struct service_watch watch;
 	uv_prepare_t waiting; /* the loop is about to wait */
 	uv_timer_t again;

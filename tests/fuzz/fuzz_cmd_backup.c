@@ -1,4 +1,4 @@
-/* Any bytes as a chunk of a backup, and as the contents of one: records, a state, origins, or slips.
+/* Any bytes as a chunk of a backup, and as the contents of one: records, a block, a state, origins, or slips.
  *
  * The input: the bytes. */
 #include <assert.h>
@@ -24,6 +24,25 @@ static void try_records(const struct backup_chunk *chunk)
 		assert(!item.is_copy || cluster_copy_decode(&own));
 		assert(service_attributes_decode(&decoded, own) == 0);
 	}
+}
+
+/* The input is the plain bytes, since no fuzzer finds their checksums. */
+static void try_block(const uint8_t *data, size_t size, unsigned char *room)
+{
+	const uint32_t checksum = backup_checksum(data, size);
+	struct log_block block = {.count = 1U + data[0], .checksum = checksum, .plain_checksum = checksum};
+	struct log_cursor cursor;
+	struct buffer none = {0};
+	if (size < sizeof(uint32_t) || size > LOG_RECORD_SIZE_MAX)
+		return;
+	block.size = (uint32_t)size;
+	block.plain_size = (uint32_t)size & 0xffffff;
+	for (int rc = log_block_open(&cursor, &block, data, &none); rc == 0 && log_cursor_next(&cursor);) {
+		const struct log_bytes passed = log_cursor_pass(&cursor, data[size - 1]);
+		memcpy(room, passed.data, passed.size);
+		assert((const uint8_t *)cursor.data + cursor.record.size == cursor.at && cursor.at <= data + size);
+	}
+	assert(log_block_decode(&block, data, size) != 0 || block.size + LOG_BLOCK_HEAD_SIZE == size);
 }
 
 static int count_slip(void *arg, uint32_t reader, const struct service_slip *slip)
@@ -54,6 +73,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	assert(copy != NULL);
 	try_records(&(struct backup_chunk){BACKUP_RECORDS, 0, memcpy(copy, data, size), size});
 	try_records(&(struct backup_chunk){BACKUP_RECORDS, 0, copy, size, .attributes = true});
+	try_block(copy, size, state.data);
 	struct backup_chunk chunk = {BACKUP_END, 1, memcpy(state.data, data, size), size};
 	int rc = backup_state_decode(&state, &chunk);
 	assert(rc == 0 || rc == -EBADMSG || rc == -EPROTONOSUPPORT);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "log/blocks.h"
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
 #include "tests/sim/queue/letters.h"
@@ -361,6 +362,31 @@ static bool same_record(const struct check *check, const struct service_read *re
 	       (record->size == 0 || memcmp(check_bytes(check, record), read->data, record->size) == 0);
 }
 
+static bool same_block(const struct check *check, const struct service_read *read)
+{
+	struct buffer room = {0};
+	struct log_block block;
+	struct log_cursor cursor;
+	bool same = log_block_decode(&block, read->data, read->data_size) == 0 &&
+	            read->offset - block.offset < block.count &&
+	            log_block_open(&cursor, &block, (const char *)read->data + LOG_BLOCK_HEAD_SIZE, &room) == 0;
+	while (same && log_cursor_next(&cursor)) {
+		const struct log_record *is = &cursor.record;
+		struct service_read one = {.kind = SERVICE_RECORD,
+		                           .log = read->log,
+		                           .offset = is->offset,
+		                           .record = {is->offset, is->entry, is->term, is->time_ns, is->size},
+		                           .data = cursor.data};
+		service_record_show(&one.record, (struct service_bytes){cursor.attributes.data, cursor.attributes.size},
+		                    false);
+		one.data_size = one.record.size;
+		same = same_record(check, &one);
+	}
+	same = same && log_cursor_ended(&cursor, &block);
+	buffer_finish(&room);
+	return same;
+}
+
 static bool same_range(const struct check *check, const struct service_read *read)
 {
 	struct service_read one = {.kind = SERVICE_RECORD, .log = read->log, .offset = read->offset};
@@ -423,6 +449,8 @@ void check_read(struct node *node, const struct service_read *read, int status, 
 			right = false;
 		else if (read->kind == SERVICE_STREAM)
 			right = same_stream(check, read) && (read->data_size > 0 || at >= floor);
+		else if (read->kind == SERVICE_BLOCK)
+			right = same_block(check, read);
 		else
 			right = read->kind == SERVICE_RANGE ? same_range(check, read) : same_record(check, read);
 		break;

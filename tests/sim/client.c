@@ -199,8 +199,8 @@ static void send_read(struct client *client, enum service_read_kind kind)
 	struct service_read read = {.kind = kind, .log = client->log, .position = client->positions[client->log]};
 	const bool alive = client->sim->many && world_chance(world, 700) && log.first_offset <= log.next_offset;
 	if (client->sim->many && world_chance(world, 300))
-		read.kind = SERVICE_RANGE;
-	if (read.kind == SERVICE_STREAM || read.kind == SERVICE_RANGE)
+		read.kind = kind == SERVICE_STREAM ? SERVICE_BLOCK : SERVICE_RANGE;
+	if (service_read_gives_bytes(read.kind) || read.kind == SERVICE_RANGE)
 		read.size = (uint32_t)world_between(world, 1, 20000);
 	if (read.kind != SERVICE_STREAM)
 		read.offset = world_between(world, alive ? log.first_offset : 0, log.next_offset + 1);

@@ -6,6 +6,7 @@ import json
 import mmap
 import os
 import random
+import struct
 
 from backup import AllInterfacesTest
 from cluster import clog
@@ -37,6 +38,27 @@ def files(member, kind):
 
 def size_of(folder):
     return sum(map(os.path.getsize, filter(os.path.isfile, glob.glob(folder + "/**", recursive=True))))
+
+
+def compressed_blocks(folder):
+    """The stored bytes of those in a folder's packs."""
+    found = set()
+    for pack in map(read, glob.glob(folder + "/log/*.pack")):
+        version, count = struct.unpack_from("<II", pack, 8)
+        place = 40 + 44 * count
+        for row in range(count if version == 2 else 0):
+            size, = struct.unpack_from("<I", pack, 68 + 44 * row)
+            found.add(pack[place:place + size])
+            place += size
+    return found
+
+
+def chunks(stream):
+    """The version and the contents of each."""
+    while stream:
+        version, _, size = struct.unpack_from("<HHI", stream, 8)
+        yield version, stream[32:32 + size]
+        stream = stream[32 + size:]
 
 
 class Compressing(AllInterfacesTest):
@@ -155,6 +177,46 @@ class Alone(Compressing):
             self.assertEqual(self.clog("compression"), b"zstd\n")
             self.assertLess(5 * sum(map(os.path.getsize, files(self.member, "pack"))), len(self.text))
             self.assert_whole(self.member)
+
+
+class Blocks(Compressing):
+    count = 1
+    level = 4
+
+    def setUp(self):
+        super().setUp()
+        self.clog("compression", "zstd")
+        self.grow(7)
+        self.wait_until_shrunk(self.member)
+        self.stored = compressed_blocks(self.member.data)
+
+    def assert_restores(self, source, feed=b""):
+        target = f"{self.member.folder}/restored{random.getrandbits(32)}"
+        self.clog("restore", source, target, "--name", "n1", feed=feed)
+        self.assertIn(b"compared, the same", self.clog("verify", "--any-cluster", target, self.member.data))
+
+    def test_backups_carry_compressed_blocks_as_they_are(self):
+        folder = self.member.folder + "/backup"
+        self.clog("backup", folder)
+        self.assertGreater(len(self.stored), 50)
+        self.assertEqual(len(self.stored - compressed_blocks(folder)), 0)
+        self.assert_restores(folder)
+        self.assertNotIn(13, [version for version, _ in chunks(self.clog("backup", "-"))], "0.4.0 restores level 4")
+        self.clog("cluster", "raise")
+        stream = self.clog("backup", "-")
+        self.assertEqual(len(self.stored - {data[44:] for version, data in chunks(stream) if version == 13}), 0)
+        self.assert_restores("-", stream)
+
+    def test_reads_and_backups_begin_and_end_within_blocks(self):
+        self.clog("cluster", "raise")
+        self.assert_same(self.clog("read", "7..5000"), self.text[7 * LINE_SIZE:5000 * LINE_SIZE], "a range")
+        write(self.member.path("log/first"), b"333")
+        self.assert_same(self.clog("read", "333.."), self.text[333 * LINE_SIZE:], "all after a trim")
+        self.assert_restores("-", self.clog("backup", "-"))
+        self.clog("compression", "none")
+        self.clog("backup", self.member.folder + "/plain")
+        self.assertEqual(compressed_blocks(self.member.folder + "/plain"), set())
+        self.assert_restores(self.member.folder + "/plain")
 
 
 class FullDisk(Compressing):

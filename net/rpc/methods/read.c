@@ -80,7 +80,7 @@ static void give(struct call *call)
 	const bool with_value = read->kind == SERVICE_RECORD || read->kind == SERVICE_KEY;
 	response.as_of = service_read_is_by_key(read->kind) ? read->as_of : 0;
 	response.absent = read->status == -ENOENT;
-	if (read->kind != SERVICE_STREAM && !response.absent) {
+	if (!service_read_gives_bytes(read->kind) && !response.absent) {
 		service_record_store(&record, with_value);
 		response.offset = record.offset;
 		response.entry = record.entry;
@@ -92,7 +92,7 @@ static void give(struct call *call)
 	}
 	if (service_read_finds_position(read->kind)) {
 		response.position = read->record_position;
-	} else if ((with_value || read->kind == SERVICE_STREAM) && !response.absent) {
+	} else if ((with_value || service_read_gives_bytes(read->kind)) && !response.absent) {
 		response.data.data = (uint8_t *)read->data;
 		response.data.len = with_value ? record.size : read->data_size;
 	}
@@ -166,7 +166,9 @@ static bool serves(const struct call *call, enum service_read_kind kind)
 {
 	if (kind == SERVICE_KEY || kind == SERVICE_KEY_STAT)
 		return call->method == &read_compacted;
-	return service_read_is_basic(kind) || (service_read_finds_position(kind) && call->method != &read_one);
+	if (kind == SERVICE_BLOCK || service_read_finds_position(kind))
+		return call->method != &read_one;
+	return service_read_is_basic(kind);
 }
 
 static bool message(struct call *call, const void *data, size_t size)
