@@ -180,6 +180,8 @@ void exchange_data(struct exchange *exchange, const void *data, size_t size)
 		refuse(exchange, -EPROTO, "the server sent more data than was requested");
 	else if (exchange->kind->message != NULL)
 		ripen(exchange);
+	else
+		(void)framing_expect(input, first.size); /* the next framing_add meets a lack of memory, too */
 }
 
 void exchange_closed(struct exchange *exchange, uint32_t error)

@@ -76,6 +76,7 @@ int frames_start(struct server *server)
 	const nghttp2_settings_entry settings[] = {
 		{NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
 		{NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, WINDOW_SIZE},
+		{NGHTTP2_SETTINGS_MAX_FRAME_SIZE, WINDOW_SIZE},
 	};
 	struct client *client = server->client;
 	if (nghttp2_session_client_new2(&server->session, client->callbacks, server, client->option) != 0)

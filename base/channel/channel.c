@@ -211,6 +211,13 @@ static void take_bytes(struct channel *channel, const void *data, size_t size)
 			channel->ops->bytes(channel->arg, data, size);
 		return;
 	}
+	if (channel->state == STATE_OPEN) {
+		tls_stream_lend(channel->stream, data, size);
+		take_plain(channel);
+		if (channel->stream != NULL)
+			tls_stream_lend(channel->stream, NULL, 0);
+		return;
+	}
 	int rc = tls_stream_receive(channel->stream, data, size, &err);
 	if (rc < 0) {
 		channel_fail(channel, rc, err.text);

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GATHER_SIZE (16u << 10) /* bytes that are written at once: a record of TLS */
-
 void framing_finish(struct framing *framing)
 {
 	free(framing->data);
@@ -42,6 +40,17 @@ int framing_add(struct framing *framing, const void *data, size_t size)
 	}
 	memcpy(framing->data + framing->end, data, size);
 	framing->end += size;
+	return 0;
+}
+
+int framing_expect(struct framing *framing, size_t size)
+{
+	const size_t capacity = framing->begin + FRAMING_HEAD_SIZE + size;
+	unsigned char *grown = capacity > framing->capacity ? realloc(framing->data, capacity) : framing->data;
+	if (grown == NULL)
+		return -ENOMEM;
+	framing->data = grown;
+	framing->capacity = capacity > framing->capacity ? capacity : framing->capacity;
 	return 0;
 }
 
@@ -92,27 +101,12 @@ void framing_head(uint32_t size, unsigned char head[FRAMING_HEAD_SIZE])
 
 int framing_send(struct nghttp2_session *session, struct channel *channel)
 {
-	unsigned char gathered[GATHER_SIZE];
-	size_t count = 0;
 	while (!channel_busy(channel)) {
 		const uint8_t *data;
-		ssize_t size = nghttp2_session_mem_send(session, &data);
-		if (size < 0)
+		const ssize_t size = nghttp2_session_mem_send(session, &data);
+		if (size <= 0)
 			return (int)size;
-		const bool large = (size_t)size > sizeof gathered / 2;
-		if (size == 0 || large || count + (size_t)size > sizeof gathered) {
-			channel_write(channel, gathered, count);
-			count = 0;
-		}
-		if (size == 0)
-			return 0;
-		if (large) {
-			channel_write(channel, data, (size_t)size);
-			continue;
-		}
-		memcpy(gathered + count, data, (size_t)size);
-		count += (size_t)size;
+		channel_write(channel, data, (size_t)size);
 	}
-	channel_write(channel, gathered, count);
 	return 0;
 }

@@ -30,6 +30,8 @@ struct framing_message {
 void framing_finish(struct framing *framing);
 /* Adds bytes, which are copied. -ENOMEM. */
 int framing_add(struct framing *framing, const void *data, size_t size);
+/* Makes room for all of a first message of that size, so that it is not copied while it grows. -ENOMEM. */
+int framing_expect(struct framing *framing, size_t size);
 /* Gives the first message: 1, or 0 when it is not there in whole. -EMSGSIZE: it is too large, and message has its size;
  * -EBADMSG: its flag is none. */
 int framing_next(const struct framing *framing, struct framing_message *message);

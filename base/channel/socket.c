@@ -1,6 +1,7 @@
 /* socket: a channel's socket, its address and its options. */
 #include "base/channel/private.h"
 
+#include <errno.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -40,7 +41,9 @@ void channel_set_options(struct channel *channel)
 	/* Without these it only is slower to find out. */
 	uv_tcp_nodelay(&channel->tcp, 1);
 	uv_tcp_keepalive(&channel->tcp, 1, KEEPALIVE_S);
-	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
+	/* A local socket does not enlarge its buffer by itself, and a large answer should fit. */
+	if (setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms) != 0 && errno == EOPNOTSUPP)
+		setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){CHANNEL_BUSY_SIZE}, sizeof(int));
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
 }
 

@@ -182,6 +182,12 @@ int tls_stream_receive(struct tls_stream *stream, const void *data, size_t size,
 	return shake(stream, err);
 }
 
+void tls_stream_lend(struct tls_stream *stream, const void *data, size_t size)
+{
+	stream->wire.lent = data;
+	stream->wire.lent_size = size;
+}
+
 bool tls_stream_ready(const struct tls_stream *stream)
 {
 	return stream->ready;
@@ -201,7 +207,8 @@ ssize_t tls_stream_read(struct tls_stream *stream, void *data, size_t capacity, 
 	if (!stream->ready)
 		return 0;
 	/* OpenSSL would allocate a buffer only to find that nothing has come. */
-	if (stream->wire.in.begin == stream->wire.in.end && !stream->closed && !SSL_has_pending(stream->ssl))
+	if (stream->wire.in.begin == stream->wire.in.end && stream->wire.lent_size == 0 && !stream->closed &&
+	    !SSL_has_pending(stream->ssl))
 		return 0;
 	clear_errors();
 	int result = SSL_read_ex(stream->ssl, data, capacity, &size);

@@ -106,6 +106,9 @@ void tls_stream_destroy(struct tls_stream *stream);
  * -EPROTO: it does not speak TLS as new as wanted, or not rightly; -ENOMEM. What is pending after an error tells the other side.
  * After an error of any call but -ENODATA the stream only fails. */
 int tls_stream_receive(struct tls_stream *stream, const void *data, size_t size, struct clog_error *err);
+/* The same without a copy, once the stream is ready. The bytes are borrowed until tls_stream_read has given 0, or until
+ * the next call of this, which drops what is left of them. */
+void tls_stream_lend(struct tls_stream *stream, const void *data, size_t size);
 /* Whether the handshake is done and the other side is let in. With TLS 1.3 the side that connects is ready before the
  * other has judged its certificate: what it writes then may be thrown away, and that it was refused comes later, as an
  * error of tls_stream_read. Only an answer tells it that it was let in. */

@@ -64,15 +64,20 @@ void wire_finish(struct wire *wire)
 static int give(BIO *bio, char *data, size_t capacity, size_t *size)
 {
 	struct wire *wire = BIO_get_data(bio);
-	size_t there = wire->in.end - wire->in.begin;
+	const size_t own = wire->in.end - wire->in.begin, there = own > 0 ? own : wire->lent_size;
 	BIO_clear_retry_flags(bio);
 	*size = there < capacity ? there : capacity;
 	if (*size == 0) {
 		BIO_set_retry_read(bio);
 		return 0;
 	}
-	memcpy(data, wire->in.data + wire->in.begin, *size);
-	wire_take(&wire->in, *size);
+	memcpy(data, own > 0 ? wire->in.data + wire->in.begin : wire->lent, *size);
+	if (own > 0) {
+		wire_take(&wire->in, *size);
+	} else {
+		wire->lent += *size;
+		wire->lent_size -= *size;
+	}
 	return 1;
 }
 

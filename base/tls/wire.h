@@ -15,6 +15,8 @@ struct wire_bytes {
 
 struct wire {
 	struct wire_bytes in, out;
+	const unsigned char *lent; /* bytes that follow those of `in`, and belong to the caller */
+	size_t lent_size;
 	bool no_memory; /* some bytes could not be kept */
 };
 

@@ -123,10 +123,8 @@ void call_closed(struct call *call)
 	}
 #define UNCONFIRMED LITERAL("clog-unconfirmed", "true")
 #define FIELDS_MAX 10
-#define DATA_SIZE_MAX ((16u << 10) - 9) /* bytes with which a frame fills one record of TLS, and needs no second one */
 
-/* Submits the status, as trailers or, when there was nothing before it, as all there is. */
-static void submit_status(struct call *call)
+void call_submit_status(struct call *call)
 {
 	char code[12], message[3 * RPC_MESSAGE_SIZE];
 	nghttp2_nv fields[FIELDS_MAX];
@@ -169,35 +167,6 @@ static void submit_status(struct call *call)
 	call->answered = true;
 }
 
-ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_t capacity, uint32_t *flags,
-                  nghttp2_data_source *source, void *arg)
-{
-	struct call *call = source->ptr;
-	size_t size = call->output_end - call->output_begin;
-	if (size == 0 && !call->done) {
-		call->deferred = true;
-		return NGHTTP2_ERR_DEFERRED;
-	}
-	capacity = capacity < DATA_SIZE_MAX ? capacity : DATA_SIZE_MAX;
-	size = size < capacity ? size : capacity;
-	if (size > 0)
-		memcpy(data, call->output + call->output_begin, size);
-	call->output_begin += size;
-	call->connection->output_size -= size;
-	if (call->output_begin < call->output_end)
-		return (ssize_t)size;
-	call->output_begin = call->output_end = 0;
-	pool_free(call->output, &call->rpc->pool);
-	call->connection->output_capacity -= call->output_capacity;
-	call->output = NULL;
-	call->output_capacity = 0;
-	if (call->done) {
-		*flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-		submit_status(call);
-	}
-	return (ssize_t)size;
-}
-
 /* Something has been added to what is to be sent: data, or the status. */
 static void push(struct call *call)
 {
@@ -206,7 +175,7 @@ static void push(struct call *call)
 	const nghttp2_data_provider provider = {.source.ptr = call, .read_callback = call_send};
 	nghttp2_session *session = call->connection->session;
 	if (!call->answered && call->done && call->output_end == call->output_begin) {
-		submit_status(call);
+		call_submit_status(call);
 	} else if (!call->answered) {
 		call->answered = true;
 		connection_check(call->connection,

@@ -167,6 +167,8 @@ int http2_init(struct rpc *rpc)
 	nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(rpc->callbacks, on_invalid);
 	nghttp2_session_callbacks_set_on_frame_send_callback(rpc->callbacks, on_sent);
 	nghttp2_session_callbacks_set_on_stream_close_callback(rpc->callbacks, on_close);
+	nghttp2_session_callbacks_set_data_source_read_length_callback(rpc->callbacks, call_frame_size);
+	nghttp2_session_callbacks_set_send_data_callback(rpc->callbacks, call_send_large);
 	nghttp2_option_set_no_auto_window_update(rpc->option, 1);
 	nghttp2_option_set_no_closed_streams(rpc->option, 1);
 	nghttp2_option_set_max_settings(rpc->option, RPC_SETTINGS_MAX);

@@ -308,9 +308,15 @@ void call_refuse(struct call *call, int error, const char *message);
 /* No more messages are taken in; they are again. */
 void call_pause(struct call *call);
 void call_resume(struct call *call);
-/* Gives the bytes to be sent, as nghttp2 asks for them. */
+/* Submits the status, as trailers or, when there was nothing before it, as all there is. */
+void call_submit_status(struct call *call);
+/* sending.c has nghttp2's callbacks: for the size of the next frame, for its bytes, and for writing a large one. */
+ssize_t call_frame_size(nghttp2_session *session, uint8_t type, int32_t stream, int32_t session_window,
+                        int32_t stream_window, uint32_t size_max, void *arg);
 ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_t capacity, uint32_t *flags,
                   nghttp2_data_source *source, void *arg);
+int call_send_large(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head, size_t size,
+                    nghttp2_data_source *source, void *arg);
 /* Those that have room again are told. */
 void calls_more(struct connection *connection);
 void calls_tick(struct rpc *rpc, uint64_t now_ms);
