@@ -116,13 +116,14 @@ static void note_time(uint64_t *at, uint64_t other)
 /* Asks the host to wake the member for whatever is due first. */
 static void wake_when_due(struct cluster *cluster)
 {
-	uint64_t at = core_timeout_at(cluster->core);
+	uint64_t at = core_timeout_at(cluster->core), now_ms = cluster_now(cluster);
 	note_time(&at, cluster->due.idle_at);
 	note_time(&at, cluster->due.check_at);
 	note_time(&at, cluster->peers.announce.due_ms);
 	note_time(&at, cluster->peers.spacing.due_ms);
 	note_time(&at, cluster->peers.refresh.due_ms);
-	note_time(&at, cluster->scrub.due_ms > cluster_now(cluster) ? cluster->scrub.due_ms : 0);
+	note_time(&at, cluster->scrub.due_ms > now_ms ? cluster->scrub.due_ms : 0);
+	note_time(&at, cluster->peers.pace.due_ms > now_ms ? cluster->peers.pace.due_ms : 0);
 	if (at == cluster->due.woken_at)
 		return;
 	cluster->due.woken_at = at;
@@ -301,9 +302,7 @@ void cluster_turn(struct cluster *cluster)
 static void tell_trimmed(struct cluster *cluster)
 {
 	/* While a segment goes, the state where the log begins cannot be read. */
-	if (cluster->chores.out)
-		return;
-	int rc = entries_trimmed(cluster);
+	int rc = cluster->chores.out ? VERDICT_WAIT : entries_trimmed(cluster);
 	if (rc != 0 && rc != VERDICT_WAIT)
 		observe_event(OBSERVE_WARNING, "trim_not_told", OBSERVE_NUMBER("error", (uint64_t)-rc));
 }

@@ -122,7 +122,8 @@ static bool send_next(struct cluster *cluster, struct peer *peer)
 		stop(flow);
 	if (way != CLUSTER_WAY_FREE)
 		return false;
-	int rc = piece_find(cluster, peer, flow->sent + 1, (uint32_t)(last - flow->sent), &flow->load, &piece);
+	const uint32_t size = pace_piece_size(&cluster->peers.pace, cluster_now(cluster));
+	int rc = piece_find(cluster, peer, flow->sent + 1, (uint32_t)(last - flow->sent), size, &flow->load, &piece);
 	if (rc == 0)
 		send_piece(cluster, peer, &piece);
 	else if (rc == -ESTALE)

@@ -1,6 +1,10 @@
 #include "cluster/peers/pace.h"
 
+#include "cluster/cluster.h"
+
 #define LATENCY_NS_MAX 10000000000u /* longer ones come of a clock that leapt */
+#define MIB (1U << 20)
+_Static_assert(MIB <= CLUSTER_PIECE_SIZE, "a piece fits a message");
 
 void pace_note(struct pace *pace, uint64_t now_ms, uint64_t latency_ns, size_t size)
 {
@@ -16,16 +20,21 @@ void pace_note(struct pace *pace, uint64_t now_ms, uint64_t latency_ns, size_t s
 	else if (latency > 2 * pace->usual_ns)
 		pace->pause_ms = pace->pause_ms * 1.25 + 0.5;
 	else
-		pace->pause_ms *= 0.995;
+		pace->pause_ms *= 0.998;
 	if (pace->pause_ms > PACE_PAUSE_MS_MAX)
 		pace->pause_ms = PACE_PAUSE_MS_MAX;
 }
 
+uint32_t pace_piece_size(const struct pace *pace, uint64_t now_ms)
+{
+	return now_ms >= pace->busy_ms ? MIB : (uint32_t)(MIB / (1 + pace->pause_ms / 2));
+}
+
 void pace_sent(struct pace *pace, struct pace_pause *pause, uint64_t now_ms, size_t size)
 {
-	if (size < PACE_PIECE_SIZE_MIN)
+	if (size < pace_piece_size(pace, now_ms) / 4)
 		return;
-	pause->until_ms = now_ms + 1 + (uint64_t)(pace->pause_ms * (double)size / (1 << 20));
+	pace->due_ms = pause->until_ms = now_ms + 1 + (uint64_t)(pace->pause_ms * (double)size / MIB);
 	pause->until_appended = pace->appended + size / 2;
 	pace->catching_ms = pause->until_ms + 10 * PACE_IDLE_MS;
 }

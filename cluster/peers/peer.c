@@ -230,7 +230,7 @@ static bool send_frames(struct cluster *cluster, struct peer *peer)
 {
 	struct piece piece;
 	uint64_t entry = peer->first->message.fetch.first_entry;
-	int rc = piece_find(cluster, peer, entry, frames_wanted(peer), &peer->load, &piece);
+	int rc = piece_find(cluster, peer, entry, frames_wanted(peer), CLUSTER_PIECE_SIZE, &peer->load, &piece);
 	if (rc == 0)
 		send_piece(cluster, peer, &piece);
 	else if (rc != VERDICT_WAIT)

@@ -190,11 +190,11 @@ void peers_finish(struct cluster *cluster);
 
 /* ---- piece.c ---- */
 
-/* Finds frames from the entry on, at most so many and CLUSTER_PIECE_SIZE bytes, but one at least. VERDICT_WAIT: they
- * are read elsewhere, and *waits is set; peer_load_done comes then. -ESTALE: they are trimmed. Else they cannot be
- * read. */
-int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct log_read **waits,
-               struct piece *piece);
+/* Finds frames from the entry on, at most so many and CLUSTER_PIECE_SIZE bytes, but one at least; from a store, at most
+ * `size` bytes. VERDICT_WAIT: they are read elsewhere, and *waits is set; peer_load_done comes then. -ESTALE: they are
+ * trimmed. Else they cannot be read. */
+int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, uint32_t size,
+               struct log_read **waits, struct piece *piece);
 /* Takes them from a read that is done, and frees it with the piece, or if there are none. */
 int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, struct piece *piece);
 void piece_finish(struct piece *piece);

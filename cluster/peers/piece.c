@@ -65,14 +65,14 @@ static void take_frames(const struct log_read *read, uint32_t count, struct piec
 	}
 }
 
-static struct log_read *load_create(uint64_t entry)
+static struct log_read *load_create(uint64_t entry, uint32_t size)
 {
 	struct log_read *load = calloc(1, sizeof *load);
 	if (load == NULL)
 		return NULL;
 	load->kind = LOG_READ_FRAMES;
 	load->entry = entry;
-	load->size = CLUSTER_PIECE_SIZE;
+	load->size = size;
 	return load;
 }
 
@@ -95,14 +95,14 @@ int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, s
 	return -EIO;
 }
 
-int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, struct log_read **waits,
-               struct piece *piece)
+int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, uint32_t size,
+               struct log_read **waits, struct piece *piece)
 {
 	*piece = (struct piece){0};
 	gather_pending(cluster, peer, entry, count, piece);
 	if (piece->count > 0)
 		return 0;
-	struct log_read *load = load_create(entry);
+	struct log_read *load = load_create(entry, size);
 	int rc = load == NULL ? -ENOMEM : log_read_begin(cluster->log, load);
 	if (rc != 0) {
 		free(load);

@@ -14,11 +14,13 @@
 static struct pace pace;
 static struct pace_pause pause;
 static uint64_t now_ms;
+static uint32_t frame_size; /* no piece is smaller */
 
 static void begin(void)
 {
 	pace = (struct pace){0};
 	pause = (struct pace_pause){0};
+	frame_size = MIB;
 	for (now_ms = 1; now_ms < 100; now_ms++)
 		pace_note(&pace, now_ms, USUAL_NS, 100);
 }
@@ -26,15 +28,17 @@ static void begin(void)
 /* The MiB that are sent in 3,300 rounds. */
 static unsigned sent(uint64_t latency_ns, size_t appended)
 {
-	unsigned count = 0;
+	uint64_t bytes = 0;
 	for (const uint64_t end = now_ms + 3300; now_ms < end; now_ms++) {
 		if (pace_allows(&pace, &pause, now_ms)) {
-			pace_sent(&pace, &pause, now_ms, MIB);
-			count++;
+			const uint32_t wanted = pace_piece_size(&pace, now_ms);
+			const uint32_t size = wanted > frame_size ? wanted : frame_size;
+			pace_sent(&pace, &pause, now_ms, size);
+			bytes += size;
 		}
 		pace_note(&pace, now_ms, latency_ns, appended);
 	}
-	return count;
+	return (unsigned)(bytes / MIB);
 }
 
 static void it_slows_down_while_appends_suffer_and_no_longer(void **state)
@@ -42,7 +46,19 @@ static void it_slows_down_while_appends_suffer_and_no_longer(void **state)
 	begin();
 	assert_int_equal(sent(USUAL_NS, 100), 3300);
 	assert_in_range(sent(5 * USUAL_NS, 100), 100, 110);
-	assert_in_range(sent(USUAL_NS, 100), 2500, 3300);
+	assert_in_range(sent(USUAL_NS, 100), 1500, 3300);
+	assert_int_equal(sent(USUAL_NS, 100), 3300);
+}
+
+static void small_frames_go_in_small_pieces_at_the_same_rate(void **state)
+{
+	begin();
+	frame_size = 200;
+	assert_int_equal(sent(USUAL_NS, 100), 3300);
+	assert_in_range(sent(5 * USUAL_NS, 100), 100, 110);
+	assert_int_equal(pace_piece_size(&pace, now_ms), MIB / (1 + PACE_PAUSE_MS_MAX / 2));
+	assert_int_equal(pace.due_ms, pause.until_ms);
+	assert_int_equal(pace_piece_size(&pace, now_ms + PACE_IDLE_MS), MIB);
 }
 
 static void a_member_gets_twice_what_is_appended(void **state)
@@ -64,6 +80,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(it_slows_down_while_appends_suffer_and_no_longer),
+		cmocka_unit_test(small_frames_go_in_small_pieces_at_the_same_rate),
 		cmocka_unit_test(a_member_gets_twice_what_is_appended),
 		cmocka_unit_test(there_is_no_pause_while_nothing_is_committed),
 	};
