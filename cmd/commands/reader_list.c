@@ -102,9 +102,9 @@ static int survey_logs(struct listing *listing)
 	return listing->status;
 }
 
-/* ---- Printing. Scripts rely on the order of the columns: new ones go at the end. ---- */
+/* ---- Printing. Scripts rely on the columns, so only people get new ones. ---- */
 
-#define ROW "%-*s%-*s %10s %10s  %-4s %10s  %-6s %7s %9s %7s %7s %5s %7s\n"
+#define ROW "%-*s%-*s %10s %10s  %-4s %10s  %-6s %7s %9s %7s %7s %5s%s\n"
 
 /* Room for a cell's text, until the end of the enclosing block. */
 #define CELL ((char[CELL_SIZE]){0})
@@ -131,6 +131,12 @@ static const char *age(int64_t age_ms, char cell[CELL_SIZE])
 	return age_ms < 0 ? "?" : cell;
 }
 
+static const char *waiting_cell(const char *text, char cell[CELL_SIZE])
+{
+	snprintf(cell, CELL_SIZE, " %7s", text);
+	return output_is_for_people() ? cell : "";
+}
+
 static int print_reader(const struct listing *listing, const struct service_log *log,
                         const struct service_reader *reader, struct clog_error *err)
 {
@@ -143,7 +149,7 @@ static int print_reader(const struct listing *listing, const struct service_log 
 		                    number(reader->skipped, CELL), reader->paused ? "yes" : "no",
 		                    figure(activity.workers, CELL), figure(activity.in_flight, CELL),
 		                    figure(activity.failing, CELL), figure(activity.dead, CELL),
-		                    age(activity.age_ms, CELL), figure(activity.waiting, CELL));
+		                    age(activity.age_ms, CELL), waiting_cell(figure(activity.waiting, CELL), CELL));
 	service_reader_json(log, reader, &activity, text);
 	return listing->all ? output_print(err, "{\"log\":\"%s\",%s\n", log->name, text + 1)
 	                    : output_print(err, "%s\n", text);
@@ -172,7 +178,7 @@ static int print(struct listing *listing, struct clog_error *err)
 	if (!listing->json)
 		status = output_print(err, ROW, listing->log_width, listing->all ? "LOG" : "", listing->name_width,
 		                      "NAME", "OFFSET", "LAG", "KEEP", "SKIPPED", "PAUSED", "WORKERS", "IN_FLIGHT",
-		                      "FAILING", "DEAD", "AGE", "WAITING");
+		                      "FAILING", "DEAD", "AGE", waiting_cell("WAITING", CELL));
 	for (size_t i = 0; i < listing->count; i++) {
 		struct service_log log; /* as its survey has left it */
 		if (service_log(service, log_at(listing, i)->id, &log) != 0)

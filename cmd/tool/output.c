@@ -68,11 +68,21 @@ static bool is_terminal(void)
 	return terminal == 1;
 }
 
-bool output_is_for_people(void)
+static bool is_for_people(bool terminal)
 {
 	const char *const value = getenv("CLOG_TERMINAL");
 	bool on;
-	return value != NULL && parse_switch(value, strlen(value), &on) ? on : is_terminal();
+	return value != NULL && parse_switch(value, strlen(value), &on) ? on : terminal;
+}
+
+bool output_is_for_people(void)
+{
+	return is_for_people(is_terminal());
+}
+
+bool output_errors_are_for_people(void)
+{
+	return is_for_people(isatty(STDERR_FILENO) == 1);
 }
 
 /* Writes the buffer. Unless `all` is true, the beginning of a character that is bound for a terminal stays in it. */

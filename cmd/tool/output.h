@@ -11,9 +11,11 @@ struct uv_loop_s;
 /* SIGPIPE is ignored from here on: sockets give it too, and what it means for stdout is done as below. */
 void output_ignore_sigpipe(void);
 
-/* Whether tables may show settings with units, which scripts do not expect: stdout is a terminal, or CLOG_TERMINAL says
- * so. */
+/* Whether stdout may show what scripts do not expect, such as settings with units: it is a terminal, or CLOG_TERMINAL
+ * says so. */
 bool output_is_for_people(void);
+/* The same for stderr. */
+bool output_errors_are_for_people(void);
 
 /* Writes bytes; they may wait until output_flush. Blocks while nobody reads. Return CLOG_OK, or CLOG_FAILED with a sentence.
  * When the reader of a pipe is gone the process ends as by SIGPIPE, unless it was started with that ignored.

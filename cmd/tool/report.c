@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/output.h"
 #include "service/text/reader_text.h"
 
 #include <inttypes.h>
@@ -24,7 +25,7 @@ void report_change(const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(line.text, sizeof line.text, format, arguments);
 	va_end(arguments);
-	if (!report_quiet)
+	if (!report_quiet && output_errors_are_for_people())
 		clog_say(&line);
 }
 

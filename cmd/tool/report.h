@@ -1,4 +1,5 @@
-/* report: the line on stderr in which a command says what it has changed. */
+/* report: the line on stderr in which a command says what it has changed. Only people get it: scripts and cron take
+ * anything on stderr for a complaint. */
 #ifndef CLOG_CMD_TOOL_REPORT_H
 #define CLOG_CMD_TOOL_REPORT_H
 

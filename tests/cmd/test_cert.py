@@ -10,7 +10,6 @@ import struct
 import subprocess
 import sys
 import unittest
-import unittest.mock
 
 from test_clog import CLOG, ClogTest
 
@@ -26,7 +25,6 @@ def limit_files(size):
 class CertTest(ClogTest):
     def setUp(self):
         super().setUp()
-        self.enterContext(unittest.mock.patch.dict(os.environ, CLOG_QUIET="1"))  # leaves only warnings on stderr
         self.done("cert", "init", "ca", "--cluster", "prod")
         self.done(*"cert member ca n1 --host n1.example --host 10.0.0.1 --host ::1 --out n1 --days 7".split())
         self.done("cert", "client", "ca", "app", "--out", "app")

@@ -59,7 +59,7 @@ class Clog(machines.MachinesTest):
             clog token create reader --grant consume --out secrets/clog-token
             cp ~/.config/clog/ca.pem other/clog
             echo {shlex.quote(client)} > other/clog/config.yaml""")
-        self.assertEqual(said, "clog: created the token 'reader' and wrote it to secrets/clog-token\n")
+        self.assertEqual(said, "")
         script = "XDG_CONFIG_HOME=$PWD/other clog tail -n 1 || true"
         until(lambda: self.machines["admin"].shell(script) == "hello\n", 30, "the token is valid at every member")
 

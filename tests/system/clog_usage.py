@@ -103,7 +103,7 @@ class Usage(BackupTest):
             self.assertEqual(self.run_program(["bash", "-c", script, COMPLETION, clog(), f"--server={self.net}.1:8400",
                                                *words.split()]), offered + b"\n", words)
 
-    def test_each_change_is_reported_unless_clog_is_quiet(self):
+    def test_each_change_is_reported_to_people_unless_clog_is_quiet(self):
         self.shell("cd mnt && seq 3 > log/lines")
         folder, reader, group = self.member.folder, "the reader 'log/r'", "the group 'r' of the topic 'log'"
         for words, said in (
@@ -132,9 +132,16 @@ class Usage(BackupTest):
                 (f"token create k --grant read --out {folder}/k", f"created the token 'k' and wrote it to {folder}/k"),
                 ("token revoke k", "revoked the token 'k'"), ("acl unset", "removed the access list"),
                 ("--quiet log create q", ""), ("log --quiet remove q", ""), ("trim --all --quiet", "")):
-            self.clog(*words.split())
-            self.assertEqual(self.complaint, said and f"clog: {said}\n", words)
-        self.assertEqual(self.run_with({"CLOG_QUIET": "yes"}, "log", "create", "q").stderr, b"")
+            done = self.run_with({"CLOG_TERMINAL": "1"}, *words.split())
+            self.assertEqual((done.returncode, done.stderr.decode()), (0, said and f"clog: {said}\n"), words)
+        self.assertEqual(self.run_with({"CLOG_TERMINAL": "1", "CLOG_QUIET": "yes"}, "log", "create", "q").stderr, b"")
+        self.assertEqual(self.run_with({}, "log", "create", "piped").stderr, b"")
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        subprocess.run([clog(), "--server", f"{self.net}.1:8400", "log", "create", "seen"], stderr=terminal,
+                       timeout=60, check=True)
+        os.close(terminal)
+        self.assertIn(b"clog: created the log 'seen'", os.read(screen, 4096))
         self.clog("log", "create", "q", "--quiet", status=1)
         self.assertRegex(self.complaint, r"\Aclog: nothing was changed[^\n]*\n\Z")
         self.clog("append", "--key", "--quiet", feed=b"x")

@@ -305,10 +305,7 @@ class MemberTest(unittest.TestCase):
 
     def run_program(self, command, feed=b"", status=0, seconds=30, quiet=True, **options):
         """Runs a program in the folder that holds mnt, gives what it wrote to stdout, and fails when its exit status is
-        not the expected one or, with status 0, when it complained although it should be quiet. clog then does not
-        report what it has changed."""
-        if status == 0 and quiet:
-            options["env"] = {**(options.get("env") or os.environ), "CLOG_QUIET": "1"}
+        not the expected one or, with status 0, when it complained although it should be quiet."""
         child = self.spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options)
         try:
             output, complaint = child.communicate(feed, seconds * STRETCH_MAX)  # or until the watchdog ends it

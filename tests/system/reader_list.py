@@ -68,7 +68,9 @@ class Listings(LogsTest):
         for row in rows:
             self.assertEqual([row[name] for name in ("lag", *FIGURES, "waiting")], [4, True, 1, 1, 1, 1, 1])
             self.assertGreater(row["age_ms"], 0)
-        self.assertRegex(self.clog("--log=mail", "reader", "list").decode(),
+        self.assertRegex(self.clog("--log=mail", "reader", "list").decode(), r"^NAME .* AGE\nsend .* \d+s\n$")
+        on_terminal = ["env", "CLOG_TERMINAL=1", clog(), *self.target, "--log=mail", "reader", "list"]
+        self.assertRegex(self.run_program(on_terminal).decode(),
                          r"^NAME     OFFSET        LAG  KEEP    SKIPPED  PAUSED WORKERS IN_FLIGHT FAILING +DEAD +AGE"
                          r" WAITING\n"
                          r"send          0          4  no            0  yes +1 +1 +1 +1 +\d+s +1\n$")
