@@ -5,9 +5,8 @@ import tempfile
 import threading
 import time
 
-from appends import RECORD_SIZE
-from members import anonymous_mb, cluster, program, read, say
-from reads import fill
+from appends import RECORD_SIZE, make_lines
+from members import anonymous_mb, cluster, program, read, say, shell
 
 NEAR = 64      # entries behind: caught up
 WINDOW_S = 3   # the appends' times are taken anew each
@@ -53,16 +52,19 @@ def lag(member, name):
     return int(read(member.path("cluster", name, "lag")))
 
 
-def catchup(table, millions, writers):
-    """The third of three members is away while millions of records are appended, and comes back."""
-    table.title(f"catching up, 3 members with TLS, {writers} writers, {RECORD_SIZE} B", "when", "records/s", "p50 ms",
-                "p99 ms", "worst p99 ms", "most anonymous memory, MB, of each member")
+def catchup(table, millions, writers, write_size):
+    """The third of three members is away while millions of records are appended by writes of that size, each of which
+    becomes an entry, and comes back."""
+    table.title(f"catching up with entries of {write_size >> 10} KiB, 3 members with TLS, {writers} writers, "
+                f"{RECORD_SIZE} B", "when", "records/s", "p50 ms", "p99 ms", "worst p99 ms", "most anonymous memory, MB, of each member")
     with cluster(3) as members, tempfile.TemporaryDirectory() as folder:
         leader, away = members[0], members[2]
         windows(table, "all three there", [load(leader, writers) for _ in range(3)],
                 " / ".join(f"{anonymous_mb(member):.0f}" for member in members))
         away.stop()
-        fill(leader, folder, millions)
+        make_lines(folder + "/text", 1_000_000)
+        for _ in range(millions):
+            shell(f"dd if={folder}/text bs={write_size} status=none >> {leader.path('log/lines')}")
         before = windows(table, f"the third away, {millions} million records later",
                          [load(leader, writers) for _ in range(3)],
                          " / ".join(f"{anonymous_mb(member):.0f}" for member in members[:2]))
@@ -79,4 +81,4 @@ def catchup(table, millions, writers):
                             watch.end())
         windows(table, "afterwards", [load(leader, writers) for _ in range(2)],
                 " / ".join(f"{anonymous_mb(member):.0f}" for member in members))
-        table.note(f"p99 while it catches up: {meanwhile / before:.1f} times that while it was away")
+        table.note(f"p99 while it catches up: {meanwhile / before:.1f} times that while it was away (target 1.5)")

@@ -85,6 +85,12 @@ def grep(command: str, site: Site) -> float:
     return site.speed(f"test $({command}) = 0")
 
 
+def by_clog(command: str, site: Site) -> float:
+    """The `clog` of the same build, on the leader's machine."""
+    return site.speed(f"{os.path.dirname(site.clogd)}/clog --server local/{site.members[0].process.pid} {command} "
+                      "> /dev/null 2>&1")
+
+
 def on_and_off(site: Site) -> None:
     """Two clusters with the same records, of which the site's own compresses."""
     with open(site.text, "wb") as file:
@@ -124,6 +130,9 @@ def rows() -> Iterator[Row]:
     yield Row("zstd-grep", "`grep -c` on a compressed `stream`; `zstd -dc` of the same text piped to it", "≥ 1", "MB/s",
               with_file, lambda site: grep(f"grep -c FATAL {site.path('stream')}", site),
               lambda site: grep(f"zstd -dc {site.text}.zst | grep -c FATAL", site))
+    for key, command in ("read", "read 0.."), ("backup", "backup --log log -"):
+        yield Row(f"zstd-{key}", f"`clog {command}` of a compressed log; `zstd -dc` of the same text", "", "MB/s",
+                  with_file, bind(by_clog, command), lambda site: site.speed(f"zstd -dc {site.text}.zst > /dev/null"))
     for key, what, target, unit, field in (("appends", "16 writers", "≥ 0.9", "records/s", "rates"),
                                            ("p99", "their p99", "≤ 1.5", "ms", "lates")):
         yield Row(f"zstd-{key}", f"{what} beside {LOAD_MB_S} MB/s of log lines, with compression; without", target,

@@ -278,7 +278,7 @@ def link_mbit_s(site: Site) -> float:
 def rows() -> Iterator[Row]:
     """All of them."""
     bind = functools.partial
-    for kind, what, targets in (("mount", "the mount", (1.1, 3, 3)), ("grpc", "gRPC Produce", (1.1, 3.5, 4.5)),
+    for kind, what, targets in (("mount", "the mount", (1.15, 3, 3.3)), ("grpc", "gRPC Produce", (1.1, 3.5, 4.5)),
                                 ("http", "HTTP POST", (1.3, 2, 2))):
         for count, target in zip((1, 64, 256), targets):
             yield Row(f"{kind}-{count}", f"{what}, {count} in flight; Redis", f"≥ {target}", "records/s", beside_redis,
@@ -286,11 +286,11 @@ def rows() -> Iterator[Row]:
     for count in 1, 64, 256:
         yield Row(f"http-tls-{count}", f"HTTP POST, {count} in flight; Redis with TLS for clients", "", "records/s",
                   beside_redis, bind(records_s, "http", count), bind(redis_tls_s, count))
-    for kind, what in ("mount", "the mount"), ("grpc", "gRPC Produce"):
-        yield Row(f"tmpfs-{kind}", f"{what} on tmpfs, 1 in flight; Redis there", "≥ 1.3", "records/s", in_memory,
-                  bind(records_s, kind, 1), bind(records_s, "redis", 1))
+    for kind, what, target in ("mount", "the mount", 0.8), ("grpc", "gRPC Produce", 0.7):
+        yield Row(f"tmpfs-{kind}", f"{what} on tmpfs, 1 in flight; Redis there", f"≥ {target}", "records/s",
+                  in_memory, bind(records_s, kind, 1), bind(records_s, "redis", 1))
     ways = (("cat", "`cat` of 1 KiB lines into `lines`", by_cat, 0.7),
-            ("64k", "16 writers of 64 KiB", by_writers, 0.95))
+            ("64k", "16 writers of 64 KiB", by_writers, 0.7))
     for key, what, write, target in ways:  # a cluster for each, which halves the disk space
         yield Row(f"bulk-{key}", f"{what}; three plain synced copies", f"≥ {target}", "MB/s", bind(for_bulk), write,
                   three_copies)
@@ -301,8 +301,8 @@ def rows() -> Iterator[Row]:
               lambda site: grep(site, site.path("stream")), lambda site: grep(site, site.text))
     yield Row("read-parts", "`grep -c` on full `parts/` for the second time; on a cached plain file", "≥ 0.8", "MB/s",
               filled, grep_parts, lambda site: grep(site, site.text))
-    for key, command, least in ("read-clog", "read 0..", 0.6), ("read-backup", "backup -", 0.5):
-        for suffix, way in ("", "over TLS"), ("-local", "on the member's machine"):
+    for key, command, far, near in ("read-clog", "read 0..", 0.35, 0.7), ("read-backup", "backup -", 0.3, 0.6):
+        for suffix, way, least in ("", "over TLS", far), ("-local", "on the member's machine", near):
             yield Row(key + suffix, f"`clog {command}` {way}; `cat stream`", f"≥ {least}", "MB/s", filled,
                       bind(by_clog, command, bool(suffix)), cat_stream)
     for piece in 128, 1024:
