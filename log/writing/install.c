@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* ---- Files: what a job does, and a start that goes on with it ---------------------------------------------------- */
 
@@ -255,18 +256,18 @@ static int make_store(struct log_job *job)
 {
 	struct log_disk *disk = job->disk;
 	char path[PATH_MAX], prepared[PATH_MAX];
-	unsigned char page[STORE_FRAMES];
+	struct store_mark mark = {.tail = job->base, .position = STORE_FRAMES};
 	log_file_path(path, job->folder, LOG_INSTALL_STORE);
 	log_file_path(prepared, job->folder, LOG_PREPARED);
 	const char *source = job->takes_prepared ? prepared : path;
-	store_encode_page(page, &job->base, &job->mark_cell);
 	int rc = job->handle = disk->open(disk, source, job->takes_prepared ? O_RDWR : O_RDWR | O_CREAT);
 	if (rc >= 0)
-		rc = disk->write(disk, job->handle, page, sizeof page, 0);
+		rc = disk->size(disk, job->handle, &mark.size);
+	job->store_size = MAX(mark.size, STORE_FRAMES);
+	if (rc == 0)
+		rc = store_write_page(disk, job->handle, &job->base, &mark, &job->mark_cell);
 	if (rc == 0)
 		rc = disk->sync(disk, job->handle);
-	if (rc == 0)
-		rc = disk->size(disk, job->handle, &job->store_size);
 	if (rc == 0 && job->takes_prepared)
 		rc = disk->rename(disk, prepared, path);
 	return rc == 0 ? 0 : job_fail(job, path, "creating the first segment after a snapshot", rc);

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "log/scrub.h"
 #include "tests/log/fixture/follower.h"
 
 static uint64_t seed;
@@ -377,6 +378,26 @@ static void the_first_store_has_a_mark(void **state)
 	follower_end(&follower);
 }
 
+static void a_cut_that_takes_the_first_round_is_noticed(void **state)
+{
+	static const char path[] = "log/00000000000000000021.store";
+	static const unsigned char zeros[LOG_SEGMENT_SIZE_MIN];
+	struct follower follower;
+	unsigned char page[4096];
+	size_t size;
+	follower_begin(&follower, seed, false, 10, 0);
+	memory_disk_put(follower.memory, "log/prepared.store", zeros, sizeof zeros);
+	follower_reopen(&follower);
+	follower_renew(&follower, 20);
+	follower_take(&follower, 1);
+	log_close(follower.log);
+	memcpy(page, memory_disk_bytes(follower.memory, path, &size), sizeof page);
+	memory_disk_put(follower.memory, path, page, sizeof page);
+	follower.log = script_open(follower_disk(&follower));
+	assert_int_not_equal(log_check_end(follower.log, NULL), 0);
+	follower_end(&follower);
+}
+
 /* All the disk's space that the old log had is free again, and nothing of it is left. */
 static int count_name(const char *name, void *arg)
 {
@@ -415,6 +436,7 @@ int main(void)
 		cmocka_unit_test(reads_that_a_new_beginning_overtakes_end_in_peace),
 		cmocka_unit_test(a_log_that_is_read_only_does_not_begin_anew),
 		cmocka_unit_test(the_first_store_has_a_mark),
+		cmocka_unit_test(a_cut_that_takes_the_first_round_is_noticed),
 		cmocka_unit_test(nothing_of_the_old_log_is_left),
 	};
 	seed = dice_seed("install");
