@@ -119,8 +119,15 @@ void mend_finish(struct cluster *cluster)
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn)
 {
 	const struct machine_members *members = &cluster->machine.members;
-	for (size_t tries = 0; tries < members->count; tries++) {
-		const struct service_member *member = &members->members[(*turn)++ % members->count];
+	/* Damage may hide the entries that admitted all present members. */
+	const bool leader_unlisted = cluster->leader != 0 && cluster->leader != cluster->identity.id &&
+	                             member_index(cluster, cluster->leader) == members->count;
+	const size_t count = members->count + leader_unlisted;
+	for (size_t tries = 0; tries < count; tries++) {
+		const size_t i = (*turn)++ % count;
+		if (i == members->count)
+			return cluster->leader;
+		const struct service_member *member = &members->members[i];
 		if (member->id != cluster->identity.id && member->role != SERVICE_SPARE)
 			return member->id;
 	}

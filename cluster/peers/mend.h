@@ -52,7 +52,8 @@ bool mend_wanted(const struct cluster *cluster);
 bool mend_damaged(const struct cluster *cluster);
 /* Whether it leads, and refuses all appends because damage hides where the logs end. */
 bool mend_refuses_appends(const struct cluster *cluster);
-/* The next member in turn that has the log; one that is not there does not answer. 0 when there is none. */
+/* The next member in turn that has the log, counting a leader that is not listed as a member; one that is not there
+ * does not answer. 0 when there is none. */
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn);
 void mend_look(struct cluster *cluster, uint64_t now_ms);
 void mend_receive(struct cluster *cluster, const struct message *message);

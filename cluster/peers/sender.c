@@ -54,6 +54,9 @@ static enum sender needed(const struct cluster *cluster, const struct message *m
 	/* Who leads, and has a configuration that nothing can undo, knows all who may stand for election. */
 	if (message->type == MESSAGE_VOTE && cluster_ready(cluster) && core_settled(cluster->core))
 		return SENDER_MEMBER;
+	/* Damage may hide the entry that admitted the leader, which is then asked for the repair. */
+	if (message->type == MESSAGE_FETCH_RESULT && cluster->leader != 0 && message->from == cluster->leader)
+		return SENDER_ANY;
 	return senders[message->type];
 }
 

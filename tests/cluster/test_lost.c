@@ -274,6 +274,35 @@ static void a_member_whose_configurations_are_repaired_leads_all_members(void **
 	assert_int_equal(harm_cluster(2)->applied.entry, harm_cluster(1)->applied.entry);
 }
 
+static bool is_whole(struct several *all, void *arg)
+{
+	return !mend_damaged(harm_cluster(2));
+}
+
+static void a_member_that_knows_only_a_removed_founder_asks_the_leader_for_a_repair(void **state)
+{
+	size_t size;
+	several_found(&several, 4);
+	const uint64_t second = harm_cluster(1)->identity.id;
+	assert_int_equal(several_transfer(&several, 0, 1), 0);
+	assert_int_equal(several_remove(&several, 1, 0), 0);
+	several_close(&several, 0);
+	several_pass(&several, 10000);
+	several_fill(&several, 1, 3, 10);
+	several_pass(&several, 2 * CLUSTER_IDLE_MS);
+	const char *store = harm_last_store(2);
+	several_kill(&several, 2);
+	struct memory_disk *disk = several_member(&several, 2)->memory;
+	memory_disk_door(disk)->remove(memory_disk_door(disk), MEMBER_DATA "/log/checkpoint");
+	for (const unsigned char *bytes, *at;
+	     bytes = memory_disk_bytes(disk, store, &size), (at = memmem(bytes, size, &second, sizeof second)) != NULL;)
+		harm_flip(2, store, at - bytes);
+	several_open(&several, 2);
+	assert_int_equal(harm_cluster(2)->machine.members.count, 1);
+	several_await(&several, is_whole, NULL, "the repair");
+	assert_int_equal(harm_cluster(2)->machine.members.count, 3);
+}
+
 /* The default log has 2 records, and another one 5. A follower loses the entries from the one that allowed many logs
  * on: all of them, or all but the last three. It starts again, and nobody repairs them yet. */
 static void hide_the_level(bool to_the_end, bool capped)
@@ -346,6 +375,7 @@ int main(void)
 		several_test(damage_that_hides_the_level_does_not_lengthen_the_default_log),
 		several_test(a_member_starts_with_settings_above_the_level_that_it_can_read),
 		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
+		several_test(a_member_that_knows_only_a_removed_founder_asks_the_leader_for_a_repair),
 		several_test(among_others_it_is_on_probation_and_catches_up),
 		several_test(a_member_that_has_lost_its_vote_and_its_log_is_not_the_one_that_it_was),
 	};

@@ -42,7 +42,7 @@ static void each_is_heard_on_what_it_may_say(void **state)
 		[MESSAGE_ECHO] = 'l',          [MESSAGE_ECHO_RESULT] = 'm',  [MESSAGE_FORWARD] = 'm',
 		[MESSAGE_CONTROL] = 'm',       [MESSAGE_END] = 'm',          [MESSAGE_JOIN] = 's',
 		[MESSAGE_CHANGE] = 'm',        [MESSAGE_RESULT] = 'l',       [MESSAGE_LEADER] = 's',
-		[MESSAGE_FETCH] = 'm',         [MESSAGE_FETCH_RESULT] = 'm', [MESSAGE_REMOVED] = 'l',
+		[MESSAGE_FETCH] = 'm',         [MESSAGE_FETCH_RESULT] = 'l', [MESSAGE_REMOVED] = 'l',
 		[MESSAGE_ALIVE] = 'm',         [MESSAGE_REFILL] = 'm',       [MESSAGE_REFILL_RESULT] = 's',
 		[MESSAGE_TAKES] = 'm',         [MESSAGE_TAKES_RESULT] = 'l', [MESSAGE_LOCKS] = 'm',
 		[MESSAGE_LOCKS_RESULT] = 'l'};
