@@ -329,6 +329,9 @@ static int fit_to_parts(struct cluster *cluster, struct catalog_row *row)
 static void begin(struct cluster *cluster, struct catalog_row *row)
 {
 	const struct catalog_row *const companion = kept_companion(&cluster->logs.served, row);
+	/* Room may have come in another way, while the pass waited for its turn or failed. */
+	if (row->plan.thorough && !is_at_cap(&row->log) && !disk_is_full(cluster))
+		row->plan.forced = 0;
 	int rc = redrive_protect(cluster, row->log.id);
 	if (rc == 0)
 		rc = fit_to_parts(cluster, row);
@@ -338,9 +341,6 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 		plan_conclude(cluster, row->log.id, rc, 0);
 	if (rc != 0)
 		return;
-	/* Room may have come in another way, while the pass waited for its turn or failed. */
-	if (row->plan.thorough && !is_at_cap(&row->log) && !disk_is_full(cluster))
-		row->plan.forced = 0;
 	const uint64_t cut = due_cut(cluster, row);
 	/* A resumed pass leaves its earlier copies as they are. It stops short, so that callers keep waiting. */
 	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;

@@ -79,6 +79,20 @@ static void a_cap_below_a_part_stops_no_writer(void **state)
 	}
 }
 
+static void a_reader_that_need_not_be_overtaken_any_more_cuts_no_part(void **state)
+{
+	found();
+	const uint32_t reader = keyed_add_reader("slow", 0);
+	put(35, 35);
+	assert_int_equal(MANY(0, MOVE_READER, .log = keyed_log, .reader = reader, .offset = 20), 0);
+	/* A pass was planned at a cap that has been lifted since. */
+	struct cluster *cluster = several_cluster(&several, 0);
+	catalog_known(&cluster->logs.served, keyed_log)->plan = (struct catalog_plan){
+		.term = cluster->term, .due = true, .thorough = true, .cut = 33, .forced = 33};
+	several_pass(&several, PLAN_LOOK_MS);
+	assert_int_equal(first(), 16);
+}
+
 /* Removals have no bytes, so they end no part and make none overdue. */
 static void removals_expire_unless_a_value_shares_their_part(void **state)
 {
@@ -104,6 +118,7 @@ int main(void)
 		several_test(a_retention_compacts_no_piece_of_a_part),
 		several_test(a_trim_within_the_first_part_drops_the_kept_records),
 		several_test(removals_expire_unless_a_value_shares_their_part),
+		several_test(a_reader_that_need_not_be_overtaken_any_more_cuts_no_part),
 		several_test(a_cap_below_a_part_stops_no_writer),
 	};
 	member_hush();
