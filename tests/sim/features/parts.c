@@ -10,10 +10,14 @@ static bool begins_by_size(const struct check_record *record)
 	return border < record->position + record->size;
 }
 
+static uint64_t span_of(const struct check_log *log)
+{
+	return service_part_span_ns(&(struct service_log){.whole_parts = true, .retain_ns = log->retain_ns});
+}
+
 static bool begins_part(const struct check_log *log, uint64_t offset)
 {
-	const uint64_t span_ns = service_part_span_ns(
-		&(struct service_log){.whole_parts = true, .retain_ns = log->retain_ns});
+	const uint64_t span_ns = span_of(log);
 	const struct check_record *head = NULL; /* has the part's first byte */
 	bool begins = false;
 	for (uint64_t at = log->first_offset; at <= offset; at++) {
@@ -37,6 +41,13 @@ uint64_t parts_floor(const struct check_log *log, uint64_t offset)
 	return offset;
 }
 
+/* Whether a slow disk has committed a record much later than its time and its predecessor's suggest. */
+static bool is_late(const struct check_log *log, uint64_t offset)
+{
+	const struct check_record *record = &log->records[offset], *before = record - 1;
+	return (record->seen_us - before->seen_us) * 1000 > record->time_ns - before->time_ns + span_of(log);
+}
+
 void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offset, bool by_pass)
 {
 	if (!check_has_flag(log, SERVICE_WHOLE_PARTS) || offset <= log->first_offset ||
@@ -46,8 +57,8 @@ void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offs
 		sim->counts.events[by_pass ? SIM_PART_COMPACTED : SIM_PART_TRIMMED]++;
 		return;
 	}
-	/* A wrong clock may hide the end of a part. And writers who are refused cannot wait for that end. */
-	if ((log->retain_ns != 0 && sim->counts.faults[FAULT_CLOCK] > 0) ||
+	/* Wrong times may hide the end of a part. And writers who are refused cannot wait for that end. */
+	if ((log->retain_ns != 0 && (sim->counts.faults[FAULT_CLOCK] > 0 || is_late(log, offset))) ||
 	    ((by_pass || (log->retain_bytes != 0 && log->cap != 0)) && space_is_short(sim, log)))
 		return;
 	world_break(&sim->world, "a %s cuts a part of log %td at %" PRIu64 ", so a shipper sends the rest twice",

@@ -122,6 +122,17 @@ static bool explains(const struct service_command *command, const struct refusal
 	}
 }
 
+/* As after -EIDRM, nothing is left of an earlier try: its log was removed, and another one has taken the name. */
+static bool is_replaced(const struct check *check, const struct refusals_effect *effect)
+{
+	if (effect->control.type != CONTROL_CREATE_LOG)
+		return false;
+	for (uint32_t id = effect->control.log + 1; id < CHECK_LOGS_MAX; id++)
+		if (check->logs[id].created != 0 && strcmp(check->logs[id].name, effect->name) == 0)
+			return true;
+	return false;
+}
+
 static void check_effect(struct sim *sim, const struct refusals_effect *effect)
 {
 	const struct features *features = &sim->features;
@@ -130,7 +141,7 @@ static void check_effect(struct sim *sim, const struct refusals_effect *effect)
 		if (!explains(&features->calls[i].command, effect))
 			continue;
 		refusal = features->calls[i].refusal;
-		if (refusal == 0)
+		if (refusal == 0 || (refusal == -EEXIST && is_replaced(&sim->check, effect)))
 			return;
 	}
 	world_break(&sim->world, "entry %" PRIu64 " carries out command %d for log %u, which %s (%d)", effect->entry,

@@ -161,8 +161,10 @@ const struct check_reader *check_set_aside(struct sim *sim, const struct marks_c
 	struct check_reader *reader = &sim->check.readers[aside->reader];
 	struct check_job *job = open_job(sim, aside);
 	const bool used_up = job->failures >= reader->delivery.attempts || job->given_up;
-	const bool expires = !reader->keep && (job->failures > 0 || job->slip.entry != 0) &&
-	                     check_retention_allows(&sim->check.logs[reader->log], aside->offset + 1);
+	const struct check_log *log = &sim->check.logs[reader->log];
+	/* A job with a due time waits before it has a slip. */
+	const bool waits = job->failures > 0 || job->slip.entry != 0 || times_may_be_due(&log->records[aside->offset]);
+	const bool expires = !reader->keep && waits && check_retention_allows(log, aside->offset + 1);
 	if (reader->delivery.attempts == 0 || !(used_up || expires))
 		world_break(&sim->world, "record %" PRIu64 " of reader %u is set aside after %u of %u attempts",
 		            aside->offset, aside->reader, job->failures, reader->delivery.attempts);

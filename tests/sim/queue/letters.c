@@ -202,6 +202,13 @@ bool letters_same_attributes(const struct check *check, const struct check_recor
 	service_attributes_decode(&attributes, wanted);
 	if (record->hidden_key != 0)
 		attributes.key = (struct service_bytes){0};
+	/* A letter of a letter keeps the header with the hidden key, before its new labels. */
+	if (service_attributes_decode(&found, given) != 0)
+		return false;
+	const struct service_header *next = &found.headers[attributes.header_count];
+	if (record->hidden_key != 0 && found.header_count > attributes.header_count &&
+	    keys_same(next->name, (struct service_bytes){"clog.key", strlen("clog.key")}))
+		service_attributes_add(&attributes, next->name, next->value);
 	add_header(&attributes, "clog.log", check->logs[origin->log].name);
 	add_header(&attributes, "clog.reader", origin->name);
 	add_header(&attributes, "clog.offset", offset);
@@ -210,7 +217,6 @@ bool letters_same_attributes(const struct check *check, const struct check_recor
 	const uint32_t size = (uint32_t)service_attributes_size(&attributes);
 	/* A reason may follow, if the leader knew it, and a hidden key. */
 	return given.size >= size && memcmp(given.data, code, size) == 0 &&
-	       service_attributes_decode(&found, given) == 0 &&
 	       found.header_count <= attributes.header_count + 1 + (record->hidden_key != 0);
 }
 
