@@ -152,14 +152,20 @@ void roster_members(struct client *client)
 
 /* ---- Whom to ask ---- */
 
-/* Whether a member gets no entries: it is a spare, or the leader says that it is cut off. Such a one may still answer
- * this client, but only after it has waited for a leader in vain. */
+static bool is_behind(enum service_condition condition)
+{
+	return condition == SERVICE_CATCHING_UP || condition == SERVICE_STALLED || condition == SERVICE_DISK_HUNG;
+}
+
+/* Whether a member lacks the latest entries: it is a spare or behind, or the leader says that it is cut off. Such a one
+ * may still answer this client, but only after it has waited in vain. */
 static bool is_left_out(const struct view *view, uint64_t member)
 {
 	const bool by_leader = view->state.leader != 0 && view->state.self == view->state.leader;
 	for (size_t i = 0; i < view->member_count; i++)
 		if (view->members[i].id == member)
 			return view->members[i].role == SERVICE_SPARE ||
+			       (member != view->state.leader && is_behind(view->members[i].condition)) ||
 			       (by_leader && view->members[i].state == SERVICE_UNREACHABLE);
 	return false;
 }

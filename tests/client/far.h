@@ -69,6 +69,7 @@ struct far {
 	int read_failure;    /* the status that reads are answered with */
 	int command_failure; /* and commands */
 	bool cut_off;        /* the others list it as unreachable */
+	bool stalled;        /* or as stalled */
 	uint64_t behind;     /* so many records are not here yet */
 };
 

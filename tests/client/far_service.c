@@ -285,6 +285,8 @@ static size_t members_op(struct service *service, struct service_member *members
 			.state = world->servers[i].id == world->log.leader ? SERVICE_LEADER : SERVICE_FOLLOWER};
 		if (world->servers[i].cut_off)
 			members[i].state = SERVICE_UNREACHABLE;
+		if (world->servers[i].stalled)
+			members[i].condition = SERVICE_STALLED;
 		snprintf(members[i].name, sizeof members[i].name, "n%zu", i + 1);
 	}
 	return world->count;

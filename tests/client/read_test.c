@@ -149,12 +149,11 @@ static bool knows_of_the_cut(void *arg)
 	struct service_state told;
 	client_state(world->client, &told);
 	return told.self == told.leader && service_members(client_service(world->client), members, 3) == 3 &&
-	       members[2].state == SERVICE_UNREACHABLE;
+	       (members[2].state == SERVICE_UNREACHABLE || members[2].condition == SERVICE_STALLED);
 }
 
-static void a_server_that_is_cut_off_from_the_leader_is_the_last_resort(void **state)
+static void expect_last_resort(void)
 {
-	world->servers[2].cut_off = true;
 	far_until(world, knows_of_the_cut, NULL);
 	for (unsigned i = 0; i < 20; i++)
 		assert_record(5, "record 5");
@@ -162,6 +161,18 @@ static void a_server_that_is_cut_off_from_the_leader_is_the_last_resort(void **s
 	far_stop(&world->servers[0]);
 	far_stop(&world->servers[1]);
 	assert_record(5, "record 5");
+}
+
+static void a_server_that_is_cut_off_from_the_leader_is_the_last_resort(void **state)
+{
+	world->servers[2].cut_off = true;
+	expect_last_resort();
+}
+
+static void so_is_one_that_is_stalled(void **state)
+{
+	world->servers[2].stalled = true;
+	expect_last_resort();
 }
 
 static void a_record_that_is_damaged_here_is_read_elsewhere(void **state)
@@ -444,6 +455,7 @@ int main(void)
 		TEST(what_is_not_there_is_told),
 		TEST(all_servers_are_asked_in_turn),
 		TEST(a_server_that_is_cut_off_from_the_leader_is_the_last_resort),
+		TEST(so_is_one_that_is_stalled),
 		TEST(a_record_that_is_damaged_here_is_read_elsewhere),
 		TEST(what_was_appended_is_read_wherever_it_is_asked_for),
 		TEST(a_server_that_dies_is_not_missed),
