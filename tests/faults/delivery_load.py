@@ -65,8 +65,9 @@ class Load:
         """A fault: the consumers rest until jobs, some of them poison, fill all disks. Only they can free these."""
         self.await_consumers()
         members = self.harness.members()
+        first = self.harness.dice.choice((None, *members))  # is full before the others, and falls behind
         for machine in members:
-            machine.fill(ROOM_SIZE)
+            machine.fill(ROOM_SIZE // 2 if machine is first else ROOM_SIZE)
         run("touch", f"{self.folder}/flood")
         until(lambda: os.path.exists(f"{self.folder}/full"), STUCK_S, "the disks are full")
         os.unlink(f"{self.folder}/flood")

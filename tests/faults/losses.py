@@ -95,10 +95,13 @@ def bad_sector(harness: Any) -> None:
     if is_readable(path, position):
         raise AssertionError(f"{path} can still be read at {position}")
     machine.start()
-    # A page of zeros loses nothing, so nothing repairs it.
     if not zeros:
         until(lambda: is_readable(path, position), operators.WHOLE_S, f"{machine.name} has repaired the page")
     operators.all_whole(harness)
+    # A page of zeros loses nothing, so the member leaves it alone. But a later fault may copy the file.
+    if zeros and not is_readable(path, position):
+        with open(path, "r+b") as file:
+            os.pwrite(file.fileno(), bytes(PAGE_SIZE), position)
 
 
 def lose_last_store(harness: Any) -> None:
