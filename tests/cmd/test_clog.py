@@ -22,8 +22,8 @@ class ClogTest(unittest.TestCase):
         return done.returncode, done.stdout, done.stderr
 
     def done(self, *words, said=None):
-        """It succeeds, and stderr has only the line that says what it has changed. Returns stdout."""
-        status, output, sentence = self.run_clog(*words)
+        """It succeeds, and a terminal shows only the line that says what it has changed. Returns stdout."""
+        status, output, sentence = self.run_clog(*words, env={**os.environ, "CLOG_TERMINAL": "1"} if said else None)
         self.assertEqual((status, sentence), (0, f"clog: {said}\n" if said else ""), words)
         return output
 

@@ -315,7 +315,7 @@ class Operate(machines.MachinesTest):
         said, = self.follow("Disk space", DISKS)
         self.assertRegex(said, r"\nlog .* bytes=10737418240 age=604800s")
         self.assertRegex(said, r"\norders@1 .* bytes=10737418240 age=604800s")
-        self.assertEqual(self.follow("Compression", DISKS), ["zstd\nclog: turned compression on for all logs\n"])
+        self.assertEqual(self.follow("Compression", DISKS), ["zstd\n"])
         self.follow("Caps", DISKS)
         until(lambda: "cap=20GiB" in self.n1.shell("cat /mnt/clog/log/retention"), LIMIT_S, "the log has the cap")
         for machine in (self.n1, self.n2):

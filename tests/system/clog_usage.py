@@ -214,7 +214,7 @@ class Usage(BackupTest):
         self.assertEqual((remains["member"], remains["next_offset"], len(remains["warnings"])), ("n1", 1, 1))
 
     def test_progress_is_shown_on_a_terminal_and_erased(self):
-        self.clog("append", "--lines", feed=b"a\nb\n")
+        self.clog("append", "--lines", feed=2 * (1_040_000 * b"a" + b"\n"))  # a block each
         folder = self.member.folder
         for words, shown in ((("backup", folder + "/b"), b"copying: 50%, 1 records"),
                              (("verify", folder + "/b"), b"checking records: "),

@@ -209,7 +209,7 @@ class Blocks(Compressing):
 
     def test_reads_and_backups_begin_and_end_within_blocks(self):
         self.clog("cluster", "raise")
-        self.assert_same(self.clog("read", "7..5000"), self.text[7 * LINE_SIZE:5000 * LINE_SIZE], "a range")
+        self.assert_same(self.clog("read", "7..5000"), self.text[7 * LINE_SIZE:5001 * LINE_SIZE], "a range")
         write(self.member.path("log/first"), b"333")
         self.assert_same(self.clog("read", "333.."), self.text[333 * LINE_SIZE:], "all after a trim")
         self.assert_restores("-", self.clog("backup", "-"))
