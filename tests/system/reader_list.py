@@ -88,7 +88,7 @@ class Listings(LogsTest):
         self.assertEqual(self.door.ask("PUT", "/v1/acl", rules).status, 200)
         stranger = ["setpriv", f"--reuid={STRANGER}", f"--regid={STRANGER}", "--clear-groups"]
         shown = self.run_program([*stranger, clog(), *self.target, "reader", "list", "--all"]).decode()
-        self.assertRegex(shown, r"^LOG  NAME .*\nmail send .* yes +1 +1 +1 +\? +\d+s +1\n$")
+        self.assertRegex(shown, r"^LOG  NAME .*\nmail send .* yes +1 +1 +1 +\? +\d+s\n$")
         self.assertIsNone(json.loads(self.run_program([*stranger, "curl", "-s", HTTP + MAIL]))["dead"])
         self.assertNotIn("denied", self.member.told())
 
