@@ -116,8 +116,9 @@ uint64_t retry_due_ns(const struct queue *queue, const struct job *job)
 bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
 {
 	int64_t due_ms;
-	const unsigned sets = retry_sort(rule, job, &due_ms);
-	if (job->in_hand || (sets & JOBS(SPENT)) != 0 || due_ms <= (int64_t)now_ms)
+	retry_sort(rule, job, &due_ms);
+	/* A spent job is never due. One that waits may count as in hand, if its worker's member has died. */
+	if (due_ms == INT64_MAX || due_ms <= (int64_t)now_ms)
 		return false;
 	if (has_readers_pause(job))
 		job->cause = SERVICE_CAUSE_RETRY;

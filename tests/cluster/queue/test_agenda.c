@@ -198,6 +198,8 @@ static void wake_ends_one_wait_or_those_after_failures_for_good(void **state)
 	}
 	assert_int_equal(COMMAND(2, WAKE, .offset = 4), -EINVAL);
 	assert_int_equal(COMMAND(2, WAKE, .offset = SERVICE_WAKE_ALL), 2);
+	/* A new leader may think so, if the worker's member died just after the release. */
+	agenda_note_hand(queue_find(several_cluster(&several, 0), jobs_reader, NULL), 3, true);
 	assert_int_equal(COMMAND(2, WAKE, .offset = 3), 1);
 	assert_int_equal(COMMAND(2, WAKE, .offset = 3), 0);
 	several_kill(&several, 0);
