@@ -13,6 +13,8 @@ PROGRAM = os.path.join(os.path.dirname(os.path.abspath(__file__)), "writer.py")
 
 # What a write may fail with when clogd goes away under it; whether it was appended is not known.
 UNKNOWN = frozenset({errno.ECONNABORTED, errno.ENOTCONN, errno.ETIMEDOUT})
+# Linux fails a request with EIO if clogd is killed while the request is being copied into a page that it has not used yet.
+KILLED = UNKNOWN | {errno.EIO}
 # With these nothing was appended.
 REFUSED = {errno.EHOSTUNREACH, errno.EAGAIN, errno.EINTR}
 # What an open may fail with besides: the mount is off, and its folder gone or guarded.
@@ -42,7 +44,7 @@ class Load:
             if process.wait(30) != 0:
                 raise AssertionError(f"a writer ended with status {process.returncode}")
         self.acknowledged = {}  # (writer, number) -> (first offset or None, count)
-        self.attempted = {}     # (writer, number), of which it is not known whether it was appended
+        self.attempted = {}     # (writer, number) -> errno, for a write that may have been appended
         for i, path in enumerate(self.notes):
             *notes, last = [line.split() for line in read(path).decode().splitlines()]
             self.take_failure(i, len(notes), last)
@@ -63,7 +65,7 @@ class Load:
             name = errno.errorcode.get(code, code)
             raise AssertionError(f"write {number} of writer {i} failed at {place} with {name}")
         if place == "write" and code in self.unknown:
-            self.attempted[i, number] = True
+            self.attempted[i, number] = code
         if number != count - (place == "close"):
             raise AssertionError(f"writer {i} failed in write {number}, having noted {count}")
 

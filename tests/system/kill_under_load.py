@@ -1,5 +1,6 @@
 """clogd is killed in the middle of a load, again and again, and loses nothing that it acknowledged."""
 
+import errno
 import hashlib
 import os
 import random
@@ -7,7 +8,7 @@ import sys
 
 import member
 import text
-from history import History, Load
+from history import KILLED, History, Load
 from wait import until
 
 CRASHES = 60 if member.soak() else 20
@@ -26,11 +27,12 @@ class KillUnderLoad(member.MemberTest):
         moments = random.Random(SEED)
         history = History(self)
         for number in range(CRASHES):
-            load = Load(self, number)
+            load = Load(self, number, KILLED)
             moment = moments.randrange(6, 1500)
             until(lambda: load.noted()[0] > 0 and load.noted()[1] >= moment, what=f"{moment} writes are acknowledged")
             self.member.kill()
             load.end()
+            self.assertLessEqual(list(load.attempted.values()).count(errno.EIO), 1, "one request is copied at a time")
             self.member.start()
             history.check(load)
         for offset, record in enumerate(history.stream.splitlines(keepends=True)):

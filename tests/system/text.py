@@ -41,7 +41,7 @@ def main():
                 file.write(str(position))
             os.rename(note + ".new", note)
     except OSError as error:
-        if error.errno not in (errno.ECONNABORTED, errno.ENOTCONN):
+        if error.errno not in (errno.ECONNABORTED, errno.ENOTCONN, errno.EIO):  # EIO: see history.KILLED
             raise
 
 
