@@ -30,6 +30,7 @@ class KillUnderLoad(member.MemberTest):
             load = Load(self, number, KILLED)
             moment = moments.randrange(6, 1500)
             until(lambda: load.noted()[0] > 0 and load.noted()[1] >= moment, what=f"{moment} writes are acknowledged")
+            self.assertEqual([one.args for one in load.writers if one.poll() is not None], [], "failed before the kill")
             self.member.kill()
             load.end()
             self.assertLessEqual(list(load.attempted.values()).count(errno.EIO), 1, "one request is copied at a time")
