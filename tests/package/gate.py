@@ -1,4 +1,4 @@
-""".ci/run and dev/deps, with scripts in the place of the programs that they call."""
+""".ci/run, dev/test and dev/deps, with scripts in the place of the programs that they call."""
 
 import os
 import shutil
@@ -42,6 +42,28 @@ class Gate(Scripts):
             for count in range(1, len(stages) + 1):
                 done, calls = self.run_gate(count, failure)
                 self.assertEqual((done.returncode, calls), (1, stages[:count]))
+
+
+class Test(Scripts):
+    def run_test(self, script, then="true"):
+        """Runs dev/test on a project whose one test is the script."""
+        self.fake("dev/deps", "")
+        (self.folder / "meson_options.txt").write_text("option('tests', type: 'boolean')\n")
+        (self.folder / "meson.build").write_text(
+            f"project('one')\ntest('one', find_program('/bin/sh'), args: ['-ec', '{script}'])\n")
+        done, _ = self.run_there(shutil.which("unshare"), "--mount", "sh", "-c", f"dev/test && {then}")
+        return done.returncode, done.stdout.splitlines()[-1]
+
+    def test_what_a_test_mounts_is_its_own(self):
+        result = self.run_test("mkdir place; mount -t tmpfs none place; touch place/file", "[ ! -e build/place/file ]")
+        self.assertEqual(result, (0, "1 passed, 0 failed"))
+
+    def test_tests_run_where_no_namespace_is_to_be_had(self):
+        self.fake("bin/unshare", "exit 1")
+        self.assertEqual(self.run_test("true"), (0, "1 passed, 0 failed"))
+
+    def test_a_failure_is_counted(self):
+        self.assertEqual(self.run_test("false"), (1, "0 passed, 1 failed"))
 
 
 class Deps(Scripts):
