@@ -123,6 +123,11 @@ int member_open(struct cluster **cluster, const struct options *told, const stru
 	host->disk = choose_disk(told->data);
 	const int status = run(told, tls, open_step, host, err);
 	*cluster = host->cluster;
+	if (status == -EBUSY && told->mount_count > 0)
+		return clog_error_set(err, status,
+		                      "%s: the data folder is in use by another clogd. umount does not stop it while a "
+		                      "container or another mount namespace has a copy of its mount; SIGTERM does",
+		                      told->data);
 	return status;
 }
 

@@ -71,6 +71,18 @@ class Told(clogd.ClogdTest):
         self.member.start()
         self.assert_log([b"%d\n" % i for i in range(5)])
 
+    def test_a_copy_of_the_mount_is_named_as_a_cause_of_a_refused_start(self):
+        self.member.start()
+        copy = self.spawn(["unshare", "--mount", "sh", "-c", "echo copied; exec sleep infinity"],
+                          stdout=subprocess.PIPE)
+        with copy.stdout:
+            self.assertEqual(copy.stdout.readline(), b"copied\n")
+        self.shell("echo kept >> mnt/append && umount mnt")
+        self.assert_refused(1, "in use by another clogd", "has a copy of its mount", "SIGTERM")
+        self.assertEqual(self.member.stop(), 0)
+        self.member.start()
+        self.assert_log([b"kept\n"])
+
     def test_abbreviations_of_released_options_keep_their_meaning(self):
         self.member.options += ["--check", "--b=no", "--l", "split"]
         self.assertEqual(self.member.run_to_end(), (0, "", ""))
