@@ -75,6 +75,7 @@ class KillUnderLoad(member.MemberTest):
             wanted = written + moments.randrange(1, 120_000_000)
             writer = self.spawn([sys.executable, "-B", TEXT, self.member.path("log/lines"), acknowledged, str(written)])
             until(lambda: self.size() >= wanted, seconds=60, what=f"{wanted} bytes are in the log")
+            self.assertIsNone(writer.poll(), "failed before the kill")
             self.member.kill()
             self.assertEqual(writer.wait(30), 0)
             self.member.start()
