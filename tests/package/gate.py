@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 
 class Scripts(unittest.TestCase):
     def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="it's a ")))
         for name in ".ci", "dev":
             shutil.copytree(ROOT / name, self.folder / name)
         (self.folder / "bin").mkdir()
