@@ -15,6 +15,7 @@ RELEASES = {
     "0.2.0": ("437e8d9", "cmd/clogd"),
     "0.3.0": ("70faffe", "cmd/clogd", "cmd/clog"),
     "0.4.0": ("b2c2f98b", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
+    "0.5.0": ("a2ac433c", "cmd/clogd", "cmd/clog", "client/lib/libclog.so.0.1.0"),
 }
 
 

@@ -8,7 +8,7 @@ spec:
   enableServiceLinks: false
   initContainers:
     - name: clog
-      image: clog:0.5.0
+      image: clog:0.6.0
       restartPolicy: Always
       # With mode 666 the application may append and read under any user id. Only this pod sees the mount.
       command: [clog, mount, /shared/log, --allow-other, --mode=666, --server=clog:8400, --tls=/etc/clog/tls]
