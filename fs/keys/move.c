@@ -275,7 +275,8 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 		file->state.expected = expected;
 		file->state.exclusive = true;
 		/* A new file replaces what has its new name. */
-		file->state.appends = file->state.appends && file->state.stamp.version != SERVICE_VERSION_NONE;
+		if (file->state.stamp.version == SERVICE_VERSION_NONE)
+			keys_stop_appending(file);
 		locks_end_creation(&file->handle);
 	}
 	if (node->state.list != KEY_TEMPORARY)

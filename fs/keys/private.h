@@ -167,6 +167,13 @@ static inline bool keys_uses_lock(const struct key_file *file)
 	return file->awaits_lock || locks_is_owner(&file->handle);
 }
 
+/* From now on its commits store its whole content. */
+static inline void keys_stop_appending(struct key_file *file)
+{
+	file->state.appends = false;
+	file->state.committed = 0;
+}
+
 /* The error of a file's further calls, or 0. EINTR stands for a killed writer: a program would repeat its call for
  * ever. */
 static inline int keys_error(const struct key_file *file)

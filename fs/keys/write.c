@@ -20,8 +20,7 @@ int write_resize(struct fs *fs, struct key_file *file, uint64_t size)
 	file->handle.kept->dirty = true;
 	/* Cutting the value that it started from makes it a write in place. */
 	if (file->state.appends && size < file->state.committed) {
-		file->state.appends = false;
-		file->state.committed = 0;
+		keys_stop_appending(file);
 		if (!file->state.blind && file->state.expected == SERVICE_VERSION_ANY)
 			file->state.expected = file->state.stamp.version;
 	}
