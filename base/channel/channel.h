@@ -112,9 +112,6 @@ bool channel_busy(struct channel *channel);
 /* Lets the kernel keep enough unsent bytes to feed the link at its present speed while the loop does other work. Call it
  * before a large write; it costs two system calls. */
 void channel_fit(struct channel *channel);
-/* Lets the kernel acknowledge several small segments at once, until the peer pauses. On a connection that only
- * receives, it would otherwise answer each one by itself, inside the read. */
-void channel_delay_acks(struct channel *channel);
 /* Has drained called when little waits, also if it was not busy. */
 void channel_tell_drained(struct channel *channel);
 /* Who is on the other side, by its certificate; NULL where it has shown none, or the channel is plain. Valid while opened. */

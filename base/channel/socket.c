@@ -76,8 +76,3 @@ void channel_fit(struct channel *channel)
 	const int unsent = (int)MIN(MAX(fit, CHANNEL_UNSENT_SIZE), CHANNEL_FIT_SIZE_MAX);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
 }
-
-void channel_delay_acks(struct channel *channel)
-{
-	setsockopt(channel_socket(channel), IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
-}

@@ -250,8 +250,6 @@ static void on_bytes(void *arg, const void *data, size_t size)
 {
 	struct guest *guest = arg;
 	guest->heard_ms = transport_now(guest->transport);
-	if (++guest->reads == BUSY_READS)
-		channel_delay_acks(guest->channel);
 	int rc = wire_reader_take(&guest->reader, data, size, take_unit, guest);
 	if (rc == 0)
 		tell_arriving(guest, size);
@@ -368,7 +366,6 @@ void guests_tick(struct transport *transport, uint64_t now_ms)
 {
 	for (struct guest *guest = transport->guests, *next; guest != NULL; guest = next) {
 		next = guest->next;
-		guest->reads = 0;
 		if (guest->member != 0 || now_ms < guest->since_ms + TRANSPORT_GREET_MS)
 			continue;
 		if (!guest->leaving)

@@ -13,7 +13,6 @@
 #define NOTICE_AGAIN_MS 60000u /* after which one is told again */
 #define TICK_MS 50u            /* how often times are looked at */
 #define LOOK_MS 500u           /* how often it is looked whom to dial */
-#define BUSY_READS 16u         /* in a tick: the next message comes well before a delayed acknowledgement is due */
 #define LISTEN_BACKLOG 128
 
 /* A connection that was dialled, or is to be. */
@@ -34,14 +33,14 @@ struct link {
 	size_t early_size;
 };
 
-/* A connection that came. */
+/* A connection that came. It only receives, so the kernel acknowledges each segment at once. That must stay so: a
+ * forwarder with Nagle's algorithm holds the next message back until then. */
 struct guest {
 	struct guest *next; /* older */
 	struct transport *transport;
 	struct channel *channel;
 	struct wire_reader reader;
 	uint64_t since_ms, heard_ms;
-	unsigned reads;  /* since the last tick */
 	uint64_t member; /* 0: it has not said who it is */
 	uint64_t run;    /* of its process; 0: it does not say */
 	bool copy;       /* it runs on a copy of its data folder */

@@ -5,6 +5,7 @@
 #include "tests/cluster/transport/transporting.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -32,6 +33,23 @@ static void messages_arrive_whole_in_order_and_once(void **state)
 	assert_int_equal(to->bytes, bytes);
 	assert_int_equal(to->last.term, 9);
 	assert_int_equal(to->last.cluster, 77);
+}
+
+/* A forwarder with Nagle's algorithm would wait for a delayed acknowledgement. */
+static void a_busy_connection_acknowledges_at_once(void **state)
+{
+	struct end *to = &rig.ends[1];
+	connect_ends();
+	const int socket = channel_socket(to->transport->guests->channel);
+	/* The greeting went both ways, after which the kernel delays until it has waited in vain once. */
+	assert_int_equal(setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int)), 0);
+	for (unsigned i = 1; i <= MESSAGES; i++) {
+		int at_once = 0;
+		say(1);
+		RUN_UNTIL(to->received == i);
+		assert_int_equal(getsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, &at_once, &(socklen_t){sizeof at_once}), 0);
+		assert_true(at_once);
+	}
 }
 
 static void the_largest_message_is_carried(void **state)
@@ -258,6 +276,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		PLAIN(messages_arrive_whole_in_order_and_once),
 		SECRET(messages_arrive_whole_in_order_and_once),
+		PLAIN(a_busy_connection_acknowledges_at_once),
 		PLAIN(the_largest_message_is_carried),
 		SECRET(the_largest_message_is_carried),
 		PLAIN(the_way_is_none_then_free_then_busy_then_free),
