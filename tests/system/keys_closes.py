@@ -316,6 +316,15 @@ class Renames(Closes):
                 os.rename(self.keys.path("b"), self.keys.path("a"))
             self.assertEqual(self.keys.news(), [("a", value)])
 
+    def test_such_a_file_can_be_set_aside_after_its_commit_has_failed(self):
+        half = b"x" * 600000
+        file = os.open(self.keys.path("b"), os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+        os.write(file, half)
+        self.shell("cat >> keys/b", feed=half)
+        self.assertEqual([outcome(os.fsync, file), outcome(os.rename, self.keys.path("b"), self.keys.path("c")),
+                          outcome(os.close, file)], [errno.EMSGSIZE, 0, errno.EMSGSIZE])
+        self.assertEqual((self.keys.names(), self.keys.get("c")), (["a", "c"], half))
+
     def test_a_draft_that_leaves_a_name_does_not_bring_its_old_value_back(self):
         path = self.keys.path
         with open(path("b"), "wb", buffering=0) as file:
