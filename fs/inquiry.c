@@ -1,6 +1,7 @@
 #include "fs/inquiry.h"
 
 #include "base/observe/observe.h"
+#include "fs/files/acl.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
 #include "fs/mount/connection.h"
@@ -95,7 +96,9 @@ static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_
 		return !process_is_known(caller) || !process_facts(caller)->has_start;
 	switch (head->opcode) {
 	case FUSE_LOOKUP:
-		return kind == NODE_KEYS && keys_lookup_asks(fs, head);
+		question->call = kind == NODE_ROOT && strcmp((const char *)(head + 1), AUTH_ACL_KEY) == 0 &&
+		                 acl_is_remover(fs, caller);
+		return question->call || (kind == NODE_KEYS && keys_lookup_asks(fs, head));
 	case FUSE_OPEN:
 		if (kind == NODE_KEY)
 			return keys_open_asks(caller, (int)((const struct fuse_open_in *)(head + 1))->flags);

@@ -3,6 +3,7 @@
  * Nothing here is left out for the default to answer that would say ENOSYS, where the kernel takes that as said for all
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no POSIX locks (the kernel's own, of this machine). */
+#include "fs/files/acl.h"
 #include "fs/files/mapped.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
@@ -129,10 +130,11 @@ static bool is_writable(fuse_ino_t node)
 }
 
 /* Whether the node lets its caller set modes, owners, times and extended attributes, to no effect. Programs that copy a file
- * do that after they have written, and would call the whole copy a failure. */
+ * do that before or after they write, and would call the whole copy a failure. */
 static bool takes_attributes(fuse_req_t req, fuse_ino_t node)
 {
-	return node_appends(node) || (draft_is(node_kind(node)) && draft_is_written_by(fs_of(req), req));
+	return node_appends(node) || (draft_is(node_kind(node)) && (draft_is_written_by(fs_of(req), req) ||
+	                                                            draft_is_open_in(fs_of(req), req, node)));
 }
 
 /* Truncating and touching what can be written changes nothing, and programs that do it by habit go on. */
@@ -142,7 +144,10 @@ static int setattr_check(fuse_req_t req, fuse_ino_t node, const struct stat *att
 		return -EPERM;
 	struct stat now;
 	tree_attr_begin(fs_of(req), node, 0, &now);
-	const bool same = (!(set & FUSE_SET_ATTR_MODE) || (attr->st_mode & 07777) == (now.st_mode & 07777)) &&
+	const bool sets_mode = (set & FUSE_SET_ATTR_MODE) != 0, is_list = node_kind(node) == NODE_ACL;
+	if (sets_mode && is_list && draft_is_open_in(fs_of(req), req, node))
+		acl_note_copy(fs_of(req), req);
+	const bool same = (!sets_mode || is_list || (attr->st_mode & 07777) == (now.st_mode & 07777)) &&
 	                  (!(set & FUSE_SET_ATTR_UID) || attr->st_uid == now.st_uid) &&
 	                  (!(set & FUSE_SET_ATTR_GID) || attr->st_gid == now.st_gid);
 	return same || takes_attributes(req, node) ? 0 : -EPERM;
@@ -262,7 +267,7 @@ static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 	if (!caller_may_change(req, node) || draft_delete(fs_of(req), req, node))
 		return;
 	if (node_kind(node) == NODE_ACL)
-		admin_remove_list(fs_of(req), req);
+		acl_unlink(fs_of(req), req);
 	else
 		refuse_unlink(req, folder, name);
 }

@@ -57,6 +57,7 @@ struct job_opener {
 };
 #define JOB_OPENER_COUNT 1024
 
+struct acl_removal;
 struct answers;
 struct deferred;
 struct follow_handle;
@@ -84,6 +85,8 @@ struct fs {
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */
 	bool has_draft_writer;                                   /* if there is one */
 	bool gathers_settings;                                   /* files/draft_settings.c may have some to look at */
+	struct acl_removal *acl_removal;                         /* of files/acl.c, or NULL */
+	uint32_t acl_restorations;                               /* its commands that are under way */
 	struct aliases aliases;
 	void (*ended)(void *arg);
 	void *ended_arg;

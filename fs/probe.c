@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define PATH_SIZE 64U
@@ -15,6 +16,8 @@
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
 #define FLAG_FORKED 0x40U    /* the kernel's PF_FORKNOEXEC */
 #define FLAG_SIGNALED 0x400U /* the kernel's PF_SIGNALED: a signal has ended this thread */
+#define AWAKE_TRIES 2000U
+#define AWAKE_PAUSE_US 1000U
 #define DESCRIPTORS_MAX 1024U /* of a process, that are searched for a file */
 
 /* Gives a field of stat after the second, which is a name and may contain anything. 0 if there is none. */
@@ -129,6 +132,35 @@ static void count_descriptors(struct process_facts *facts)
 		facts->descriptors = (uint32_t)attr.st_size;
 }
 
+/* The file has the call's number and its arguments. Reading it takes the right to trace the caller. */
+static bool only_looks(pid_t caller)
+{
+	static const long looking[] = {
+		SYS_newfstatat, SYS_statx,    SYS_faccessat, SYS_faccessat2, SYS_unlinkat,
+		SYS_truncate,   SYS_fchmodat, SYS_utimensat,
+#ifdef SYS_stat
+		SYS_stat,       SYS_lstat,    SYS_access,    SYS_unlink,     SYS_chmod,
+#endif
+	};
+	char text[256], *at;
+	/* It has sent its request, but may not have gone to sleep yet. */
+	for (unsigned tries = 0; process_read(caller, "syscall", text, sizeof text) > 0 && text[0] == 'r'; tries++)
+		if (tries == AWAKE_TRIES || usleep(AWAKE_PAUSE_US) != 0)
+			return false;
+	const long number = strtol(text, &at, 10);
+	unsigned long arguments[3];
+	for (size_t i = 0; i < 3; i++)
+		arguments[i] = strtoul(at, &at, 16);
+	for (size_t i = 0; i < sizeof looking / sizeof looking[0]; i++)
+		if (number == looking[i])
+			return true;
+#ifdef SYS_open
+	if (number == SYS_open)
+		return (arguments[1] & O_EXCL) == 0;
+#endif
+	return number == SYS_openat && (arguments[2] & O_EXCL) == 0;
+}
+
 static int run(const void *data, size_t size, struct buffer *answer)
 {
 	const struct probe_question *const question = data;
@@ -144,6 +176,7 @@ static int run(const void *data, size_t size, struct buffer *answer)
 	}
 	if (question->name[0] == '\0')
 		facts.is_fork = (read_stat(facts.caller, STAT_FLAGS) & FLAG_FORKED) != 0;
+	facts.only_looks = question->call && only_looks(facts.caller);
 	if (question->start)
 		facts.start_ticks = read_stat(process_of(facts.caller), STAT_START_TIME);
 	if (question->inode != 0 || question->name[0] != '\0')

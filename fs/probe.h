@@ -2,7 +2,8 @@
  *
  *   cmdline              waits for the memory lock, which a thread holds during a fault in a mapped file
  *   fdinfo               for epoll's mutex, which a thread holds during a poll
- *   stat, fd, cwd        for the lock of execve(2), which closes files */
+ *   stat, fd, cwd        for the lock of execve(2), which closes files
+ *   syscall              for the same lock */
 #ifndef CLOG_FS_PROBE_H
 #define CLOG_FS_PROBE_H
 
@@ -14,6 +15,7 @@
 struct probe_question {
 	pid_t caller;
 	bool start;                   /* asks for start_ticks */
+	bool call;                    /* asks for only_looks */
 	uint64_t inode;               /* asks whether it has this file open for writing; 0: does not */
 	char name[PROCESS_NAME_SIZE]; /* asks whether it has a file of this name open, in any folder; empty: does not */
 };

@@ -1,16 +1,31 @@
 /* refuse: what a log forbids, and what is not there. */
 #include "fs/refuse.h"
 
-#include "fs/private.h"
+#include "fs/files/acl.h"
 
 #include <errno.h>
+#include <string.h>
 
 /* ---- What a log forbids ---- */
 
+static void refuse_now(struct fs *fs, const struct write *call, int status)
+{
+	(void)fs, (void)status;
+	reply_error(call->req, -EPERM);
+}
+
+/* Refuses to make a name. Its caller may have removed the access list to make room for it. */
+static void refuse_name(fuse_req_t req, fuse_ino_t folder, const char *name)
+{
+	const bool is_list = node_kind(folder) == NODE_ROOT && strcmp(name, AUTH_ACL_KEY) == 0;
+	if (!is_list || !acl_restore_before(fuse_req_userdata(req), &(struct write){.req = req}, refuse_now))
+		reply_error(req, -EPERM);
+}
+
 void refuse_mknod(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode, dev_t device)
 {
-	(void)folder, (void)name, (void)mode, (void)device;
-	reply_error(req, -EPERM);
+	(void)mode, (void)device;
+	refuse_name(req, folder, name);
 }
 
 void refuse_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
@@ -21,8 +36,8 @@ void refuse_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 
 void refuse_symlink(fuse_req_t req, const char *target, fuse_ino_t folder, const char *name)
 {
-	(void)target, (void)folder, (void)name;
-	reply_error(req, -EPERM);
+	(void)target;
+	refuse_name(req, folder, name);
 }
 
 void refuse_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_ino_t to_folder, const char *to_name,
@@ -34,8 +49,8 @@ void refuse_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_ino
 
 void refuse_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t folder, const char *name)
 {
-	(void)node, (void)folder, (void)name;
-	reply_error(req, -EPERM);
+	(void)node;
+	refuse_name(req, folder, name);
 }
 
 /* ---- What is not there ---- */

@@ -5,6 +5,7 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "base/parse/parse.h"
+#include "fs/files/acl.h"
 #include "fs/files/mapped.h"
 #include "fs/files/readers.h"
 #include "fs/files/stand_in.h"
@@ -71,6 +72,8 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	gate_record(&admin->caller, &command->command, status, &file);
 	if (status != 0)
 		note_refusal(admin, file.reason != NULL ? file.reason : submit_reason(status));
+	if (status == 0 && command->command.kind == SERVICE_SET && command->command.set.size > 0)
+		acl_note_set(admin->fs, req);
 	const bool creates = command->command.kind == SERVICE_CREATE_LOG;
 	if (status == 0 && req != NULL && (creates || command->command.kind == SERVICE_REMOVE_LOG))
 		inotify_note_log(fuse_req_userdata(req), admin->file, (uint32_t)command->command.id, creates);

@@ -6,11 +6,12 @@
  *
  * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in
  * between: the old text stays in force until the new one is there. Unlike a key, it also stays if none comes, since
- * the removal of a list would open the cluster to all. */
+ * the removal of a list would open the cluster to all. acl.h has the rules for other programs. */
 #include "fs/files/draft.h"
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/acl.h"
 #include "fs/files/movers.h"
 #include "fs/process.h"
 
@@ -21,7 +22,6 @@
 #include <string.h>
 
 #define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
-#define FOREIGN_MS 1000u /* the same for processes that cannot be told apart */
 #define NOT_RECREATED "this file cannot be deleted, only overwritten; its old content stays in effect"
 
 /* ---- Processes ---- */
@@ -78,23 +78,20 @@ bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	if (refuses_hidden(fs, req, node, 0))
 		return true;
-	const bool only_recreates = movers_hold_back(fs, req, MOVER_READ_DRAFT);
-	if (!only_recreates && (caller(req) != 0 || node_kind(node) != NODE_ACL))
+	if (!movers_hold_back(fs, req, MOVER_READ_DRAFT))
 		return false;
-	/* A process of another namespace may be mv: what it creates has to be taken, though the old text is removed. */
 	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_DRAFT);
 	if (mover != NULL) {
 		mover->state.node = node;
-		mover->state.due_ms = uv_now(fs->poll.loop) + (only_recreates ? RECREATE_MS : FOREIGN_MS);
+		mover->state.due_ms = uv_now(fs->poll.loop) + RECREATE_MS;
 	}
-	if (only_recreates || mover == NULL)
-		reply_error(req, mover != NULL ? 0 : -ENFILE);
-	return only_recreates || mover == NULL;
+	reply_error(req, mover != NULL ? 0 : -ENFILE);
+	return true;
 }
 
 bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node)
 {
-	return find_deletion(fs, req, node) != NULL;
+	return find_deletion(fs, req, node) != NULL || (node_kind(node) == NODE_ACL && acl_is_gone(fs, req));
 }
 
 bool draft_expire(struct fs *fs, uint64_t now_ms)
@@ -117,6 +114,19 @@ bool draft_expire(struct fs *fs, uint64_t now_ms)
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req)
 {
 	return fs->has_draft_writer && fs->draft_writer == caller(req);
+}
+
+bool draft_is_open_in(const struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	const pid_t process = process_of(caller(req));
+	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
+		const struct handle *const handle = fs->handles[i];
+		if (handle != NULL && handle->kept->type == HANDLE_DRAFT && handle->kept->node == node &&
+		    ((const struct draft *)handle)->writers.opener == process &&
+		    !((const struct draft *)handle)->is_applied)
+			return true;
+	}
+	return false;
 }
 
 /* ---- Opening ---- */
@@ -189,13 +199,15 @@ static struct draft *draft_of(const struct fs *fs, const struct fuse_file_info *
 }
 
 /* Returns NULL when the request is answered: there is no draft. */
-static struct draft *create(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+static struct draft *create(struct fs *fs, const struct write *call, struct fuse_file_info *file, int status)
 {
+	fuse_req_t req = call->req;
+	const uint64_t node = call->node;
 	struct service_state state;
 	service_state(fs->service, &state);
 	const bool read = (file->flags & O_ACCMODE) == O_RDWR;
-	if (read && node_kind(node) == NODE_ACL && !state.settings_known) {
-		reply_error(req, -EAGAIN);
+	if (status != 0 || (read && node_kind(node) == NODE_ACL && !state.settings_known)) {
+		reply_error(req, status != 0 ? status : -EAGAIN);
 		return NULL;
 	}
 	struct draft *const draft = handle_create(req, &handle_draft, node, access_caller(req));
@@ -214,25 +226,46 @@ static struct draft *create(struct fs *fs, fuse_req_t req, uint64_t node, struct
 	return draft;
 }
 
+/* Goes on with a call, after a removed list is back if it has to be. */
+static void begin(struct fs *fs, const struct write *call, acl_resume_cb resume)
+{
+	if (node_kind(call->node) != NODE_ACL || !acl_restore_before(fs, call, resume))
+		resume(fs, call, 0);
+}
+
+static void resume_open(struct fs *fs, const struct write *call, int status)
+{
+	struct fuse_file_info file = call->file;
+	struct draft *const draft = create(fs, call, &file, status);
+	if (draft != NULL)
+		handle_open(call->req, &file, &draft->handle);
+}
+
 void draft_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	struct draft *const draft = create(fs, req, node, file);
-	if (draft != NULL)
-		handle_open(req, file, &draft->handle);
+	begin(fs, &(struct write){.req = req, .node = node, .file = *file}, resume_open);
+}
+
+static void resume_create(struct fs *fs, const struct write *call, int status)
+{
+	struct stat attr;
+	struct fuse_file_info file = call->file;
+	struct draft *const draft = create(fs, call, &file, status);
+	if (draft == NULL)
+		return;
+	struct mover *const deletion = find_deletion(fs, call->req, call->node);
+	if (deletion != NULL)
+		movers_remove(deletion);
+	tree_attr_begin(fs, call->node, 0, &attr);
+	if (!reply_created(call->req, call->node, &attr, &file))
+		handle_destroy(&draft->handle);
 }
 
 void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	struct stat attr;
-	struct draft *const draft = create(fs, req, node, file);
-	if (draft == NULL)
-		return;
-	struct mover *const deletion = find_deletion(fs, req, node);
-	if (deletion != NULL)
-		movers_remove(deletion);
-	tree_attr_begin(fs, node, 0, &attr);
-	if (!reply_created(req, node, &attr, file))
-		handle_destroy(&draft->handle);
+	if (node_kind(node) == NODE_ACL)
+		acl_note_copy(fs, req);
+	begin(fs, &(struct write){.req = req, .node = node, .file = *file}, resume_create);
 }
 
 bool draft_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
@@ -337,9 +370,10 @@ static void answer_later(struct fs *fs, struct draft *draft, const struct write 
 	command_start(&writing->command, fs, write->req);
 }
 
-static void write_list(struct fs *fs, struct draft *draft, const struct write *write)
+static void write_list(struct fs *fs, const struct write *write, int status)
 {
-	const int rc = add_to_list(draft, write);
+	struct draft *const draft = draft_of(fs, &write->file);
+	const int rc = status != 0 ? status : add_to_list(draft, write);
 	draft->handle.kept->dirty = rc == 0;
 	draft->spoiled = draft->spoiled || rc != 0;
 	if (rc != 0)
@@ -359,7 +393,7 @@ void draft_write(struct fs *fs, const struct write *write)
 	if ((is_list || draft_settings_line_goes_on(write)) && refuses_hidden(fs, write->req, write->node, write->size))
 		draft->spoiled = true;
 	else if (is_list)
-		write_list(fs, draft, write);
+		begin(fs, write, write_list);
 	else
 		draft_settings_write(draft, write);
 }
@@ -417,6 +451,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	draft->handle.kept->dirty = false;
 	const int rc = auth_acl_check(draft->text.data, draft->text.size, &err);
 	if (rc == 0) {
+		draft->is_applied = true;
 		auth_acl_clean(draft->text.data, draft->text.size);
 		admin_set_list(fs, req, draft->handle.opener, draft->text.data, draft->text.size);
 		return;

@@ -63,6 +63,8 @@ bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
 bool draft_expire(struct fs *fs, uint64_t now_ms);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
+/* Whether the caller's process has the file open to write, and has set no list through it. */
+bool draft_is_open_in(const struct fs *fs, fuse_req_t req, uint64_t node);
 bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node);
 
 /* ---- claim.c: names that are created in records/ ---- */
@@ -172,6 +174,8 @@ int follow_save(struct fs *fs);
 int text_render(struct fs *fs, uint64_t node, char **text, size_t *size);
 /* The same as a principal sees it, from whom the name of a dead-letter log may be hidden. */
 int text_render_for(struct fs *fs, uint64_t node, struct auth_principal principal, char **text, size_t *size);
+/* The access list that this member knows; empty if there is none. Valid until the loop goes on. */
+struct service_bytes text_list(const struct fs *fs);
 /* Answers an open with a text from malloc, which it takes over. */
 void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char *text, size_t size,
                struct fuse_file_info *file);

@@ -68,8 +68,8 @@ bool movers_look(struct fs *fs)
 {
 	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
 		next = LIST_NEXT(mover, link);
-		const bool reads = mover->state.deed == MOVER_READ_KEY || mover->state.deed == MOVER_READ_DRAFT;
-		if (reads && !process_is_running(mover->state.process))
+		const bool removes = mover->state.deed == MOVER_REMOVED_KEY || mover->state.deed == MOVER_REMOVED_DRAFT;
+		if (!removes && !process_is_running(mover->state.process))
 			movers_remove(mover);
 	}
 	return !LIST_EMPTY(&fs->movers);

@@ -19,6 +19,7 @@ enum mover_deed {
 	MOVER_READ_DRAFT,
 	MOVER_REMOVED_KEY,   /* keys/move.c ends these, */
 	MOVER_REMOVED_DRAFT, /* and draft.c these */
+	MOVER_COPIES_LIST,   /* any program; see acl.h. Forgotten like a reading */
 };
 
 /* What the next process gets. All but the first three fields belong to a removal. */
@@ -51,7 +52,7 @@ struct mover *movers_next(const struct fs *fs, fuse_req_t req, enum mover_deed d
 void movers_remove(struct mover *mover);
 /* Whether a removal has been held back for long enough, or its process has ended. */
 bool movers_is_due(const struct mover *mover, uint64_t now_ms);
-/* Forgets the readers that have ended. Returns whether notes of any kind are left. */
+/* Forgets the readers and copiers that have ended. Returns whether notes of any kind are left. */
 bool movers_look(struct fs *fs);
 
 void movers_clear(struct fs *fs);

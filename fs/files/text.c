@@ -121,14 +121,20 @@ static int render_member(struct fs *fs, uint64_t node, char **text, size_t *size
 }
 
 /* The access list that is in force: empty where there is none. */
-static int render_list(struct fs *fs, char **text, size_t *size)
+struct service_bytes text_list(const struct fs *fs)
 {
 	struct service_setting settings[SERVICE_SETTINGS_MAX];
 	size_t count = service_settings(fs->service, settings, SERVICE_SETTINGS_MAX);
 	for (size_t i = 0; i < count && i < SERVICE_SETTINGS_MAX; i++)
 		if (strcmp(settings[i].key, AUTH_ACL_KEY) == 0)
-			return print(text, size, "%.*s", (int)settings[i].size, (const char *)settings[i].value);
-	return print(text, size, "%s", "");
+			return (struct service_bytes){settings[i].value, (uint32_t)settings[i].size};
+	return (struct service_bytes){"", 0};
+}
+
+static int render_list(struct fs *fs, char **text, size_t *size)
+{
+	const struct service_bytes list = text_list(fs);
+	return print(text, size, "%.*s", (int)list.size, (const char *)list.data);
 }
 
 static int render(struct fs *fs, uint64_t node, const struct auth_principal *principal, char **text, size_t *size)

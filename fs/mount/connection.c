@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/acl.h"
 #include "fs/inquiry.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
@@ -217,6 +218,7 @@ static void give_back(struct fs *fs)
 	locks_clear(fs);
 	handle_destroy_all(fs);
 	keys_table_clear(fs);
+	acl_forget(fs);
 	if (fs->session != NULL) {
 		/* libfuse closes the one that it has. */
 		const int device = fs->left->device;
@@ -241,6 +243,8 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 		rc = locks_load(fs);
 	if (rc == 0)
 		rc = keys_load(fs);
+	if (rc == 0)
+		rc = acl_load(fs);
 	if (rc == 0)
 		rc = handle_load_all(fs);
 	if (rc == 0 && head->ended == 0)
@@ -300,6 +304,8 @@ int connection_save(struct fs *fs, struct fs_left *left)
 		rc = handle_save_all(fs);
 	if (rc == 0)
 		rc = keys_save(fs);
+	if (rc == 0)
+		rc = acl_save(fs);
 	*left = (struct fs_left){.device = fcntl(fuse_session_fd(fs->session), F_DUPFD_CLOEXEC, 0),
 	                         .kept = fcntl(fs->keep.fd, F_DUPFD_CLOEXEC, 0),
 	                         .folder = fcntl(fs->folder.fd, F_DUPFD_CLOEXEC, 0)};

@@ -55,9 +55,8 @@ static bool is_free(const struct keep_file *file)
 {
 	return file->type == 0 && file->dirty != KEEP_WATCHED && file->dirty != KEEP_ENTRIES &&
 	       file->dirty != KEEP_STREAM && file->dirty != KEEP_MAPPED && file->dirty != KEEP_STARTERS &&
-	       file->dirty != KEEP_MOVERS &&
-	       file->dirty != KEEP_KEYS && file->dirty != KEEP_VISITS &&
-	       file->dirty != KEEP_LOCK && file->dirty != KEEP_LOCK_KEY;
+	       file->dirty != KEEP_MOVERS && file->dirty != KEEP_ACL && file->dirty != KEEP_KEYS &&
+	       file->dirty != KEEP_VISITS && file->dirty != KEEP_LOCK && file->dirty != KEEP_LOCK_KEY;
 }
 
 int keep_open(struct keep *keep, int fd)

@@ -44,6 +44,8 @@ struct clog_error;
 #define KEEP_LOCK_PIECES 5u
 /* Likewise: its rest has the names of fs/inotify/saved.c. */
 #define KEEP_ENTRIES 0x656e7472u
+/* Likewise: its rest is the removed access list of files/acl.c. */
+#define KEEP_ACL 0x61636c72U
 
 /* What a reader of append or lines gets: what was acknowledged last. */
 struct acknowledgement {

@@ -7,6 +7,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/files/acl.h"
 #include "fs/files/mapped.h"
 #include "fs/files/movers.h"
 #include "fs/files/parts.h"
@@ -128,10 +129,11 @@ static void look(uv_timer_t *timer)
 	const bool has_locks = locks_look(fs, uv_now(timer->loop));
 	const bool has_settings = draft_expire(fs, uv_now(timer->loop));
 	const bool has_movers = movers_look(fs);
+	const bool has_removal = acl_look(fs);
 	const bool owes_wakeup = write_look(fs);
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches && !has_locks &&
 	    !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && !has_settings &&
-	    fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
+	    !has_removal && fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 
@@ -147,6 +149,7 @@ static void release(struct fs *fs)
 	handle_destroy_all(fs);
 	locks_destroy(fs);
 	keys_table_destroy(fs);
+	acl_forget(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
 	mapped_finish(fs);

@@ -59,6 +59,24 @@ static void rm_takes_the_list_away(void **state)
 	assert_int_equal(ERRNO(rmdir(at(m, "acl"))), ENOTDIR);
 }
 
+static bool has_list(const struct fake *fake)
+{
+	return fake->setting_size != 0;
+}
+
+static void a_removed_list_that_cannot_return_at_once_does_so_later(void **state)
+{
+	struct mounted *m = *state;
+	assert_int_equal(put(m, LIST), 0);
+	assert_int_equal(unlink(at(m, "acl")), 0);
+	m->fake->command_failure = -EHOSTUNREACH;
+	assert_int_equal(ERRNO(open(at(m, "acl"), O_WRONLY | O_CREAT | O_EXCL, 0600)), EHOSTUNREACH);
+	assert_int_equal(m->fake->setting_size, 0);
+	m->fake->command_failure = 0;
+	assert_true(fake_await(m->fake, has_list));
+	assert_text(m, "acl", LIST);
+}
+
 static void truncating_changes_nothing(void **state)
 {
 	struct mounted *m = *state;
@@ -325,6 +343,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_write_and_a_close_replace_the_list),
 		TEST(rm_takes_the_list_away),
+		TEST(a_removed_list_that_cannot_return_at_once_does_so_later),
 		TEST(truncating_changes_nothing),
 		TEST(a_wrong_list_is_refused_and_its_line_told),
 		TEST(a_list_in_pieces_comes_into_force_when_the_file_is_closed),

@@ -1,0 +1,228 @@
+#include "fs/files/acl.h"
+
+#include "base/observe/observe.h"
+#include "fs/files/movers.h"
+#include "fs/process.h"
+#include "service/gate/gate.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FOREIGN_MS 1000U /* for which callers outside the PID namespace, who all look alike, count as the remover */
+#define RETRY_MS 1000U
+#define CLEANUP_REFUSED                                                                                                \
+	"the old access list stays, because this program's copy has failed; to remove the list, unlink the file again"
+
+/* The last removal. The next process gets it whole. */
+struct acl_removal {
+	uint64_t since_ms;  /* of the loop's clock: the removal, or the last try to restore the list */
+	uint64_t principal; /* of the remover (access_pack) */
+	pid_t process;
+	uint32_t has_failed; /* a try to restore the list */
+	uint64_t size;       /* 0: there was no list */
+	char list[];
+};
+
+/* A removed list on its way back, and the call that waits for it. */
+struct restoration {
+	struct command command;
+	struct gate_caller caller;
+	struct fs *fs;
+	struct write call;
+	acl_resume_cb resume;
+	char bytes[]; /* the list, and then the call's data */
+};
+
+static uint64_t age_ms(const struct fs *fs)
+{
+	return uv_now(fs->poll.loop) - fs->acl_removal->since_ms;
+}
+
+void acl_forget(struct fs *fs)
+{
+	free(fs->acl_removal);
+	fs->acl_removal = NULL;
+}
+
+/* ---- Removing ---- */
+
+void acl_note_copy(struct fs *fs, fuse_req_t req)
+{
+	if (movers_next(fs, req, MOVER_COPIES_LIST, NULL) == NULL)
+		movers_add(fs, req, MOVER_COPIES_LIST);
+}
+
+/* Returns whether the caller was copying. */
+static bool end_copy(struct fs *fs, fuse_req_t req)
+{
+	struct mover *const copy = movers_next(fs, req, MOVER_COPIES_LIST, NULL);
+	if (copy != NULL)
+		movers_remove(copy);
+	return copy != NULL;
+}
+
+void acl_note_set(struct fs *fs, fuse_req_t req)
+{
+	acl_forget(fs);
+	if (req != NULL)
+		end_copy(fs, req);
+}
+
+/* A second removal finds no list, and keeps the one that the first has found. */
+static int remember(struct fs *fs, fuse_req_t req)
+{
+	struct service_bytes list = text_list(fs);
+	if (list.size == 0 && fs->acl_removal != NULL)
+		list = (struct service_bytes){fs->acl_removal->list, (uint32_t)fs->acl_removal->size};
+	struct acl_removal *const removal = malloc(sizeof *removal + list.size);
+	if (removal == NULL)
+		return -ENOMEM;
+	*removal = (struct acl_removal){.since_ms = uv_now(fs->poll.loop),
+	                                .principal = access_pack(access_caller(req)),
+	                                .process = process_of(fuse_req_ctx(req)->pid),
+	                                .size = list.size};
+	memcpy(removal->list, list.data, list.size);
+	acl_forget(fs);
+	fs->acl_removal = removal;
+	session_look(fs);
+	return 0;
+}
+
+void acl_unlink(struct fs *fs, fuse_req_t req)
+{
+	const uid_t user = fuse_req_ctx(req)->uid;
+	if (end_copy(fs, req)) {
+		observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", AUTH_ACL_KEY),
+		              OBSERVE_NUMBER("size", 0), OBSERVE_NUMBER("uid", user),
+		              OBSERVE_TEXT("reason", CLEANUP_REFUSED));
+		refusals_note(&fs->refusals, user, AUTH_ACL_KEY, CLEANUP_REFUSED);
+		reply_error(req, -EPERM);
+	} else if (remember(fs, req) != 0) {
+		reply_error(req, -ENOMEM);
+	} else {
+		admin_remove_list(fs, req);
+	}
+}
+
+bool acl_is_remover(const struct fs *fs, pid_t caller)
+{
+	return fs->acl_removal != NULL && fs->acl_removal->process == process_of(caller) &&
+	       age_ms(fs) < (caller != 0 ? ACL_REMEMBER_MS : FOREIGN_MS);
+}
+
+/* FUSE does not say what a lookup is for. O_EXCL needs ENOENT, but a remover may also read the file, and find it empty.
+ * Where /proc does not tell which it is, the creation counts more: its failure would leave no list. */
+bool acl_is_gone(const struct fs *fs, fuse_req_t req)
+{
+	const pid_t caller = fuse_req_ctx(req)->pid;
+	return acl_is_remover(fs, caller) && !process_facts(caller)->only_looks;
+}
+
+/* ---- Restoring ---- */
+
+static void restored(struct command *command, fuse_req_t req, int status)
+{
+	struct restoration *const restoration = (struct restoration *)command;
+	struct fs *const fs = restoration->fs;
+	const struct gate_file file = {AUTH_ACL_KEY, "the list from before the removal", reply_errno(status), NULL};
+	gate_record(&restoration->caller, &command->command, status, &file);
+	fs->acl_restorations--;
+	if (status == 0) {
+		acl_forget(fs);
+	} else if (fs->acl_removal != NULL) {
+		fs->acl_removal->has_failed = true;
+		fs->acl_removal->since_ms = uv_now(fs->poll.loop);
+		refusals_note(&fs->refusals, restoration->caller.principal.uid, AUTH_ACL_KEY,
+		              "there is no access list; the mount keeps trying to restore the old one: %s",
+		              submit_reason(status));
+	}
+	restoration->call.req = req;
+	if (req != NULL)
+		restoration->resume(fs, &restoration->call, status);
+}
+
+static int restore(struct fs *fs, const struct write *call, acl_resume_cb resume)
+{
+	const struct acl_removal *const removal = fs->acl_removal;
+	const struct auth_principal principal = access_unpack(removal->principal);
+	struct restoration *const restoration = calloc(1, sizeof *restoration + removal->size + call->size);
+	if (restoration == NULL)
+		return -ENOMEM;
+	gate_init(&restoration->caller, "mount", fs->service, fs->auth, &principal, NULL);
+	restoration->fs = fs;
+	restoration->call = *call;
+	restoration->resume = resume;
+	if (call->data != NULL)
+		restoration->call.data = memcpy(restoration->bytes + removal->size, call->data, call->size);
+	struct service_command *const command = &restoration->command.command;
+	command->kind = SERVICE_SET;
+	command->set.key = AUTH_ACL_KEY;
+	command->set.value = memcpy(restoration->bytes, removal->list, removal->size);
+	command->set.size = removal->size;
+	restoration->command.answered = restored;
+	const int rc = gate_judge(&restoration->caller, command);
+	if (rc != 0) {
+		free(restoration);
+		return rc == -EAGAIN ? -EACCES : rc;
+	}
+	fs->acl_restorations++;
+	command_start(&restoration->command, fs, call->req);
+	return 0;
+}
+
+/* Whether a removed list is remembered, and nobody has set another since. This member may still show the removed one. */
+static bool is_restorable(const struct fs *fs)
+{
+	const struct acl_removal *const removal = fs->acl_removal;
+	if (removal == NULL || removal->size == 0)
+		return false;
+	const struct service_bytes list = text_list(fs);
+	return list.size == 0 || (list.size == removal->size && memcmp(list.data, removal->list, list.size) == 0);
+}
+
+bool acl_restore_before(struct fs *fs, const struct write *call, acl_resume_cb resume)
+{
+	const struct fuse_ctx *const caller = fuse_req_ctx(call->req);
+	if (!is_restorable(fs))
+		return false;
+	const bool user_writes = call->data != NULL && caller->uid == access_unpack(fs->acl_removal->principal).uid;
+	if (!user_writes && !acl_is_remover(fs, caller->pid))
+		return false;
+	const int rc = restore(fs, call, resume);
+	if (rc != 0)
+		resume(fs, call, rc);
+	return true;
+}
+
+bool acl_look(struct fs *fs)
+{
+	if (fs->acl_removal == NULL || fs->acl_restorations > 0 || fs->leaving || fs->draining)
+		return fs->acl_removal != NULL;
+	const bool retries = fs->acl_removal->has_failed && is_restorable(fs);
+	if (retries && age_ms(fs) >= RETRY_MS) {
+		fs->acl_removal->since_ms = uv_now(fs->poll.loop);
+		restore(fs, &(struct write){0}, NULL);
+	} else if (!retries && age_ms(fs) >= ACL_REMEMBER_MS) {
+		acl_forget(fs);
+	}
+	return fs->acl_removal != NULL;
+}
+
+/* ---- From one process to the next ---- */
+
+int acl_save(struct fs *fs)
+{
+	const struct acl_removal *const removal = fs->acl_removal;
+	return removal != NULL ? keep_put(&fs->keep, KEEP_ACL, removal, sizeof *removal + removal->size) : 0;
+}
+
+int acl_load(struct fs *fs)
+{
+	char *bytes;
+	size_t size;
+	const int rc = keep_fetch(&fs->keep, KEEP_ACL, &bytes, &size);
+	struct acl_removal *const removal = (struct acl_removal *)bytes;
+	fs->acl_removal = removal;
+	return removal != NULL && (size < sizeof *removal || removal->size != size - sizeof *removal) ? -EPROTO : rc;
+}

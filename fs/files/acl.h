@@ -1,0 +1,44 @@
+/* acl: keeps a failed replacement of the access list from leaving the cluster without one.
+ *
+ * Many programs replace a file by removing it and creating it again, and some remove it after a failed copy. The mount
+ * holds the removal back only for the programs that it knows (movers.h). For all others:
+ *
+ * 1. Unlinking `acl` removes the list, and the mount remembers it for ACL_REMEMBER_MS.
+ * 2. Meanwhile the remover can create the file, also with O_EXCL.
+ * 3. The old list is restored *before* the remover opens or creates the file, or its user writes to it. So the rest is
+ *    an ordinary overwrite, and whatever fails in it leaves the old list.
+ * 4. If restoring fails, so does that call, and the mount keeps trying until there is a list.
+ * 5. A process that has created the file, or has changed its mode while it was open, is copying. If it unlinks the file
+ *    before its list is in effect, it is cleaning up, and is refused once. */
+#ifndef CLOG_FS_FILES_ACL_H
+#define CLOG_FS_FILES_ACL_H
+
+#include "fs/private.h"
+
+#define ACL_REMEMBER_MS 10000U
+
+/* Answers the unlink of `acl` by a caller who has the right. */
+void acl_unlink(struct fs *fs, fuse_req_t req);
+/* Whether this caller has removed the list a moment ago. Its lookup then needs process_facts.only_looks. */
+bool acl_is_remover(const struct fs *fs, pid_t caller);
+/* Whether the caller's lookup must not find `acl`. */
+bool acl_is_gone(const struct fs *fs, fuse_req_t req);
+
+/* Continues a call, or refuses it with the status. */
+typedef void (*acl_resume_cb)(struct fs *fs, const struct write *call, int status);
+/* Applies rule 3 to a call on `acl` by a caller who has the right. call->data is NULL unless it is a write. Returns true
+ * if it has taken the call over: resume() is then called now or later, unless the caller dies. */
+bool acl_restore_before(struct fs *fs, const struct write *call, acl_resume_cb resume);
+
+/* Notes that the caller is copying a list. */
+void acl_note_copy(struct fs *fs, fuse_req_t req);
+/* This mount has set a new list. req may be NULL. */
+void acl_note_set(struct fs *fs, fuse_req_t req);
+
+/* Forgets an old removal, or tries rule 4. Returns whether to call it again. */
+bool acl_look(struct fs *fs);
+void acl_forget(struct fs *fs);
+int acl_save(struct fs *fs);
+int acl_load(struct fs *fs);
+
+#endif
