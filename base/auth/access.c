@@ -275,6 +275,13 @@ bool auth_all_users_see(const struct auth_policy *policy, const char *log)
 	return blind == 0;
 }
 
+bool auth_all_users_consume(const struct auth_policy *policy)
+{
+	const struct auth_access *const access = policy->access;
+	return !policy->closed && (auth_classes(policy, AUTH_CONSUME) & 0001) != 0 &&
+	       (access == NULL || (access->known && access->acl == NULL));
+}
+
 static bool token_grants(const struct auth_access *access, const struct auth_principal *principal,
                          enum auth_action action)
 {

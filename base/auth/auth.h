@@ -87,6 +87,12 @@ int auth_authorize_any(const struct auth_policy *policy, const struct auth_princ
 /* Whether every local user whom the mode admits may see the log in a listing. False while that is not known. */
 bool auth_all_users_see(const struct auth_policy *policy, const char *log);
 
+/* Whether the mode's r lets every local user consume, because there is no access list. False while that is not known. */
+bool auth_all_users_consume(const struct auth_policy *policy);
+#define AUTH_ALL_USERS_CONSUME                                                                                         \
+	"every local user may consume, because the mode's 'r' also lets them take and skip jobs, and move and remove " \
+	"readers; admit fewer users with --mode 660, or let them only read with "
+
 /* The principal in words, as the access list has it: "user:1000", "cert:alice", "token:ci", "jwt:bob", "anonymous",
  * "nobody". Returns text. */
 #define AUTH_TEXT_SIZE (AUTH_NAME_SIZE + 8u)

@@ -265,6 +265,10 @@ static int start(struct mounted *mounted, struct clog_error *err)
 	if (rc != 0)
 		return rc;
 	mounted->options.device = 0;
+	if (mounted->options.allow_other && auth_all_users_consume(&mounted->auth))
+		observe_event(
+			OBSERVE_WARNING, "queues_open",
+			OBSERVE_TEXT("reason", AUTH_ALL_USERS_CONSUME "credentials that lack the right 'consume'"));
 	const struct fs_left descriptors = fs_descriptors(mounted->fs);
 	handover_store(0, &descriptors);
 	handover_drop(&mounted->handover, 1);

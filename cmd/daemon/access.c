@@ -135,9 +135,14 @@ void access_reload(struct access *access)
 	fileset_look(&access->keys, true);
 }
 
-void access_look(struct access *access)
+void access_look(struct access *access, const struct auth_policy *policy)
 {
 	const int64_t now_s = time(NULL);
+	const bool were_open = access->queues_are_open;
+	access->queues_are_open = auth_all_users_consume(policy);
+	if (access->queues_are_open && !were_open)
+		observe_event(OBSERVE_WARNING, "queues_open",
+		              OBSERVE_TEXT("reason", AUTH_ALL_USERS_CONSUME "the access list 'p, user:*, *, read'"));
 	if (access->until_s != 0 && (int64_t)access->until_s <= now_s)
 		look_at_tokens(access);
 	observe_set(OBSERVE_TOKEN_SECONDS, access->until_s == 0 ? OBSERVE_UNKNOWN : (int64_t)access->until_s - now_s);

@@ -19,6 +19,7 @@ struct access {
 	char audience[CONFIG_AUDIENCE_SIZE];
 	struct fileset_watch keys;
 	bool known;          /* the rules are the cluster's, */
+	bool queues_are_open; /* to all local users, at the last look */
 	uint64_t entry;      /* as of this one */
 	uint64_t until_s;    /* when the next token ends that was made for long; 0: none will */
 };
@@ -30,8 +31,9 @@ int access_init(struct access *access, struct service *service, const struct aut
                 struct clog_error *err);
 /* Takes the keys anew; where that fails, those before stay, and an event says why. */
 void access_reload(struct access *access);
-/* The same if files of keys have changed; and keeps the time until the next token ends. To be called every few seconds. */
-void access_look(struct access *access);
+/* The same if files of keys have changed; and keeps the time until the next token ends. Warns when the policy
+ * begins to let all local users consume. To be called at the start, and every few seconds. */
+void access_look(struct access *access, const struct auth_policy *policy);
 /* access of zeros is allowed. */
 void access_finish(struct access *access);
 

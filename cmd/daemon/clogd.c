@@ -353,7 +353,7 @@ static void look_at_files(uv_timer_t *timer)
 		return;
 	if (clogd->places.handover.postponed && !places_await_outage_end(&clogd->places))
 		handover_check(&clogd->places.handover, &clogd->loop, hand_over, clogd);
-	access_look(&clogd->access);
+	access_look(&clogd->access, &clogd->auth);
 	renew_look(&clogd->renew, false);
 }
 
@@ -415,6 +415,7 @@ static int start(struct clogd *clogd, struct clog_error *err)
 		              OBSERVE_TEXT("networks", clogd->options.plaintext_from),
 		              OBSERVE_TEXT("reason", "--plaintext-from is set, so records and tokens are sent "
 		                                     "unencrypted on these networks"));
+	access_look(&clogd->access, &clogd->auth);
 	notify_ready(&clogd->notify, cluster_service(clogd->cluster));
 	background_ready();
 	return 0;

@@ -19,7 +19,7 @@ const char options_help[] =
 	"  --tls DIR                  the folder with ca.pem, cert.pem and key.pem; needed across machines\n"
 	"  --allow-other              let other users access the mount\n"
 	"  --owner USER[:GROUP]       the owner of the mount's files (default: the user running clogd)\n"
-	"  --mode OCTAL               file permissions: r to read, w to append (default: 644)\n"
+	"  --mode OCTAL               permissions: w to append, r to read and to consume (default: 644)\n"
 	"  --check                    check whether clogd would start with these options, then exit\n"
 	"  --reload PID               restart a running clogd and reread its options, without unmounting\n"
 	"  --help, --version          print this help or the version\n"

@@ -5,7 +5,7 @@
 data: /var/lib/clog
 mount: /mnt/clog
 
-# Access to the mount. With these settings, the group clog can read and append, besides root and the user clog.
+# Access to the mount. With these settings, the group clog can read, consume and append, besides root and the user clog.
 allow-other: yes
 mode: 660
 #owner: clog:clog

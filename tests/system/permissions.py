@@ -2,6 +2,7 @@
 
 import errno
 import os
+import re
 import shutil
 import stat
 
@@ -29,6 +30,22 @@ class Permissions(member.MemberTest):
         self.member.options = ("--owner", f"{OWNER}:{GROUP}", "--mode", mode, "--allow-other")
         self.member.start()
         self.shell("echo first >> mnt/append")
+
+    def test_a_mode_that_lets_everybody_consume_is_warned_of_until_a_list_restricts_them(self):
+        self.begin("660")
+        self.assertEqual(self.member.stop(), 0)
+        self.assertNotIn("event=queues_open", self.member.told())
+        self.begin("644")
+        self.assert_told(self.member, "level=warning event=queues_open", 1)
+        advice = re.search(r"consume.* the access list '(.*)'", self.member.told())[1]
+        self.shell(f"mkdir mnt/log/readers/r; echo '{advice}' > mnt/acl")
+        self.assert_all([OTHER], 0, users.read, self.member.path("log/stream"))
+        self.assert_all([OTHER], errno.EACCES, os.rmdir, self.member.path("log/readers/r"))
+        self.assertEqual(self.member.stop(), 0)
+        self.member.start()
+        self.assert_told(self.member, "event=queues_open", 1)
+        self.shell("rm mnt/acl")
+        self.assert_told(self.member, "event=queues_open", 2)
 
     def assert_all(self, who, expected, call, paths, *arguments):
         """Each of these users gets that errno, or none, when calling that for each path."""
