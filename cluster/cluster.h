@@ -84,6 +84,9 @@ struct cluster_host {
 	/* Where another process listens that would be the same member, and was kept out; NULL where there was none lately. The
 	 * same of the pointer. */
 	const char *(*twin)(struct cluster_host *host, uint64_t member);
+	/* An enum service_condition: SERVICE_STRAY if this member is alone and most of its join list answers as one other
+	 * cluster; SERVICE_CHECKING until the first answers are in; else SERVICE_WELL. NULL: the host does not ask. */
+	unsigned (*stray)(struct cluster_host *host);
 	/* A random number. */
 	uint64_t (*random)(struct cluster_host *host);
 	uint64_t clock_steady_ms; /* 0: CLUSTER_CLOCK_STEADY_MS; tests have less time */

@@ -246,6 +246,11 @@ static const char *loop_twin(struct cluster_host *host, uint64_t member)
 	return transport == NULL ? NULL : transport_twin(transport, member);
 }
 
+static unsigned loop_stray(struct cluster_host *host)
+{
+	return of(host)->transport == NULL ? SERVICE_WELL : transport_stray(of(host)->transport);
+}
+
 static enum cluster_way loop_way(struct cluster_host *host, uint64_t member, const char *address)
 {
 	struct transport *transport = of(host)->transport;
@@ -288,6 +293,13 @@ static size_t say_members(void *arg, struct service_member *members, size_t capa
 	return service_members(cluster_service(loop->host.cluster), members, capacity);
 }
 
+static size_t say_lone_seeds(void *arg, const char *const **seeds)
+{
+	const struct cluster *cluster = ((const struct cluster_loop *)arg)->host.cluster;
+	*seeds = (const char *const *)cluster->members.seeds;
+	return cluster_alone(cluster) ? cluster->members.seed_count : 0;
+}
+
 static void on_twin(void *arg, const char *address)
 {
 	struct cluster_loop *loop = arg;
@@ -298,6 +310,7 @@ static void on_twin(void *arg, const char *address)
 
 static const struct transport_ops transport_ops = {.self = say_self,
                                                    .members = say_members,
+                                                   .lone_seeds = say_lone_seeds,
                                                    .receive = on_message,
                                                    .arriving = on_arriving,
                                                    .writable = on_writable,
@@ -436,6 +449,7 @@ int cluster_loop_create(struct cluster_loop **host, struct uv_loop_s *uv_loop,
 	                                   .rpc_address = loop_rpc_address,
 	                                   .kafka_address = loop_kafka_address,
 	                                   .twin = loop_twin,
+	                                   .stray = loop_stray,
 	                                   .fail = loop_fail,
 	                                   .random = loop_random};
 	loop->loop = uv_loop;

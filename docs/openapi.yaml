@@ -1409,7 +1409,7 @@ components:
         health:
           type: string
           enum: [ok, voter_unreachable, voter_behind, no_leader, catching_up, stalled, damaged, full, clock_far, probation,
-                 behind, duplicate, removed, kafka, certificate, failed,
+                 behind, duplicate, stray, removed, kafka, certificate, failed,
             certificate_refused, compaction, queue_stopped]
         name: {type: string, nullable: true}
         id: {$ref: "#/components/schemas/Number"}

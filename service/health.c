@@ -50,6 +50,14 @@ static const struct {
                                "this member's disk is not responding to a read or a background task; repairs and disk "
                                "cleanup may be delayed",
                                "has an unresponsive disk"},
+	[SERVICE_STRAY] = {"stray", false,
+                           "this member is a cluster of its own, but most of its --join list runs as another cluster, "
+                           "which never gets its records; to rejoin, stop it and move its data folder to a safe place, "
+                           "or to stay apart, remove --join",
+                           "is a cluster of its own"},
+	[SERVICE_CHECKING] = {"catching_up", false,
+                              "this member is alone, and is checking that its --join list is not another cluster",
+                              "is starting"},
 };
 
 __attribute__((format(printf, 3, 4))) static void say(struct service_health *health, const char *name,
@@ -168,7 +176,8 @@ void service_health(const struct service_state *state, struct service_health *he
 		    "this member is running twice: the clogd at %s uses a copy of the same data folder; stop one of "
 		    "the two",
 		    state->duplicate);
-	else if (state->condition == SERVICE_DISK_HUNG || state->condition == SERVICE_DISABLED)
+	else if (state->condition == SERVICE_STRAY || state->condition == SERVICE_DISK_HUNG ||
+	         state->condition == SERVICE_DISABLED)
 		say_condition(health, state->condition);
 	else if (state->probation)
 		say_condition(health, SERVICE_ON_PROBATION);

@@ -12,10 +12,10 @@ struct service_state;
 /* What keeps a member from doing its part, by its observed progress. The values go over the network. */
 enum service_condition {
 	SERVICE_WELL,
-	SERVICE_CATCHING_UP,  /* it applies entries, but is far behind the leader */
-	SERVICE_JOINING,      /* it is a standby that the leader is going to make a voter */
-	SERVICE_STALLED,      /* it has entries to apply, and applies none */
-	SERVICE_DISK_HUNG,    /* a write does not return */
+	SERVICE_CATCHING_UP, /* it applies entries, but is far behind the leader */
+	SERVICE_JOINING,     /* it is a standby that the leader is going to make a voter */
+	SERVICE_STALLED,     /* it has entries to apply, and applies none */
+	SERVICE_DISK_HUNG,   /* a write does not return */
 	SERVICE_CUT_OFF, /* messages between it and another member, or the leader, get lost in one direction or both */
 	SERVICE_DISK_FULL,    /* it has no room for the leader's entries */
 	SERVICE_ON_PROBATION, /* as service_state.probation */
@@ -23,6 +23,8 @@ enum service_condition {
 	SERVICE_DISABLED,     /* such damage makes it refuse appends */
 	SERVICE_SILENT,       /* it has not said how it is since its start, or this member's */
 	SERVICE_READ_HUNG,    /* a read or a background job does not return from its disk */
+	SERVICE_STRAY,        /* it is alone, and most of its join list is another cluster */
+	SERVICE_CHECKING,     /* it is alone, and has not yet heard from its join list */
 	SERVICE_CONDITIONS
 };
 _Static_assert(SERVICE_READ_HUNG == 11, "other versions use these numbers: add new ones at the end");

@@ -44,6 +44,10 @@ void state_op(struct service *service, struct service_state *state)
 	                                .settings_entry = settings_entry(cluster->settings),
 	                                .failure = cluster->failure,
 	                                .clock_ahead_s = cluster->clock.ahead_s};
+	const enum service_condition stray = cluster->host->stray != NULL ? cluster->host->stray(cluster->host)
+	                                                                  : SERVICE_WELL;
+	if (stray == SERVICE_STRAY || state->condition == SERVICE_WELL)
+		state->condition = stray;
 	if (cluster->members.presence.queue_fault[0] != '\0')
 		state->queue_fault = cluster->members.presence.queue_fault;
 	plan_report(cluster, state);

@@ -179,7 +179,8 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 	}
 	channel_write(guest->channel, head, wire_encode_welcome(&welcome, head));
 	if (welcome.refused[0] != '\0') {
-		complain(guest, OBSERVE_UNTRUSTED, welcome.refused);
+		if (rc != 0 || hello.run != guest->transport->run) /* a join list may name its own member */
+			complain(guest, OBSERVE_UNTRUSTED, welcome.refused);
 		guest->leaving = true;
 		return 0;
 	}

@@ -39,13 +39,13 @@ static void wait(struct link *link)
 {
 	drop_channel(link);
 	link->state = LINK_WAITING;
-	link->at_ms = transport_now(link->transport) + wait_of(link);
+	link->at_ms = link->only_asks ? UINT64_MAX : transport_now(link->transport) + wait_of(link);
 }
 
 static void complain(struct link *link, const char *place, const char *sentence)
 {
 	uint64_t count;
-	if (notice_due(link->transport, place, sentence, &count))
+	if (!link->only_asks && notice_due(link->transport, place, sentence, &count))
 		observe_event(OBSERVE_WARNING, "peer_unreachable", OBSERVE_NUMBER("member", link->member),
 		              OBSERVE_TEXT("address", place), OBSERVE_TEXT("reason", sentence),
 		              OBSERVE_NUMBER("count", count));
@@ -96,6 +96,12 @@ static int take_welcome(void *arg, const void *header, size_t header_size, const
 	if (link->state != LINK_GREETING)
 		return -EPROTO;
 	int rc = wire_decode_welcome(header, header_size, &welcome);
+	if (link->only_asks) {
+		if (rc == 0 && transport_trusts(link->transport, link->channel, welcome.name, sentence))
+			stray_answer(link, &welcome);
+		fail(link, "");
+		return WIRE_CLOSING;
+	}
 	transport_self(link->transport, &self);
 	if (welcome.twin[0] != '\0')
 		link->transport->ops->twin(link->transport->arg, welcome.twin);
@@ -247,7 +253,8 @@ struct link *link_find(struct transport *transport, uint64_t member, const char 
 	if (own != NULL)
 		address = own;
 	struct link *link = transport->links;
-	while (link != NULL && (link->member != member || (member == 0 && strcmp(link->address, address) != 0)))
+	while (link != NULL &&
+	       (link->only_asks || link->member != member || (member == 0 && strcmp(link->address, address) != 0)))
 		link = link->next;
 	if (link != NULL && strcmp(link->address, address) != 0) {
 		destroy(link);
@@ -261,6 +268,24 @@ struct link *link_find(struct transport *transport, uint64_t member, const char 
 	if (link->state == LINK_WAITING && link->at_ms <= link->used_ms)
 		dial(link);
 	return link;
+}
+
+void link_ask(struct transport *transport, const char *address)
+{
+	struct link *const link = create(transport, 0, address);
+	if (link == NULL)
+		return;
+	link->only_asks = true;
+	dial(link);
+}
+
+void links_stop_asking(struct transport *transport)
+{
+	for (struct link *link = transport->links, *next; link != NULL; link = next) {
+		next = link->next;
+		if (link->only_asks)
+			destroy(link);
+	}
 }
 
 /* What is said while a link is made waits, as far as there is room: the first message to a new member need not be lost.
@@ -305,7 +330,8 @@ void link_hurry(struct transport *transport, uint64_t member)
 
 static void tick(struct link *link, uint64_t now_ms)
 {
-	if (now_ms - link->used_ms > (link->member == 0 ? TRANSPORT_SEED_IDLE_MS : TRANSPORT_IDLE_MS)) {
+	if (!link->only_asks &&
+	    now_ms - link->used_ms > (link->member == 0 ? TRANSPORT_SEED_IDLE_MS : TRANSPORT_IDLE_MS)) {
 		destroy(link);
 		return;
 	}

@@ -109,6 +109,7 @@ static void on_tick(uv_timer_t *timer)
 	listen_tick(transport, now_ms);
 	links_tick(transport, now_ms);
 	guests_tick(transport, now_ms);
+	stray_tick(transport, now_ms);
 	if (now_ms >= transport->look_ms) {
 		transport->look_ms = now_ms + LOOK_MS;
 		look_for_members(transport);
@@ -171,6 +172,7 @@ int transport_create(struct transport **made, struct uv_loop_s *loop, const stru
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	transport->ops = ops;
 	transport->arg = arg;
+	transport->stray.condition = SERVICE_CHECKING;
 	uv_random(NULL, NULL, &transport->run, sizeof transport->run, 0, NULL);
 	snprintf(transport->rpc_address, sizeof transport->rpc_address, "%s",
 	         options->rpc_address != NULL ? options->rpc_address : "");

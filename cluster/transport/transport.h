@@ -4,7 +4,7 @@
  *
  *   transport.c  its life, and certificates      link.c    connections that were dialled
  *   notice.c     events, no more than are useful greet.c   connections that came, and who may stay
- *   listen.c     where it listens */
+ *   listen.c     where it listens               stray.c   whether the join list is another cluster */
 #ifndef CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 #define CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 
@@ -35,6 +35,8 @@ struct transport_ops {
 	void (*self)(void *arg, struct wire_hello *hello);
 	/* Who is in the cluster, as service_members. */
 	size_t (*members)(void *arg, struct service_member *members, size_t capacity);
+	/* Gives the join list if this member is the only one in its cluster, and returns its length; else 0. */
+	size_t (*lone_seeds)(void *arg, const char *const **seeds);
 	/* A message has come from a member that may send it. Borrowed for the call. */
 	void (*receive)(void *arg, const struct message *message);
 	/* Another TRANSPORT_PART_SIZE bytes of one have come. It has no data yet. */
@@ -75,6 +77,9 @@ const char *transport_kafka_address(const struct transport *transport, uint64_t 
 /* Where another process listens that was kept out lately, since it would be the same member; NULL: there was none. Borrowed
  * until the loop goes on. */
 const char *transport_twin(const struct transport *transport, uint64_t member);
+
+/* As in struct cluster_host. */
+enum service_condition transport_stray(const struct transport *transport);
 
 /* As in struct cluster_host. An address may also be dns:NAME:PORT. A member that is connected is reached where it says that
  * it listens: it may have moved. */

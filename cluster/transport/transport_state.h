@@ -31,6 +31,8 @@ struct link {
 	struct wire_reader reader; /* of the welcome */
 	unsigned char *early;      /* units that wait until it is open */
 	size_t early_size;
+	bool only_asks;   /* for stray.c: it greets each of its addresses once, reports no failure, and never opens */
+	unsigned answers; /* that it has got so */
 };
 
 /* A connection that came. It only receives, so the kernel acknowledges each segment at once. That must stay so: a
@@ -58,6 +60,21 @@ struct guest {
 struct twin {
 	uint64_t member, at_ms;
 	char address[SERVICE_ADDRESS_SIZE];
+};
+
+#define STRAY_ROUND_MS 2000U
+#define STRAY_FIRST_MS 1000U /* for which the first answers are awaited before the member is ready */
+#define STRAY_ANSWERS_MAX 64U
+
+/* A round of questions to the join list. */
+struct stray {
+	enum service_condition condition; /* SERVICE_CHECKING at first, then SERVICE_STRAY or SERVICE_WELL */
+	uint64_t round_ms;                /* when the round began; 0: none has */
+	size_t places;                    /* how many members the list stands for */
+	struct stray_answer {
+		uint64_t member, cluster;
+	} answers[STRAY_ANSWERS_MAX];
+	size_t answer_count;
 };
 
 struct notice {
@@ -88,6 +105,7 @@ struct transport {
 	size_t guest_count;
 	uint64_t run; /* of this process */
 	struct twin twins[SERVICE_MEMBERS_MAX];
+	struct stray stray;
 	struct notice notices[NOTICES_MAX];
 	unsigned open_handles; /* whose close callback has not run */
 };
@@ -122,9 +140,17 @@ struct link *link_find(struct transport *transport, uint64_t member, const char 
 void link_send(struct link *link, const struct message *message);
 /* The member has connected to this one, so it is up: a link that waits to dial it again does so at the next tick. */
 void link_hurry(struct transport *transport, uint64_t member);
+/* Greets whoever is at the address, and gives the answers to stray_answer. The link is LINK_WAITING when it is done. */
+void link_ask(struct transport *transport, const char *address);
+void links_stop_asking(struct transport *transport);
 /* Looks at the times of all. */
 void links_tick(struct transport *transport, uint64_t now_ms);
 void links_close(struct transport *transport);
+
+/* ---- stray.c ---- */
+
+void stray_answer(struct link *link, const struct wire_hello *welcome);
+void stray_tick(struct transport *transport, uint64_t now_ms);
 
 /* ---- greet.c ---- */
 

@@ -103,6 +103,8 @@ timeouts = {
   'dashboard_views': 180,
   'dashboard_waiting': 120,
   'recovery': 120,
+  'stray': 180,
+  'random_calls': 240,
   'receipts': 120,
   'slow_links': 180,
   'backup': 180,
@@ -170,7 +172,7 @@ timeouts = {
 }
 # dev/test quick runs the first list, and only dev/soak the second.
 quick = ['first_use', 'lines', 'quorum', 'restart', 'full_disk', 'mount_workers', 'access', 'backup', 'clog_logs', 'grpc_logs',
-  'http_curl', 'kafka_clients']
+  'http_curl', 'kafka_clients', 'random_calls']
 slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard_waiting',
   'hostile_peers', 'slow_links', 'memory_full', 'handover_state', 'backup_gaps', 'browser',
   'grpc_cpp', 'compaction_disks']
@@ -186,7 +188,7 @@ foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_LOG': 'orders'},
     suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach
-foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'keys_closes', 'permissions']
+foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'keys_closes', 'permissions', 'replacing']
   test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
     suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach

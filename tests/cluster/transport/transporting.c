@@ -68,7 +68,13 @@ static void twin(void *arg, const char *address)
 	snprintf(end->twin, sizeof end->twin, "%s", address);
 }
 
+static size_t say_no_seeds(void *arg, const char *const **seeds)
+{
+	return 0;
+}
+
 static const struct transport_ops ops = {.self = say_self,
+                                         .lone_seeds = say_no_seeds,
                                          .members = say_members,
                                          .receive = receive,
                                          .arriving = arriving,
