@@ -19,7 +19,7 @@ cluster_sources = files(
   'keys/sieve.c', 'keys/table.c',
   'locks/lock_floor.c', 'locks/lock_leader.c', 'locks/lock_list.c', 'locks/lock_member.c', 'locks/lock_rows.c',
   'locks/lock_table.c',
-  'logs/change.c', 'logs/command.c', 'logs/paging.c', 'logs/claims.c', 'logs/groups.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/redrive.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c',
+  'logs/change.c', 'logs/command.c', 'logs/paging.c', 'logs/claims.c', 'logs/groups.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/redrive.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c', 'logs/stranded.c',
   'logs/ahead.c', 'logs/timeline.c', 'logs/survey.c', 'queue/crews.c',
   'machine/catalog.c', 'machine/catalog_code.c', 'machine/configuration.c', 'machine/control.c', 'machine/machine.c',
   'machine/machine_code.c', 'machine/marks.c', 'machine/names.c', 'machine/readers.c', 'machine/settings.c',
@@ -36,7 +36,8 @@ cluster_sources = files(
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
   'retention/age.c', 'retention/border.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',
   'retention/room.c',
-  'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/transport.c',
+  'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/stray.c',
+  'transport/transport.c',
   'transport/wire.c', 'transport/wire_reader.c')
 cluster_needs = [error_dep, log_dep, service_dep, observe_dep, trace_dep, proto_dep, tls_dep, channel_dep, raft_dep, uv_dep]
 

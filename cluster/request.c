@@ -116,8 +116,9 @@ static void take_result(struct cluster *cluster, const struct message_result *re
 	if (command == NULL || command->transit.state == COMMAND_DECIDED)
 		return;
 	const bool surveys = survey_is_pending(command) && result->status == 0 && result->entry != 0;
-	if (request_has_reached(cluster, result->entry) && !surveys) {
-		answer(cluster, command, result->status, result->value);
+	int status = result->status;
+	if (request_has_reached(cluster, result->entry) ? !surveys : stranded_skips_wait(cluster, command, &status)) {
+		answer(cluster, command, status, result->value);
 		return;
 	}
 	command->status = result->status;

@@ -21,7 +21,7 @@ static struct cluster *of(struct service *service)
 
 static const struct readers_row *row_of(const struct cluster *cluster, const struct hold_claim *claim)
 {
-	return readers_row(&cluster->logs.served.readers, claim->reader);
+	return stranded_row(cluster, claim->reader);
 }
 
 static void wake(struct cluster *cluster)
@@ -236,7 +236,8 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 		claim->busy_ms = now_ms;
 	const bool own = row != NULL && row->holder == claim->token;
 	const bool leased = hold->status == 0 && own && row->grant != 0 && claim->renewed_ms != 0 &&
-	                    now_ms < lapse_ms && claim->state != CLAIM_EXPIRED;
+	                    now_ms < lapse_ms && claim->state != CLAIM_EXPIRED &&
+	                    (!cluster->logs.holds.stranded.has_table || stranded_backlog(cluster, row) >= 0);
 	if (leased && row->grant != claim->grant) {
 		/* Before its first grant, a process may have records in hand from another member. */
 		claim->busy_ms = claim->grant == 0 && claim->busy_ms != 0 ? now_ms : 0;
@@ -344,15 +345,19 @@ static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int 
 		claims_note(table, claim);
 }
 
-static void answered(struct service_command *command, void *arg)
+void hold_answer(struct cluster *cluster, int status)
 {
-	struct cluster *cluster = arg;
 	struct claims *table = cluster->logs.holds.table;
 	for (size_t i = 0; i < table->sent_count; i++)
-		apply_answer(cluster, table->sent[i], command->status);
+		apply_answer(cluster, table->sent[i], status);
 	table->sent_count = 0;
-	claims_move_request(table, command->status == 0 ? CLAIMS_IDLE : CLAIMS_FAILED);
+	claims_move_request(table, status == 0 ? CLAIMS_IDLE : CLAIMS_FAILED);
 	wake(cluster);
+}
+
+static void answered(struct service_command *command, void *arg)
+{
+	stranded_take_result(arg, command->status);
 }
 
 /* Whether the leader should learn who the claim's process is. */
@@ -378,7 +383,8 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 			continue;
 		}
 		claims_requeue(table, claim, false, now_ms + rest_ms);
-		if (wish == READERS_SET)
+		if (wish == READERS_SET || (wish == READERS_WANT && cluster->logs.holds.stranded.needs_table &&
+		                            stranded_backlog(cluster, row_of(cluster, claim)) <= 0))
 			continue;
 		table->sent[table->sent_count++] = claim;
 		table->places[count++] = readers_swap(
@@ -434,6 +440,7 @@ void hold_look(struct cluster *cluster)
 	if (table == NULL)
 		return;
 	const uint64_t now_ms = table->looked_ms = cluster_now(cluster);
+	stranded_look(cluster);
 	/* A member that stops does not try again. */
 	if (table->request == CLAIMS_FAILED && !cluster->stopping)
 		claims_move_request(table, CLAIMS_IDLE);
@@ -446,8 +453,10 @@ void hold_look(struct cluster *cluster)
 void hold_advance(struct cluster *cluster)
 {
 	struct claims *table = cluster->logs.holds.table;
-	if (cluster->logs.holds.count == 0)
+	if (cluster->logs.holds.count == 0) {
+		stranded_drop_table(cluster);
 		return;
+	}
 	if (table->status != member_status(cluster)) {
 		table->status = member_status(cluster);
 		claims_note_all(table);
@@ -460,9 +469,10 @@ void hold_advance(struct cluster *cluster)
 		claim->noted = false;
 		review(cluster, claim, now_ms);
 	}
-	if (table->request != CLAIMS_IDLE || cluster->stopped || cluster->failure != 0 || !may_renew(cluster))
+	if (table->request != CLAIMS_IDLE || cluster->stopped || cluster->failure != 0)
 		return;
-	const size_t count = gather(cluster, now_ms);
+	const bool is_stranded = cluster->logs.holds.stranded.needs_table = stranded_is(cluster);
+	const size_t count = is_stranded || may_renew(cluster) ? gather(cluster, now_ms) : 0;
 	if (count == 0)
 		return;
 	table->command = (struct service_command){.kind = SERVICE_PLACES,
@@ -477,5 +487,6 @@ void hold_advance(struct cluster *cluster)
 
 void hold_finish(struct cluster *cluster)
 {
+	stranded_drop_table(cluster);
 	free(cluster->logs.holds.table);
 }

@@ -13,6 +13,7 @@
 #ifndef CLOG_CLUSTER_LOGS_LEASE_H
 #define CLOG_CLUSTER_LOGS_LEASE_H
 
+#include "cluster/logs/stranded.h"
 #include "cluster/machine/readers.h"
 #include "service/readers/queue.h"
 
@@ -39,6 +40,7 @@ struct lease {
 struct holds {
 	struct claims *table; /* NULL before the first hold */
 	uint32_t count;
+	struct stranded stranded;
 };
 
 /* ---- lease.c ---- */
@@ -72,6 +74,8 @@ void hold_release_op(struct service *service, struct service_hold *hold, bool st
 bool hold_describe(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
 /* A command was applied to the served table. NULL: anything in it may have changed. */
 void hold_follow(struct cluster *cluster, const struct control *control);
+/* The wishes that were sent have their answer. */
+void hold_answer(struct cluster *cluster, int status);
 /* Time has passed, or the member stops. */
 void hold_look(struct cluster *cluster);
 /* Tells the processes what has changed, and sends their wishes. */

@@ -6,6 +6,7 @@
  *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
  *   skipped.c    reports the records that they lose      groups.c   the readers of consumer groups (groups.h)
  *   survey.c     the activity of readers, for listings and metrics (survey.h)
+ *   stranded.c   consumers at a member that is behind on a full disk (stranded.h)
  *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h)
  *   ahead.c      decompresses blocks before they are read (ahead.h)
  *   redrive.c    sends dead letters back to their log (redrive.h)

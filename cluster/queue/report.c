@@ -160,7 +160,8 @@ static void add_update(struct cluster *cluster, struct take *take)
 		take_destroy(takes, take, 0);
 		return;
 	}
-	if (takes->stalled && (update.kind == UPDATE_WANTS || update.kind == UPDATE_WANTS_NOW))
+	if ((takes->stalled || take->rest_end_ms != 0) &&
+	    (update.kind == UPDATE_WANTS || update.kind == UPDATE_WANTS_NOW))
 		return;
 	if (take->state == TAKE_EXPIRED && take->epoch != takes->epoch)
 		update.kind = UPDATE_UNSEEN; /* its failure was only presumed */

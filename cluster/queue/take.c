@@ -220,7 +220,7 @@ void take_end_op(struct service *service, struct service_take *caller, int how)
 
 uint64_t take_unhandled_op(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end)
 {
-	const struct readers_row *row = readers_row(&of(service)->logs.served.readers, hold->reader);
+	const struct readers_row *row = stranded_row(of(service), hold->reader);
 	return row == NULL || of(service)->logs.served.level < SERVICE_QUEUE_LEVEL ? offset
 	                                                                           : marks_unhandled(row, offset, end);
 }
@@ -326,19 +326,39 @@ static void expire(struct cluster *cluster, struct take *take, uint64_t now_ms)
 	}
 }
 
+/* Lets the takes rest whose record a stranded member does not have. Returns whether there are any. */
+static bool begin_rests(struct cluster *cluster, uint64_t now_ms)
+{
+	bool lacks = false;
+	for (struct take *take = TAILQ_FIRST(&cluster->queues.takes.arriving); take != NULL;
+	     take = TAILQ_NEXT(take, change)) {
+		if (readers_has_record(&cluster->logs.served, take->update.reader, take->update.offset))
+			continue;
+		take->rest_end_ms = now_ms + (uint64_t)STRANDED_REST * cluster->election_ms;
+		lacks = true;
+	}
+	return lacks;
+}
+
 void queues_look(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
 	const uint64_t now_ms = cluster_now(cluster);
+	const bool is_stranded = stranded_is(cluster);
 	for (struct take *take = TAILQ_FIRST(&takes->all), *next; take != NULL; take = next) {
 		next = TAILQ_NEXT(take, link);
+		if (take->rest_end_ms != 0 && (now_ms >= take->rest_end_ms || !is_stranded)) {
+			take->rest_end_ms = 0;
+			if (take->state == TAKE_WAITING && !take->reported)
+				mark_changed(cluster, take);
+		}
 		expire(cluster, take, now_ms);
 	}
 	takes->looked_ms = now_ms;
 	/* Takes must not keep records from others while they cannot read them. A new epoch would drop answers that are
 	 * on their way. */
-	const bool stalled = !progress_keeps_up(cluster);
-	if (stalled != takes->stalled && takes->confirming == 0) {
+	const bool stalled = !progress_keeps_up(cluster) && !is_stranded;
+	if (takes->confirming == 0 && (stalled != takes->stalled || (is_stranded && begin_rests(cluster, now_ms)))) {
 		takes->stalled = stalled;
 		takes->epoch = takes->count > 0 ? 0 : takes->epoch;
 	}

@@ -125,28 +125,37 @@ void refill_ask_trims(struct cluster *cluster, uint64_t member)
 	send_question(cluster, member, &(struct spans){0});
 }
 
+size_t refill_decode_table(const struct message *message, struct catalog *table)
+{
+	uint64_t size;
+	if (message->size < sizeof size)
+		return 0;
+	memcpy(&size, message->data, sizeof size);
+	size = le64toh(size);
+	const bool fits = size != 0 && size <= message->size - sizeof size;
+	return fits && catalog_decode(table, (const char *)message->data + sizeof size, size) == 0 ? sizeof size + size
+	                                                                                           : 0;
+}
+
 static void take_answer(struct cluster *cluster, const struct message *message)
 {
 	struct refill *refill = &cluster->retention.refill;
 	const unsigned char *data = message->data;
 	const bool installs = refill->install.type != 0;
 	struct catalog table = {0};
-	uint64_t size;
-	if (refill->number == 0 || message->round != refill->number || message->size < sizeof size ||
-	    refill->pack != NULL ||
+	if (refill->number == 0 || message->round != refill->number || refill->pack != NULL ||
 	    (installs ? message->from != refill->install.from
 	              : !machine_members_has(&cluster->machine.members, message->from)))
 		return;
-	memcpy(&size, data, sizeof size);
-	size = le64toh(size);
-	if (size == 0 || size > message->size - sizeof size || catalog_decode(&table, data + sizeof size, size) != 0)
+	const size_t size = refill_decode_table(message, &table);
+	if (size == 0)
 		return;
 	refill->number = 0;
 	refill->unsure = refill->unsure && message->from != cluster->leader;
-	refill->pack_size = message->size - sizeof size - size;
+	refill->pack_size = message->size - size;
 	refill->pack = refill->pack_size == 0 ? NULL : malloc(refill->pack_size);
 	if (refill->pack != NULL)
-		memcpy(refill->pack, data + sizeof size + size, refill->pack_size);
+		memcpy(refill->pack, data + size, refill->pack_size);
 	refill->first_row = refill->pack_size == 0 ? refill->first_row + ROWS_MAX : 0;
 	refill->refused = refill->pack_size == 0 && installs ? refill->asked : (struct refill_lack){0};
 	refill->vain += refill->refused.records > 0;
@@ -285,7 +294,7 @@ void refill_receive(struct cluster *cluster, const struct message *message)
 {
 	if (message->type == MESSAGE_REFILL)
 		take_question(cluster, message);
-	else
+	else if (!stranded_receive(cluster, message))
 		take_answer(cluster, message);
 }
 

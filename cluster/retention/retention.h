@@ -295,6 +295,8 @@ bool refill_write(struct cluster *cluster);
 bool refill_admits(struct cluster *cluster, const struct message *install, const struct machine *machine);
 /* Makes that INSTALL the held message once they are there, or forgets it when it is out of date. */
 void refill_release(struct cluster *cluster);
+/* Decodes the table of a MESSAGE_REFILL_RESULT, for the caller to finish. Returns where it ends; 0 if it is invalid. */
+size_t refill_decode_table(const struct message *message, struct catalog *table);
 void refill_receive(struct cluster *cluster, const struct message *message);
 /* Answers the other member, if its records are read. */
 void refill_serve(struct cluster *cluster);

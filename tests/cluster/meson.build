@@ -30,7 +30,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'data/recover': [],
     'members/bootstrap': [], 'members/broker': [],
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
-    'logs/survey': [], 'retention/parts': [], 'keys/configs': [],
+    'logs/survey': [], 'logs/stranded': [], 'retention/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],

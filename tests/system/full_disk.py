@@ -193,5 +193,42 @@ class ThreeFullDisks(ClusterTest):
         until(lambda: int(read(path("log/first"))) >= count - 2, 30, "retention follows")
 
 
+class OneFullDisk(ClusterTest):
+    """A consumer with `keep` returns to the mount of a member that has fallen behind meanwhile."""
+
+    certificates = False
+    limit_s = 120
+    RECORDS = 500
+
+    def add_member(self, number, *more):
+        member = super().add_member(number, *more)
+        if number == 3:
+            mount(member, "-t", "tmpfs", "-o", "size=260m", "none")
+        return member
+
+    def consume(self, script):
+        full = self.members[2]
+        self.shell("cd mnt; mkdir jobs jobs/readers/r; echo 1 > jobs/readers/r/keep; echo bytes=10MiB > jobs/retention")
+        for number in range(self.RECORDS):
+            write(self.member.path("jobs/append"), b"%d\n" % number + bytes(RECORD) + b"\n")
+        until(lambda: read(full.path("status/health")).startswith(b"out of disk space"), 30, "n3 is full")
+        got = full.folder + "/got"
+        self.spawn(["bash", "-c", f"cd mnt/jobs/readers/r; {script} | tr -d '\\0' > {got}"], cwd=full.folder)
+        until(lambda: read(self.member.path("jobs/readers/r/lag")) == b"0\n", 120, "all records are handled")
+        until(lambda: read(full.path("status/health")) == b"ok\n", 60, "n3 has recovered")
+        self.assertEqual(full.stop(), 0)
+        self.children[0].wait()
+        self.assertEqual(set(map(int, read(got).split())), set(range(self.RECORDS)))
+
+    def test_follow(self):
+        self.consume("cat follow 2> /dev/null")
+
+    def test_pending(self):
+        self.consume("while { cat && echo ok >&0; } <> pending || test -e lag; do :; done 2> /dev/null")
+
+    def test_take(self):
+        self.consume("while { cat && echo ok >&0; } <> take || test -e lag; do :; done 2> /dev/null")
+
+
 if __name__ == "__main__":
     main()

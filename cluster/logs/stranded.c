@@ -1,0 +1,116 @@
+#include "cluster/logs/stranded.h"
+
+#include "cluster/logs/claims.h"
+#include "cluster/state.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+bool stranded_is(const struct cluster *cluster)
+{
+	return cluster->retention.full && !progress_keeps_up(cluster) && !cluster->members.progress.hung &&
+	       cluster->leader != 0 && !cluster_leads(cluster) && !cluster_detached(cluster) && !MUTANT(STRANDED_WAITS);
+}
+
+const struct readers_row *stranded_row(const struct cluster *cluster, uint32_t reader)
+{
+	const struct stranded *const stranded = &cluster->logs.holds.stranded;
+	const bool knows = stranded->has_table && reader <= stranded->table.readers.last_id;
+	return readers_row(knows ? &stranded->table.readers : &cluster->logs.served.readers, reader);
+}
+
+int64_t stranded_backlog(const struct cluster *cluster, const struct readers_row *row)
+{
+	const struct catalog_row *const log = row != NULL ? catalog_row(&cluster->logs.served, row->reader.log) : NULL;
+	return log != NULL ? (int64_t)(log->log.next_offset - MAX(row->reader.offset, log->log.first_offset)) : -1;
+}
+
+void stranded_drop_table(struct cluster *cluster)
+{
+	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	if (stranded->has_table)
+		catalog_finish(&stranded->table);
+	stranded->has_table = false;
+}
+
+/* ---- The answer to wishes ---- */
+
+bool stranded_skips_wait(const struct cluster *cluster, const struct service_command *command, int *status)
+{
+	if (command->kind == SERVICE_PLACES)
+		return cluster->logs.holds.stranded.needs_table;
+	/* The mount asks this before it opens a reader's file. It would fail in the same way at its deadline. */
+	const bool fails = command->kind == SERVICE_FIND_READERS && stranded_is(cluster) &&
+	                   cluster->members.progress.stalled;
+	*status = fails ? -EHOSTUNREACH : *status;
+	return fails;
+}
+
+static void ask(struct cluster *cluster)
+{
+	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	const struct message question = {
+		.type = MESSAGE_REFILL, .term = core_term(cluster->core), .round = stranded->question};
+	stranded->asked_ms = cluster_now(cluster);
+	peer_send(cluster, cluster->leader, &question);
+}
+
+/* Whether the leader is still the one that has got the wishes. Another one may not have applied their entry yet. */
+static bool has_same_leader(const struct cluster *cluster)
+{
+	return cluster->leader != 0 && core_term(cluster->core) == cluster->logs.holds.table->sent_term;
+}
+
+static void answer(struct cluster *cluster, int status)
+{
+	cluster->logs.holds.stranded.question = 0;
+	claims_note_all(cluster->logs.holds.table);
+	hold_answer(cluster, status);
+}
+
+void stranded_take_result(struct cluster *cluster, int status)
+{
+	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	const bool is_decided = status == 0 || status == -ENOSPC;
+	if (!is_decided || (!stranded->needs_table && !stranded->has_table)) {
+		hold_answer(cluster, status);
+	} else if (!stranded->needs_table) {
+		stranded_drop_table(cluster);
+		answer(cluster, status);
+	} else if (!has_same_leader(cluster) || cluster->stopping) {
+		hold_answer(cluster, -ETIMEDOUT);
+	} else {
+		stranded->status = status;
+		stranded->question = request_number(cluster);
+		ask(cluster);
+	}
+}
+
+bool stranded_receive(struct cluster *cluster, const struct message *message)
+{
+	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	struct catalog table = {0};
+	if (stranded->question == 0 || message->round != stranded->question)
+		return false;
+	if (!has_same_leader(cluster) || message->from != cluster->leader ||
+	    message->term != core_term(cluster->core) || refill_decode_table(message, &table) == 0)
+		return true;
+	stranded_drop_table(cluster);
+	stranded->table = table;
+	stranded->has_table = true;
+	answer(cluster, stranded->status);
+	return true;
+}
+
+void stranded_look(struct cluster *cluster)
+{
+	const struct holds *const holds = &cluster->logs.holds;
+	const uint64_t now_ms = cluster_now(cluster);
+	if (holds->stranded.question == 0)
+		return;
+	if (!has_same_leader(cluster) || cluster->stopping ||
+	    now_ms >= holds->table->sent_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms)
+		answer(cluster, -ETIMEDOUT);
+	else if (now_ms >= holds->stranded.asked_ms + cluster->election_ms) /* the leader serves one asker at a time */
+		ask(cluster);
+}
