@@ -16,6 +16,8 @@ foreach name : ['clogd', 'ends', 'verify']
   test(name, find_program('/usr/bin/python3'), args: ['-B', files('test_' + name + '.py'), clogd],
     suite: ['cmd', 'system'] + (name == 'verify' ? ['slow'] : []), timeout: 180, depends: clog)
 endforeach
+test('ends_under_nohup', find_program('nohup'), args: ['/usr/bin/python3', '-B', files('test_ends.py'), clogd, '-k', 'signal'],
+  suite: ['cmd', 'system', 'long', 'variants'], timeout: 180, depends: clog)
 
 test('clog', find_program('/usr/bin/python3'), args: ['-B', files('test_clog.py'), clogd], suite: ['cmd', 'system'],
   timeout: 180, depends: clog)

@@ -376,6 +376,9 @@ def main(real_segments=False):
     if not real_segments and not soak():
         os.environ[SEGMENT_VARIABLE] = str(SMALL_SEGMENT_MIB)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended from outside"))
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+        if signal.getsignal(number) == signal.SIG_IGN:  # as under nohup; unlike that, a handler is not inherited
+            signal.signal(number, lambda *_: None)
     if os.geteuid() == 0:
         enter_own_network()
     if unit_user.WANTED:
