@@ -100,14 +100,14 @@ static int plan_change(struct cluster *cluster, struct draft *draft, struct comm
 	return 0;
 }
 
-/* SERVICE_COMMIT_RESET and SERVICE_COMMIT_REWIND. */
+/* SERVICE_COMMIT_RESET. */
 static int plan_reset(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
 {
 	const struct service_reader *reader = &old->reader;
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row.log);
 	const uint64_t first = log != NULL ? service_log_start(&log->log) : 0;
 	if (!service_reader_resets(reader)) {
-		row.offset = row.offset == SERVICE_COMMIT_REWIND || reader->offset < first ? first : reader->offset;
+		row.offset = MAX(reader->offset, first);
 		return plan_change(cluster, draft, row, old);
 	}
 	if (old->holder != READERS_GROUP && !lease_is_free(cluster, old, old->holder))
@@ -119,7 +119,7 @@ static int plan_reset(struct cluster *cluster, struct draft *draft, struct commi
 
 static bool stores_offset(const struct service_commit *commit)
 {
-	return commit->offset < SERVICE_COMMIT_REWIND;
+	return commit->offset < SERVICE_COMMIT_RESET;
 }
 
 /* Plans a row that stores an offset. old is NULL for a new reader. */
@@ -154,7 +154,7 @@ static int plan(struct cluster *cluster, struct draft *draft, const struct servi
 		return plan_offset(cluster, draft, row, old, commit->metadata != NULL ? commit->metadata : "");
 	if (old == NULL)
 		return 0;
-	if (commit->offset == SERVICE_COMMIT_RESET || commit->offset == SERVICE_COMMIT_REWIND)
+	if (commit->offset == SERVICE_COMMIT_RESET)
 		return plan_reset(cluster, draft, row, old);
 	return plan_change(cluster, draft, row, old);
 }

@@ -97,10 +97,7 @@ enum service_right service_commit_right(struct service *service, const char *nam
 {
 	struct service_reader reader;
 	const bool found = service_reader_find(service, commit->log, name, &reader) == 0;
-	struct service_log log;
-	const bool rewinds = commit->offset == SERVICE_COMMIT_REWIND && service_log(service, commit->log, &log) == 0;
-	const uint64_t offset = rewinds ? service_log_start(&log) : commit->offset;
-	return found && reader.keep && offset < reader.offset ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
+	return found && reader.keep && commit->offset < reader.offset ? SERVICE_RIGHT_ADMIN : SERVICE_RIGHT_CONSUME;
 }
 
 bool service_roster(struct service *service, uint32_t index, struct service_roster *roster)

@@ -164,12 +164,12 @@ void service_release(struct service *service, struct service_hold *hold, bool st
 
 #define SERVICE_GROUP_LEVEL 3u              /* the first stored offset raises the cluster to it */
 #define SERVICE_COMMIT_NO_OFFSET UINT64_MAX /* the reader is only held, and not created if it is missing */
-/* These two take the group's offset away: they remove a reader that the group created. One that a user created, or gave
- * `keep` or a delivery, has to stay, and no record may be lost to it. So RESET leaves it where it is, or moves it up to
- * the log's first record if a trim has overtaken it. REWIND moves it to that record in any case. */
+
+/* Takes the group's offset away: it removes a reader that the group created. One that a user created, or gave `keep` or
+ * a delivery, has to stay, and no record may be lost to it. So it stays where it is, or moves up to the log's first
+ * record if a trim has overtaken it. */
 #define SERVICE_COMMIT_RESET (UINT64_MAX - 1)
-#define SERVICE_COMMIT_REWIND (UINT64_MAX - 2)
-/* Whether these two remove a reader. */
+/* Whether that removes a reader. */
 bool service_reader_resets(const struct service_reader *reader);
 
 /* A commit's metadata is a text. Each reader has room for a short one, and all share the room for what goes beyond. */

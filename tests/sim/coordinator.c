@@ -152,7 +152,7 @@ static void commit(struct sim *sim, struct node *node)
 	                                    .commit.count = world_between(&sim->world, 1, COORDINATOR_ROWS_MAX)};
 	for (size_t i = 0; i < command->commit.count; i++) {
 		coordinator->rows[i] = draw_row(node, command->name);
-		if (coordinator->rows[i].offset < SERVICE_COMMIT_REWIND)
+		if (coordinator->rows[i].offset < SERVICE_COMMIT_RESET)
 			add_metadata(&coordinator->rows[i], sim->world.now_us + i, coordinator->texts[i]);
 		for (unsigned k = 0; k < sim->node_count; k++)
 			if (node_up(&sim->nodes[k]))

@@ -51,6 +51,8 @@ int offsets_give(struct request *request, bool holds, service_command_cb cb)
 
 /* ---- OffsetCommit ---- */
 
+#define EARLIEST (-2)
+
 #define COMMIT_PARTITION(F, A, m)                                                                                      \
 	F(m, INT32, index, 0)                                                                                          \
 	F(m, INT64, offset, 0)                                                                                         \
@@ -160,18 +162,20 @@ static void on_committed(struct service_command *command, void *arg)
 	request_reply(request);
 }
 
-/* Clients reset a group by committing -1 for "latest" or -2 for "earliest". To them any negative offset is none. */
-static uint64_t offset_of(int64_t offset)
+/* Clients reset a group by committing -1 for "latest" or -2 for "earliest". A group without an offset reads back -1,
+ * so "earliest" has to be stored as a number. To clients any other negative offset is none. */
+static uint64_t offset_of(const struct request *request, const char *topic, const struct commit_partition *partition)
 {
-	if (offset >= 0)
-		return (uint64_t)offset;
-	return offset == -2 ? SERVICE_COMMIT_REWIND : SERVICE_COMMIT_RESET;
+	struct service_log log;
+	if (partition->offset == EARLIEST && topic_find(request->kafka, topic, partition->index, &log) == 0)
+		return service_log_start(&log);
+	return partition->offset >= 0 ? (uint64_t)partition->offset : SERVICE_COMMIT_RESET;
 }
 
 static int16_t add_commit(struct request *request, const char *topic, const struct commit_partition *partition)
 {
 	return offsets_add(request, topic, partition->index,
-	                   (struct service_commit){.offset = offset_of(partition->offset),
+	                   (struct service_commit){.offset = offset_of(request, topic, partition),
 	                                           .metadata = partition->metadata,
 	                                           .incidental = !has_metadata(request->asked, partition)});
 }
