@@ -114,7 +114,7 @@ static void drop_outdated(struct service_configs_view *view)
 	unsigned policy;
 	/* The logs of a topic with an empty policy are those of `delete` without limits. */
 	if (values[SERVICE_CONFIG_POLICY] != NULL && view->policy == SERVICE_POLICY_DELETE &&
-	    (view->topic.retention.bytes | view->topic.retention.time_ns) == 0 &&
+	    !view->topic.mixed_flags && (view->topic.retention.bytes | view->topic.retention.time_ns) == 0 &&
 	    service_config_read_policy(values[SERVICE_CONFIG_POLICY], &policy) && policy == 0)
 		view->policy = 0;
 	for (enum service_config config = 0; config < SERVICE_CONFIGS; config++)

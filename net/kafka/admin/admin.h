@@ -8,6 +8,7 @@
  *   admin_describe.c showing them: DescribeConfigs
  *   admin_settings.c reading them from a request, and storing them
  *   admin_cleanup.c  those settings as a log's flags and retention
+ *   admin_replicas.c AlterPartitionReassignments, ListPartitionReassignments
  *   log_dirs.c       DescribeLogDirs
  *
  * May use: groups/group.h, for the limits that it shows as a broker's settings. */
@@ -41,6 +42,13 @@ struct admin_settings {
 	const char *compaction_flaw; /* why a compacted topic cannot have them; static. NULL: it can */
 };
 
+/* What Kafka's protocol has stored for a topic, as far as its logs agree before a request changes them. */
+struct admin_stored {
+	unsigned limits; /* which of these two, as in `named` */
+	uint64_t time_ns, bytes;
+	uint64_t lag_ns; /* 0: none */
+};
+
 /* What a partition's log is to get. */
 struct admin_cleanup {
 	unsigned policy;
@@ -70,6 +78,8 @@ struct admin {
 		/* How admin_store has given its command. */
 		enum { ADMIN_UNSTORED, ADMIN_OPTIONAL, ADMIN_REQUIRED } storing;
 		struct admin_settings settings;
+		struct admin_stored stored;
+		const char *spared;           /* the name of a setting that admin_cleanup_spare has kept; NULL: none */
 		struct admin_cleanup cleanup; /* of `partition` */
 		unsigned phase;               /* how far admin_configure has come with it */
 		struct topic_hiding hiding; /* ends with the item */
@@ -158,6 +168,12 @@ struct admin_cleanup admin_cleanup_of(const struct service_log *log);
 /* Works out what the settings make of a log. Returns NULL, or why they are refused, as a static sentence. */
 const char *admin_cleanup_plan(const struct admin_settings *settings, const struct service_log *log,
                                struct admin_cleanup *cleanup);
+/* Reads that from a topic's configs. */
+struct admin_stored admin_cleanup_stored(const struct service_configs_view *view);
+/* Changes a copy of the settings for an existing log, so that a default shortens only what is `stored`. Returns the
+ * name of a setting that keeps its value for that reason, or NULL. */
+const char *admin_cleanup_spare(struct admin_settings *settings, const struct admin_stored *stored,
+                                const struct service_log *log);
 /* The command that sets its retention. */
 struct service_command admin_cleanup_retain(const struct admin_cleanup *cleanup, uint32_t log);
 /* Gives the next command that the log needs. *phase is 0 at first, and again after false: the log needs no more. */

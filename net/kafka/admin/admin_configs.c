@@ -2,6 +2,7 @@
 #include "net/kafka/admin/admin.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #define REPLACEMENT(F, A, m)                                                                                           \
 	F(m, INT8, type, 0)                                                                                            \
@@ -58,7 +59,10 @@ static bool plan(struct request *request, uint32_t partition)
 	char text[SERVICE_REASON_SIZE];
 	if (!admin_find(request, (int32_t)partition, &log))
 		return false;
-	const char *flaw = admin_cleanup_plan(&now->settings, &log, &now->cleanup);
+	struct admin_settings settings = now->settings;
+	const char *const spared = admin_cleanup_spare(&settings, &now->stored, &log);
+	now->spared = spared != NULL ? spared : now->spared;
+	const char *flaw = admin_cleanup_plan(&settings, &log, &now->cleanup);
 	/* The default age gives way to a reader's delay. */
 	if (now->settings.values[SERVICE_CONFIG_RETENTION_MS] == NULL &&
 	    now->cleanup.policy != SERVICE_POLICY_COMPACT && retention_flaw(request, log.id, text) != NULL)
@@ -103,16 +107,31 @@ static int change_next(struct request *request)
 	return admin_store_last(request);
 }
 
+/* The request still succeeds, since its other settings must take effect. */
+static void report_spared(struct request *request)
+{
+	const struct admin_item *now = &((struct admin *)request->state)->now;
+	char sentence[SERVICE_REASON_SIZE];
+	if (now->spared == NULL)
+		return;
+	snprintf(sentence, sizeof sentence,
+	         "%s keeps its value, because the default could drop records and the value is not stored as a Kafka "
+	         "setting; declare the value that you want",
+	         now->spared);
+	conn_tell(request->connection, now->name, sentence);
+}
+
 /* Configs that protect records come first, so that their refusal changes nothing. */
 static int change_first(struct request *request, bool only_check)
 {
 	if (!check_all(request) || only_check || request->failed)
 		return SERVICE_DONE;
+	report_spared(request);
 	return admin_must_store(request) ? admin_store(request, false) : change_next(request);
 }
 
-/* False: the item has failed. */
-static bool begin_change(struct request *request, int8_t type, const char *name)
+/* Gives the topic as it is before the change. False: the item has failed. */
+static bool begin_change(struct request *request, int8_t type, const char *name, struct service_configs_view *view)
 {
 	struct admin *admin = request->state;
 	struct outcome *result = &((struct altered *)request->answer)->subjects.items[admin->item];
@@ -126,11 +145,13 @@ static bool begin_change(struct request *request, int8_t type, const char *name)
 	}
 	if (!admin_begin(request, AUTH_ADMIN, true) || !admin_find(request, 0, &log))
 		return false;
-	admin->now.partition_count = topic_partitions(request->kafka, name);
+	service_configs_view(request->kafka->service, name, view);
+	admin->now.partition_count = view->topic.partitions;
+	admin->now.stored = admin_cleanup_stored(view);
 	return true;
 }
 
-/* What the request does not name goes back to its default. */
+/* What the request does not name goes back to its default, within the rule of admin_cleanup.c. */
 static int step_replacement(struct request *request)
 {
 	struct admin *admin = request->state;
@@ -138,7 +159,8 @@ static int step_replacement(struct request *request)
 	const struct replacement *subject = &asked->subjects.items[admin->item];
 	if (admin->now.commands > 0)
 		return change_next(request);
-	bool valid = begin_change(request, subject->type, subject->name);
+	struct service_configs_view view;
+	bool valid = begin_change(request, subject->type, subject->name, &view);
 	admin_reset_settings(request);
 	for (uint32_t i = 0; valid && i < subject->settings.count; i++)
 		valid = admin_take_setting(request, subject->settings.items[i].name, ADMIN_SET,
@@ -153,10 +175,9 @@ static int step_revision(struct request *request)
 	const struct revision *subject = &asked->subjects.items[admin->item];
 	if (admin->now.commands > 0)
 		return change_next(request);
-	if (!begin_change(request, subject->type, subject->name))
-		return SERVICE_DONE;
 	struct service_configs_view view;
-	service_configs_view(request->kafka->service, subject->name, &view);
+	if (!begin_change(request, subject->type, subject->name, &view))
+		return SERVICE_DONE;
 	admin_begin_edits(request, &view);
 	for (uint32_t i = 0; i < subject->edits.count; i++) {
 		const struct edit *edit = &subject->edits.items[i];
