@@ -9,7 +9,8 @@ const struct api *const apis[] = {
 	&produce_api, &fetch_api, &list_offsets_api, &metadata_api, &apis_versions, &produce_init_api,
 	&login_handshake_api, &login_authenticate_api, &admin_create_topics_api, &admin_delete_topics_api,
 	&admin_create_partitions_api, &admin_delete_records_api, &admin_describe_configs_api, &admin_alter_configs_api,
-	&admin_revise_configs_api, &metadata_cluster_api, &log_dirs_api, COORDINATOR_APIS, NULL,
+	&admin_revise_configs_api, &admin_reassign_api, &admin_list_reassignments_api, &metadata_cluster_api,
+	&log_dirs_api, COORDINATOR_APIS, NULL,
 };
 
 const struct api *apis_find(int16_t key)

@@ -53,7 +53,7 @@ struct lacked {
 #define SCRAM KAFKA_UNSUPPORTED_VERSION, "SCRAM is not implemented; use a client certificate or a token"
 #define TOKENS KAFKA_DELEGATION_TOKEN_AUTH_DISABLED, "use 'clog token' to manage tokens"
 #define QUOTAS KAFKA_UNSUPPORTED_VERSION, "quotas are not implemented"
-#define PLACING KAFKA_UNSUPPORTED_VERSION, "partition replicas and leaders cannot be reassigned"
+#define PLACING KAFKA_UNSUPPORTED_VERSION, "the cluster's leader leads every partition"
 #define TRANSACTIONS KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "transactions are not implemented"
 #define OTHER KAFKA_UNSUPPORTED_VERSION, "inter-broker APIs and APIs newer than Kafka 2.8 are not implemented"
 
@@ -72,9 +72,6 @@ static const struct lacked all[] = {
 	{ROW("DeleteAcls", 31, 3, 2, OF(ACL_LIST), OF(THROTTLE, LIST(ERROR, MESSAGE, EMPTY))), ACLS},
 	{ROW("DescribeDelegationToken", 41, 3, 2, NULL, OF(ERROR, EMPTY, THROTTLE)), TOKENS},
 	{ROW("ElectLeaders", 43, 2, 2, NULL, OF(THROTTLE, FIELD(INT16, error, 1), EMPTY)), PLACING},
-	{ROW("AlterPartitionReassignments", 45, 1, 0, NULL, OF(THROTTLE, FIELD(INT8, zero, 1), ERROR, MESSAGE, EMPTY)),
-         PLACING},
-	{ROW("ListPartitionReassignments", 46, 0, 0, NULL, WITH_REASON), PLACING},
 	{ROW("DescribeClientQuotas", 48, 1, 1, NULL, WITH_REASON), QUOTAS},
 	{ROW("AlterClientQuotas", 49, 1, 1, OF(LIST(ENTITY, QUOTA_CHANGES), SKIP(INT8, 0)),
              OF(THROTTLE, LIST(ERROR, MESSAGE, ENTITY))),

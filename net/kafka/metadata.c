@@ -163,6 +163,8 @@ static void finish(struct request *request)
 		if (topic->partitions.count == 0)
 			topic->error = request->confirmed ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
 			                                  : KAFKA_LEADER_NOT_AVAILABLE;
+		else
+			topic->id = topic_id(request->kafka, topic->name);
 		for (uint32_t i = 0; i < topic->partitions.count; i++) {
 			topic->partitions.items[i] = metadata->partition;
 			topic->partitions.items[i].index = (int32_t)i;
@@ -197,7 +199,8 @@ static void create_missing(struct request *request)
 	struct service_log log;
 	while (metadata->topic < answer->topics.count && !listener_stopping(request->kafka)) {
 		const struct topic *topic = &answer->topics.items[metadata->topic++];
-		if (topic->error != KAFKA_OK || topic_is_internal(topic->name) ||
+		/* One that was asked for by its id, and removed since, must not come back. */
+		if (topic->error != KAFKA_OK || !topic_id_is_none(&topic->id) || topic_is_internal(topic->name) ||
 		    topic_find(request->kafka, topic->name, 0, &log) == 0)
 			continue;
 		if (topic_create(request, topic->name, request->kafka->options.partitions, on_created) ==
@@ -248,6 +251,20 @@ static bool is_ignorant(const struct request *request, bool names, bool all)
 	       ((names && state.log_count == 0) || ((names || all) && catches_up));
 }
 
+/* With an id, clients send a null or an empty name. */
+static void look_up(struct request *request, const struct asked_topic *asked, struct topic *topic)
+{
+	if (asked->name == NULL || (asked->name[0] == '\0' && !topic_id_is_none(&asked->id))) {
+		topic->id = asked->id;
+		topic->error = topic_find_by_id(request, &asked->id, &topic->name);
+	} else {
+		topic->name = asked->name;
+		topic->error = topic_check(request, GATE_ANY, asked->name);
+	}
+	if (topic->error == KAFKA_NOT_LEADER_OR_FOLLOWER)
+		topic->error = KAFKA_LEADER_NOT_AVAILABLE;
+}
+
 static void on_confirmed(struct request *request)
 {
 	const struct asked *asked = request->asked;
@@ -266,14 +283,8 @@ static void on_confirmed(struct request *request)
 		request_reply(request);
 		return;
 	}
-	for (uint32_t i = 0; i < asked->topics.count; i++) {
-		const char *name = asked->topics.items[i].name;
-		answer->topics.items[i] = (struct topic){KAFKA_UNKNOWN_TOPIC_ID, name};
-		if (name != NULL)
-			answer->topics.items[i].error = topic_check(request, GATE_ANY, name);
-		if (answer->topics.items[i].error == KAFKA_NOT_LEADER_OR_FOLLOWER)
-			answer->topics.items[i].error = KAFKA_LEADER_NOT_AVAILABLE;
-	}
+	for (uint32_t i = 0; i < asked->topics.count; i++)
+		look_up(request, &asked->topics.items[i], &answer->topics.items[i]);
 	if (asked->may_create && request->kafka->options.auto_create && request->confirmed)
 		create_missing(request);
 	else

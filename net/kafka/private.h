@@ -255,6 +255,11 @@ int topic_find(const struct kafka *kafka, const char *topic, int32_t partition, 
 uint32_t topic_partitions(const struct kafka *kafka, const char *topic);
 /* Checks a topic's name and the caller's right on it (gate_check). Returns Kafka's code. */
 int16_t topic_check(struct request *request, unsigned action, const char *topic);
+/* A topic's id, also while it is hidden. None if it does not exist, or this member does not know its cluster yet. */
+struct schema_uuid topic_id(const struct kafka *kafka, const char *topic);
+bool topic_id_is_none(const struct schema_uuid *id);
+/* The reverse. Returns Kafka's code, and sets *topic only if the caller may see it. It lives as long as the request. */
+int16_t topic_find_by_id(struct request *request, const struct schema_uuid *id, const char **topic);
 /* Whether the partitions from `first` up to `count` can be created now: 0, or an error as from request_command. */
 int topic_may_create(struct request *request, const char *topic, uint32_t first, uint32_t count, bool compact);
 /* Whether Kafka creates a topic of that name for itself. clog has none of these. */
@@ -278,7 +283,7 @@ bool topic_is_hidden(const struct kafka *kafka, const char *topic);
 void login_take_bare(struct connection *connection, const void *message, uint32_t size);
 extern const struct api login_handshake_api, login_authenticate_api, admin_create_topics_api, admin_delete_topics_api,
 	admin_create_partitions_api, admin_delete_records_api, admin_describe_configs_api, admin_alter_configs_api,
-	admin_revise_configs_api;
+	admin_revise_configs_api, admin_reassign_api, admin_list_reassignments_api;
 
 /* ---- metadata.c ---- */
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define BLOCK_SIZE 960u /* bytes: malloc keeps blocks of this size at hand */
-#define UUID_SIZE 16u
+#define UUID_SIZE sizeof(struct schema_uuid)
 #define VARINT_SIZE_MAX 5u
 #define LONG_NUL "\xc0\x80"
 
@@ -168,8 +168,12 @@ static int decode_field(struct schema_input *input, const struct schema_field *f
 {
 	int64_t head;
 	input->label = field->label;
-	if (field->type == SCHEMA_UUID)
-		return skip(input, UUID_SIZE) ? 0 : -EBADMSG;
+	if (field->type == SCHEMA_UUID) {
+		if (!skip(input, UUID_SIZE))
+			return -EBADMSG;
+		memcpy(member, input->at - UUID_SIZE, UUID_SIZE);
+		return 0;
+	}
 	if (!take_head(input, field->type, version, &head))
 		return -EBADMSG;
 	set_integer(field->type, member, head);
@@ -276,7 +280,7 @@ static void encode_field(struct output *output, const struct schema_field *field
 		return;
 	}
 	if (field->type == SCHEMA_UUID) {
-		put(output, (unsigned char[UUID_SIZE]){0}, UUID_SIZE);
+		put(output, member, UUID_SIZE);
 		return;
 	}
 	/* Strings, bytes and arrays all begin with a pointer. */

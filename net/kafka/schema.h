@@ -30,7 +30,12 @@ enum schema_type {
 	SCHEMA_STRING,
 	SCHEMA_BYTES,
 	SCHEMA_ARRAY,
-	SCHEMA_UUID /* a topic's id. Topics have none here, so it is skipped, and encoded as zeros */
+	SCHEMA_UUID
+};
+
+/* A topic's id. All zeros is none. */
+struct schema_uuid {
+	unsigned char bytes[16];
 };
 
 struct schema_field {
@@ -57,7 +62,7 @@ struct schema {
 #define SCHEMA_C_INT64 int64_t
 #define SCHEMA_C_STRING const char *
 #define SCHEMA_C_BYTES struct service_bytes
-#define SCHEMA_C_UUID char
+#define SCHEMA_C_UUID struct schema_uuid
 #define SCHEMA_MEMBER(m, type, name, ...) SCHEMA_C_##type name;
 #define SCHEMA_ARRAY_MEMBER(m, item, name, ...)                                                                        \
 	struct {                                                                                                       \

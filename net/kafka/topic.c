@@ -58,6 +58,50 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 	return codes_of(rc);
 }
 
+/* ---- Ids ----
+ *
+ * An id consists of a fixed word, the cluster's id, and the id of the first partition's log. A cluster never reuses a
+ * log's id. A restored or recovered one may, but it has a new id itself. Clients keep ids across upgrades, so this must
+ * not change. */
+
+#define ID_WORD 0x636c6f67 /* "clog". In base64 no id begins with a dash, which Kafka's tools take for an option */
+enum { ID_CLUSTER_AT = 4, ID_LOG_AT = 12, ID_LOG_SIZE = 4 };
+
+struct schema_uuid topic_id(const struct kafka *kafka, const char *topic)
+{
+	struct schema_uuid id = {0};
+	struct service_state state;
+	struct service_log log;
+	service_state(kafka->service, &state);
+	if (state.cluster == 0 || service_partition(kafka->service, topic, 0, &log) != 0)
+		return id;
+	schema_store(id.bytes, ID_CLUSTER_AT, ID_WORD);
+	schema_store(id.bytes + ID_CLUSTER_AT, sizeof state.cluster, (int64_t)state.cluster);
+	schema_store(id.bytes + ID_LOG_AT, ID_LOG_SIZE, log.id);
+	return id;
+}
+
+bool topic_id_is_none(const struct schema_uuid *id)
+{
+	return memcmp(id, &(struct schema_uuid){0}, sizeof *id) == 0;
+}
+
+int16_t topic_find_by_id(struct request *request, const struct schema_uuid *id, const char **topic)
+{
+	const struct kafka *kafka = request->kafka;
+	struct service_log log;
+	if (topic_id_is_none(id) ||
+	    service_log(kafka->service, (uint32_t)schema_load(id->bytes + ID_LOG_AT, ID_LOG_SIZE), &log) != 0 ||
+	    service_topic_flaw(log.name) != NULL || topic_is_hidden(kafka, log.name) ||
+	    memcmp(topic_id(kafka, log.name).bytes, id->bytes, sizeof id->bytes) != 0)
+		return request->confirmed ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_NOT_LEADER_OR_FOLLOWER;
+	const int16_t code = topic_check(request, GATE_ANY, log.name);
+	if (code != KAFKA_OK)
+		return code;
+	*topic = request_copy(request, log.name);
+	return *topic != NULL ? KAFKA_OK : KAFKA_UNKNOWN_SERVER_ERROR;
+}
+
 /* ---- Creating ---- */
 
 struct topic_creation {

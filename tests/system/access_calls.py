@@ -153,6 +153,7 @@ ROWS = {
         kafka=[("edit", "LOG", ("retention.ms", 0, "3600000")),
                (admin.AlterConfigsRequest[0], [(2, "LOG", [("retention.ms", "3600000")])], False)],
         clog=["--log LOG retain --cap 1GiB", "topic retain LOG --age 1h"]),
+    "request a reassignment of a topic's replicas": Row(kafka=[("reassign", "LOG")]),
     "show a log's flags": Row(mount=cat("LOG/", " ".join(LOG_FLAGS)), http=get(L + "/", " ".join(LOG_FLAGS))),
     "set a log's flags": together(
         "plain", *map(log_flag, LOG_FLAGS),
@@ -162,7 +163,7 @@ ROWS = {
 
     "find the members, as every client does": Row(
         mount=cat("status/", "help errors"),
-        grpc=[("GetServers", {}), ("Watch", {})], kafka=[("describe_cluster",)],
+        grpc=[("GetServers", {}), ("Watch", {})], kafka=[("describe_cluster",), ("reassignments",)],
         clog=["status", "member list", "compression"]),
     "read the status and the metrics": Row(
         mount=[*cat("status/", "health metrics version config term commit level compression"),

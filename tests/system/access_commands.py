@@ -24,6 +24,7 @@ import users
 from access_calls import DEAD_LETTER, DELIVERY, GIVEN, LOG_FLAGS, R, RAISING, ROWS, SET, commit_at
 from cluster import clog
 from kafka_raw import ADDRESS, InitProducerRequest, Raw
+from kafka_tables import ask
 from stubs import clog_pb2, log_pb2
 from users import GROUP, OWNER, OWNING, User
 from wait import until
@@ -109,6 +110,15 @@ class Kafka(Raw):
 
     def describe_cluster(self):
         return struct.unpack_from(">h", self.by_hand(60, 0, bytes(3)), 5)
+
+    def reassign(self, topic):
+        """It asks for no replicas, so a permitted request gets INVALID_REPLICATION_FACTOR."""
+        topics = [{"name": topic, "partitions": [{"replicas": []}]}]
+        error = ask(self, "AlterPartitionReassignments", topics=topics).topics[0].partitions[0].error
+        return 0 if error == 38 else error
+
+    def reassignments(self):
+        return ask(self, "ListPartitionReassignments").error
 
     def new_producer(self):
         return self.ask(InitProducerRequest(None, 0)).error

@@ -12,6 +12,7 @@ import kafka
 import jwt
 from cluster import ClusterTest, clog
 from kafka_raw import PORT, Raw, batch, produce_request, record
+from kafka_tables import ask
 from member import main, read
 from users import write
 from wait import until
@@ -115,6 +116,19 @@ class Logins(ClusterTest):
         self.assertEqual(read(self.member.path("orders/stream")), b"in time\n")
         error, _, lifetime_ms = self.raw().log_in("PLAIN", "\0ann\0" + self.web_token())
         self.assertEqual((error, lifetime_ms > 0), (0, True))
+
+    def test_an_id_reveals_no_name_and_grants_no_right(self):
+        owner, ann = self.raw(), self.raw()
+        owner.log_in("PLAIN", "\0ci\0" + self.token("admin"))
+        ann.log_in("PLAIN", "\0ann\0" + self.web_token())
+        ids = {topic.name: topic.id for topic in ask(owner, "Metadata").topics}
+        topics = [{"id": ids["orders"]}, {"id": ids["secret"]}]
+        self.assertEqual([(one.error, one.name) for one in ask(ann, "Metadata", topics=topics).topics],
+                         [(0, "orders"), (29, "")])
+        self.assertEqual(ask(ann, "Metadata", topics=[{"name": "secret"}]).topics[0].id, bytes(16))
+        deleted = ask(ann, "DeleteTopics", topics=topics).topics
+        self.assertEqual([one.error for one in deleted], [29, 29])
+        self.assertNotIn("secret", repr(deleted))
 
     def test_nothing_is_served_before_a_login(self):
         token = self.token()

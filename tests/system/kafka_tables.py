@@ -44,7 +44,7 @@ class Code:
     def put_field(self, field, value):
         kind = field["type"]
         if kind == "uuid":
-            return bytes(16)
+            return value if isinstance(value, bytes) else bytes(16)
         if kind.startswith("int") or (value is None and field["nullable"]):
             return self.put_head(kind, value or 0 if kind.startswith("int") else -1)
         value = value.encode() if isinstance(value, str) else value or b""

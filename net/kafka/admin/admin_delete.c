@@ -87,6 +87,26 @@ static int remove_next(struct request *request)
 	                     (struct service_command){.kind = SERVICE_TRIM, .log = log.id, .offset = log.next_offset});
 }
 
+/* Names the item after the topic with this id. A name that came with the id must be that topic's. False: the item has
+ * failed. */
+static bool name_by_id(struct request *request, struct deleted_topic *result)
+{
+	struct admin *admin = request->state;
+	const char *name = NULL;
+	const int16_t code = topic_find_by_id(request, &result->id, &name);
+	if (code == KAFKA_OK && (result->name == NULL || result->name[0] == '\0' || strcmp(result->name, name) == 0))
+		admin->now.name = result->name = name;
+	else if (code == KAFKA_OK)
+		admin_refuse(request, KAFKA_INVALID_REQUEST, "the name and the ID belong to different topics");
+	else if (code == KAFKA_NOT_LEADER_OR_FOLLOWER)
+		admin_refuse(request, admin->elsewhere, "this member cannot reach the leader");
+	else
+		admin_refuse(request, code,
+		             code == KAFKA_UNKNOWN_TOPIC_ID ? "no topic has this ID"
+		                                            : "access to the topic with this ID is denied");
+	return result->error == KAFKA_OK;
+}
+
 static int step_deletion(struct request *request)
 {
 	struct admin *admin = request->state;
@@ -95,16 +115,19 @@ static int step_deletion(struct request *request)
 	struct service_log log;
 	if (admin->now.commands > 0)
 		return remove_next(request);
-	result->name = asked->topics.count > 0 ? asked->topics.items[admin->item].name
-	                                       : asked->names.items[admin->item].value;
+	if (asked->topics.count > 0)
+		*result = (struct deleted_topic){asked->topics.items[admin->item].name,
+		                                 asked->topics.items[admin->item].id};
+	else
+		result->name = asked->names.items[admin->item].value;
 	admin->now = (struct admin_item){.name = result->name,
 	                                 .error = &result->error,
 	                                 .message = request->version >= 5 ? &result->message : NULL};
-	if (result->name == NULL)
-		return admin_refuse(request, KAFKA_UNKNOWN_TOPIC_ID,
-		                    "clog does not support topic IDs; specify the topic by name");
+	if ((result->name == NULL || !topic_id_is_none(&result->id)) && !name_by_id(request, result))
+		return SERVICE_DONE;
 	if (!admin_begin(request, AUTH_ADMIN, false) || !admin_find(request, 0, &log))
 		return SERVICE_DONE;
+	result->id = topic_id(request->kafka, result->name);
 	const char *const reason = service_topic_obstacle(request->kafka->service, result->name);
 	if (reason != NULL)
 		return admin_refuse(request, KAFKA_POLICY_VIOLATION, reason);

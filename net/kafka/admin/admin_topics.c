@@ -163,8 +163,12 @@ static int step_creation(struct request *request)
 	const struct new_topic *topic = &asked->topics.items[admin->item];
 	struct created_topic *result = &((struct created *)request->answer)->topics.items[admin->item];
 	struct service_log log;
-	if (admin->now.commands > 0)
-		return go_on_creating(request);
+	if (admin->now.commands > 0) {
+		const int rc = go_on_creating(request);
+		if (rc == SERVICE_DONE && result->error == KAFKA_OK)
+			result->id = topic_id(request->kafka, topic->name);
+		return rc;
+	}
 	admin->now = (struct admin_item){.name = topic->name, .error = &result->error, .message = &result->message};
 	*result = (struct created_topic){topic->name, .partitions = -1, .replicas = -1};
 	admin->now.settings.retention = request->kafka->options.retention;
