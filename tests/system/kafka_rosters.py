@@ -117,7 +117,7 @@ class Alone(MemberTest, Steps):
         self.fill_topic(1, 10)
         self.put("t/first", "2")
         group, own = Group(self), Group(self, "own")
-        for reset in -1, -2, -1001:
+        for reset in -1, -3, -1001, -2 ** 63:
             self.assertEqual((group.commit(5), group.commit(reset), group.offset()), ([0], [0], (-1, 0)))
         self.assertEqual((group.commit(-2), group.commit(5)), ([0], [0]))
         self.put("t/readers/g/keep", "1")
@@ -129,6 +129,21 @@ class Alone(MemberTest, Steps):
             seen = [(one.commit(*before), one.commit(reset), one.offset()[0])
                     for before, reset in (([5], -1), ([1], -1), ([5], -2))]
             self.assertEqual(seen, [([0], [0], offset) for offset in (5, 2, 2)])
+
+    def test_a_commit_of_minus_2_stores_the_earliest_offset(self):
+        self.fill_topic(1, 10)
+        self.put("t/first", "2")
+        group = Group(self)
+        self.assertEqual((group.commit(-2, -2), group.offset()), ([0, 3], (2, 0)))
+        self.assertEqual((group.commit(5), group.commit(-2), group.offset()), ([0], [0], (2, 0)))
+
+    def test_kafkajs_resets_a_group_to_either_end(self):
+        self.fill_topic(2, 10)
+        self.put("t/first", "8")
+        self.assertEqual(Group(self, "kafkajs").commit(9), [0])
+        for place, offsets in ("earliest", b"8 0\n"), ("latest", b"10 10\n"):
+            self.assertEqual(self.run_program(["node", HERE + "/kafka_js_reset.js", ADDRESS, "t", place], seconds=60),
+                             offsets)
 
     def test_kafkajs_goes_on_once_retention_has_overtaken_it(self):
         self.fill_topic(1, 10)

@@ -14,6 +14,7 @@ timeouts = {
   'kafka_settings': 180,
   'kafka_teams': 180,
   'kafka_times': 120,
+  'kafka_tools': 180,
   'kafka_versions': 120,
   'topics': 180,
   'lines': 120,
