@@ -110,6 +110,10 @@ bool client_behind(const struct client *client);
 /* The state as its server told it, without what service_state adds about the other members. For periodic checks: it
  * does not count as a use of a CLIENT_ADAPTIVE client. */
 void client_state(const struct client *client, struct service_state *state);
+/* A member of 0.5.0 or older shows the default log as empty to a client without a right on it. If that may be so,
+ * this asks the leader, and returns true until service_withholds_log has the answer. A client that watches all logs,
+ * or follows the default one, asks by itself. */
+bool client_probe(struct client *client);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */

@@ -397,6 +397,8 @@ static int tell_logs(const struct order *order)
 	for (size_t i = 0; rc == 0 && i < page->n_logs; i++)
 		rc = table_take(&order->task.exchange.client->table, page->logs[i], page->logs_entry, &logs[i]);
 	if (rc == 0)
+		view_withhold(order->task.exchange.client, page->withheld & SERVICE_WITHHELD_OF_LISTS, page->withheld);
+	if (rc == 0)
 		order->logs_cb(order->arg, 0, logs, page->n_logs, page->next_page);
 	clog__v1__list_logs_response__free_unpacked(page, NULL);
 	return rc;

@@ -401,6 +401,10 @@ struct view {
 	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE];
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t member_count;
+	bool unmarked;                /* the server is too old to say what it withholds, and withholds something */
+	bool doubts_log;              /* and the default log looks empty */
+	uint64_t probed;              /* 1 + the entry of settings as of which the probe was last begun */
+	struct service_command probe; /* see client_probe; it has a name while it is under way */
 	uint64_t told_settings; /* the entry of settings that those who watch know of */
 	uint64_t moved_ms;      /* when it was last looked for the leader */
 	uint64_t lost_ms;       /* since when no server tells; 0: one does */
@@ -412,6 +416,8 @@ void view_use(struct client *client);
 void view_end(struct client *client);
 /* Whether no server has told for so long that nobody is taken to be there. */
 bool view_lost(const struct client *client);
+/* Of these parts (enum service_withheld), the server withholds those that are also in `withheld`. */
+void view_withhold(struct client *client, unsigned parts, unsigned withheld);
 /* A record with that offset is there. */
 void view_learn(struct client *client, uint32_t log, uint64_t offset);
 /* The switch for compression stood so at that entry. */

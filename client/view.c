@@ -49,6 +49,63 @@ static void take_members(struct view *view, const Clog__V1__State *told)
 	}
 }
 
+void view_withhold(struct client *client, unsigned parts, unsigned withheld)
+{
+	const unsigned before = client->service.withheld;
+	client->service.withheld = (before & ~parts) | (withheld & parts);
+	client->table.news |= client->service.withheld != before;
+}
+
+/* An older member marks nothing. But to an observer it tells its own progress, at least. */
+static bool is_unmarked(const Clog__V1__State *told)
+{
+	for (size_t i = 0; i < told->n_members; i++)
+		if (told->members[i]->match != 0 || told->members[i]->address[0] != '\0' ||
+		    told->members[i]->level != 0)
+			return false;
+	return told->withheld == 0;
+}
+
+static void take_withheld(struct client *client, const Clog__V1__State *told)
+{
+	struct view *view = &client->view;
+	unsigned withheld = told->withheld;
+	if (told->n_members > 0)
+		view->unmarked = is_unmarked(told);
+	if (view->unmarked)
+		withheld = SERVICE_WITHHELD_MEMBERS | (view->member_count > 1 ? SERVICE_WITHHELD_ROLES : 0);
+	view->doubts_log = view->unmarked && told->next_offset == 0;
+	view_withhold(client, SERVICE_WITHHELD_MEMBERS | SERVICE_WITHHELD_ROLES, withheld);
+	if (view->doubts_log)
+		return;
+	view->probed = 0;
+	view_withhold(client, SERVICE_WITHHELD_DEFAULT_LOG | (client->table.all ? SERVICE_WITHHELD_OF_LISTS : 0),
+	              withheld);
+}
+
+static void take_probe(struct service_command *command, void *arg)
+{
+	struct client *client = arg;
+	command->name = NULL;
+	if (client->view.doubts_log && (command->status == 0 || command->status == -EACCES))
+		view_withhold(client, SERVICE_WITHHELD_DEFAULT_LOG | SERVICE_WITHHELD_OF_LISTS,
+		              command->status == 0 ? 0 : ~0U);
+	client_soon(client);
+}
+
+bool client_probe(struct client *client)
+{
+	struct view *view = &client->view;
+	if (view->probe.name != NULL || !view->doubts_log || view->probed == view->state.settings_entry + 1 ||
+	    view->state.leader == 0)
+		return view->probe.name != NULL;
+	view->probed = view->state.settings_entry + 1;
+	view->probe = (struct service_command){.kind = SERVICE_FIND_LOG, .name = SERVICE_DEFAULT_LOG_NAME};
+	if (service_command(&client->service, &view->probe, take_probe, client) != SERVICE_PENDING)
+		view->probe.name = NULL;
+	return view->probe.name != NULL;
+}
+
 void view_learn_compression(struct client *client, bool on, uint64_t entry)
 {
 	if (entry < client->view.compression_entry)
@@ -127,6 +184,7 @@ static void message(struct exchange *exchange, const void *data, size_t size)
 	const bool members = told->n_members > 0;
 	take_log(client, told);
 	take(view, told);
+	take_withheld(client, told);
 	binding_told(client, told->cluster);
 	clog__v1__state__free_unpacked(told, NULL);
 	view->wait_ms = view->lost_ms = 0;
@@ -252,6 +310,8 @@ void view_turn(struct client *client)
 		exchange_cancel(&view->exchange);
 	move(client);
 	refresh_turn(client);
+	if (client->table.all || (pace == CLIENT_FOLLOWING && client->table.name[0] == '\0'))
+		client_probe(client);
 	if (client_refusal(client) != 0 || exchange_active(&view->exchange) || client_now(client) < view->again_ms)
 		return;
 	struct server *server = binding_searches(client)

@@ -906,6 +906,7 @@ paths:
                 type: object
                 required: [readers]
                 properties:
+                  withheld: {$ref: "#/components/schemas/Withheld"}
                   readers:
                     type: array
                     items:
@@ -1037,6 +1038,7 @@ components:
       properties:
         count: {$ref: "#/components/schemas/Number"}
         topics: {type: array, items: {$ref: "#/components/schemas/Topic"}}
+        withheld: {$ref: "#/components/schemas/Withheld"}
     Topic:
       type: object
       description: The totals of its partitions, including the records that compaction has kept. The retention shows their highest limits. Lists omit logs and groups.
@@ -1044,6 +1046,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
+        withheld: {$ref: "#/components/schemas/Withheld"}
         partitions: {$ref: "#/components/schemas/Number"}
         records: {$ref: "#/components/schemas/Number"}
         appended: {$ref: "#/components/schemas/Number"}
@@ -1076,6 +1079,7 @@ components:
       properties:
         count: {$ref: "#/components/schemas/Number"}
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
+        withheld: {$ref: "#/components/schemas/Withheld"}
     Group:
       type: object
       description: The readers with the same name in a topic's partitions. Lists omit members and offsets. state and member_count describe only Kafka consumers.
@@ -1170,6 +1174,11 @@ components:
             slowest: {type: string, description: The name of a reader with that lag.}
             failing: {type: integer, minimum: 0, description: "The number of failed, unfinished jobs across all its readers."}
             paused: {type: integer, minimum: 0, description: How many of its readers are paused.}
+        withheld: {$ref: "#/components/schemas/Withheld"}
+    Withheld:
+      type: array
+      description: The fields of this object that are null, absent, empty or incomplete because the client lacks a right. Absent if there are none.
+      items: {type: string}
     Pass:
       type: object
       required: [done, cut, kept_records, kept_bytes]
@@ -1211,6 +1220,7 @@ components:
       properties:
         count: {type: integer, minimum: 0, description: "The number of matching logs, regardless of the limit."}
         logs: {type: array, items: {$ref: "#/components/schemas/Log"}}
+        withheld: {$ref: "#/components/schemas/Withheld"}
     Reader:
       type: object
       required: [name, offset, lag, keep, skipped, paused, workers, in_flight, failing, dead, age_ms, waiting]
@@ -1239,7 +1249,8 @@ components:
         retry_most_ms: {type: integer, minimum: 0, nullable: true, description: "The longest pause. Requires retry_ms, which is also its default."}
         delay_ms: {type: integer, minimum: 0, nullable: true, description: A record is delivered only once it is this old. Absent or 0 means no delay.}
         attempts: {type: integer, minimum: 0, default: 0, nullable: true, description: 0 means no limit. Any other value requires a dead-letter log.}
-        dead_letter: {type: string, nullable: true, description: "A log's name; empty if there is none, or the caller has no right on it."}
+        dead_letter: {type: string, nullable: true, description: "A log's name; empty if there is none, or if it is withheld."}
+        withheld: {type: array, items: {type: string}, readOnly: true, description: Names dead_letter if the client has no right on that log.}
     NextOffset: {type: integer, minimum: 1, description: Present if there may be more rows. Repeat the request with this value as from.}
     Waiting:
       type: object

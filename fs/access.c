@@ -101,12 +101,21 @@ static bool uses_another_log(const struct fs *fs, struct auth_principal principa
 	return state.log_count > 0 && access_any(fs, principal, NULL);
 }
 
+/* Whether a node would show a log whose state a client's server withholds. The folder and its links show nothing. */
+static bool is_withheld(const struct fs *fs, const struct node_type *type, uint32_t log)
+{
+	return service_withholds_log(fs->service, log) && type->action == AUTH_READ && type->folder != NODE_ROOT &&
+	       !S_ISLNK(type->mode);
+}
+
 int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t node, bool change)
 {
 	const struct node_type *type = node_type(node_kind(node));
 	struct service_log log = {.name = SERVICE_DEFAULT_LOG_NAME};
 	if (!node_is_plain(node) && logs_of(fs, node, &log) != 0)
 		return -EIDRM;
+	if (is_withheld(fs, type, log.id))
+		return -EACCES;
 	if (!change && type->common && access_any(fs, principal, log.name))
 		return 0;
 	const bool of_all_logs = node_kind(node) == NODE_ROOT || node_kind(node) == NODE_STATUS ||
@@ -122,6 +131,8 @@ bool access_is_revoked(const struct handle *handle)
 	struct service_log log;
 	if (logs_of(handle->fs, handle->kept->node, &log) != 0)
 		return false;
+	if (service_withholds_log(handle->fs->service, log.id))
+		return true;
 	const int rc = auth_authorize(handle->fs->auth, &handle->opener, action, log.name);
 	/* A hand-over must not end a job. Its next request waits for the name. */
 	return rc == -EAGAIN ? !auth_name_is_awaited(handle->fs->auth, handle->opener.uid) : rc != 0;

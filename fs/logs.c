@@ -93,6 +93,9 @@ static void found(struct command *command, fuse_req_t req, int status)
 	LIST_REMOVE(finding, link);
 	if (req != NULL && status == 0)
 		logs_reply_entry(req, (uint32_t)command->command.id);
+	else if (req != NULL && status == -EACCES &&
+	         service_withholds(((struct fs *)fuse_req_userdata(req))->service, SERVICE_WITHHELD_LOGS))
+		reply_error(req, status); /* it may be one of those */
 	else
 		reply_error(req, -ENOENT);
 }

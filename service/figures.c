@@ -11,6 +11,7 @@
 struct figures {
 	struct service_figure *all;
 	size_t count;
+	unsigned withheld;
 };
 
 static void add_labelled(struct figures *figures, const char *name, double value, const char *label, const char *text)
@@ -26,6 +27,14 @@ static void add(struct figures *figures, const char *name, double value)
 	add_labelled(figures, name, value, NULL, "");
 }
 
+/* A part that is withheld has one sample that says so, in place of its figures. */
+static bool shows(struct figures *figures, enum service_withheld part)
+{
+	if (figures->withheld & part)
+		add_labelled(figures, "withheld", 1, "part", service_withheld_name(part));
+	return !(figures->withheld & part);
+}
+
 static void add_state(struct figures *figures, const struct service_state *state, const struct service_log *log)
 {
 	struct service_health health;
@@ -33,9 +42,11 @@ static void add_state(struct figures *figures, const struct service_state *state
 	add_labelled(figures, "health", 1, "state", health.name);
 	add(figures, "ready", health.ready);
 	add(figures, "failed", state->failure != 0);
-	add(figures, "first_offset", (double)log->first_offset);
-	add(figures, "next_offset", (double)log->next_offset);
-	add(figures, "stream_bytes", (double)(log->stream_end - log->stream_begin));
+	if (shows(figures, SERVICE_WITHHELD_DEFAULT_LOG)) {
+		add(figures, "first_offset", (double)log->first_offset);
+		add(figures, "next_offset", (double)log->next_offset);
+		add(figures, "stream_bytes", (double)(log->stream_end - log->stream_begin));
+	}
 	/* One that has failed hears of no other leader. */
 	const bool led = state->leader != 0 && state->failure == 0;
 	add(figures, "has_leader", led);
@@ -53,10 +64,13 @@ static void add_state(struct figures *figures, const struct service_state *state
 /* What this member knows of each other one. */
 static void add_peers(struct figures *figures, const struct service_member *members, size_t count, uint64_t self)
 {
+	const bool has_roles = shows(figures, SERVICE_WITHHELD_ROLES);
 	for (size_t i = 0; i < count; i++)
-		if (members[i].id != self)
+		if (members[i].id != self && has_roles)
 			add_labelled(figures, "peer_up", members[i].state != SERVICE_UNREACHABLE, "peer",
 			             members[i].name);
+	if (!shows(figures, SERVICE_WITHHELD_MEMBERS))
+		return;
 	for (size_t i = 0; i < count; i++)
 		if (members[i].silent_ms != 0)
 			add_labelled(figures, "peer_last_contact_seconds", (double)members[i].silent_ms / 1000, "peer",
@@ -98,12 +112,14 @@ static void add_logs(struct figures *figures, struct service *service)
 		bytes += service_log_size(&log);
 		records += log.next_offset - log.first_offset + log.kept_count;
 	}
-	add(figures, "logs", (double)count);
-	add(figures, "kept_bytes", (double)bytes);
-	add(figures, "kept_records", (double)records);
+	if (shows(figures, SERVICE_WITHHELD_LOGS)) {
+		add(figures, "logs", (double)count);
+		add(figures, "kept_bytes", (double)bytes);
+		add(figures, "kept_records", (double)records);
+	}
 	ration(shown, SERVICE_FIGURE_LOGS_MAX);
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);) {
-		if (shown[size_class(&log)] == 0)
+		if (shown[size_class(&log)] == 0 || service_withholds_log(service, log.id))
 			continue;
 		shown[size_class(&log)]--;
 		add_labelled(figures, "log_first_offset", (double)log.first_offset, "log", log.name);
@@ -232,11 +248,13 @@ static void add_readers(struct figures *figures, struct service *service)
 			paused += reader.paused;
 			count++;
 		}
-	add(figures, "readers", (double)count);
-	add(figures, "readers_max_lag_records", (double)most);
-	add(figures, "readers_failing_records", (double)failing);
-	add(figures, "readers_waiting_records", (double)waiting);
-	add(figures, "readers_paused", (double)paused);
+	if (shows(figures, SERVICE_WITHHELD_READERS)) {
+		add(figures, "readers", (double)count);
+		add(figures, "readers_max_lag_records", (double)most);
+		add(figures, "readers_failing_records", (double)failing);
+		add(figures, "readers_waiting_records", (double)waiting);
+		add(figures, "readers_paused", (double)paused);
+	}
 	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
 		ration(shown[by],
 		       by == BY_LAG || by == BY_SKIPPED ? SERVICE_FIGURE_READERS_MAX : SERVICE_FIGURE_QUEUES_MAX);
@@ -250,7 +268,7 @@ size_t service_figures(struct service *service, struct service_figure figures[SE
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
 	struct service_log log;
-	struct figures found = {.all = figures};
+	struct figures found = {.all = figures, .withheld = service->withheld};
 	const size_t count = service_members(service, members, SERVICE_MEMBERS_MAX);
 	service_state(service, &state);
 	service_log(service, SERVICE_DEFAULT_LOG, &log);

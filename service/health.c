@@ -208,6 +208,8 @@ void service_health(const struct service_state *state, struct service_health *he
 		say_certificate(health, state);
 	else if (state->queue_fault != NULL)
 		say(health, "queue_stopped", "%s", state->queue_fault);
+	else if (state->roles_withheld)
+		say(health, "withheld", "withheld: %s", service_withheld_sentence(SERVICE_WITHHELD_ROLES));
 	else
 		say(health, "ok", "ok");
 	if (state->failure == 0 && !state->removed && (state->leader == 0 || state->behind)) {

@@ -270,6 +270,7 @@ void service_state(struct service *service, struct service_state *state)
 	state->certificate_changes = service->certificate_changes;
 	state->behind = service->rounds.behind && !state->spare; /* which asks no more, and so would stay behind */
 	state->unconfirmed = service->rounds.unconfirmed;
+	state->roles_withheld = service_withholds(service, SERVICE_WITHHELD_ROLES);
 	state->voters = service->voters;
 	state->voters_away = state->spare ? 0 : service->voters_away;
 	state->weak = service->weak;

@@ -19,6 +19,7 @@
 #include "service/read.h"
 #include "service/text/text.h"
 #include "service/times.h"
+#include "service/withheld.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -51,6 +52,7 @@ struct service_state {
 	uint64_t cluster;                 /* its id, which a restore or a recovery changes; 0: not known yet */
 	unsigned level;                   /* of the formats that the cluster writes (levels.h); 0: not known */
 	bool compresses;                  /* the switch of compression.h is on */
+	bool roles_withheld;              /* SERVICE_WITHHELD_ROLES: the voters below may be worse off */
 	uint64_t self;                    /* this member's id */
 	uint64_t leader;                  /* its id, 0 while there is none */
 	bool settled; /* it is known what is committed of the records that the member had when it started: until then
@@ -253,6 +255,7 @@ struct service {
 		void *arg;
 	} ready[SERVICE_READY_MAX];
 	size_t ready_count;
+	unsigned withheld; /* set by a client: enum service_withheld */
 	struct service_rounds rounds;
 	struct service_times times;
 	struct service_budget budgets[SERVICE_BUDGETS];

@@ -182,8 +182,8 @@ struct clog_info {
 	uint64_t kept_count, kept_bytes; /* of the records below first_offset that compaction has kept */
 	uint64_t cap;                    /* 0: none */
 };
-/* Calls each(info, arg) for every log on which the caller has some right, in no particular order. info is borrowed for that
- * call, which must not use the handle. A result other than 0 ends the listing and is returned. */
+/* Calls each(info, arg) for every log on which the caller has some right, in no particular order; the cluster may have others.
+ * info is borrowed for that call, which must not use the handle. A result other than 0 ends the listing and is returned. */
 int clog_list(struct clog_log *log, int (*each)(const struct clog_info *info, void *arg), void *arg);
 
 /* ---- Keys ---- */

@@ -310,7 +310,9 @@ static void take_more(void *arg)
 /* Gives the log, unless no more records can come. */
 static int look(struct clog_log *log, struct service_log *found)
 {
-	return client_replaced(log->client) ? -EREMCHG : service_log(log->service, log->id, found);
+	if (client_replaced(log->client))
+		return -EREMCHG;
+	return service_withholds_log(log->service, log->id) ? -EACCES : service_log(log->service, log->id, found);
 }
 
 /* Waits until the state says that the record is there. */

@@ -165,6 +165,20 @@ static bool read_range(const char *text, uint64_t *first, uint64_t *end)
 	return right;
 }
 
+/* As remote_open. */
+static int open_log(struct remote *remote, const struct target *target, struct clog_error *err)
+{
+	int status = remote_open(remote, target, 1, err);
+	if (status != CLOG_OK)
+		return status;
+	status = remote_check_log(remote, err);
+	if (status == CLOG_OK)
+		topics_hint(remote, target, TOPICS_READ);
+	else
+		remote_close(remote);
+	return status;
+}
+
 /* Where the log ends: by the leader or, where there is none, as far as it is known. */
 static uint64_t ask_end(struct remote *remote, const struct target *target)
 {
@@ -252,10 +266,9 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 		                   words.range);
 	if (words.follow && end != READER_END)
 		return clog_refuse(err, "--follow needs an open-ended range, such as 5..");
-	int status = remote_open(&remote, target, 1, err);
+	int status = open_log(&remote, target, err);
 	if (status != CLOG_OK)
 		return status;
-	topics_hint(&remote, target, TOPICS_READ);
 	const bool single = words.range != NULL && end == first + 1;
 	if (end == READER_END)
 		end = ask_end(&remote, target);
@@ -289,10 +302,9 @@ int clog_tail(const struct target *target, int argc, char *argv[], struct clog_e
 	if (status == CLOG_OK && words.from_told && words.count_told)
 		return clog_refuse(err, "--from and -n cannot be used together");
 	if (status == CLOG_OK)
-		status = remote_open(&remote, target, 1, err);
+		status = open_log(&remote, target, err);
 	if (status != CLOG_OK)
 		return status;
-	topics_hint(&remote, target, TOPICS_READ);
 	const uint64_t end = ask_end(&remote, target);
 	uint64_t first = words.from;
 	if (!words.from_told)

@@ -18,6 +18,9 @@
 #define CALM_MS 1500u /* without a new entry, after which the first members are taken to have joined */
 #define LOOK_MS 20u
 
+static const char *const log_keys[] = {"first", "next", "bytes",      "compact", "expire_keys",
+                                       "start", "kept", "kept_bytes", NULL};
+
 static const char *name_of(const struct service_member *members, size_t count, uint64_t id)
 {
 	for (size_t i = 0; i < count; i++)
@@ -61,8 +64,17 @@ static int print_compaction(const struct service_log *log, struct clog_error *er
 		log->kept_count, log->kept_count == 1 ? "" : "s", log->kept_size, service_log_start(log));
 }
 
+static int print_ends(const struct service_log *log, bool withheld, struct clog_error *err)
+{
+	if (withheld)
+		return output_print(err, "first    withheld\nnext     withheld\nbytes    withheld\n");
+	return output_print(err, "first    %" PRIu64 "\nnext     %" PRIu64 "\nbytes    %" PRIu64 "\n",
+	                    log->first_offset, log->next_offset, log->stream_end - log->stream_begin);
+}
+
 static int print(struct remote *remote, bool json, struct clog_error *err)
 {
+	const bool withheld = remote_withholds_log(remote);
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
 	struct service_health health;
@@ -73,24 +85,27 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 	char text[SERVICE_LEVEL_TEXT_SIZE];
 	const char *const outlook = service_level_outlook(remote->service, text);
 	if (json) {
-		json_t *const all = json_pack(
-			"{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o, s:o, s:o}", "server",
-			json_line_optional(name_of(members, count, state.self)), "leader",
-			json_line_optional(name_of(members, count, state.leader)), "first",
-			(json_int_t)log.first_offset, "next", (json_int_t)log.next_offset, "bytes",
-			(json_int_t)(log.stream_end - log.stream_begin), "term", (json_int_t)state.term, "commit",
-			(json_int_t)state.commit, "health", health.name, "health_text",
-			json_line_text(health.text, strlen(health.text)), "members", members_text_json(remote), "level",
-			state.level != 0 ? json_integer(state.level) : json_null(), "level_text",
-			outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
+		json_t *all = json_pack("{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o, s:o, s:o}", "server",
+		                        json_line_optional(name_of(members, count, state.self)), "leader",
+		                        json_line_optional(name_of(members, count, state.leader)), "first",
+		                        (json_int_t)log.first_offset, "next", (json_int_t)log.next_offset, "bytes",
+		                        (json_int_t)(log.stream_end - log.stream_begin), "term", (json_int_t)state.term,
+		                        "commit", (json_int_t)state.commit, "health", health.name, "health_text",
+		                        json_line_text(health.text, strlen(health.text)), "members",
+		                        members_text_json(remote), "level",
+		                        state.level != 0 ? json_integer(state.level) : json_null(), "level_text",
+		                        outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
+		for (const char *const *key = log_keys; withheld && *key != NULL; key++)
+			all = json_line_withhold(all, *key);
 		return json_line_write(add_compaction(all, &log), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 	}
-	int status = output_print(err,
-	                          "server   %s\nleader   %s\nfirst    %" PRIu64 "\nnext     %" PRIu64
-	                          "\nbytes    %" PRIu64 "\nterm     %" PRIu64 "\ncommit   %" PRIu64 "\nhealth   %s\n",
-	                          name_of(members, count, state.self), name_of(members, count, state.leader),
-	                          log.first_offset, log.next_offset, log.stream_end - log.stream_begin, state.term,
-	                          state.commit, health.text);
+	int status = output_print(err, "server   %s\nleader   %s\n", name_of(members, count, state.self),
+	                          name_of(members, count, state.leader));
+	if (status == CLOG_OK)
+		status = print_ends(&log, withheld, err);
+	if (status == CLOG_OK)
+		status = output_print(err, "term     %" PRIu64 "\ncommit   %" PRIu64 "\nhealth   %s\n", state.term,
+		                      state.commit, health.text);
 	if (status == CLOG_OK)
 		status = print_compaction(&log, err);
 	if (status == CLOG_OK)
@@ -142,6 +157,10 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		await_founding(&remote);
 	topics_hint(&remote, &named, TOPICS_STATUS);
 	status = print(&remote, json, err);
+	if (status == CLOG_OK && !json && remote.log == SERVICE_DEFAULT_LOG) /* the lines on compaction are missing */
+		remote_say_withheld(&remote, SERVICE_WITHHELD_DEFAULT_LOG);
+	if (status == CLOG_OK && output_errors_are_for_people())
+		remote_say_withheld(&remote, SERVICE_WITHHELD_MEMBERS);
 	if (status == CLOG_OK && !json && !has_members(&remote))
 		clog_error_set(err, 0,
 		               "this member has not joined a cluster yet; check that the members in its 'join' setting "

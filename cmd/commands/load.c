@@ -203,6 +203,8 @@ static void take_progress(uv_timer_t *timer)
 static int prepare(struct run *run)
 {
 	const uint32_t count = run->load->outstanding;
+	if (run->load->read && remote_check_log(run->remote, run->err) != CLOG_OK)
+		return -EACCES;
 	const struct service_log log = remote_log(run->remote);
 	run->first = run->offset = log.first_offset;
 	run->next = log.next_offset;

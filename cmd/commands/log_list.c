@@ -72,6 +72,8 @@ int log_list(const struct target *target, bool json, struct clog_error *err)
 	status = remote_list(&remote, err);
 	if (status == CLOG_OK)
 		status = print_logs(&remote, json, err);
+	if (status == CLOG_OK)
+		remote_say_withheld(&remote, SERVICE_WITHHELD_LOGS);
 	remote_close(&remote);
 	return status;
 }

@@ -14,18 +14,16 @@
 
 struct row {
 	const char *columns[MEMBERS_TEXT_COLUMNS];
-	char numbers[3][24];
+	char rooms[SERVICE_MEMBER_FIELDS][SERVICE_FIELD_SIZE];
 };
 
-static void fill_row(struct row *row, const struct service_member *member)
+static void fill_row(struct row *row, const struct remote *remote, const struct service_member *member)
 {
-	*row = (struct row){.columns = {member->name, member->address[0] != '\0' ? member->address : "-",
-	                                service_role_name(member->role), service_member_state_name(member->state),
-	                                row->numbers[0], row->numbers[1], row->numbers[2],
-	                                member->version[0] != '\0' ? member->version : "-"}};
-	snprintf(row->numbers[0], sizeof row->numbers[0], "%" PRIu64, member->match);
-	snprintf(row->numbers[1], sizeof row->numbers[1], "%" PRIu64, member->lag);
-	snprintf(row->numbers[2], sizeof row->numbers[2], "%" PRIu64, member->id);
+	row->columns[0] = member->name;
+	for (enum service_member_field field = 0; field < SERVICE_MEMBER_FIELDS; field++) {
+		const char *const text = service_member_field(remote->service, member, field, row->rooms[field]);
+		row->columns[1 + field] = text[0] != '\0' ? text : "-";
+	}
 }
 
 int members_text_print(struct remote *remote, struct clog_error *err)
@@ -35,7 +33,7 @@ int members_text_print(struct remote *remote, struct clog_error *err)
 	int status = output_print(err, MEMBERS_TEXT_FORMAT, MEMBERS_TEXT_TITLES);
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX && status == CLOG_OK; i++) {
 		struct row row;
-		fill_row(&row, &members[i]);
+		fill_row(&row, remote, &members[i]);
 		status = output_print(err, MEMBERS_TEXT_FORMAT, row.columns[0], row.columns[1], row.columns[2],
 		                      row.columns[3], row.columns[4], row.columns[5], row.columns[6], row.columns[7]);
 	}
@@ -50,11 +48,17 @@ static json_t *number_or_null(const char *text)
 
 json_t *members_text_object(const char *const columns[MEMBERS_TEXT_COLUMNS])
 {
-	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
-	                 "address", json_line_optional(columns[1]), "role", json_line_optional(columns[2]), "state",
-	                 json_line_optional(columns[3]), "match", number_or_null(columns[4]), "lag",
-	                 number_or_null(columns[5]), "id", number_or_null(columns[6]), "version",
-	                 json_line_optional(columns[7]));
+	static const char *const keys[MEMBERS_TEXT_COLUMNS] = {"name",  "address", "role", "state",
+	                                                       "match", "lag",     "id",   "version"};
+	json_t *object = json_pack(
+		"{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
+		"address", json_line_optional(columns[1]), "role", json_line_optional(columns[2]), "state",
+		json_line_optional(columns[3]), "match", number_or_null(columns[4]), "lag", number_or_null(columns[5]),
+		"id", number_or_null(columns[6]), "version", json_line_optional(columns[7]));
+	for (size_t i = 1; i < MEMBERS_TEXT_COLUMNS; i++)
+		if (strcmp(columns[i], SERVICE_WITHHELD) == 0)
+			object = json_line_withhold(object, keys[i]);
+	return object;
 }
 
 json_t *members_text_json(struct remote *remote)
@@ -64,7 +68,7 @@ json_t *members_text_json(struct remote *remote)
 	json_t *const all = json_array();
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		struct row row;
-		fill_row(&row, &members[i]);
+		fill_row(&row, remote, &members[i]);
 		if (json_array_append_new(all, members_text_object(row.columns)) != 0) {
 			json_decref(all);
 			return NULL;
@@ -92,6 +96,8 @@ int members_text_list(const struct target *target, bool json, struct clog_error 
 	status = json ? print_json(&remote, err) : members_text_print(&remote, err);
 	if (status == CLOG_OK)
 		status = output_flush(err);
+	if (status == CLOG_OK && output_errors_are_for_people())
+		remote_say_withheld(&remote, SERVICE_WITHHELD_MEMBERS);
 	remote_close(&remote);
 	return status;
 }

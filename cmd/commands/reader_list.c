@@ -198,6 +198,8 @@ int reader_list(struct remote *remote, bool all, bool json, struct clog_error *e
 	if (rc == 0)
 		rc = survey_logs(&listing);
 	const int status = rc == 0 ? print(&listing, err) : remote_fail(remote, rc, "cannot list the readers", err);
+	if (status == CLOG_OK && all)
+		remote_say_withheld(remote, SERVICE_WITHHELD_READERS);
 	buffer_finish(&listing.logs);
 	return status;
 }

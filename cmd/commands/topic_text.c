@@ -153,6 +153,15 @@ static int print_json(const struct part *first, json_t *answer, struct clog_erro
 	return status;
 }
 
+/* A table has no room to mark the rows that it lacks, and neither has a line for each row. */
+static void say_withheld(const struct service_topic_request *request, const json_t *answer)
+{
+	const enum service_withheld part = request->kind == SERVICE_TOPICS_LIST ? SERVICE_WITHHELD_LOGS
+	                                                                        : SERVICE_WITHHELD_READERS;
+	if (json_object_get(answer, SERVICE_WITHHELD) != NULL)
+		fprintf(stderr, "clog: %s\n", service_withheld_sentence(part));
+}
+
 /* A retention that names one limit lifts the other, which is easy to miss. */
 static void warn_of_lifting(const json_t *before, const struct service_topic_request *request)
 {
@@ -222,7 +231,11 @@ int topic_text_run(const struct target *target, const struct service_topic_reque
 	else if (status == CLOG_OK)
 		status = json ? print_json(parts[request->kind], answer, err)
 		              : print_tables(parts[request->kind], answer, err);
+	if (status == CLOG_OK)
+		status = output_flush(err);
+	if (status == CLOG_OK)
+		say_withheld(request, answer);
 	json_decref(before);
 	json_decref(answer);
-	return status == CLOG_OK ? output_flush(err) : status;
+	return status;
 }

@@ -40,3 +40,14 @@ json_t *json_line_optional(const char *text)
 {
 	return strcmp(text, "-") == 0 ? json_null() : json_line_text(text, strlen(text));
 }
+
+json_t *json_line_withhold(json_t *object, const char *key)
+{
+	if (json_object_get(object, "withheld") == NULL)
+		json_object_set_new(object, "withheld", json_array());
+	if (json_array_append_new(json_object_get(object, "withheld"), json_string(key)) == 0 &&
+	    json_object_set_new(object, key, json_null()) == 0)
+		return object;
+	json_decref(object);
+	return NULL;
+}

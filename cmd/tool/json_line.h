@@ -14,5 +14,8 @@ int json_line_write(json_t *value, struct clog_error *err);
 json_t *json_line_text(const char *text, size_t size);
 /* The same for a field of the text output, where "-" means that there is no value: that becomes null. */
 json_t *json_line_optional(const char *text);
+/* Makes an object's field null, and names it in the object's array "withheld". Returns the object, or frees it and
+ * returns NULL without memory. The object may be NULL. */
+json_t *json_line_withhold(json_t *object, const char *key);
 
 #endif

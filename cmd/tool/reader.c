@@ -109,6 +109,8 @@ static bool fill(struct reader *reader)
 		fail(reader, -EIDRM);
 	else if (follows(reader) && remote_replaced(reader->remote))
 		fail(reader, -EREMCHG);
+	else if (follows(reader) && service_withholds_log(reader->remote->service, log.id))
+		fail(reader, -EACCES);
 	const uint64_t end = follows(reader) ? log.next_offset : reader->end;
 	const uint64_t before = reader->asked;
 	const bool singly = reader->cursors[0].rangeless || reader->end - reader->offset == 1;

@@ -238,6 +238,27 @@ struct service_log remote_log(const struct remote *remote)
 	return service_log(remote->service, remote->log, &log) == 0 ? log : (struct service_log){0};
 }
 
+bool remote_withholds_log(struct remote *remote)
+{
+	uv_update_time(&remote->loop);
+	while (remote->log == SERVICE_DEFAULT_LOG && client_probe(remote->clients[0]))
+		uv_run(&remote->loop, UV_RUN_ONCE);
+	return service_withholds_log(remote->service, remote->log);
+}
+
+int remote_check_log(struct remote *remote, struct clog_error *err)
+{
+	struct service_command end = {.kind = SERVICE_END, .log = remote->log};
+	const int status = remote_withholds_log(remote) ? remote_command(remote, &end) : 0;
+	return status == 0 ? CLOG_OK : remote_fail(remote, status, "cannot read the log", err);
+}
+
+void remote_say_withheld(const struct remote *remote, enum service_withheld part)
+{
+	if (service_withholds(remote->service, part))
+		fprintf(stderr, "clog: %s\n", service_withheld_sentence(part));
+}
+
 bool remote_replaced(const struct remote *remote)
 {
 	return client_replaced(remote->clients[0]);

@@ -71,6 +71,12 @@ int remote_append(struct remote *remote, uint64_t expected, struct service_bytes
 int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struct clog_error *err);
 /* The target's log as the first client knows it; all zero once it is removed. */
 struct service_log remote_log(const struct remote *remote);
+/* Whether the server withholds that, so that it is all zero, too. It may have to ask an older server. */
+bool remote_withholds_log(struct remote *remote);
+/* Fails with the server's denial if so, for a command that would take the log for empty. Else CLOG_OK. */
+int remote_check_log(struct remote *remote, struct clog_error *err);
+/* Says on stderr that the server withholds this part, if it does. */
+void remote_say_withheld(const struct remote *remote, enum service_withheld part);
 /* Whether another cluster has taken the place of the one that was opened. */
 bool remote_replaced(const struct remote *remote);
 /* Fetches the logs on which the caller has some right, no older than the call: service_log_next lists them then, and the

@@ -52,11 +52,12 @@ static void look_up(struct command *command, fuse_req_t req, int status)
 {
 	const struct refresh *refresh = (const struct refresh *)command;
 	struct service_reader reader;
-	(void)status;
 	if (req == NULL)
 		return;
 	const struct fs *fs = fuse_req_userdata(req);
-	if (service_reader_find(fs->service, command->command.log, refresh->name, &reader) == 0)
+	if (status == -EACCES)
+		reply_error(req, status);
+	else if (service_reader_find(fs->service, command->command.log, refresh->name, &reader) == 0)
 		readers_reply_entry(req, reader.log, reader.id);
 	else
 		reply_error(req, -ENOENT);
@@ -75,10 +76,11 @@ void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *
 static void open_now(struct command *command, fuse_req_t req, int status)
 {
 	struct refresh *refresh = (struct refresh *)command;
-	(void)status;
 	if (req == NULL)
 		return;
-	if (node_kind(refresh->node) == NODE_READERS)
+	if (status == -EACCES)
+		reply_error(req, status);
+	else if (node_kind(refresh->node) == NODE_READERS)
 		reply_open(req, &refresh->file);
 	else if (node_is_job(refresh->node))
 		job_open(fuse_req_userdata(req), req, refresh->node, &refresh->file);

@@ -98,26 +98,17 @@ static int render_metrics(struct fs *fs, char **text, size_t *size)
 
 static int render_member(struct fs *fs, uint64_t node, char **text, size_t *size)
 {
+	static const enum service_member_field fields[NODE_KIND_LIMIT] = {
+		[NODE_MEMBER_ID] = SERVICE_FIELD_ID,           [NODE_MEMBER_ADDRESS] = SERVICE_FIELD_ADDRESS,
+		[NODE_MEMBER_ROLE] = SERVICE_FIELD_ROLE,       [NODE_MEMBER_STATE] = SERVICE_FIELD_STATE,
+		[NODE_MEMBER_VERSION] = SERVICE_FIELD_VERSION, [NODE_MEMBER_MATCH] = SERVICE_FIELD_MATCH,
+		[NODE_MEMBER_LAG] = SERVICE_FIELD_LAG};
+	char room[SERVICE_FIELD_SIZE];
 	struct service_member member;
 	int rc = member_by_id(fs, node_number(node), &member);
 	if (rc != 0)
 		return rc;
-	switch (node_kind(node)) {
-	case NODE_MEMBER_ID:
-		return render_number(member.id, text, size);
-	case NODE_MEMBER_ADDRESS:
-		return print(text, size, "%s\n", member.address);
-	case NODE_MEMBER_ROLE:
-		return print(text, size, "%s\n", service_role_name(member.role));
-	case NODE_MEMBER_STATE:
-		return print(text, size, "%s\n", service_member_state_name(member.state));
-	case NODE_MEMBER_VERSION:
-		return print(text, size, "%s\n", member.version);
-	case NODE_MEMBER_MATCH:
-		return render_number(member.match, text, size);
-	default:
-		return render_number(member.lag, text, size);
-	}
+	return print(text, size, "%s\n", service_member_field(fs->service, &member, fields[node_kind(node)], room));
 }
 
 /* The access list that is in force: empty where there is none. */

@@ -263,6 +263,7 @@ int http_json_delivery(const char *text, size_t size, struct service_delivery *d
 		known += json_object_get(json, service_delivery_fields[i].json) != NULL &&
 		         add_field(json, &service_delivery_fields[i], settings + used, sizeof settings - used);
 	}
+	json_object_del(json, SERVICE_WITHHELD); /* the body may be an edited answer */
 	if (known != json_object_size(json))
 		rc = clog_error_set(err, -EINVAL,
 		                    "invalid delivery settings: the valid keys are " SERVICE_DELIVERY_JSON_KEYS);

@@ -88,7 +88,8 @@ static void print_list(FILE *file, const struct http_request *request, const str
 			fputc(',', file);
 		topic_admin_print_log(file, &request->caller, &logs[i]);
 	}
-	fputs("]}", file);
+	fputc(']', file);
+	topic_admin_end(file, gate_withheld(&request->caller, SERVICE_WITHHELD_LOGS), "\"logs\"");
 }
 
 static void describe(struct http_request *request, const struct service_log *logs, size_t count)

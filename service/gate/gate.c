@@ -115,6 +115,36 @@ bool gate_has(const struct gate_caller *caller, unsigned action, const char *log
 	return authorize(caller, action, log) == 0;
 }
 
+bool gate_is_undecided(const struct gate_caller *caller, const char *log)
+{
+	return authorize(caller, GATE_ANY, log) == -EAGAIN;
+}
+
+static bool has_on_all_logs(const struct gate_caller *caller, unsigned action)
+{
+	struct service_log log;
+	if (gate_has(caller, action, "*")) /* only a rule for all logs matches this name */
+		return true;
+	for (uint32_t slot = 0; service_log_next(caller->service, &slot, &log);)
+		if (!gate_has(caller, action, log.name))
+			return false;
+	return true;
+}
+
+unsigned gate_withheld(const struct gate_caller *caller, unsigned parts)
+{
+	unsigned withheld = 0;
+	if ((parts & SERVICE_WITHHELD_MEMBERS) && !gate_has(caller, AUTH_OBSERVE, SERVICE_DEFAULT_LOG_NAME))
+		withheld |= SERVICE_WITHHELD_MEMBERS;
+	if ((parts & SERVICE_WITHHELD_DEFAULT_LOG) && !gate_has(caller, GATE_ANY, SERVICE_DEFAULT_LOG_NAME))
+		withheld |= SERVICE_WITHHELD_DEFAULT_LOG;
+	if ((parts & SERVICE_WITHHELD_LOGS) && !has_on_all_logs(caller, GATE_ANY))
+		withheld |= SERVICE_WITHHELD_LOGS;
+	if ((parts & SERVICE_WITHHELD_READERS) && !has_on_all_logs(caller, GATE_SEE_READERS))
+		withheld |= SERVICE_WITHHELD_READERS;
+	return withheld;
+}
+
 int gate_check(struct gate_caller *caller, unsigned action, const char *log)
 {
 	const struct auth_principal *principal = &caller->principal;

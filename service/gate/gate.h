@@ -47,6 +47,11 @@ bool gate_has(const struct gate_caller *caller, unsigned action, const char *log
 /* The same for a request that depends on it. Returns 0, or with a sentence in caller->refusal: -EACCES, -EKEYREJECTED
  * (the caller is not identified), both with the event denied; or -EAGAIN (this member does not know the rules yet). */
 int gate_check(struct gate_caller *caller, unsigned action, const char *log);
+/* Those of the parts (enum service_withheld) that concern the whole cluster, and that the caller may not see. Emits
+ * nothing. For LOGS and READERS it may look at every log on which the caller has the right. */
+unsigned gate_withheld(const struct gate_caller *caller, unsigned parts);
+/* Whether this member does not know at present if the caller has a right on that log. gate_has is false then. */
+bool gate_is_undecided(const struct gate_caller *caller, const char *log);
 
 /* The action to check before looking up a command's log or reader, so that a caller without it learns nothing of
  * them. */

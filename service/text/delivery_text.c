@@ -222,5 +222,7 @@ size_t service_delivery_json(const struct service_delivery *delivery, const char
 		else if (service_delivery_number(delivery, field, &number))
 			end += snprintf(end, room, "%c\"%s\":%" PRIu64, before, field->json, number);
 	}
+	if (delivery->attempts != 0 && dead_letter[0] == '\0')
+		end = stpcpy(end, ",\"withheld\":[\"dead_letter\"]");
 	return (size_t)(stpcpy(end, "}") - text);
 }

@@ -20,6 +20,13 @@ static struct page page_of(const struct service_topic_request *request, size_t c
 	                     request->limit != 0 && request->limit < count - first ? first + request->limit : count};
 }
 
+void topic_admin_end(FILE *file, bool withheld, const char *names)
+{
+	if (withheld)
+		fprintf(file, ",\"withheld\":[%s]", names);
+	fputc('}', file);
+}
+
 /* ---- Logs and topics ---- */
 
 /* The readers of a log, or the groups of a topic. */
@@ -81,9 +88,10 @@ void topic_admin_print_log(FILE *file, const struct gate_caller *caller, const s
 		fprintf(file, ",\"start_offset\":%" PRIu64, service_log_start(log));
 	for (struct service_reader reader = {0}; service_reader_next(caller->service, log->id, reader.name, &reader);)
 		add_reader(&sum, reader.name, service_reader_lag(log, &reader), reader.failing, reader.paused);
-	if (sum.count > 0 && (gate_has(caller, GATE_SEE_READERS, log->name) || observes(caller)))
+	const bool shows_readers = gate_has(caller, GATE_SEE_READERS, log->name) || observes(caller);
+	if (shows_readers)
 		print_readers(file, &sum);
-	fputc('}', file);
+	topic_admin_end(file, !shows_readers, "\"readers\"");
 }
 
 /* Leaves the object open. */
@@ -229,10 +237,12 @@ static int list_topics(FILE *file, struct listing *listing, const struct service
 		rc = listing_add_groups(listing, NULL, false);
 	fprintf(file, "{\"count\":%zu,\"topics\":[", count);
 	for (size_t i = page.first; rc == 0 && i < page.end; i++) {
+		fputs(i > page.first ? "," : "", file);
 		print_topic(file, listing, listing_topic(listing, i));
-		fputs(i + 1 < page.end ? "}," : "}", file);
+		topic_admin_end(file, !listing_topic(listing, i)->shows_readers, "\"readers\"");
 	}
-	fputs("]}", file);
+	fputc(']', file);
+	topic_admin_end(file, gate_withheld(listing->caller, SERVICE_WITHHELD_LOGS), "\"topics\"");
 	return rc;
 }
 
@@ -256,7 +266,7 @@ static int show_topic(FILE *file, struct listing *listing, const struct service_
 	fputs(consumes ? "]," : "]", file);
 	if (consumes)
 		print_groups(file, listing, (struct page){0, listing_group_count(listing)});
-	fputc('}', file);
+	topic_admin_end(file, !consumes, topic->shows_readers ? "\"groups\"" : "\"readers\",\"groups\"");
 	return 0;
 }
 
@@ -269,7 +279,8 @@ static int list_groups(FILE *file, struct listing *listing, const struct service
 		return rc;
 	fprintf(file, "{\"count\":%zu,", listing_group_count(listing));
 	print_groups(file, listing, page_of(request, listing_group_count(listing)));
-	fputc('}', file);
+	topic_admin_end(file, request->topic[0] == '\0' && gate_withheld(listing->caller, SERVICE_WITHHELD_READERS),
+	                "\"groups\"");
 	return 0;
 }
 
@@ -294,8 +305,12 @@ static int show_group(FILE *file, struct listing *listing, const struct service_
 static int count_partitions(FILE *file, struct listing *listing, const struct service_topic_request *request)
 {
 	const bool sees = gate_has(listing->caller, GATE_ANY, request->topic);
-	fprintf(file, "{\"partitions\":%" PRIu32 "}",
-	        sees ? service_topic_partitions(listing->caller->service, request->topic) : 0);
+	if (sees)
+		fprintf(file, "{\"partitions\":%" PRIu32,
+		        service_topic_partitions(listing->caller->service, request->topic));
+	else
+		fputs("{\"partitions\":null", file);
+	topic_admin_end(file, !sees, "\"partitions\"");
 	return 0;
 }
 

@@ -42,5 +42,8 @@ int topic_admin_change(struct gate_caller *caller, const struct service_topic_re
 unsigned topic_admin_action(const struct service_topic_request *request);
 /* Prints a log's JSON object. It sums up the readers for a caller who may see them. */
 void topic_admin_print_log(FILE *file, const struct gate_caller *caller, const struct service_log *log);
+/* Ends a JSON object. If something is withheld, it first names the fields that are null, absent or incomplete for that
+ * reason. `names` has them in quotes, separated by commas. */
+void topic_admin_end(FILE *file, bool withheld, const char *names);
 
 #endif

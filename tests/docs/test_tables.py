@@ -246,7 +246,7 @@ class Settings(unittest.TestCase):
         fields = re.findall(r'\tFIELD\(\w+, "(\w+)".*"(\w+)"', text("service/readers/delivery.h"))
         keys = {json for _, json in fields}
         schemas = yaml.safe_load(text("docs/openapi.yaml"))["components"]["schemas"]
-        self.assertEqual(set(schemas["Delivery"]["properties"]), keys)
+        self.assertEqual(set(schemas["Delivery"]["properties"]), keys | {"withheld"})
         for event in "admin_done", "admin_failed":
             row = page("events").split(f"| `{event}` |")[1].split("\n")[0]
             self.assertEqual(keys - set(re.findall(r"\w+", row)), set(), f"{event} lacks these: run docs/events.py")

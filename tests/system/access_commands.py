@@ -38,7 +38,7 @@ METHODS = {method.name: method for module in (log_pb2, clog_pb2)
 STREAMING = ("ProduceStream", "ConsumeReader", "Work", "Lock")
 OF_MEMBERS = ROWS["change the members or the leader"]
 # clog mount answers these from what the server tells every client, as the manual says.
-KNOWN_TO_CLIENTS = re.compile(r"cat (status|cluster)/.*|ls (leader|self|LOG/(records|parts|readers))|poll LOG/follow|"
+KNOWN_TO_CLIENTS = re.compile(r"cat (status|cluster)/.*|ls (leader|self|LOG/(records|parts))|poll LOG/follow|"
                               f"cat LOG/(first|retention|{'|'.join(LOG_FLAGS)})")
 
 
@@ -223,8 +223,7 @@ class Rights(member.MemberTest):
             self.spawn([clog(), "--server", SERVER, "--token-file", grants + ".token", "mount", folder],
                        stderr=subprocess.DEVNULL)
             until(lambda: member.mounts(folder), 60, "clog has mounted")
-        outcome = self.in_folder(folder, None, *call)
-        return "denied" if outcome == "ENOENT" and "/readers/" in call[1] else outcome  # that folder looks empty
+        return self.in_folder(folder, None, *call)
 
     def request(self, grants, method, path, body=None):
         with contextlib.closing(http.client.HTTPConnection(HTTP, timeout=60)) as connection:

@@ -164,7 +164,8 @@ class Views(DashboardTest):
             body, status = self.run_program([
                 "setpriv", f"--reuid={STRANGER}", "--regid=65534", "--clear-groups",
                 "curl", "-qs", "--noproxy", "*", "-w", " %{http_code}", url]).rsplit(maxsplit=1)
-            self.assertEqual((int(status), json.loads(body)), (200, {"readers": rows}), rules)
+            mark = {} if rules == ["*, read"] else {"withheld": ["readers"]}
+            self.assertEqual((int(status), json.loads(body)), (200, {"readers": rows} | mark), rules)
 
     def test_the_token_outlasts_a_reload_until_the_user_signs_out(self):
         token = self.token("viewer", "read")

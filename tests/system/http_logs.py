@@ -162,7 +162,8 @@ class Members(MembersTest):
         ops.ask("PUT", "/v1/acl", rules + "p, ann, orders, *\n")
         ann.create_log("orders")
         self.assertEqual(names(ann), ["inbox", "orders"])
-        self.assertEqual(ann.get("/v1/logs").json["logs"][0], ops.get("/v1/logs/inbox").json)
+        self.assertEqual(ann.get("/v1/logs").json["logs"][0],
+                         ops.get("/v1/logs/inbox").json | {"withheld": ["readers"]})
         self.assertEqual(ann.get("/v1/logs/inbox").json["id"], inbox)
         self.assertEqual((ann.get("/v1/logs").json["count"], eve.get("/v1/logs").status), (2, 403))
         self.assertEqual(ann.post("/v1/logs/inbox/records", b"x").status, 201)

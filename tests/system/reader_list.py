@@ -87,7 +87,8 @@ class Listings(LogsTest):
         rules = f"p, user:{os.getuid()}, *, *\np, user:{STRANGER}, mail, consume\np, user:{STRANGER}, audit, produce\n"
         self.assertEqual(self.door.ask("PUT", "/v1/acl", rules).status, 200)
         stranger = ["setpriv", f"--reuid={STRANGER}", f"--regid={STRANGER}", "--clear-groups"]
-        shown = self.run_program([*stranger, clog(), *self.target, "reader", "list", "--all"]).decode()
+        shown = self.run_program([*stranger, clog(), *self.target, "reader", "list", "--all"], quiet=False).decode()
+        self.assertRegex(self.complaint, "^clog: readers and groups are withheld .*\n$")
         self.assertRegex(shown, r"^LOG  NAME .*\nmail send .* yes +1 +1 +1 +\? +\d+s\n$")
         self.assertIsNone(json.loads(self.run_program([*stranger, "curl", "-s", HTTP + MAIL]))["dead"])
         self.assertNotIn("denied", self.member.told())

@@ -1,5 +1,9 @@
 // Columns that several tables have. Each table gets objects of its own.
 
+// An answer names the fields that are null, absent or incomplete because the user lacks a right.
+const WITHHELD = 'withheld';
+const withholds = (answer, field) => answer.withheld?.includes(field) ?? false;
+
 // The member gives null for a figure that it does not know, or may not tell.
 const figure = number => number === null ? '?' : numberWords.format(number);
 const figureColumn = (title, field) =>
@@ -10,15 +14,16 @@ const lagOf = owner => owner.readers?.max_lag ?? -1;
 const retentionOf = owner => owner.mixed_retention || owner.mixed_compaction ? 'mixed'
   : (owner.compact ? 'compacted, ' : '').concat(retention(owner.retention)).replace(', unlimited', '');
 const sizeColumn = () => ({title: 'Size', number: true, key: owner => owner.bytes, text: owner => size(owner.bytes)});
-const worstLagColumn = () =>
-  ({title: 'Worst lag', number: true, key: lagOf, text: owner => owner.readers ? figure(lagOf(owner)) : '–'});
+const noReaders = owner => withholds(owner, 'readers') ? WITHHELD : '–';
+const worstLagColumn = () => ({title: 'Worst lag', number: true, key: lagOf,
+  text: owner => owner.readers ? figure(lagOf(owner)) : noReaders(owner)});
 // By age, then by size; no limit is the longest.
 const retentionColumn = () => ({title: 'Retention', number: true, text: retentionOf,
   key: ({retention: {seconds, bytes}}) => (BigInt(seconds || 2 ** 64) << 65n) + BigInt(bytes || 2 ** 64)});
 
-// counts gives an item's {failing, paused, dead}, or some of them.
+// counts gives an item's {failing, paused, dead}, or some of them. none gives the text for an item without any.
 const TROUBLES = ['failing', 'paused', 'dead'];
-const troubleColumn = counts => ({title: 'Problems', number: true, alarm: true,
+const troubleColumn = (counts, none = () => '–') => ({title: 'Problems', number: true, alarm: true,
   key: item => TROUBLES.reduce((sum, word) => sum + (counts(item)[word] ?? 0), 0),
   text: item => TROUBLES.filter(word => counts(item)[word])
-    .map(word => `${figure(counts(item)[word])}\u00a0${word}`).join(', ') || '–'});
+    .map(word => `${figure(counts(item)[word])}\u00a0${word}`).join(', ') || none(item)});

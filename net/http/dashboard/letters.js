@@ -1,14 +1,14 @@
 // Dead letters: which logs collect them, and what a record's headers say about its origin.
 let letterLogs = new Map();  // by the name of a dead-letter log: {dead, readers}, with each reader as {log, reader}
 
-// Returns the new value for letterLogs. A user who may not see readers gets an empty map.
+// Returns the new value for letterLogs. Its property `partial` says that the user may not see all readers.
 async function findLetterLogs(signal) {
-  const {readers} = await askJson('/v1/dead-letters', signal).catch(error => {
+  const answer = await askJson('/v1/dead-letters', signal).catch(error => {
     if (error.status !== 404) throw error;  // else a proxy has chosen a member of an older version
     return {readers: []};
   });
-  const found = new Map();
-  for (const row of readers) {
+  const found = Object.assign(new Map(), {partial: withholds(answer, 'readers')});
+  for (const row of answer.readers) {
     if (!found.has(row.dead_letter)) found.set(row.dead_letter, {dead: row.dead, readers: []});
     found.get(row.dead_letter).readers.push(row);
   }

@@ -3,6 +3,7 @@
 const LOGS_PER_MS = 2;    // that the member is asked to list: 10,000 logs every 5 s, up to 2,000 every second
 const RECENT_MS = 10000;  // over which a rate is averaged
 let listings = [];        // of the last RECENT_MS: {ticks, ends}, with the records ever appended by the topics' names
+let logsWithheld = false; // the last listing has left some out
 
 const addressOf = ({name, partitions}) => partitions > 1 ? topicAddress(name) : address(name);
 const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, columns: [
@@ -15,16 +16,18 @@ const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, colu
   sizeColumn(),
   retentionColumn(),
   worstLagColumn(),
-  {title: 'Slowest reader', text: topic => lagOf(topic) > 0 ? topic.readers.slowest : '–'},
-  troubleColumn(topic => ({...topic.readers, dead: letterLogs.get(topic.name)?.dead})),
+  {title: 'Slowest reader', text: topic => lagOf(topic) > 0 ? topic.readers.slowest : noReaders(topic)},
+  troubleColumn(topic => ({...topic.readers, dead: letterLogs.get(topic.name)?.dead}),
+    topic => withholds(topic, 'readers') ? WITHHELD : letterLogs.partial ? 'none visible' : '–'),
 ]});
 
 // "8 logs and 2 topics", or "1–15 of 18". Only what has several partitions is called a topic.
 const topicCount = topics => topics.filter(({partitions}) => partitions > 1).length;
 logTable.total = () => {
   const {found, length} = logTable, split = topicCount(found), plain = found.length - split;
-  return split && plain && found.length > length ? figure(found.length)
+  const words = split && plain && found.length > length ? figure(found.length)
     : list([plain && count(plain, 'log'), split && count(split, 'topic')].filter(Boolean));
+  return words + (logsWithheld ? '; others are withheld' : '');
 };
 
 // Records a second since an earlier listing; null where that does not have the topic, or had an earlier one of its name.
@@ -42,16 +45,19 @@ function measureTopics(topics) {
 
 const sumOf = (topics, field) => topics.reduce((sum, topic) => sum + topic[field], 0);
 
-function showTotals(topics) {
+// partial: some logs are withheld, so the totals are not the cluster's. Only observers see the totals, and they see
+// the readers of every log in the list.
+function showTotals(topics, partial = false) {
   const worst = topics.reduce((a, b) => lagOf(b) > lagOf(a) ? b : a, {}), lag = lagOf(worst), known = topics.length > 0;
   const split = topicCount(topics);
   announce('logs-title', split ? 'Logs and topics' : 'Logs');
   at('all-logs').textContent = known ? figure(topics.length - split) : '–';
-  at('all-topics').textContent = split ? ` and ${count(split, 'topic')}` : '';
-  at('all-bytes').textContent = known ? size(sumOf(topics, 'bytes')) + ' stored' : '';
-  at('all-lag').textContent = lag < 0 ? '–' : figure(lag);
+  at('all-topics').textContent = (split ? ` and ${count(split, 'topic')}` : '') + (known && partial ? ' visible' : '');
+  at('all-bytes').textContent = [known && size(sumOf(topics, 'bytes')) + ' stored',
+    partial && 'other logs are withheld'].filter(Boolean).join('; ');
+  at('all-lag').textContent = !partial ? (lag < 0 ? '–' : figure(lag)) : lag > 0 ? '≥\u00a0' + figure(lag) : WITHHELD;
   at('all-slowest').textContent = at('all-slowest').title = lag > 0 ? `${worst.readers.slowest} in ${worst.name}`
-    : lag === 0 ? 'all readers are up to date' : known ? 'no readers' : '';
+    : partial ? 'you may not see all readers' : lag === 0 ? 'all readers are up to date' : known ? 'no readers' : '';
 }
 
 function watchLogs(signal) {
@@ -60,17 +66,18 @@ function watchLogs(signal) {
   showTotals([]);
   if (logName !== null || topicName !== null) return;
   poll(signal, async limit => {
-    const {topics} = await askJson('/v1/topics', limit), first = !listings.length;
+    const answer = await askJson('/v1/topics', limit), {topics} = answer, first = !listings.length;
     measureTopics(topics);
     letterLogs = await findLetterLogs(limit);
-    showTotals(topics);
-    logTable.update(topics);
+    logsWithheld = withholds(answer, 'topics');
+    showTotals(topics, logsWithheld);
+    logTable.update(topics, logsWithheld && !topics.length ? 'You do not have access to any log.' : '');
     return first ? 500 : Math.max(sumOf(topics, 'partitions') / LOGS_PER_MS, 1000);
   }, error => {
     listings = [];
     logTable.fail(error, {401: 'Enter a token to see the logs.',
       403: 'You do not have access to any log.'}[error.status]);
-    showTotals(logTable.items);
+    showTotals(logTable.items, logsWithheld && logTable.items.length > 0);
   });
 }
 

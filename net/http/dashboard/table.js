@@ -82,7 +82,7 @@ class Table {
         const [main, more] = cells[j].children, text = column.text(item), remark = column.more?.(item);
         put(main, text);
         put(more, remark ? ' ' + remark : '');
-        const quiet = !column.link && ['0', '–', '?', 'none', 'unlimited'].includes(text);
+        const quiet = !column.link && ['0', '–', '?', 'none', 'unlimited', 'withheld', 'none visible'].includes(text);
         const alarm = column.alarm === true || column.alarm?.(item);
         main.className = quiet ? 'quiet' : alarm ? 'fair' : '';
         cells[j].classList.toggle('empty', text === '–');

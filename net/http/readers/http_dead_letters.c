@@ -3,23 +3,30 @@
 
 #include "net/http/protocol/protocol.h"
 #include "service/readers/activity.h"
+#include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The names of logs and readers need no escaping. */
-static void print_readers(FILE *file, const struct gate_caller *caller, const struct service_log *log, size_t *count)
+/* The names of logs and readers need no escaping. Returns whether a reader's dead-letter log is withheld. */
+static bool print_readers(FILE *file, const struct gate_caller *caller, const struct service_log *log, size_t *count)
 {
 	char name[SERVICE_LOG_NAME_SIZE];
-	for (struct service_reader reader = {0}; service_reader_next(caller->service, log->id, reader.name, &reader);)
-		if (gate_dead_letter_name(caller, &reader.delivery, name)[0] != '\0' &&
-		    gate_has(caller, GATE_SEE_READERS, log->name))
+	bool withheld = false;
+	for (struct service_reader reader = {0}; service_reader_next(caller->service, log->id, reader.name, &reader);) {
+		if (reader.delivery.attempts == 0 || !gate_has(caller, GATE_SEE_READERS, log->name))
+			continue;
+		if (gate_dead_letter_name(caller, &reader.delivery, name)[0] == '\0')
+			withheld = true;
+		else
 			fprintf(file,
 			        "%s{\"log\":\"%s\",\"reader\":\"%s\",\"dead_letter\":\"%s\",\"dead\":%" PRId64 "}",
 			        (*count)++ > 0 ? "," : "", log->name, reader.name, name,
 			        service_dead_letters(caller->service, &reader));
+	}
+	return withheld;
 }
 
 void http_dead_letters_list(struct http_request *request)
@@ -33,9 +40,12 @@ void http_dead_letters_list(struct http_request *request)
 		return;
 	}
 	fputs("{\"readers\":[", file);
+	bool withheld = gate_withheld(&request->caller, SERVICE_WITHHELD_READERS);
 	for (uint32_t slot = 0; service_log_next(request->http->service, &slot, &log);)
-		print_readers(file, &request->caller, &log, &count);
-	const bool failed = fputs("]}\n", file) == EOF || ferror(file);
+		withheld |= print_readers(file, &request->caller, &log, &count);
+	fputc(']', file);
+	topic_admin_end(file, withheld, "\"readers\"");
+	const bool failed = fputc('\n', file) == EOF || ferror(file);
 	if (fclose(file) != 0 || failed || text == NULL) {
 		free(text);
 		http_answer_error(request, -ENOMEM, NULL);

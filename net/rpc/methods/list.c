@@ -81,7 +81,8 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->info.waiting = reader->waiting;
 	if (delivery->in_flight == 0 && service_delivery_settings(delivery) == 0)
 		return;
-	gate_dead_letter_name(caller, delivery, row->dead_letter);
+	if (gate_dead_letter_name(caller, delivery, row->dead_letter)[0] == '\0' && delivery->attempts != 0)
+		row->info.withheld = SERVICE_WITHHELD_DEAD_LETTER;
 	Clog__V1__Delivery *message = row->info.delivery = &row->delivery;
 	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_TO_MESSAGE)
 	message->dead_letter = row->dead_letter;
@@ -312,6 +313,7 @@ static void give(struct call *call, const Clog__V1__ListLogsRequest *request)
 	response.n_logs = page.count;
 	response.next_page = slot < SERVICE_LOG_SLOTS ? slot : 0;
 	response.logs_entry = state.logs_entry;
+	response.withheld = request->page == 0 ? gate_withheld(&call->caller, SERVICE_WITHHELD_OF_LISTS) : 0;
 	call_reply(call, &response.base);
 	call_finish(call, STATUS_OK, NULL);
 }

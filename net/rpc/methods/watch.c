@@ -21,6 +21,7 @@ struct watch {
 	bool watching;
 	struct service_state told;
 	struct service_log told_log; /* the default one, which a State describes in fields of its own */
+	unsigned withheld;           /* as it was told */
 	uint64_t members; /* the version that was told; 0: nothing was told yet */
 	struct changes changes;
 };
@@ -83,13 +84,13 @@ static void look(struct rpc *rpc)
 
 /* ---- Telling ---- */
 
-/* Who may not observe the cluster is told no more of its members than GetServers tells. */
+/* Every client gets what it needs to choose a server and to judge the health. Kafka's metadata and each member's own
+ * State tell it as much. */
 static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Member *members, Clog__V1__Member **places,
                         char addresses[][SERVICE_ADDRESS_SIZE])
 {
 	const struct connection *connection = call->connection;
 	struct watch_members *known = &call->rpc->members;
-	const bool observes = gate_has(&call->caller, AUTH_OBSERVE, RPC_LOG);
 	for (size_t i = 0; i < known->count; i++) {
 		struct service_member *from = &known->all[i];
 		clog__v1__member__init(&members[i]);
@@ -97,14 +98,14 @@ static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Memb
 		members[i].name = from->name;
 		members[i].rpc_address = (char *)acceptor_address_for(&connection->client, connection->channel,
 		                                                      known->rpc_addresses[i], addresses[i]);
-		members[i].state = observes || from->state == SERVICE_LEADER ? from->state : SERVICE_FOLLOWER;
-		if (observes) {
+		members[i].role = from->role;
+		members[i].state = from->state;
+		members[i].condition = from->condition;
+		if (!(told->withheld & SERVICE_WITHHELD_MEMBERS)) {
 			members[i].address = from->address;
-			members[i].role = from->role;
 			members[i].pinned = from->pinned;
 			members[i].match = from->match;
 			members[i].lag = from->lag;
-			members[i].condition = from->condition;
 			members[i].version = from->version;
 			members[i].level = from->level;
 		}
@@ -153,6 +154,16 @@ static void put_state(const struct service_state *state, const struct service_lo
 	told->certificate_refusal = (char *)(state->certificate_refusal != NULL ? state->certificate_refusal : "");
 }
 
+/* The parts that depend on all logs are looked at again only after a change other than an append. */
+static unsigned find_withheld(const struct call *call)
+{
+	const struct watch *watch = call->state;
+	const unsigned parts = SERVICE_WITHHELD_MEMBERS | SERVICE_WITHHELD_DEFAULT_LOG;
+	if (watch->changes.all && (watch->members == 0 || watch->urgent != call->rpc->members.urgent))
+		return gate_withheld(&call->caller, parts | SERVICE_WITHHELD_OF_LISTS);
+	return gate_withheld(&call->caller, parts) | (watch->withheld & SERVICE_WITHHELD_OF_LISTS);
+}
+
 static void on_more(void *arg);
 
 /* Tells what has changed, if the client has taken what it was told before. */
@@ -169,11 +180,14 @@ static void tell(struct call *call)
 		call->wants_room = true;
 		return;
 	}
+	told.withheld = find_withheld(call);
 	watch->urgent = call->rpc->members.urgent;
 	service_state(call->rpc->service, &state);
-	if (gate_has(&call->caller, GATE_ANY, SERVICE_DEFAULT_LOG_NAME))
+	if (!(told.withheld & SERVICE_WITHHELD_DEFAULT_LOG))
 		service_log(call->rpc->service, SERVICE_DEFAULT_LOG, &log);
-	const bool new_members = watch->members != call->rpc->members.version;
+	else if (gate_is_undecided(&call->caller, RPC_LOG)) /* no denial: its followers go on at another member */
+		told.withheld &= watch->withheld | ~(unsigned)SERVICE_WITHHELD_DEFAULT_LOG;
+	const bool new_members = watch->members != call->rpc->members.version || watch->withheld != told.withheld;
 	const uint32_t watched = watch->changes.told.id;
 	if (changes_next(&watch->changes, call, &report))
 		told.changes = &report.message;
@@ -189,6 +203,7 @@ static void tell(struct call *call)
 		put_members(call, &told, members, places, addresses);
 	watch->told = state;
 	watch->told_log = log;
+	watch->withheld = told.withheld;
 	watch->told.duplicate = has_duplicate(&state) ? "some" : NULL; /* the address was borrowed */
 	watch->members = call->rpc->members.version;
 	watch->told_ms = rpc_now(call->rpc);

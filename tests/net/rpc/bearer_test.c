@@ -260,8 +260,23 @@ static void who_may_not_observe_is_told_little_of_the_members(void **state)
 		assert_string_equal(told->members[0]->name, "one");
 		assert_int_equal(told->members[0]->state, SERVICE_LEADER);
 		assert_string_equal(told->members[0]->address, observes ? "one:7400" : "");
+		assert_int_equal(told->withheld, observes ? 0 : CLOG__V1__WITHHELD__WITHHELD_MEMBERS);
 		clog__v1__state__free_unpacked(told, NULL);
 	}
+}
+
+static void a_member_that_forgets_the_rules_does_not_say_that_the_log_is_withheld(void **state)
+{
+	struct client *client = *state;
+	grant(client, "observe", 0);
+	const int32_t stream = client_ask_as(client, WATCH, &watch.base, "authorization", bearer, NULL);
+	client->calls[stream].size = 0; /* the first message */
+	auth_access_forget(client->door.rules.access);
+	service_tell_more(&client->door.service);
+	client_exchange(client);
+	Clog__V1__State *told = client_answer(client, stream, &clog__v1__state__descriptor);
+	assert_int_equal(told->withheld, CLOG__V1__WITHHELD__WITHHELD_MEMBERS);
+	clog__v1__state__free_unpacked(told, NULL);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -278,6 +293,7 @@ int main(void)
 		TEST(what_goes_on_ends_with_the_time_of_its_token),
 		TEST(what_is_sent_when_leave_ends_is_unknown),
 		TEST(who_may_not_observe_is_told_little_of_the_members),
+		TEST(a_member_that_forgets_the_rules_does_not_say_that_the_log_is_withheld),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
