@@ -71,11 +71,23 @@ static void describe(struct request *request, struct dir *dir)
 		add_topic(request, dir, log.name, NULL);
 }
 
+/* The answer has no error for a topic, so a request is denied if it names only topics that the caller may not see. */
+static int check(struct request *request)
+{
+	const struct asked *const asked = request->asked;
+	struct gate_caller *const caller = &request->connection->caller;
+	const char *name = NULL;
+	for (uint32_t i = 0; i < asked->topics.count && (name == NULL || !gate_has(caller, GATE_ANY, name)); i++)
+		if (service_topic_flaw(asked->topics.items[i].name) == NULL)
+			name = asked->topics.items[i].name;
+	return gate_check(caller, GATE_ANY, name);
+}
+
 /* Older versions tell a refusal by having no folder. */
 static void on_confirmed(struct request *request)
 {
 	struct answer *const answer = request->answer;
-	if (gate_check(&request->connection->caller, GATE_ANY, NULL) != 0)
+	if (check(request) != 0)
 		answer->error = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
 	else if (REQUEST_ARRAY(request, answer->dirs, 1))
 		describe(request, answer->dirs.items);

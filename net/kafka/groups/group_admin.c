@@ -1,5 +1,5 @@
 /* ListGroups, DescribeGroups and DeleteGroups. A group is known while it has members, or readers that it created in
- * logs that the caller may consume. */
+ * logs that the caller may consume. One that has readers only in other logs is not listed, and is denied by name. */
 #include "net/kafka/groups/coordinator.h"
 
 #include <errno.h>
@@ -23,6 +23,7 @@ struct survey {
 	int16_t code;          /* of the whole request */
 	struct stored *stored; /* by name */
 	uint32_t count;
+	uint32_t withheld;    /* so many at the end of its room are in logs that the caller may not use; by name */
 	uint32_t group, next; /* DeleteGroups: the current one, and its next reader in `stored` */
 	char name[SERVICE_LOG_NAME_SIZE];
 	request_cb then;
@@ -43,19 +44,20 @@ static bool collect(struct request *request, struct survey *survey)
 		return false;
 	for (uint32_t slot = 0; service_log_next(service, &slot, &log);) {
 		struct service_reader reader = {0};
-		if (!gate_has(&request->connection->caller, coordinator_action(request), log.name))
-			continue;
-		while (survey->count < SERVICE_READERS_MAX &&
+		const bool shown = gate_has(&request->connection->caller, coordinator_action(request), log.name);
+		while (survey->count + survey->withheld < SERVICE_READERS_MAX &&
 		       service_reader_next(service, log.id, reader.name, &reader)) {
 			if (!reader.of_group)
 				continue;
-			survey->stored[survey->count] = (struct stored){request_copy(request, reader.name), log.id,
-			                                                reader.id};
-			if (survey->stored[survey->count++].name == NULL)
+			const uint32_t i = shown ? survey->count++ : SERVICE_READERS_MAX - ++survey->withheld;
+			survey->stored[i] = (struct stored){request_copy(request, reader.name), log.id, reader.id};
+			if (survey->stored[i].name == NULL)
 				return false;
 		}
 	}
 	qsort(survey->stored, survey->count, sizeof *survey->stored, compare);
+	qsort(survey->stored + SERVICE_READERS_MAX - survey->withheld, survey->withheld, sizeof *survey->stored,
+	      compare);
 	return true;
 }
 
@@ -84,6 +86,13 @@ static void begin_survey(struct request *request, request_cb then)
 static bool is_at(const struct survey *survey, uint32_t i)
 {
 	return i < survey->count && strcmp(survey->stored[i].name, survey->name) == 0;
+}
+
+/* Whether the current group has offsets that the caller may not see. */
+static bool is_withheld(const struct survey *survey)
+{
+	return bsearch(&(struct stored){survey->name}, survey->stored + SERVICE_READERS_MAX - survey->withheld,
+	               survey->withheld, sizeof *survey->stored, compare) != NULL;
 }
 
 /* Makes a group the current one: sets survey->name and survey->next. Returns Kafka's code. */
@@ -242,6 +251,8 @@ static void describe(struct request *request)
 		} else if (group != NULL) {
 			group->described = true;
 			describe_members(request, group, to);
+		} else if (to->error == KAFKA_OK && !is_at(survey, survey->next) && is_withheld(survey)) {
+			to->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 		} else if (to->error == KAFKA_OK) {
 			to->state = is_at(survey, survey->next) ? EMPTY : "Dead";
 			to->protocol_type = is_at(survey, survey->next) ? GROUP_CONSUMER : NULL;
@@ -321,7 +332,8 @@ static void delete_from_current(struct request *request)
 		if (!remove_readers(request, group))
 			return;
 		if (group->error == KAFKA_OK && !stored)
-			group->error = KAFKA_GROUP_ID_NOT_FOUND;
+			group->error = is_withheld(survey) ? KAFKA_GROUP_AUTHORIZATION_FAILED
+			                                   : KAFKA_GROUP_ID_NOT_FOUND;
 	}
 	request_reply(request);
 }

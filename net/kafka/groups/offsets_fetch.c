@@ -105,6 +105,19 @@ static bool list_topic(struct request *request, const char *name, struct topic *
 	return topic->name != NULL;
 }
 
+/* Kafka's protocol cannot mark a list as incomplete. But a group must not seem to have no offsets if it has some. */
+static bool has_withheld_offsets(struct request *request)
+{
+	const struct offsets *offsets = request->state;
+	struct service_reader reader;
+	struct service_log log;
+	for (uint32_t slot = 0; service_log_next(request->kafka->service, &slot, &log);)
+		if (service_reader_find(request->kafka->service, log.id, offsets->name, &reader) == 0 &&
+		    reader.of_group && !gate_has(&request->connection->caller, GATE_SEE_READERS, log.name))
+			return true;
+	return false;
+}
+
 static void list_all(struct request *request, struct result *result)
 {
 	struct fetching *fetching = request->state;
@@ -116,6 +129,8 @@ static void list_all(struct request *request, struct result *result)
 		count += service_topic_flaw(log.name) == NULL &&
 		         gate_has(&request->connection->caller, GATE_SEE_READERS, log.name) &&
 		         list_topic(request, log.name, &fetching->all_topics[count]);
+	if (count == 0 && has_withheld_offsets(request))
+		result->error = KAFKA_GROUP_AUTHORIZATION_FAILED;
 	if (REQUEST_ARRAY(request, result->topics, count) && count > 0)
 		memcpy(result->topics.items, fetching->all_topics, count * sizeof(struct topic));
 }
