@@ -96,6 +96,7 @@ timeouts = {
   'access': 120,
   'access_table': 120,
   'access_commands': 120,
+  'withheld': 180,
   'certificates': 120,
   'web_tokens': 120,
   'http_curl': 120,
