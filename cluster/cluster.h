@@ -175,6 +175,8 @@ static inline bool cluster_is_agenda(const char *name)
 struct service_bytes cluster_copy_encode(const struct service_record *original, void *to);
 /* Turns a copy's attributes into the original's. False if they are not a copy's. */
 bool cluster_copy_decode(struct service_bytes *attributes);
+/* The original's offset, from a copy's attributes; UINT64_MAX if they are not a copy's. */
+uint64_t cluster_copy_offset(struct service_bytes attributes);
 
 /* What a log's entries say about its cluster. */
 struct cluster_contents {

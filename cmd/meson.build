@@ -42,7 +42,7 @@ clog_commands_dep = declare_dependency(link_with: clog_commands_lib,
   dependencies: [options_dep, fs_dep, log_dep, service_dep, auth_dep, error_dep, uv_dep, jansson_dep])
 
 backup_lib = static_library('backup', 'backup/backup.c', 'backup/backup_block.c', 'backup/backup_code.c', 'backup/backup_origin.c', 'backup/backup_reader.c',
-  'backup/backup_slips.c', 'backup/backup_state.c', 'backup/fill.c',
+  'backup/backup_salvage.c', 'backup/backup_slips.c', 'backup/backup_state.c', 'backup/fill.c',
   include_directories: root, implicit_include_directories: false,
   dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep, isal_dep, zstd_dep, dependency('threads')])
 backup_dep = declare_dependency(link_with: backup_lib, dependencies: [clog_commands_dep, cluster_dep, log_dep, error_dep])
@@ -51,7 +51,7 @@ help_texts = custom_target('help_texts', input: ['../docs/commands.py', 'tool/co
   depend_files: '../service/flags.h',
   command: [find_program('python3'), '-B', '@INPUT0@', '--texts', '@OUTPUT@'])
 
-clog = executable('clog', help_texts, 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_jobs.c',
+clog = executable('clog', help_texts, 'backup/backup_check.c', 'backup/backup_fetch.c', 'backup/backup_gap.c', 'backup/backup_jobs.c',
   'backup/backup_kept.c', 'backup/backup_list.c', 'backup/backup_match.c',
   'commands/client_files.c', 'commands/clog.c', 'commands/clog_backup.c', 'commands/cert_notes.c', 'commands/clog_cert.c', 'commands/clog_cluster.c', 'commands/clog_member.c',
   'commands/clog_compression.c',

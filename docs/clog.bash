@@ -39,8 +39,8 @@ _clog_words() {
     acl/*) words='--json --force --server --tls --token-file --quiet' ;;
     cert/) words='init member client renew install' ;;
     cert/*) words='--cluster --days --host --out --new-key --kafka' ;;
-    backup/*) words='--log --records-only --permitted-only --trim --trim-topic --same-cluster --server --tls --token-file --quiet' ;;
-    restore/*) words='--log --name --cluster' ;;
+    backup/*) words='--log --records-only --permitted-only --trim --trim-topic --check-all --same-cluster --server --tls --token-file --quiet' ;;
+    restore/*) words='--log --name --cluster --salvage' ;;
     verify/*) words='--any-cluster --json --digest' ;;
     recover/*) words='--json --yes --force' ;;
     help/*) words='' ;;

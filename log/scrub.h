@@ -112,6 +112,8 @@ int log_read_rows(struct log *log, uint64_t entry, struct log_frame **frame, str
 /* The lowest offset of a log above one that could not be read, at which a viewed read may succeed; UINT64_MAX when
  * there is none. */
 uint64_t log_readable_after(const struct log *log, uint32_t id, uint64_t offset);
+/* Gives new packs numbers above this one. Otherwise one may get the name of a pack that was lost. */
+void log_archive_number_above(struct log *log, uint64_t number);
 /* If the entry is in the last segment, makes the next frame begin a new one, so that the entry can be trimmed. False
  * when it is not, and while no store is prepared. */
 bool log_roll(struct log *log, uint64_t entry);

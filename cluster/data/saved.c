@@ -30,6 +30,12 @@ bool cluster_copy_decode(struct service_bytes *attributes)
 	return kept_decode(attributes, &origin);
 }
 
+uint64_t cluster_copy_offset(struct service_bytes attributes)
+{
+	struct kept_origin origin;
+	return kept_decode(&attributes, &origin) ? origin.offset : UINT64_MAX;
+}
+
 /* Until kept_add, its owner's row says how much is compacted. */
 static int add_companion(struct catalog *table, const struct service_log *saved, uint32_t owner_id)
 {

@@ -1,9 +1,11 @@
 /* Writing a backup: packs and then the state into a folder, or chunks to stdout. */
 #include "cmd/backup/backup_code.h"
 
+#include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
+#include "log/scrub.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,6 +13,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define CHUNK_SIZE (256u << 10) /* bytes of records at which a stream's chunk is written */
 
@@ -53,28 +56,36 @@ static int take_folder(struct backup *backup, struct clog_error *err)
 	                     &backup->lock, err);
 }
 
-/* A folder that has lost a pack must not be reported as up to date. */
-static int check_complete(const struct backup *backup, struct clog_error *err)
+/* A lost pack may have a copy elsewhere, which no new pack of the same name must overwrite. */
+static void avoid_lost_names(const struct backup *backup)
 {
 	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++) {
-		const struct service_log *const log = &backup->state.logs[slot];
-		struct log_span span = {.log = backup_origin(&backup->state, log),
-		                        .offset = log->first_offset,
-		                        .next_offset = log->next_offset};
+		struct log_span span = backup_span(&backup->state, &backup->state.logs[slot]);
 		if (log_archive_lacks(backup->fill.log, &span))
-			return clog_error_set(
-				err, -EBADMSG,
-				"%s: record %" PRIu64
-				" of the log '%s' is missing from the backup; start a new backup in an empty folder",
-				backup->path, span.offset, log->name);
+			log_archive_number_above(backup->fill.log, clock_ns(CLOCK_REALTIME) / 1000);
 	}
-	return 0;
+}
+
+/* A run without the state would delete the records that only the folder has. */
+static int load_state(struct backup *backup, struct clog_error *err)
+{
+	char checked[PATH_MAX];
+	struct clog_error unread = {0};
+	int rc = log_disk_path(checked, backup->path, BACKUP_CHECKED, err);
+	if (rc != 0)
+		return rc;
+	rc = backup_state_load(&backup->state, backup->path, &unread);
+	if (rc == 0 || (rc == -ENOENT && access(checked, F_OK) != 0))
+		return 0;
+	return clog_error_set(err, rc, "%s%s", unread.text,
+	                      backup_is_damage(rc)
+	                              ? "; back up into an empty folder, and keep this one for 'clog restore --salvage'"
+	                              : "");
 }
 
 int backup_open(struct backup *backup, const char *path, struct clog_error *err)
 {
 	char log_path[PATH_MAX];
-	struct clog_error unread = {0};
 	*backup = (struct backup){
 		.path = path, .streams = strcmp(path, "-") == 0, .lock = -1, .chunk = malloc(BACKUP_CHUNK_SIZE_MAX)};
 	if (backup_state_init(&backup->state) != 0 || backup->chunk == NULL)
@@ -83,13 +94,15 @@ int backup_open(struct backup *backup, const char *path, struct clog_error *err)
 		return 0;
 	const struct log_options options = {.disk = log_disk_posix(), .path = log_path, .bulk = true};
 	int rc = take_folder(backup, err);
-	if (rc == 0 && backup_state_load(&backup->state, path, &unread) != 0 && unread.code != -ENOENT)
-		rc = clog_error_set(err, unread.code, "%s", unread.text);
+	if (rc == 0)
+		rc = load_state(backup, err);
 	if (rc == 0)
 		rc = log_disk_path(log_path, backup->path, BACKUP_LOG, err);
 	if (rc == 0)
 		rc = log_open(&backup->fill.log, &options, err);
-	return rc == 0 ? check_complete(backup, err) : rc;
+	if (rc == 0)
+		avoid_lost_names(backup);
+	return rc;
 }
 
 void backup_close(struct backup *backup)
@@ -113,19 +126,12 @@ static int write_chunk(int handle, const struct backup_chunk *chunk, uint64_t po
 }
 
 /* Writes the slips, then these chunks. The second may be NULL. */
-static int write_state(const struct backup *backup, const struct backup_chunk *first, const struct backup_chunk *second,
-                       struct clog_error *err)
+static int write_file(const char *path, const struct buffer *slips, const struct backup_chunk *first,
+                      const struct backup_chunk *second)
 {
 	struct log_disk *const disk = log_disk_posix();
-	const struct buffer *const slips = &backup->state.slips.chunks;
-	char path[PATH_MAX], fresh[PATH_MAX];
-	int rc = log_disk_path(path, backup->path, BACKUP_STATE, err);
-	if (rc == 0)
-		rc = log_disk_path(fresh, backup->path, BACKUP_STATE ".new", err);
-	if (rc != 0)
-		return rc;
-	rc = disk->remove(disk, fresh);
-	const int handle = rc == 0 || rc == -ENOENT ? disk->open(disk, fresh, O_RDWR | O_CREAT | O_EXCL) : rc;
+	int rc = disk->remove(disk, path);
+	const int handle = rc == 0 || rc == -ENOENT ? disk->open(disk, path, O_RDWR | O_CREAT | O_EXCL) : rc;
 	rc = handle < 0 ? handle : slips->size > 0 ? disk->write(disk, handle, slips->data, slips->size, 0) : 0;
 	if (rc == 0)
 		rc = write_chunk(handle, first, slips->size);
@@ -135,10 +141,35 @@ static int write_state(const struct backup *backup, const struct backup_chunk *f
 		rc = disk->sync(disk, handle);
 	if (handle >= 0)
 		disk->close(disk, handle);
+	return rc;
+}
+
+/* Turns the copy into the state. */
+static int promote(const struct backup *backup, const char *copy, const char *path)
+{
+	struct log_disk *const disk = log_disk_posix();
+	const int rc = disk->rename(disk, copy, path);
+	return rc == 0 ? disk->sync_folder(disk, backup->path) : rc;
+}
+
+/* At each moment one of the two files is whole. */
+static int write_state(const struct backup *backup, const struct backup_chunk *first, const struct backup_chunk *second,
+                       struct clog_error *err)
+{
+	const struct buffer *const slips = &backup->state.slips.chunks;
+	char path[PATH_MAX], copy[PATH_MAX];
+	int rc = log_disk_path(path, backup->path, BACKUP_STATE, err);
 	if (rc == 0)
-		rc = disk->rename(disk, fresh, path);
+		rc = log_disk_path(copy, backup->path, BACKUP_STATE_COPY, err);
+	if (rc != 0)
+		return rc;
+	rc = backup->state.from_copy ? promote(backup, copy, path) : 0;
 	if (rc == 0)
-		rc = disk->sync_folder(disk, backup->path);
+		rc = write_file(copy, slips, first, second);
+	if (rc == 0)
+		rc = promote(backup, copy, path);
+	if (rc == 0)
+		rc = write_file(copy, slips, first, second);
 	return rc == 0 ? 0 : clog_error_set(err, rc, "cannot write %s: %s", path, strerror(-rc));
 }
 
@@ -220,14 +251,7 @@ uint64_t backup_reach(const struct backup *backup, const struct service_log *log
 
 void backup_extend(struct backup *backup, const struct fill_record *item)
 {
-	struct backup_state *const state = &backup->state;
-	struct service_log *const log = backup_log(state, item->log);
-	log->next_offset = item->record.offset + 1;
-	log->stream_end = item->position + item->record.size;
-	log->time_ns = item->record.time_ns;
-	state->attributes = state->attributes || item->attributes.size > 0;
-	state->entry = item->record.entry > state->entry ? item->record.entry : state->entry;
-	state->term = item->record.term > state->term ? item->record.term : state->term;
+	backup_state_extend(&backup->state, backup_log(&backup->state, item->log), item);
 }
 
 static int extend_by(void *arg, const struct fill_record *item, struct clog_error *err)
@@ -342,15 +366,34 @@ static struct log_span extent(const struct backup_state *state, const struct fra
 	return span;
 }
 
-/* Deletes dead packs, and merges some that are small or mostly dead. */
+static void list_fragments(const struct backup_state *state, struct fragments *fragments)
+{
+	for (uint16_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
+		if (backup_is_fragment(state, &state->logs[slot]))
+			fragments->slots[fragments->count++] = slot;
+}
+
+void backup_trim_packs(struct log *packs, const struct backup_state *state)
+{
+	struct fragments fragments = {0};
+	struct log_span span;
+	list_fragments(state, &fragments);
+	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(packs, (uint32_t)id, &span); id = span.log + 1ull) {
+		const struct log_span kept = extent(state, &fragments, span.log);
+		log_archive_trim(packs, span.log, kept.offset, kept.position);
+	}
+}
+
+/* Deletes dead packs, and merges some that are small or mostly dead. Damage that it meets stays where it is. */
 static int merge(struct backup *backup, const struct fragments *fragments, struct clog_error *err)
 {
+	const struct backup_reader reader = {backup->path, backup->state, backup->fill.log, .salvages = true};
 	struct log_span *spans;
 	const int count = log_archive_sparse(backup->fill.log, FILL_PACK_SIZE, &spans);
 	int rc = count < 0 ? backup_fail(backup->path, count, err) : 0;
 	for (int i = 0; rc == 0 && i < count; i++)
 		if (spans[i].next_offset <= extent(&backup->state, fragments, spans[i].log).next_offset)
-			rc = walk(backup, &spans[i], spans[i].log, archive_item, &backup->fill, err);
+			rc = backup_walk(&reader, &spans[i], spans[i].log, archive_item, &backup->fill, err);
 	free(spans);
 	return rc == 0 ? fill_finish(&backup->fill, err) : rc;
 }
@@ -360,15 +403,9 @@ static int free_space(struct backup *backup, struct clog_error *err)
 	struct log *const packs = backup->fill.log;
 	struct log_archive_stat before, after;
 	struct fragments fragments = {0};
-	struct log_span span;
 	int rc;
-	for (uint16_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
-		if (backup_is_fragment(&backup->state, &backup->state.logs[slot]))
-			fragments.slots[fragments.count++] = slot;
-	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(packs, (uint32_t)id, &span); id = span.log + 1ull) {
-		const struct log_span kept = extent(&backup->state, &fragments, span.log);
-		log_archive_trim(packs, span.log, kept.offset, kept.position);
-	}
+	list_fragments(&backup->state, &fragments);
+	backup_trim_packs(packs, &backup->state);
 	do {
 		log_archive_stat(packs, &before);
 		rc = merge(backup, &fragments, err);

@@ -10,6 +10,7 @@
 #include "cmd/backup/fill.h"
 #include "service/readers/queue.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 struct cluster_saved;
@@ -17,8 +18,17 @@ struct ranges_block;
 
 #define BACKUP_LOG "log"     /* in the folder: the records, as packs */
 #define BACKUP_STATE "state" /* everything else */
+/* Its second copy. Every version replaces this file before it writes a state, so the copy is never an old one. */
+#define BACKUP_STATE_COPY BACKUP_STATE ".new"
+#define BACKUP_CHECKED "checked" /* how far the packs were checked; only there once a state was written */
 #define BACKUP_LOCK "backup.lock"
 #define BACKUP_BLOCKS_LEVEL 5U /* of a cluster whose stream no older version needs to read */
+
+/* Whether an error of a read means that a part of a backup is damaged, unreadable or missing. */
+static inline bool backup_is_damage(int rc)
+{
+	return rc == -EBADMSG || rc == -EIO || rc == -ENOENT;
+}
 
 /* ---- Slips ---- */
 
@@ -76,6 +86,7 @@ struct backup_state {
 	bool many;           /* a cluster needs more than the default log's records for it */
 	unsigned char *data; /* with the settings, as cluster_saved_encode made it last */
 	size_t size;         /* 0: not yet */
+	bool from_copy;      /* BACKUP_STATE is damaged, so it was read from BACKUP_STATE_COPY */
 };
 
 static inline struct service_log *backup_log(const struct backup_state *state, uint32_t id)
@@ -100,6 +111,17 @@ static inline bool backup_is_compacted(const struct service_log *log)
 	return log->compact || log->compacted > 0;
 }
 
+/* A log's records, as a folder's packs have them. */
+static inline struct log_span backup_span(const struct backup_state *state, const struct service_log *log)
+{
+	return (struct log_span){
+		.log = backup_origin(state, log), .offset = log->first_offset, .next_offset = log->next_offset};
+}
+
+/* Makes a fragment with a log's ends, and without a retention, which would trim it after a restore. */
+struct service_log backup_fragment_like(const struct service_log *like, uint32_t id, bool rename);
+/* A log's companion, or NULL. */
+struct service_log *backup_companion(const struct backup_state *state, const struct service_log *log);
 /* Says what each fragment holds, in a line that begins with the prefix. */
 void backup_print_fragments(const struct backup_state *state, const char *prefix, FILE *file);
 /* Makes an id for a cluster that is restored from this backup: random, but backup_knows it. */
@@ -173,6 +195,9 @@ struct backup_reader {
 	struct backup_state state; /* of a stream, the logs' ends are known only once it is read */
 	struct log *log;           /* of a folder, open read-only; NULL: a stream */
 	bool frames;               /* for backup_walk: the records are in the log's frames, not in packs */
+	bool salvages;             /* it skips damage. If that hides the state, state.size is 0 */
+	bool lacks_end;            /* then: the logs end with the last records that it has met */
+	bool lacks_slips;          /* likewise: some of the state's slips are lost */
 };
 
 /* Takes a record, which is borrowed for the call. An error ends the reading. */
@@ -182,7 +207,9 @@ typedef int (*backup_cb)(void *arg, const struct fill_record *item, struct clog_
 bool backup_reader_finds(const char *path);
 /* Opens a backup, "-" for stdin, of which nothing is changed. Also -ENOENT where there is none. */
 int backup_reader_open(struct backup_reader *reader, const char *path, struct clog_error *err);
-/* The same, reading a folder's records through a disk of the caller's. */
+/* The same for a reader that salvages. */
+int backup_reader_open_damaged(struct backup_reader *reader, const char *path, struct clog_error *err);
+/* As backup_reader_open, reading a folder's records through a disk of the caller's. */
 int backup_reader_open_on(struct backup_reader *reader, struct log_disk *disk, const char *path,
                           struct clog_error *err);
 /* Gives all records, every byte checked, each log's in order. With many logs a stream may have some that its final
@@ -194,5 +221,8 @@ int backup_walk(const struct backup_reader *reader, const struct log_span *span,
                 struct clog_error *err);
 /* Frees it, also after an error. */
 void backup_reader_close(struct backup_reader *reader);
+/* After a reader that salvages has run, and its records were archived in a fill: rearranges those and the state, so
+ * that no log has a hole. Says on stderr what is lost. Returns how many such losses there are, or an error. */
+int backup_salvage(struct backup_reader *reader, struct fill *fill, struct clog_error *err);
 
 #endif

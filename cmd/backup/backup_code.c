@@ -211,15 +211,24 @@ static bool take_version(struct backup_chunk *chunk, uint16_t version)
 	}
 }
 
+static int read_head(struct backup_head *head, bool searches, FILE *file)
+{
+	int rc = read_all(file, head, sizeof *head);
+	while (rc == 0 &&
+	       (memcmp(head->magic, MAGIC, sizeof head->magic) != 0 ||
+	        le32toh(head->head_checksum) != backup_checksum(head, offsetof(struct backup_head, head_checksum)))) {
+		memmove(head, (char *)head + 1, sizeof *head - 1);
+		rc = searches ? read_all(file, (char *)head + sizeof *head - 1, 1) : -EBADMSG;
+	}
+	return rc;
+}
+
 int backup_chunk_read(struct backup_chunk *chunk, FILE *file)
 {
 	struct backup_head head = {0};
-	int rc = read_all(file, &head, sizeof head);
+	int rc = read_head(&head, chunk->searches, file);
 	if (rc != 0)
 		return rc;
-	if (memcmp(head.magic, MAGIC, sizeof head.magic) != 0 ||
-	    le32toh(head.head_checksum) != backup_checksum(&head, offsetof(struct backup_head, head_checksum)))
-		return -EBADMSG;
 	chunk->kind = le16toh(head.kind);
 	const uint16_t version = le16toh(head.version);
 	if (!take_version(chunk, version))

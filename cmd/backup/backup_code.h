@@ -30,6 +30,7 @@ struct backup_chunk {
 	bool compressed; /* records or slips that are written: backup_chunk_compress has made the data */
 	bool is_block;   /* records that are written: backup_chunk_carry has made it */
 	uint64_t reader;     /* of slips: its id */
+	bool searches;       /* backup_chunk_read passes over bytes until it finds a valid head */
 	uint64_t slip_count; /* of a state: how many the backup has; stored behind the data, unless it is 0 */
 };
 
@@ -69,13 +70,19 @@ int backup_state_init(struct backup_state *state);
 void backup_state_finish(struct backup_state *state);
 /* Brings state->data up to date, with these settings, or (NULL) those that it has. -EINVAL, -ENOMEM. */
 int backup_state_encode(struct backup_state *state, const struct cluster_saved *saved);
+/* The same for a state that was read, whose readers are only in its data. */
+int backup_state_revise(struct backup_state *state);
+/* Makes a record the last of a log of the state. */
+void backup_state_extend(struct backup_state *state, struct service_log *log, const struct fill_record *item);
+/* Drops from a folder's archive the records below those that the state names. */
+void backup_trim_packs(struct log *packs, const struct backup_state *state);
 /* Replaces the state by that of a chunk, which was read into state->data. -EBADMSG, -EPROTONOSUPPORT, -ENOMEM. */
 int backup_state_decode(struct backup_state *state, const struct backup_chunk *chunk);
 /* Encodes the ids and the fragments as a chunk, into chunk->data. Returns whether there are fragments. */
 bool backup_origins_encode(const struct backup_state *state, struct backup_chunk *chunk);
 /* Replaces them by those of a chunk. -EBADMSG. */
 int backup_origins_decode(struct backup_state *state, const struct backup_chunk *chunk);
-/* Reads a folder's state. Also -ENOENT; with a sentence. */
+/* Reads a folder's state, or else its copy. Also -ENOENT; with a sentence, and the state is empty then. */
 int backup_state_load(struct backup_state *state, const char *folder, struct clog_error *err);
 
 #endif

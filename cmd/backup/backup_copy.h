@@ -1,6 +1,6 @@
 /* One run of clog backup. backup_list.c and backup_jobs.c ask what the cluster has, backup_match.c lines the backup up
  * with that, and backup_gap.c copies the records around whatever is missing. backup_kept.c follows the passes of
- * compacted logs.
+ * compacted logs, and backup_check.c finds and repairs damage in the folder.
  *
  * Trouble with one log is reported, and the run goes on. Calls return CLOG_OK, or CLOG_FAILED with a sentence if it
  * cannot. */
@@ -22,6 +22,12 @@ struct following {
 	uint32_t origin; /* the companion's */
 };
 
+/* What the check of the folder's packs has found so far. */
+struct checking {
+	uint64_t next_pack, last_pack; /* of the pass, as in struct log_scrub_place */
+	struct buffer suspects;        /* places of packs that were not whole, as uint64_t */
+};
+
 /* A log of the cluster. */
 struct source {
 	struct service_log
@@ -29,6 +35,7 @@ struct source {
 	uint64_t early_end; /* in the one before */
 	bool continues;     /* an earlier backup has it */
 	bool has_readers;   /* they were listed */
+	bool lacks_kept;    /* the folder's copies of its kept records are damaged */
 	const char *configs; /* that came with them, or NULL */
 	struct following following;
 };
@@ -38,6 +45,7 @@ struct copy {
 	const char *only; /* the name of the one topic or partition to copy; NULL: all */
 	bool trim_topic;  /* `trim` covers all partitions of that topic */
 	bool records_only, permitted_only, trim, same_cluster;
+	bool check_all;          /* all packs are checked, and not only the next part */
 	bool unclean;            /* damage hides from the cluster's only member which logs it has, and where they end */
 	bool recognized;         /* the cluster has a record of the folder's */
 	bool adjoins;            /* one of its logs begins where the folder's ends */
@@ -45,6 +53,7 @@ struct copy {
 	uint32_t log_count;      /* in the state, with companions */
 	uint32_t origin_count;   /* ids that were tried as origins of companions */
 	uint64_t reports;        /* of gaps and the like */
+	uint64_t earlier_entry;  /* of the folder's state */
 	uint64_t settings_entry; /* that last changed the settings which were copied */
 	struct source sources[SERVICE_LOG_SLOTS];
 	struct service_reader readers[SERVICE_READERS_MAX];
@@ -54,6 +63,7 @@ struct copy {
 	size_t configs_size;
 	struct buffer marks; /* of those, as struct service_reader_mark */
 	struct backup_slips earlier_slips; /* that the folder had */
+	struct checking checking;
 };
 
 /* What is done for a slot, with the cluster's log and the backup's there. Either may be vacant. */
@@ -81,6 +91,8 @@ int backup_jobs_list(struct copy *copy, struct service_command *command, size_t 
 
 /* ---- backup_match.c ---- */
 
+/* The cluster's log that a log of the backup has its records from. NULL: it shows none. */
+struct source *backup_match_source(struct copy *copy, const struct service_log *kept);
 /* Refuses another cluster. Else gives each source a log in the state, at the end of which its next record belongs. */
 int backup_match(struct copy *copy);
 
@@ -103,6 +115,13 @@ int backup_gap_retry(struct copy *copy, struct source *source, struct service_lo
 /* Copies a log's new records. */
 int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *kept);
 
+/* ---- backup_check.c ---- */
+
+/* Checks the next part of a folder, before any record is copied. It writes nothing. */
+int backup_check(struct copy *copy);
+/* Repairs the damage that is known, once the state is written, and reports what remains. */
+int backup_check_repair(struct copy *copy);
+
 /* ---- backup_kept.c ---- */
 
 /* Takes the kept records and the flag `compact` from a log of the state; or moves them to another one. */
@@ -110,7 +129,7 @@ void backup_kept_drop(struct copy *copy, struct service_log *kept);
 void backup_kept_move(struct copy *copy, struct service_log *from, struct service_log *to);
 /* Gives the backup of a compacted source its flags and a companion, or leaves the source out and reports that. */
 void backup_kept_prepare(struct copy *copy, struct source *source, struct service_log *kept);
-/* Whether a source is compacted, and has other kept records than its backup. */
+/* Whether a source is compacted, and has other kept records than its backup, or those are damaged. */
 bool backup_kept_is_behind(const struct source *source, const struct service_log *kept);
 /* Lets a compacted log begin at an offset and its position, with all that the cluster has below that in its companion.
  * At damage it may give up instead. Returns as backup_fetch_records; -EMLINK, reported; -ENODATA after giving up. */

@@ -23,9 +23,19 @@ int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *i
 	service_record_store(&theirs, true);
 	const struct log_record ours = item->record;
 	remote_forget(fetch->remote, &question);
-	const bool same = ours.entry == theirs.entry && ours.term == theirs.term && ours.time_ns == theirs.time_ns &&
-	                  ours.size == theirs.size && ours.crc32c == theirs.crc32c;
-	return status != 0 || same ? status : -EEXIST;
+	const bool same = ours.entry == theirs.entry && ours.term == theirs.term && ours.size == theirs.size &&
+	                  ours.crc32c == theirs.crc32c;
+	return status != 0 || (ours.time_ns == theirs.time_ns && (same || ours.term == 0)) ? status : -EEXIST;
+}
+
+int backup_fetch_position(struct backup_fetch *fetch, uint32_t log, uint64_t offset, uint64_t *position)
+{
+	struct remote_question question;
+	remote_ask(fetch->remote, &question, SERVICE_POSITION, log, offset, 0);
+	const int rc = remote_await(fetch->remote, &question);
+	remote_forget(fetch->remote, &question);
+	*position = question.read.record_position;
+	return rc;
 }
 
 /* ---- Records ---- */
@@ -147,19 +157,14 @@ static int probe(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uin
 
 int backup_fetch_damage(struct backup_fetch *fetch, struct log_span *span)
 {
-	struct remote_question question;
 	for (uint64_t offset = span->offset + 1; offset < span->next_offset;) {
-		int rc = probe(fetch, span->log, &offset, span->next_offset);
+		const int rc = probe(fetch, span->log, &offset, span->next_offset);
 		if (rc == -EIO)
 			continue;
 		if (rc != 0)
 			return rc;
-		remote_ask(fetch->remote, &question, SERVICE_POSITION, span->log, offset, 0);
-		rc = remote_await(fetch->remote, &question);
-		remote_forget(fetch->remote, &question);
 		span->next_offset = offset;
-		span->next_position = question.read.record_position;
-		return rc;
+		return backup_fetch_position(fetch, span->log, offset, &span->next_position);
 	}
 	return 0;
 }

@@ -19,8 +19,10 @@ struct backup_fetch {
 /* Whether a call with this status may succeed next time: under another leader, say. */
 bool backup_fetch_passes(int status);
 /* Compares a record of the backup with that of its origin: 0, -EEXIST when that is another one, or the status of the
- * read. */
+ * read. Of a record without a term, only the time is known. */
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item);
+/* Finds where a record of the cluster begins in its log's stream. Returns 0, or the status of the read. */
+int backup_fetch_position(struct backup_fetch *fetch, uint32_t log, uint64_t offset, uint64_t *position);
 /* Copies records from the end of a log of the backup up to an offset. Returns CLOG_OK, CLOG_FAILED with a sentence, or
  * the negative status of the read that failed; after -EIO the very next record is damaged. */
 int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *log, uint64_t end);

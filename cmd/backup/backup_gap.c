@@ -13,7 +13,6 @@
 #include <string.h>
 
 #define IDS_AHEAD (SERVICE_LOG_SLOTS / 2) /* of the cluster's, so that it rarely needs a fragment's id or slot */
-#define STEM_SIZE_MAX ((int)(SERVICE_NAME_SIZE - sizeof ".old-4294967295"))
 
 void backup_gap_report(struct copy *copy, const char *format, ...)
 {
@@ -53,27 +52,18 @@ static bool has_name(const struct copy *copy, const char *name)
 	return false;
 }
 
-/* Adds a fragment with a log's ends, and without a retention, which would trim it after a restore. NULL: no slot is
- * free. */
+/* Adds a fragment with a log's ends. NULL: no slot is free. */
 static struct service_log *add(struct copy *copy, const struct service_log *like, bool rename)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
-	struct service_log made = *like;
 	uint32_t last = 0;
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		last = copy->sources[i].log.id > last ? copy->sources[i].log.id : last;
-	made.retain_bytes = made.retain_ns = made.cap = made.compacted = 0;
-	made.configs = NULL;
-	service_log_set_flags(&made, ~0u, 0);
 	for (uint32_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
-		made.id = (last + IDS_AHEAD + i) % UINT32_MAX;
-		const uint32_t slot = made.id % SERVICE_LOG_SLOTS;
+		const uint32_t id = (last + IDS_AHEAD + i) % UINT32_MAX, slot = id % SERVICE_LOG_SLOTS;
 		if (state->logs[slot].name[0] != '\0' || copy->sources[slot].log.name[0] != '\0')
 			continue;
-		if (rename)
-			snprintf(made.name, sizeof made.name, "%.*s.old-%" PRIu32, STEM_SIZE_MAX, like->name, made.id);
-		if (rename && strchr(made.name, '@') != NULL) /* only a partition's number may follow it */
-			*strchr(made.name, '@') = '-';
+		const struct service_log made = backup_fragment_like(like, id, rename);
 		if (rename && has_name(copy, made.name))
 			continue;
 		state->fragments[slot] = (struct backup_fragment){made.id, backup_origin(state, like)};

@@ -19,18 +19,18 @@
 
 /* ---- Companions ---- */
 
-static struct service_log *companion_of(const struct copy *copy, const struct service_log *kept)
-{
-	const struct backup_state *const state = &copy->fetch.backup.state;
-	for (size_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++)
-		if (state->owners[slot] == kept->id && cluster_is_companion(state->logs[slot].name))
-			return &state->logs[slot];
-	return NULL;
-}
-
 static uint32_t *origin_of(const struct copy *copy, const struct service_log *companion)
 {
 	return &copy->fetch.backup.state.fragments[companion->id % SERVICE_LOG_SLOTS].origin;
+}
+
+/* Whether a companion has this origin, or may get it back. Its packs may be lost. */
+static bool is_origin(const struct copy *copy, uint32_t id)
+{
+	for (size_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
+		if (copy->fetch.backup.state.fragments[slot].origin == id || copy->sources[slot].following.origin == id)
+			return true;
+	return false;
 }
 
 /* An id under which the packs have nothing. It is from the top of the range, which a cluster's ids do not reach. */
@@ -41,14 +41,15 @@ static uint32_t unused_origin(struct copy *copy)
 	uint32_t id;
 	do
 		id = UINT32_MAX - ++copy->origin_count;
-	while (!backup->streams && log_archive_first(backup->fill.log, id, &span) && span.log == id);
+	while (!backup->streams &&
+	       ((log_archive_first(backup->fill.log, id, &span) && span.log == id) || is_origin(copy, id)));
 	return id;
 }
 
 /* Finds or adds the log's companion, and gives the log the flags of its source. NULL, reported: there is no room. */
 static struct service_log *equip(struct copy *copy, const struct source *source, struct service_log *kept)
 {
-	struct service_log *companion = companion_of(copy, kept);
+	struct service_log *companion = backup_companion(&copy->fetch.backup.state, kept);
 	if (companion == NULL) {
 		struct service_log like = {.id = unused_origin(copy)};
 		snprintf(like.name, sizeof like.name, "%.200s/kept", kept->name);
@@ -63,7 +64,7 @@ static struct service_log *equip(struct copy *copy, const struct source *source,
 
 void backup_kept_drop(struct copy *copy, struct service_log *kept)
 {
-	struct service_log *const companion = companion_of(copy, kept);
+	struct service_log *const companion = backup_companion(&copy->fetch.backup.state, kept);
 	if (companion != NULL)
 		backup_gap_drop(copy, companion);
 	kept->compacted = 0;
@@ -72,7 +73,7 @@ void backup_kept_drop(struct copy *copy, struct service_log *kept)
 
 void backup_kept_move(struct copy *copy, struct service_log *from, struct service_log *to)
 {
-	const struct service_log *const companion = companion_of(copy, from);
+	const struct service_log *const companion = backup_companion(&copy->fetch.backup.state, from);
 	backup_kept_drop(copy, to);
 	if (companion != NULL)
 		copy->fetch.backup.state.owners[companion->id % SERVICE_LOG_SLOTS] = to->id;
@@ -125,7 +126,7 @@ bool backup_kept_is_behind(const struct source *source, const struct service_log
 	const struct service_log *const log = &source->log;
 	/* An unclean member may know of fewer records than the backup has. */
 	return log->name[0] != '\0' && backup_is_compacted(log) && log->next_offset >= kept->next_offset &&
-	       (log->first_offset != kept->first_offset || log->compacted != kept->compacted);
+	       (log->first_offset != kept->first_offset || log->compacted != kept->compacted || source->lacks_kept);
 }
 
 /* ---- Kept records ---- */
@@ -141,7 +142,7 @@ static void empty_companion(struct copy *copy, struct source *source, const stru
 void backup_kept_give_up(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct following *const following = &source->following;
-	struct service_log *const companion = companion_of(copy, kept);
+	struct service_log *const companion = backup_companion(&copy->fetch.backup.state, kept);
 	if (following->stage != FOLLOWING || !source->continues || companion == NULL)
 		return;
 	following->stage = FOLLOWING_GIVEN_UP;

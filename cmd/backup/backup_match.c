@@ -9,14 +9,14 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 static bool is_empty(const struct service_log *log)
 {
 	return log->first_offset == log->next_offset;
 }
 
-/* The cluster's log that a log of the backup has its records from. NULL: it shows none. */
-static struct source *source_of(struct copy *copy, const struct service_log *kept)
+struct source *backup_match_source(struct copy *copy, const struct service_log *kept)
 {
 	const uint32_t id = backup_origin(&copy->fetch.backup.state, kept);
 	struct source *const source = &copy->sources[id % SERVICE_LOG_SLOTS];
@@ -34,17 +34,31 @@ static int refuse_record(const struct copy *copy, const struct service_log *kept
 	return CLOG_FAILED;
 }
 
+/* Gives a log's last record. If that is damaged, the state still has its time. */
+static int read_last(struct copy *copy, const struct service_log *kept, struct fill_record *last)
+{
+	struct backup *const backup = &copy->fetch.backup;
+	struct clog_error unread = {0};
+	const int rc = backup_record(backup, kept, kept->next_offset - 1, last, &unread);
+	if (rc == 0) {
+		backup_extend(backup, last);
+		return 0;
+	}
+	*last = (struct fill_record){.log = kept->id,
+	                             .record = {.offset = kept->next_offset - 1, .time_ns = kept->time_ns}};
+	backup->state.entry = MAX(backup->state.entry, copy->earlier_entry);
+	return backup_is_damage(rc) ? 0 : clog_error_set(copy->fetch.err, rc, "%s", unread.text);
+}
+
 /* The cluster must have the log's last record as the folder has it, unless that is trimmed, removed or damaged. */
 static int check_log(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
 	const bool fragment = backup_is_fragment(&fetch->backup.state, kept);
 	struct fill_record last;
-	if (!is_empty(kept) && backup_record(&fetch->backup, kept, kept->next_offset - 1, &last, fetch->err) != 0)
+	if (!is_empty(kept) && read_last(copy, kept, &last) != 0)
 		return CLOG_FAILED;
-	if (!is_empty(kept))
-		backup_extend(&fetch->backup, &last);
-	source = source_of(copy, kept);
+	source = backup_match_source(copy, kept);
 	if (source == NULL)
 		return CLOG_OK;
 	const struct service_log *const log = &source->log;
@@ -114,7 +128,7 @@ static int drop_removed(struct copy *copy, struct source *source, struct service
 	    !backup_wants(copy, kept->name))
 		return CLOG_OK;
 	/* With a source it is an empty log that a recovery has undone. */
-	if (source_of(copy, kept) != NULL ||
+	if (backup_match_source(copy, kept) != NULL ||
 	    ((backup_trims(copy, kept->name) || is_empty(kept)) && is_removed(copy, kept)))
 		backup_gap_drop(copy, kept);
 	return CLOG_OK;
@@ -136,7 +150,7 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 	const uint32_t id = backup_origin(state, kept);
 	if (!copy->trim || !backup_is_fragment(state, kept) || cluster_is_companion(kept->name))
 		return CLOG_OK;
-	source = source_of(copy, kept);
+	source = backup_match_source(copy, kept);
 	if (source == NULL ? copy->only != NULL : !backup_trims(copy, source->log.name))
 		return CLOG_OK;
 	if (source != NULL ? source->log.first_offset >= kept->next_offset : backup_log(state, id)->id != id)

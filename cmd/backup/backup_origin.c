@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define STEM_SIZE_MAX ((int)(SERVICE_NAME_SIZE - sizeof ".old-4294967295"))
 #define HALF_BITS 24 /* of a member's id */
 #define HALF_MASK 0xffffffu
 
@@ -29,10 +30,33 @@ bool backup_knows(const struct backup_state *state, uint64_t id)
 
 /* ---- Fragments ---- */
 
+struct service_log backup_fragment_like(const struct service_log *like, uint32_t id, bool rename)
+{
+	struct service_log made = *like;
+	made.id = id;
+	made.retain_bytes = made.retain_ns = made.cap = made.compacted = 0;
+	made.configs = NULL;
+	service_log_set_flags(&made, ~0u, 0);
+	if (rename)
+		snprintf(made.name, sizeof made.name, "%.*s.old-%" PRIu32, STEM_SIZE_MAX, like->name, id);
+	if (rename && strchr(made.name, '@') != NULL) /* only a partition's number may follow it */
+		*strchr(made.name, '@') = '-';
+	return made;
+}
+
+struct service_log *backup_companion(const struct backup_state *state, const struct service_log *log)
+{
+	for (size_t slot = 1; slot < SERVICE_LOG_SLOTS; slot++)
+		if (state->owners[slot] == log->id && cluster_is_companion(state->logs[slot].name))
+			return &state->logs[slot];
+	return NULL;
+}
+
 void backup_print_fragments(const struct backup_state *state, const char *prefix, FILE *file)
 {
 	for (const struct service_log *log = state->logs; log < state->logs + SERVICE_LOG_SLOTS; log++) {
-		if (!backup_is_fragment(state, log) || cluster_is_companion(log->name))
+		if (!backup_is_fragment(state, log) || cluster_is_companion(log->name) ||
+		    log->first_offset == log->next_offset)
 			continue;
 		const uint32_t id = backup_origin(state, log);
 		const struct service_log *const origin = backup_log(state, id);

@@ -1,6 +1,7 @@
 /* The state of a backup: encoding it, narrowing it to one log, and reading it from a folder. */
 #include "cmd/backup/backup_code.h"
 
+#include "base/error/error.h"
 #include "service/topics/configs.h"
 
 #include <errno.h>
@@ -40,6 +41,16 @@ uint32_t backup_count(const struct backup_state *state, uint64_t *records)
 		*records += log->next_offset - log->first_offset;
 	}
 	return count;
+}
+
+void backup_state_extend(struct backup_state *state, struct service_log *log, const struct fill_record *item)
+{
+	log->next_offset = item->record.offset + 1;
+	log->stream_end = item->position + item->record.size;
+	log->time_ns = item->record.time_ns;
+	state->attributes = state->attributes || item->attributes.size > 0;
+	state->entry = item->record.entry > state->entry ? item->record.entry : state->entry;
+	state->term = item->record.term > state->term ? item->record.term : state->term;
 }
 
 /* Whether the first version's formats cannot hold it. */
@@ -129,6 +140,7 @@ static int encode_narrowed(void *arg, const struct cluster_saved *whole)
 	struct cluster_saved saved = *whole;
 	if (readers == NULL)
 		return -ENOMEM;
+	saved.entry = to->state->entry;
 	saved.logs = to->state->logs;
 	saved.owners = to->state->owners;
 	saved.log_count = SERVICE_LOG_SLOTS;
@@ -146,6 +158,13 @@ static int encode_narrowed(void *arg, const struct cluster_saved *whole)
 	free(readers);
 	to->state->size = size < 0 ? 0 : (size_t)size;
 	return size < 0 ? size : 0;
+}
+
+int backup_state_revise(struct backup_state *state)
+{
+	if (state->size == 0)
+		return backup_state_encode(state, NULL);
+	return cluster_saved_decode(state->data, state->size, encode_narrowed, &(struct narrowing){state, true});
 }
 
 int backup_narrow(struct backup_state *state, const char *name)
@@ -216,10 +235,10 @@ static int read_state(struct backup_state *state, struct backup_chunk *chunk, FI
 	return ferror(file) ? -errno : (seen & 1u << BACKUP_END) != 0 ? 0 : -EBADMSG;
 }
 
-int backup_state_load(struct backup_state *state, const char *folder, struct clog_error *err)
+static int load_file(struct backup_state *state, const char *folder, const char *name, struct clog_error *err)
 {
 	char path[PATH_MAX];
-	if (snprintf(path, sizeof path, "%s/" BACKUP_STATE, folder) >= (int)sizeof path)
+	if (snprintf(path, sizeof path, "%s/%s", folder, name) >= (int)sizeof path)
 		return backup_fail(folder, -ENAMETOOLONG, err);
 	FILE *const file = fopen(path, "re");
 	if (file == NULL)
@@ -228,5 +247,18 @@ int backup_state_load(struct backup_state *state, const char *folder, struct clo
 	const int rc = chunk.data == NULL ? -ENOMEM : read_state(state, &chunk, file);
 	free(chunk.data);
 	fclose(file);
-	return rc == 0 ? 0 : backup_fail(path, rc, err);
+	if (rc == 0)
+		return 0;
+	backup_state_finish(state);
+	return backup_fail(path, backup_state_init(state) == 0 ? rc : -ENOMEM, err);
+}
+
+int backup_state_load(struct backup_state *state, const char *folder, struct clog_error *err)
+{
+	struct clog_error first = {0}, second = {0};
+	if (load_file(state, folder, BACKUP_STATE, &first) == 0)
+		return 0;
+	state->from_copy = backup_is_damage(first.code) && load_file(state, folder, BACKUP_STATE_COPY, &second) == 0;
+	const struct clog_error *const told = second.code == 0 || backup_is_damage(second.code) ? &first : &second;
+	return state->from_copy ? 0 : clog_error_set(err, told->code, "%s", told->text);
 }

@@ -72,7 +72,9 @@ static void tell_file(void *arg, const char *path, bool repairable)
 	const struct digest *digest = arg;
 	progress_erase();
 	(void)fprintf(digest->report, "%s is damaged%s\n", path,
-	              repairable ? "; clogd's background check (scrub) will repair it without data loss" : "");
+	              digest->fragments != NULL ? "; 'clog backup --check-all' repairs what the cluster still has"
+	              : repairable              ? "; clogd's background check (scrub) will repair it without data loss"
+	                                        : "");
 }
 
 static void tell_refusal(void *arg, const char *sentence)
@@ -88,7 +90,7 @@ static int audit(struct digest *digest, const char *data, struct clog_error *err
 	struct cluster_findings findings = {.file_cb = tell_file, .refusal_cb = tell_refusal, .arg = digest};
 	const struct log_damage *damage;
 	const int status = cluster_audit(digest->log, log_disk_posix(), data, &findings, err);
-	digest->damage = log_damage(digest->log, &damage) + findings.files + (findings.refused && findings.files == 0);
+	digest->damage += log_damage(digest->log, &damage) + findings.files + (findings.refused && findings.files == 0);
 	return status;
 }
 
@@ -285,6 +287,11 @@ static int open_backup(struct digest *digest, const char *source, struct clog_er
 		backup_print_fragments(&reader.state, source, stderr);
 	digest->fragments = reader.state.fragments;
 	reader.state.fragments = NULL;
+	digest->damage = reader.state.from_copy;
+	if (reader.state.from_copy)
+		(void)fprintf(digest->report,
+		              "%s/" BACKUP_STATE " is damaged or missing; the next backup repairs it from its copy\n",
+		              source);
 	digest->log = reader.log;
 	reader.log = NULL;
 	backup_reader_close(&reader);

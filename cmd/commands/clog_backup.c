@@ -127,13 +127,16 @@ static int run(struct copy *copy)
 	fetch->backup.state.compresses = state.compresses;
 	fetch->backup.carries_blocks = state.level >= BACKUP_BLOCKS_LEVEL;
 	fetch->last_entry = UINT64_MAX;
+	copy->earlier_entry = fetch->backup.state.entry;
 	fetch->backup.state.entry = 1; /* found anew from the records: a restored cluster may be below the old one */
-	if (backup_list(copy) != CLOG_OK || backup_match(copy) != CLOG_OK || begin(copy) != CLOG_OK)
+	if (backup_list(copy) != CLOG_OK || backup_match(copy) != CLOG_OK || begin(copy) != CLOG_OK ||
+	    backup_check(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	progress_begin("copying", count_new(copy));
 	if (backup_each(copy, backup_gap_retry) != CLOG_OK || copy_rounds(copy) != CLOG_OK)
 		return CLOG_FAILED;
-	return backup_finish(&fetch->backup, fetch->err) == 0 ? tell(copy) : CLOG_FAILED;
+	return backup_finish(&fetch->backup, fetch->err) == 0 && backup_check_repair(copy) == CLOG_OK ? tell(copy)
+	                                                                                              : CLOG_FAILED;
 }
 
 /* A member that has lost track of its logs refuses to list them, but tells a watcher what it knows. */
@@ -190,6 +193,7 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 		copy.permitted_only = copy.permitted_only || found == OPTION_BACKUP_PERMITTED_ONLY;
 		copy.trim_topic = copy.trim_topic || found == OPTION_BACKUP_TRIM_TOPIC;
 		copy.trim = copy.trim || copy.trim_topic || found == OPTION_BACKUP_TRIM;
+		copy.check_all = copy.check_all || found == OPTION_BACKUP_CHECK_ALL;
 		copy.same_cluster = copy.same_cluster || found == OPTION_BACKUP_SAME_CLUSTER;
 	}
 	if (argc - optind != 1)
@@ -205,6 +209,7 @@ int clog_backup(const struct target *target, int argc, char *argv[], struct clog
 	progress_end();
 	backup_close(&copy.fetch.backup);
 	buffer_finish(&copy.marks);
+	buffer_finish(&copy.checking.suspects);
 	backup_slips_finish(&copy.earlier_slips);
 	remote_close(&remote);
 	return status;

@@ -35,6 +35,7 @@ struct words {
 	const char *backup, *data;
 	const char *name, *cluster;
 	const char *only; /* the name of the one log to restore; NULL: all */
+	bool salvage;
 	char host_name[CONFIG_NAME_SIZE];
 	struct tls_identity certified;
 };
@@ -203,8 +204,11 @@ static int begin_at_end(struct restoring *to, struct clog_error *err)
 static int select_log(struct backup_reader *reader, const char *only, bool narrow, struct clog_error *err)
 {
 	bool found = false;
-	if (only == NULL)
+	if (only == NULL || (reader->state.size == 0 && !narrow))
 		return 0;
+	if (reader->state.size == 0)
+		return clog_error_set(err, -EINVAL, "%s: cannot use --log: the names of the logs are lost",
+		                      reader->path);
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		found = found || strcmp(reader->state.logs[i].name, only) == 0;
 	if (!found)
@@ -213,17 +217,24 @@ static int select_log(struct backup_reader *reader, const char *only, bool narro
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", reader->path, strerror(-rc));
 }
 
+static int take_settings(struct restoring *to, const char *path, struct clog_error *err)
+{
+	const int rc = to->state->size > 0 ? cluster_saved_decode(to->state->data, to->state->size, take_level, to) : 0;
+	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
+}
+
+/* Returns as backup_salvage. */
 static int fill(struct backup_reader *reader, struct cluster_restore *restore, const char *only, struct clog_error *err)
 {
 	struct restoring to = {.restore = restore,
 	                       .state = &reader->state,
 	                       .only = only,
 	                       .fill = {cluster_restore_log(restore), reader->state.compresses},
-	                       .many = reader->state.many || reader->state.attributes};
+	                       .many = reader->state.many || reader->state.attributes || reader->salvages};
 	uint64_t records;
-	int rc = cluster_saved_decode(to.state->data, to.state->size, take_level, &to);
+	int rc = take_settings(&to, reader->path, err);
 	if (rc != 0)
-		return clog_error_set(err, rc, "%s: %s", reader->path, strerror(-rc));
+		return rc;
 	backup_count(&reader->state, &records); /* 0 at a stream's beginning */
 	progress_begin("restoring", records);
 	rc = backup_reader_run(reader, take_record, &to, err);
@@ -233,11 +244,13 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 		rc = follow_state(&to, err);
 	if (rc == 0)
 		rc = fill_finish(&to.fill, err);
+	const int losses = rc == 0 && reader->salvages ? backup_salvage(reader, &to.fill, err) : rc;
+	rc = losses < 0 ? losses : take_settings(&to, reader->path, err);
 	if (rc == 0 && !to.begun)
 		rc = begin_at_end(&to, err);
 	fill_abandon(&to.fill);
 	progress_end();
-	return rc;
+	return rc == 0 ? losses : rc;
 }
 
 /* Makes the folder's own name durable. What cannot be synced is not where it was made just now. */
@@ -289,6 +302,10 @@ static int tell(const struct backup_state *state, const struct words *words, str
 	else
 		snprintf(where, sizeof where, "from offset %" PRIu64 " on", service_log_start(state->logs));
 	backup_print_fragments(state, "clog", stderr);
+	if (state->from_copy)
+		fprintf(stderr,
+		        "clog: %s/" BACKUP_STATE " is damaged or missing; its copy was used, so nothing is lost\n",
+		        words->backup);
 	warn_of_versions(state);
 	warn_of_owner(words->data);
 	const int status = output_print(
@@ -338,15 +355,19 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 	if (select_log(reader, words->only, reader->log != NULL, err) != 0 ||
 	    cluster_restore_open(&restore, &options, err) != 0)
 		return CLOG_FAILED;
-	int rc = fill(reader, restore, words->only, err);
-	if (rc == 0)
-		rc = sync_parent(words->data, err);
+	const int losses = fill(reader, restore, words->only, err);
+	int rc = losses < 0 ? losses : sync_parent(words->data, err);
 	if (rc == 0)
 		rc = cluster_restore_finish(restore, err);
 	else
 		discard(words->data, existed);
 	cluster_restore_close(restore);
-	return rc == 0 ? tell(&reader->state, words, err) : CLOG_FAILED;
+	const int status = rc == 0 ? tell(&reader->state, words, err) : CLOG_FAILED;
+	if (status != CLOG_OK || losses == 0)
+		return status;
+	clog_error_set(err, -ENODATA,
+	               "the restore is incomplete (see the messages above), but the data folder can be used");
+	return CLOG_FAILED;
 }
 
 static int take_words(struct words *words, int argc, char *argv[], struct clog_error *err)
@@ -357,6 +378,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 			words->name = optarg;
 		else if (found == OPTION_RESTORE_CLUSTER)
 			words->cluster = optarg;
+		else if (found == OPTION_RESTORE_SALVAGE)
+			words->salvage = true;
 		else
 			return clog_refuse_option(found, argv, err);
 	}
@@ -380,7 +403,11 @@ int clog_restore(const struct target *target, int argc, char *argv[], struct clo
 	int status = take_words(&words, argc, argv, err);
 	if (status != CLOG_OK)
 		return status;
-	status = backup_reader_open(&reader, words.backup, err) == 0 ? restore(&reader, &words, err) : CLOG_FAILED;
+	const int rc = (words.salvage ? backup_reader_open_damaged : backup_reader_open)(&reader, words.backup, err);
+	status = rc == 0 ? restore(&reader, &words, err) : CLOG_FAILED;
 	backup_reader_close(&reader);
+	const struct clog_error cause = *err;
+	if (!words.salvage && (cause.code == -EBADMSG || (backup_is_damage(rc) && backup_reader_finds(words.backup))))
+		clog_error_set(err, cause.code, "%s; to restore all undamaged records, use --salvage", cause.text);
 	return status;
 }

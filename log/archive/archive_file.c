@@ -4,6 +4,7 @@
 #include "log/listing.h"
 #include "log/reading/read.h"
 #include "log/reading/view.h"
+#include "log/scrub.h"
 #include "log/writing/job.h"
 
 #include <errno.h>
@@ -24,6 +25,7 @@ static int open_pack(struct log *log, uint64_t number, const char *path)
 	struct log_tail base;
 	log_base(log, &base);
 	int rc = pack_load(&directory, log->disk, path);
+	rc = rc == -EIO && log->bulk ? -EBADMSG : rc; /* a backup does without a file that the disk cannot open */
 	log->archive.last_number = number;
 	log->archive.unreadable += rc == -EBADMSG;
 	/* The owner of a log that is only read may have deleted it just now. */
@@ -59,6 +61,12 @@ int archive_open(struct log *log, struct listing *listing, struct clog_error *er
 }
 
 /* ---- Writing ---- */
+
+void log_archive_number_above(struct log *log, uint64_t number)
+{
+	if (log->archive.last_number < number)
+		log->archive.last_number = number;
+}
 
 int log_archive_begin(struct log *log, void *data, size_t size, uint64_t base, struct log_job **job)
 {

@@ -102,9 +102,13 @@ class Bucket(member.MemberTest):
         self.shell("echo b >> mnt/append; clog trim --all; echo c >> mnt/append")
         self.assertEqual((self.upload(), self.restored()), (1, 2))
 
-    def test_a_lost_pack_or_folder_leaves_the_bucket_alone(self):
+    def test_the_bucket_keeps_a_pack_that_is_lost_for_good(self):
+        self.shell("clog trim --all; rm copy/log/*; echo b >> mnt/append")
+        self.assertEqual((self.upload(), self.restored()), (1, 2))
+
+    def test_a_lost_folder_leaves_the_bucket_alone(self):
         before = self.in_bucket()
-        for loss in ("rm copy/log/*", "rm -r copy/*", "rm -r copy"):
+        for loss in ("rm -r copy/*", "rm -r copy"):
             self.shell(loss)
             self.assertNotEqual(self.upload(), 0)
             self.assertEqual(self.in_bucket(), before)

@@ -114,6 +114,7 @@ timeouts = {
   'backup_gaps': 180,
   'backup_jobs': 180,
   'backup_kept': 180,
+  'backup_rot': 240,
   'backup_settings': 120,
   'key_safety': 120,
   'long_lines': 120,

@@ -107,6 +107,7 @@ static void lose_each_chunk_of_slips(const char *backup, const char *path)
 	unsigned lost = 0;
 	make(backup);
 	assert_int_equal(read_all(backup), 0);
+	unlink("b/" BACKUP_STATE_COPY); /* it would stand in */
 	const int file = open(path, O_RDWR | O_CLOEXEC);
 	const ssize_t size = read(file, image, sizeof image);
 	for (ssize_t at = 0, end; at < size; at = end) {

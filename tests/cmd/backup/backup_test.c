@@ -265,6 +265,7 @@ static void flip_and_cut(const char *backup, const char *path, size_t step)
 static void no_changed_byte_of_the_settings_goes_unseen(void **state)
 {
 	make("b");
+	assert_int_equal(unlink("b/" BACKUP_STATE_COPY), 0);
 	flip_and_cut("b", "b/state", 1);
 }
 
@@ -308,7 +309,29 @@ static void a_damaged_record_is_an_error(void **state)
 	assert_non_null(strstr(err.text, "record 100 of the log 'log': it is damaged"));
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(read_all("b", &err), -EBADMSG);
-	expect_refused("b", -EBADMSG, "record 100 of the log 'log' is missing");
+	assert_non_null(strstr(err.text, "record 100 of the log 'log': it is missing"));
+}
+
+static void small_packs_are_merged_around_damage(void **state)
+{
+	static unsigned char data[16384];
+	char text[500] = ""; /* the smallest packs are merged first */
+	struct backup backup;
+	struct log_archive_stat stat;
+	memset(text, 'x', sizeof text - 1);
+	make("b");
+	const size_t size = load(PACK, data, sizeof data);
+	*(unsigned char *)memmem(data, size, "three", 5) ^= 1;
+	store(PACK, data, size);
+	for (uint64_t offset = 103; offset < 140; offset++) {
+		assert_int_equal(backup_open(&backup, "b", NULL), 0);
+		assert_int_equal(add(&backup, offset, offset, text, NULL), 0);
+		assert_int_equal(backup_finish(&backup, NULL), 0);
+		log_archive_stat(backup.fill.log, &stat);
+		backup_close(&backup);
+	}
+	assert_true(stat.packs < 32);
+	assert_int_equal(access(PACK, F_OK), 0);
 }
 
 static void one_of_a_newer_version_is_refused_as_such(void **state)
@@ -360,6 +383,7 @@ int main(void)
 		TEST(no_changed_byte_or_lost_chunk_of_a_stream_goes_unseen),
 		TEST(an_interrupted_run_leaves_the_backup_before_it_and_its_full_packs),
 		TEST(a_damaged_record_is_an_error),
+		TEST(small_packs_are_merged_around_damage),
 		TEST(a_copy_of_a_kept_record_must_have_its_origin),
 		TEST(one_of_a_newer_version_is_refused_as_such),
 	};
