@@ -114,6 +114,8 @@ void client_state(const struct client *client, struct service_state *state);
  * this asks the leader, and returns true until service_withholds_log has the answer. A client that watches all logs,
  * or follows the default one, asks by itself. */
 bool client_probe(struct client *client);
+/* Its server's warning of an incomplete backup by an old client, or empty. Borrowed until the loop goes on. */
+const char *client_backup_warning(const struct client *client);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */

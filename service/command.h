@@ -247,6 +247,7 @@ struct service_command {
 	size_t mark_count; /* FIND_READERS */
 	bool more_marks;   /* likewise: the page is full, so ask again from the end of its last mark */
 	bool many_marks;   /* likewise, at a member: they do not fit a backup below SERVICE_AGENDA_LEVEL */
+	uint32_t spare_marks; /* likewise: how many more of this log would fit such a backup of all logs */
 	unsigned lifted;   /* RETAIN, DELIVERY: the bits of the settings that went back to their defaults */
 	/* Private to the service. */
 	service_command_cb cb;

@@ -2,6 +2,8 @@
 
 #include "cluster/machine/catalog.h"
 
+#include <sys/param.h>
+
 static bool has_too_many_marks(const struct readers_row *row)
 {
 	return marks_count(row) >= SERVICE_MARKS_MAX;
@@ -29,6 +31,18 @@ static bool log_has_too_many_marks(const struct readers *readers, uint32_t log)
 	return has_marks && have_too_many_marks(readers);
 }
 
+/* An older backup needs a mark for each failed job. The logs share the room for these in the order of their ids. */
+static uint32_t count_spare_marks(const struct readers *readers, uint32_t log)
+{
+	size_t count = 0;
+	for (uint32_t i = 0; i < readers->count; i++) {
+		const struct readers_row *const row = readers->rows[i];
+		const size_t with_jobs = (size_t)row->ranges.count + MAX(row->reader.failing, row->failed_count);
+		count += MIN(row->reader.log < log ? with_jobs : marks_count(row), SERVICE_MARKS_MAX - 1);
+	}
+	return count < MARKS_SHARED_MAX ? MARKS_SHARED_MAX - (uint32_t)count : 0;
+}
+
 /* Slots give an order that holds while readers come and go between the pages. */
 void paging_answer(const struct catalog *table, struct service_command *command)
 {
@@ -43,6 +57,9 @@ void paging_answer(const struct catalog *table, struct service_command *command)
 			                         command->marks + count, SERVICE_ALL_MARKS_MAX - count);
 	}
 	command->mark_count = count;
+	command->spare_marks = has_readers ? (uint32_t)MIN(count_spare_marks(readers, command->log),
+	                                                   SERVICE_ALL_MARKS_MAX - count)
+	                                   : 0;
 	command->more_marks = count == SERVICE_ALL_MARKS_MAX;
 	command->many_marks = table->level >= SERVICE_AGENDA_LEVEL && log_has_too_many_marks(readers, command->log);
 }

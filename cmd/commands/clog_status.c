@@ -1,5 +1,6 @@
 /* The log and the cluster, as a server knows them. */
 #include "base/error/error.h"
+#include "client/client.h"
 #include "cmd/commands/members_text.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
@@ -165,6 +166,8 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		clog_error_set(err, 0,
 		               "this member has not joined a cluster yet; check that the members in its 'join' setting "
 		               "are running and reachable");
+	else if (status == CLOG_OK && client_backup_warning(remote.clients[0])[0] != '\0')
+		clog_error_set(err, 0, "%s", client_backup_warning(remote.clients[0]));
 	remote_close(&remote);
 	return status;
 }

@@ -56,6 +56,8 @@
 #define RPC_UNHELD_MS 3000u  /* without a leader or a renewed lease: it had better try another member */
 #define RPC_TELL_MS 1000u    /* between two events rpc_crowded */
 #define RPC_BACKUP_WARNING_MS 60000u /* between two events backup_incomplete */
+#define RPC_BACKUP_SHOWN_MS                                                                                            \
+	(UINT64_C(25) * 3600000) /* for which `clog status` shows one: until a daily backup is repeated */
 /* The log on which rights to the cluster as a whole are judged. */
 #define RPC_LOG SERVICE_DEFAULT_LOG_NAME
 
@@ -102,7 +104,8 @@ struct rpc {
 	size_t input_size;
 	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
-	uint64_t backup_quiet_until_ms;
+	uint64_t backup_quiet_until_ms, backup_warning_until_ms;
+	char backup_warning[SERVICE_HEALTH_SIZE];
 	bool awaits_room;  /* the service was asked to tell */
 	bool closed;       /* all handles are being closed */
 	/* Once it is being stopped. */

@@ -346,6 +346,11 @@ const char *client_dead_letter(const struct client *client, uint32_t reader)
 	return "";
 }
 
+const char *client_backup_warning(const struct client *client)
+{
+	return "";
+}
+
 bool client_replaced(const struct client *client)
 {
 	return false;

@@ -102,6 +102,8 @@ class Members(under_load.Serving):
             self.assertEqual(raw.edit(topic, ("delete.retention.ms", 0, "604800000")), (0, None))
         self.assertEqual(warnings_after_backup(NEW, "whole"), 0)
         self.assertEqual(warnings_after_backup(OLD, "lacking"), 1)
+        self.clog(self.member, "status", quiet=False)
+        self.assertIn("its client is too old to back up Kafka topic settings", self.complaint)
 
 
 class Clients(from_040.From040):

@@ -4,6 +4,7 @@
 #include "base/error/error.h"
 #include "net/rpc/methods/change.h"
 #include "net/rpc/methods/list.h"
+#include "net/rpc/methods/retries.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
@@ -23,6 +24,7 @@ struct command {
 	bool exist_ok;
 	bool old_backup; /* the client asks for marks, and knows no pauses */
 	unsigned backup_level; /* it asks for marks, and saves the settings up to this level; else 0 */
+	struct retries retries; /* for such a client */
 	bool short_names; /* the client knows no others */
 	bool waits;     /* the service has it */
 };
@@ -118,6 +120,8 @@ static void give(struct call *call, const struct service_command *asked)
 	free(response.locks);
 }
 
+static void ask(struct call *call);
+
 static void on_answered(struct service_command *asked, void *arg)
 {
 	struct call *call = arg;
@@ -135,8 +139,9 @@ static void on_answered(struct service_command *asked, void *arg)
 	const char *loss = NULL;
 	if (command->backup_level != 0)
 		loss = list_backup_loss(call->rpc->service, asked, command->backup_level, !command->old_backup);
-	if (command->backup_level != 0 && asked->status == 0 && loss == NULL)
-		list_warn_of_backup(call, asked->log, command->backup_level);
+	if (command->backup_level != 0 && command->backup_level < SERVICE_AGENDA_LEVEL && asked->status == 0 &&
+	    loss == NULL && !retries_complete(&command->retries, call, asked, ask))
+		return;
 	if (!call->done && asked->status != 0 && !(asked->status == -EEXIST && command->exist_ok))
 		fail(call, asked->status);
 	else if (loss != NULL) /* 0.3.0 takes -EPROTONOSUPPORT to mean that there are no readers */
@@ -450,8 +455,10 @@ static void stop(struct call *call)
 static void finish(struct call *call)
 {
 	struct command *command = call->state;
-	if (command != NULL)
-		free(command->buffer);
+	if (command == NULL)
+		return;
+	retries_finish(&command->retries);
+	free(command->buffer);
 	free(command);
 }
 

@@ -1,6 +1,7 @@
 /* list: ListLogs of clog.v1.Clog. */
 #include "net/rpc/methods/list.h"
 
+#include "base/clock/clock.h"
 #include "base/observe/observe.h"
 #include "net/rpc/methods/methods.h"
 #include "service/locks.h"
@@ -8,6 +9,7 @@
 #include "service/topics/configs.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -252,29 +254,24 @@ const char *list_backup_loss(struct service *service, const struct service_comma
 	return NULL;
 }
 
-/* What the client's backup lacks without being refused, or NULL. */
-static const char *backup_advice(struct service *service, const struct service_log *log, unsigned level)
-{
-	for (struct service_reader reader = {0};
-	     level < SERVICE_AGENDA_LEVEL && service_reader_next(service, log->id, reader.name, &reader);)
-		if (reader.has_agenda && reader.failing > 0)
-			return "this client is too old to back up the attempt counts and retry times of failed jobs; "
-			       "upgrade the client";
-	if (level < SERVICE_CONFIGS_LEVEL && log->configs != NULL)
-		return "this client is too old to back up Kafka topic settings; upgrade the client";
-	return NULL;
-}
-
-void list_warn_of_backup(struct call *call, uint32_t id, unsigned level)
+void list_warn_of_backup(struct call *call, uint32_t id, bool lacks_retries)
 {
 	struct rpc *const rpc = call->rpc;
 	struct service_log log;
-	if (rpc_now(rpc) < rpc->backup_quiet_until_ms || service_log(rpc->service, id, &log) != 0)
+	char now[CLOCK_TEXT_SIZE] = "", advice[SERVICE_HEALTH_SIZE];
+	if (service_log(rpc->service, id, &log) != 0 || (!lacks_retries && log.configs == NULL))
 		return;
-	const char *const advice = backup_advice(rpc->service, &log, level);
-	if (advice == NULL)
+	const char *const what = lacks_retries ? "the attempt counts and retry times of so many failed jobs"
+	                                       : "Kafka topic settings";
+	clock_print_utc(time(NULL), now);
+	(void)snprintf(rpc->backup_warning, sizeof rpc->backup_warning,
+	               "the backup of %s is incomplete: its client is too old to back up %s; upgrade that client", now,
+	               what);
+	rpc->backup_warning_until_ms = rpc_now(rpc) + RPC_BACKUP_SHOWN_MS;
+	if (rpc_now(rpc) < rpc->backup_quiet_until_ms)
 		return;
 	rpc->backup_quiet_until_ms = rpc_now(rpc) + RPC_BACKUP_WARNING_MS;
+	(void)snprintf(advice, sizeof advice, "this client is too old to back up %s; upgrade the client", what);
 	observe_event(OBSERVE_WARNING, "backup_incomplete", OBSERVE_TEXT("log", log.name),
 	              OBSERVE_TEXT("address", call->caller.address), OBSERVE_TEXT("advice", advice));
 }

@@ -30,8 +30,8 @@ bool list_shows(const char *name, bool long_names);
  * the flags and delivery settings up to `level`. Without `with_pauses` it is 0.3.0 or older. */
 const char *list_backup_loss(struct service *service, const struct service_command *command, unsigned level,
                              bool with_pauses);
-/* Warns if such a client's backup lacks the log's configs, or the attempts and pauses of its failed jobs. A refusal
- * would stop backups that worked with 0.4.0, although no new feature is in use. */
-void list_warn_of_backup(struct call *call, uint32_t id, unsigned level);
+/* Warns, by an event and in `clog status`, if a backup below level 5 lacks the log's configs or some of its retries.
+ * The client prints only refusals, and one would stop backups that work, although no new feature is in use. */
+void list_warn_of_backup(struct call *call, uint32_t id, bool lacks_retries);
 
 #endif

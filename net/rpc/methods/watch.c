@@ -199,6 +199,8 @@ static void tell(struct call *call)
 	}
 	call->wants_room = told.changes != NULL && told.changes->more;
 	put_state(&state, &log, &told);
+	if (rpc_now(call->rpc) < call->rpc->backup_warning_until_ms)
+		told.backup_warning = call->rpc->backup_warning;
 	if (new_members)
 		put_members(call, &told, members, places, addresses);
 	watch->told = state;
