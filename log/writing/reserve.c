@@ -52,7 +52,7 @@ void reserve_plan(const struct log *log, struct reserve_use *use)
 	use->whole_size = floor_size + OVERFLOWS_HELD * overflow;
 	use->floor_size = least(floor_size, 2 * stat.bytes);
 	use->free_size = log->reserve_size;
-	use->small = stat.bytes - last_size + archive.bytes <= segment / 4;
+	use->small = stat.bytes - last_size + archive.alive_bytes <= segment / 4;
 	use->owed_size = !use->small ? 0 : (log->prepared ? 0 : segment) + segment - least(there, segment);
 	use->copied = log->reserve.copied;
 }

@@ -32,7 +32,7 @@ struct reserve_use {
 	uint64_t floor_size; /* that a new overflow store must leave, there and free together */
 	uint64_t free_size;  /* that the log leaves free on the disk */
 	uint64_t owed_size;  /* that a small log still needs for its two segments */
-	bool small;          /* the log has hardly more than its last segment */
+	bool small;          /* the log has hardly any live data besides its last segment */
 	bool measured;       /* the job has tried to grow the file LOG_RESERVE, */
 	uint64_t size;       /* and left it with so many bytes */
 	bool copied;
