@@ -345,7 +345,7 @@ static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int 
 		claims_note(table, claim);
 }
 
-void hold_answer(struct cluster *cluster, int status)
+void hold_take_answer(struct cluster *cluster, int status)
 {
 	struct claims *table = cluster->logs.holds.table;
 	for (size_t i = 0; i < table->sent_count; i++)

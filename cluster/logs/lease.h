@@ -75,7 +75,7 @@ bool hold_describe(const struct cluster *cluster, uint32_t reader, struct servic
 /* A command was applied to the served table. NULL: anything in it may have changed. */
 void hold_follow(struct cluster *cluster, const struct control *control);
 /* The wishes that were sent have their answer. */
-void hold_answer(struct cluster *cluster, int status);
+void hold_take_answer(struct cluster *cluster, int status);
 /* Time has passed, or the member stops. */
 void hold_look(struct cluster *cluster);
 /* Tells the processes what has changed, and sends their wishes. */

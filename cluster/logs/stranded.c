@@ -65,7 +65,7 @@ static void answer(struct cluster *cluster, int status)
 {
 	cluster->logs.holds.stranded.question = 0;
 	claims_note_all(cluster->logs.holds.table);
-	hold_answer(cluster, status);
+	hold_take_answer(cluster, status);
 }
 
 void stranded_take_result(struct cluster *cluster, int status)
@@ -73,12 +73,12 @@ void stranded_take_result(struct cluster *cluster, int status)
 	struct stranded *const stranded = &cluster->logs.holds.stranded;
 	const bool is_decided = status == 0 || status == -ENOSPC;
 	if (!is_decided || (!stranded->needs_table && !stranded->has_table)) {
-		hold_answer(cluster, status);
+		hold_take_answer(cluster, status);
 	} else if (!stranded->needs_table) {
 		stranded_drop_table(cluster);
 		answer(cluster, status);
 	} else if (!has_same_leader(cluster) || cluster->stopping) {
-		hold_answer(cluster, -ETIMEDOUT);
+		hold_take_answer(cluster, -ETIMEDOUT);
 	} else {
 		stranded->status = status;
 		stranded->question = request_number(cluster);

@@ -37,7 +37,7 @@ int64_t stranded_backlog(const struct cluster *cluster, const struct readers_row
 /* Whether a command is answered without waiting for the entry in its result, which has not been applied. May change
  * the status. */
 bool stranded_skips_wait(const struct cluster *cluster, const struct service_command *command, int *status);
-/* The wishes have a result. Calls hold_answer, now or when the table has come. */
+/* The wishes have a result. Calls hold_take_answer, now or when the table has come. */
 void stranded_take_result(struct cluster *cluster, int status);
 /* Takes a MESSAGE_REFILL_RESULT if it has the awaited table, and says so. */
 bool stranded_receive(struct cluster *cluster, const struct message *message);

@@ -366,3 +366,8 @@ bool client_follow(struct client *client)
 	(void)client;
 	return false;
 }
+
+bool client_probe(struct client *client)
+{
+	return false;
+}
