@@ -252,13 +252,13 @@ static int read_last(struct log *log, struct log_segment *segment, struct store_
 	if (rc != 0)
 		return rc;
 	/* The owner of a log that is only read may have written frames over the cell since the head was read. */
-	if (near != 0 && !log->read_only)
-		end_lose_near(segment, mark);
+	if (near != 0 && !log->read_only && settled == 0)
+		settled = end_lose_near(log->disk, segment, mark);
 	rc = settled == 0 ? end_judge(log, segment, mark, lost) : settled;
 	if (rc == -EBADMSG)
 		return corrupt(err, path, "the start of the file is unreadable and later entries are also damaged");
 	if (rc == 0 && !log->read_only)
-		rc = settle_end(log->disk, segment, mark, lost);
+		rc = settle_end(log->disk, segment, mark, lost, near != 0);
 	return rc == 0 ? 0 : failed(err, path, rc);
 }
 

@@ -121,13 +121,15 @@ void end_mark(const struct log *log, const struct log_segment *segment, struct s
 
 /* ---- The last store ---- */
 
-void end_lose_near(const struct log_segment *segment, struct store_mark *mark)
+int end_lose_near(struct log_disk *disk, const struct log_segment *segment, struct store_mark *mark)
 {
 	/* Frames reach the cell only after a later mark in the head: it is that one which is lost. */
 	const bool overrun = segment->position + FRAME_HEADER_SIZE > near_position(mark->position);
+	const int stops = overrun ? 0 : near_has_stop(disk, segment->handle, segment->position);
 	mark->near = false;
-	if (mark->end != STORE_CONTINUED)
+	if (stops == 0 && mark->end != STORE_CONTINUED)
 		mark->end = overrun ? STORE_UNREADABLE : STORE_SHORTENED;
+	return stops < 0 ? stops : 0;
 }
 
 /* A frame that was made after the next entry was committed is neither torn nor left from a truncation. */

@@ -7,7 +7,7 @@
  *   does, and however many files are lost, the last store that remains has it.
  * - A start that finds the frames ending at an unreadable page, or where the file was cut short, notes that in the mark
  *   before it overwrites the place.
- * - So does a start that finds the near mark lost (near.h).
+ * - So does a start that finds the near mark lost, and no stop after the frames (near.h).
  * The note stays until log_accept_end.
  *
  * The mark also reveals an old copy that was put over the folder while newer stores stayed: the copy's last store lacks
@@ -25,8 +25,8 @@ int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base
  * disk does without. If a copied folder has a stale store, sets log->stale_store instead, and keeps the evidence. */
 int end_note_all(struct log *log, struct clog_error *err);
 /* The last store was read up to the segment's end, and the near mark that its head names is lost: notes that in
- * `mark`. */
-void end_lose_near(const struct log_segment *segment, struct store_mark *mark);
+ * `mark`, unless a stop proves that no frame is missing. Returns the disk's error. */
+int end_lose_near(struct log_disk *disk, const struct log_segment *segment, struct store_mark *mark);
 /* The last store was read up to the segment's end: updates mark->end. -EIO if the store does not read as it did before.
  * With `lost`, there was no mark to go by: -EBADMSG if a later frame shows that the log does not end there, and -EIO if
  * a page that could show it cannot be read. -ENOMEM, or the disk's error. */

@@ -4,10 +4,12 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <string.h>
 #include <sys/param.h>
 
 /* A start also wipes the header after the last frame. */
 static_assert(2 * NEAR_ROUND_SIZE_MAX + FRAME_HEADER_SIZE <= PAGES_SIZE - LOG_CELL_SIZE, "small rounds spare the cell");
+static_assert(NEAR_STOP_SIZE == FRAME_ALIGN && sizeof NEAR_STOP == NEAR_STOP_SIZE + 1, "a stop cannot be torn");
 
 uint64_t near_position(uint64_t position)
 {
@@ -67,4 +69,16 @@ int near_read(struct log_disk *disk, int handle, const struct store_mark *head, 
 	if (rc == 0 && mark.position > head->position)
 		*latest = mark;
 	return rc;
+}
+
+int near_write_stop(struct log_disk *disk, int handle, uint64_t position)
+{
+	return pages_write(disk, handle, NEAR_STOP, NEAR_STOP_SIZE, position);
+}
+
+int near_has_stop(struct log_disk *disk, int handle, uint64_t position)
+{
+	char bytes[NEAR_STOP_SIZE];
+	const ssize_t size = pages_read(disk, handle, bytes, sizeof bytes, position, true);
+	return size < 0 ? (int)size : size == sizeof bytes && memcmp(bytes, NEAR_STOP, sizeof bytes) == 0;
 }

@@ -8,7 +8,11 @@
  * - The cell is written, and synced, one round before the head names it.
  * - No frame reaches it. A round that would reach it first clears the flag, with a sync of its own.
  * So a start finds either the same mark as if every round had written the head, or a head that names a missing cell. A
- * crash cannot cause the latter. It proves damage of unknown extent, which counts as a lost end (end.h). */
+ * crash cannot cause the latter. It proves damage of unknown extent, which counts as a lost end (end.h).
+ *
+ * Unless the frames end at a *stop*. While the head has the flag, each round writes these bytes after its last frame,
+ * and the next round's first frame overwrites them. So where the valid frames end at a stop, no later frame has been
+ * synced, and the damage has taken only the cell. Zeros there would prove nothing, since damage can leave them too. */
 #ifndef CLOG_LOG_SEGMENT_NEAR_H
 #define CLOG_LOG_SEGMENT_NEAR_H
 
@@ -17,6 +21,9 @@
 #define NEAR_FRAME_VERSION 5U     /* programs that cannot read such frames do not know the flag either */
 #define NEAR_ROUND_SIZE_MAX 1400U /* bytes: two such rounds fit before the cell in its page */
 #define NEAR_STREAK 16U           /* small rounds in a row before it is used; their gain pays for the extra sync */
+
+#define NEAR_STOP "CLOGSTOP"
+#define NEAR_STOP_SIZE 8U /* bytes: as frames are aligned, it lies in one sector */
 
 /* Of the store that is written. All zeros: the head has no flag. */
 struct near {
@@ -41,5 +48,9 @@ int near_write(struct near *near, struct log_disk *disk, int handle, struct log_
 /* Gives the latest mark of a store whose head has that one. -EBADMSG if the head names a cell that is lost, or the
  * disk's error; *latest is then the head's. */
 int near_read(struct log_disk *disk, int handle, const struct store_mark *head, struct store_mark *latest);
+/* Writes a stop after the last frame. */
+int near_write_stop(struct log_disk *disk, int handle, uint64_t position);
+/* Returns whether there is one, or the disk's error. */
+int near_has_stop(struct log_disk *disk, int handle, uint64_t position);
 
 #endif

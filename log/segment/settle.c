@@ -53,14 +53,17 @@ int settle_finish(struct settle *settle, int rc)
 	return rc;
 }
 
-int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost)
+int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost,
+               bool near_lost)
 {
 	int rc = lost ? store_write_page(disk, segment->handle, &segment->base, mark, &segment->mark)
 	              : store_settle_mark(disk, segment->handle, &segment->mark, mark);
-	/* The wipe may remove what the mark tells of. */
-	if (rc == 0 && mark->end != STORE_OPEN)
+	/* The wipe may remove what the mark tells of, or the stop that the old mark needs. */
+	if (rc == 0 && (mark->end != STORE_OPEN || near_lost))
 		rc = disk->sync(disk, segment->handle);
 	if (rc == 0)
 		rc = store_wipe(disk, segment->handle, segment->position);
+	if (rc == 0 && mark->near)
+		rc = near_write_stop(disk, segment->handle, segment->position);
 	return rc == 0 ? disk->sync(disk, segment->handle) : rc;
 }

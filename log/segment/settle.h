@@ -23,7 +23,8 @@ int settle_add(struct settle *settle, const void *bytes, size_t size, uint64_t p
 /* Writes what is left, after no error, and frees the buffer. Returns rc, or the disk's error. */
 int settle_finish(struct settle *settle, int rc);
 /* Makes the mark durable as it was read, or as it was made in place of a lost one, and wipes the place after the last
- * frame. */
-int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost);
+ * frame. With `near_lost`, the mark has just lost its flag `near`. */
+int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost,
+               bool near_lost);
 
 #endif

@@ -133,6 +133,9 @@ static int write_frames(struct log_job *job, struct job_step *step, const struct
 	int rc = step->marks ? write_mark(disk, step, end) : 0;
 	/* The first page may hold acknowledged records. */
 	pages_set_patience(LOG_PATIENCE_MS);
+	/* The new stop is there before the old one goes, in case the process is killed. */
+	if (rc == 0 && step->piece_count > 0 && step->near.named != 0)
+		rc = near_write_stop(disk, step->handle, end);
 	for (size_t i = 0; rc == 0 && i < step->piece_count; i++)
 		rc = pages_write(disk, step->handle, pieces[i].bytes, pieces[i].size, pieces[i].position);
 	pages_set_patience(0);

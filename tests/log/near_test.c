@@ -208,10 +208,65 @@ static void damage_that_only_the_near_mark_covers_has_its_exact_extent(void **st
 	memory_disk_destroy(copy);
 }
 
+static struct memory_disk *zeroed(struct memory_disk *copy, size_t from, size_t to)
+{
+	static const unsigned char zeros[3 * MEMORY_PAGE_SIZE];
+	memory_disk_poke(copy, STORE, from, zeros, to - from);
+	return copy;
+}
+
+static size_t cell_end(void)
+{
+	return near_position(head().position) + (size_t)LOG_CELL_SIZE;
+}
+
+static void a_lost_page_beyond_the_frames_is_no_lost_end(void **state)
+{
+	uint64_t last;
+	unsigned cells = 0;
+	append(NEAR_STREAK + 4, 160);
+	for (unsigned round = 0; round < 60; round++) {
+		append(1, (uint32_t)dice_below(&dice, 400));
+		const size_t page = (ends[durable] / PAGE + 1) * PAGE;
+		cells += page + PAGE == cell_end();
+		assert_int_equal(start(zeroed(crashed_copy(), page, page + PAGE), &last), WHOLE);
+		assert_int_equal(last, durable);
+		struct memory_disk *copy = crashed_copy();
+		assert_true(memory_disk_spoil(copy, STORE, page));
+		/* The next frame's header would reach into that page. */
+		assert_int_equal(start(copy, &last), ends[durable] + FRAME_HEADER_SIZE > page ? UNSURE : WHOLE);
+		assert_int_equal(last, durable);
+	}
+	assert_true(cells > 30);
+}
+
+static void nor_is_it_after_a_start_without_a_round(void **state)
+{
+	uint64_t last;
+	append(44, 160);
+	struct memory_disk *copy = crashed_copy();
+	log_close(script_open_sized(memory_disk_door(copy), SEGMENT_SIZE));
+	memory_disk_crash(copy, NULL, NULL);
+	assert_int_equal(start(zeroed(copy, cell_end() - PAGE, cell_end()), &last), WHOLE);
+	assert_int_equal(last, 44);
+}
+
+/* What is left looks like the store before those rounds, but for its stop. */
+static void zeros_from_the_end_of_any_frame_through_the_cell_are_a_lost_end(void **state)
+{
+	uint64_t last;
+	append(NEAR_STREAK + 4, 160);
+	for (unsigned round = 0; round < 18; round++) {
+		append(1, 160);
+		for (uint64_t entry = head().tail.entry; entry <= durable; entry++)
+			assert_int_equal(start(zeroed(crashed_copy(), ends[entry], cell_end()), &last), LOST);
+	}
+}
+
 static void a_lost_cell_counts_as_a_lost_end_until_that_is_accepted(void **state)
 {
 	append(44, 160);
-	struct memory_disk *copy = crashed_copy();
+	struct memory_disk *copy = zeroed(crashed_copy(), ends[44], ends[44] + NEAR_STOP_SIZE);
 	assert_true(memory_disk_spoil(copy, STORE, near_position(head().position)));
 	for (int i = 0; i < 3; i++) {
 		struct log *log = script_open_sized(memory_disk_door(copy), SEGMENT_SIZE);
@@ -301,6 +356,20 @@ static void no_crash_passes_for_damage(void **state)
 	outcomes_finish(&outcomes);
 }
 
+static void no_crash_of_that_start_makes_a_lost_end_of_a_lost_cell(void **state)
+{
+	struct outcomes outcomes = {.judge = judge};
+	append(44, 160);
+	struct memory_disk *copy = zeroed(crashed_copy(), cell_end() - PAGE, cell_end());
+	dice_init(&outcomes.dice, dice_next(&dice));
+	memory_disk_watch(copy, outcomes_watch, &outcomes);
+	log_close(script_open_sized(memory_disk_door(copy), SEGMENT_SIZE));
+	memory_disk_destroy(copy);
+	assert_true(outcomes.states > 1);
+	assert_int_equal(outcomes.failures, 0);
+	outcomes_finish(&outcomes);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, subject_end)
 
 int main(void)
@@ -313,10 +382,14 @@ int main(void)
 		TEST(large_rounds_between_few_small_ones_take_no_second_sync),
 		TEST(no_stretch_of_damage_passes_for_a_torn_tail),
 		TEST(damage_that_only_the_near_mark_covers_has_its_exact_extent),
+		TEST(a_lost_page_beyond_the_frames_is_no_lost_end),
+		TEST(nor_is_it_after_a_start_without_a_round),
+		TEST(zeros_from_the_end_of_any_frame_through_the_cell_are_a_lost_end),
 		TEST(a_lost_cell_counts_as_a_lost_end_until_that_is_accepted),
 		TEST(an_older_slot_whose_cell_is_under_frames_does_not_keep_an_only_voter_from_starting),
 		TEST(a_reader_sees_all_rounds_but_the_last),
 		TEST(no_crash_passes_for_damage),
+		TEST(no_crash_of_that_start_makes_a_lost_end_of_a_lost_cell),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
