@@ -26,7 +26,7 @@ cluster_sources = files(
   'logs/groups_rosters.c', 'machine/rosters.c', 'logs/creation.c', 'machine/configs.c', 'machine/agendas.c',
   'machine/ranges.c', 'members/stoppage.c',
   'machine/commits.c', 'machine/delivery_code.c', 'machine/kept.c', 'machine/producers.c', 'machine/producers_code.c',
-  'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/members.c', 'members/presence.c',
+  'members/ballot.c', 'members/bootstrap.c', 'members/join.c', 'members/departed.c', 'members/members.c', 'members/presence.c',
   'members/broker.c', 'members/probation.c', 'members/progress.c', 'members/twin.c',
   'peers/echo.c', 'peers/flow.c', 'peers/mend.c', 'peers/pace.c', 'peers/peer.c', 'peers/piece.c', 'peers/receive.c',
   'peers/announce.c', 'peers/refresh.c', 'peers/sender.c', 'peers/slow.c', 'peers/spacing.c', 'peers/validate.c',

@@ -158,6 +158,8 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame)
 	/* Records without runs prove that there is still only one log. */
 	if (change.header.type == LOG_RECORDS && !change.header.extended)
 		cluster->hidden_level.entry = 0;
+	if (change.header.type == LOG_CONFIGURATION) /* the machine keeps only two */
+		departed_note(cluster, &cluster->machine.before);
 	const int rc = machine_apply(&cluster->machine, frame);
 	if (rc != 0)
 		return rc == -EBADMSG && cluster->machine_broken ? pass_over(cluster, change.header.entry, &change)

@@ -43,6 +43,15 @@ void join_confirm(struct cluster *cluster)
 	cluster->members.spare = cluster->members.removed = false;
 }
 
+/* Having entries proves nothing: a leader sends them as soon as it has proposed the admission, which the next leader
+ * may overwrite. But no configuration follows one that is not committed. */
+static bool is_admitted(const struct cluster *cluster)
+{
+	const uint64_t id = cluster->identity.id;
+	return cluster->members.admitted || cluster->members.spare || cluster->applied_member ||
+	       machine_members_has(&cluster->machine.before, id) || machine_is_voter(&cluster->machine.members, id);
+}
+
 /* The request: this member as a configuration of one. */
 static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATION_SIZE_MAX], struct message *message)
 {
@@ -50,12 +59,12 @@ static void make_request(struct cluster *cluster, unsigned char data[CONFIGURATI
 	memcpy(self.name, cluster->identity.name, sizeof self.name);
 	memcpy(self.address, cluster->members.address, sizeof self.address);
 	cluster->members.join_number = request_number(cluster);
-	*message = (struct message){
-		.type = MESSAGE_JOIN,
-		.term = core_term(cluster->core),
-		.request = {.number = cluster->members.join_number, .session = cluster->machine.members.entry},
-		.data = data,
-		.size = configuration_encode(&self, 1, data)};
+	*message = (struct message){.type = MESSAGE_JOIN,
+	                            .term = core_term(cluster->core),
+	                            .request = {.number = cluster->members.join_number,
+	                                        .session = is_admitted(cluster) ? cluster->machine.members.entry : 0},
+	                            .data = data,
+	                            .size = configuration_encode(&self, 1, data)};
 }
 
 /* Asks a member, or whoever is there; the list of all members' addresses has this one's own, too. */
@@ -96,15 +105,20 @@ static bool is_lost(const struct cluster *cluster)
 	return cluster->leader == 0 && cluster->members.seed_count > 0 && !cluster_alone(cluster);
 }
 
+/* It may have learnt of its admission before it has got any entry. */
+static bool is_in(const struct cluster *cluster)
+{
+	return cluster->machine.members.count > 0 && is_admitted(cluster);
+}
+
 void join_pointed(struct cluster *cluster, const struct message *message)
 {
 	struct service_member leader[SERVICE_MEMBERS_MAX];
 	size_t count;
 	if (message->configuration > 0)
 		become_spare(cluster, message);
-	else if (cluster->members.join_at != 0 && (cluster->machine.members.count == 0 || is_lost(cluster)) &&
-	         !cluster->members.pointed && configuration_decode(message->data, message->size, leader, &count) == 0 &&
-	         count == 1) {
+	else if (cluster->members.join_at != 0 && (!is_in(cluster) || is_lost(cluster)) && !cluster->members.pointed &&
+	         configuration_decode(message->data, message->size, leader, &count) == 0 && count == 1) {
 		/* Once each time: two that take each other for the leader would send it to and fro without end. */
 		cluster->members.pointed = true;
 		ask_to_join(cluster, leader[0].address);
@@ -120,6 +134,7 @@ static bool is_known_elsewhere(const struct cluster *cluster)
 
 void join_start(struct cluster *cluster)
 {
+	departed_load(cluster);
 	if ((cluster->members.seed_count > 0 && cluster->machine.members.count == 0) || is_known_elsewhere(cluster))
 		cluster->members.join_at = cluster_now(cluster);
 }
@@ -138,15 +153,27 @@ static void announce(struct cluster *cluster)
 		peer_send(cluster, cluster->leader, &message);
 }
 
+/* Whoever leads sends the log once it has been told of this member. The addresses to join at may name only the leader
+ * that was lost together with the admission, so a new member also tries those in its log. */
+static void ask_next(struct cluster *cluster)
+{
+	const struct machine_members *known = &cluster->machine.members;
+	const size_t seeds = cluster->members.seed_count, count = seeds + (is_in(cluster) ? 0 : known->count);
+	if (count == 0)
+		return;
+	const size_t i = cluster->members.seed_turn++ % count;
+	ask_to_join(cluster, i < seeds ? cluster->members.seeds[i] : known->members[i - seeds].address);
+}
+
 static void look_whether_in(struct cluster *cluster, uint64_t now_ms)
 {
-	/* One that has entries was let in, though it may not have got as far as the entry that says so. */
-	bool in = cluster->machine.members.count > 0;
+	cluster->members.admitted = is_admitted(cluster);
+	const bool in = is_in(cluster);
 	if (cluster->members.removed || (in && !is_known_elsewhere(cluster) && !is_lost(cluster))) {
 		cluster->members.join_at = 0;
 		return;
 	}
-	if (in && cluster->members.join_at == 0)
+	if (cluster->machine.members.count > 0 && cluster->members.join_at == 0)
 		cluster->members.join_at = now_ms + JOIN_MS;
 	if (cluster->members.join_at == 0 || now_ms < cluster->members.join_at)
 		return;
@@ -154,10 +181,8 @@ static void look_whether_in(struct cluster *cluster, uint64_t now_ms)
 	cluster->members.pointed = false;
 	if (in && cluster->leader != 0)
 		announce(cluster);
-	else if (cluster->members.seed_count > 0)
-		/* Whoever leads sends the log once it has been told of this member. */
-		ask_to_join(cluster,
-		            cluster->members.seeds[cluster->members.seed_turn++ % cluster->members.seed_count]);
+	else
+		ask_next(cluster);
 }
 
 static void leave(struct cluster *cluster)
@@ -202,7 +227,13 @@ bool join_result(struct cluster *cluster, const struct message_result *result)
 	if (cluster->members.join_number == 0 || result->number != cluster->members.join_number)
 		return false;
 	cluster->members.join_number = 0;
-	if (result->status == -ENOENT)
+	if (result->status == -ENOENT && !is_in(cluster))
+		tell_refusal(
+			cluster, result->status,
+			"this member was removed from the cluster; to join again, start it with an empty data folder");
+	if (result->status == 0)
+		cluster->members.admitted = true;
+	else if (result->status == -ENOENT)
 		leave(cluster);
 	else if (result->status == -EEXIST)
 		tell_refusal(cluster, result->status,
@@ -215,8 +246,9 @@ bool join_result(struct cluster *cluster, const struct message_result *result)
 
 void join_removed(struct cluster *cluster, const struct message *message)
 {
-	/* The configuration that this member knows itself in may be newer than the sender's. */
-	if (cluster->machine.members.count > 0 && message->configuration > cluster->machine.members.entry)
+	/* The configuration that this member knows itself in may be newer than the sender's. And a leader says
+	 * this to any stranger, so a new member goes by the answer to its request. */
+	if (is_in(cluster) && message->configuration > cluster->machine.members.entry)
 		leave(cluster);
 }
 

@@ -305,8 +305,8 @@ int member_join(struct cluster *cluster, const struct message *message, uint64_t
 		memcpy(members.members[i].address, fresh[0].address, sizeof fresh[0].address);
 		return propose(cluster, &members, entry);
 	}
-	/* It wants to be found at another address, and does not know that it was removed. */
-	if (message->request.session != 0)
+	/* It does not know that it was removed, or it asked before that. An empty data folder gives it a new id. */
+	if (message->request.session != 0 || departed_has(cluster, fresh[0].id))
 		return -ENOENT;
 	for (i = 0; i < members.count; i++)
 		if (strcmp(members.members[i].name, fresh[0].name) == 0)

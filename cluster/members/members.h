@@ -1,7 +1,7 @@
 /* This member's place in the cluster:
  *   members.c    who is in the cluster, and with what role
  *   bootstrap.c  how members that start together found the cluster
- *   join.c       how this member comes in, and goes
+ *   join.c       how this member comes in, and goes       departed.c   who was removed
  *   presence.c   which members are there       progress.c   who makes progress, and who steps aside (progress.h)
  *   probation.c  what a member whose memory went back in time may do (probation.h)
  *   broker.c     how a leader without Kafka finds one with it (broker.h)
@@ -16,6 +16,7 @@
 #include "cluster/members/twin.h"
 
 #define JOIN_MS 500u /* between two tries to join */
+#define DEPARTED_MAX 64u     /* removed members that are remembered, and old configurations that a start reads */
 #define TRANSFER_LAG_MAX 64u /* entries that a member may lack when it is to lead: it gets them in an election's time */
 
 struct presence {
@@ -41,9 +42,12 @@ struct members {
 	int refused_status;  /* why it, or an append there, was refused when that was last told; 0: it never was */
 	uint64_t refused_ms; /* and when */
 	uint64_t leaving_ms; /* when cluster_leave was first called at the leader; 0: never */
+	bool admitted;       /* it has learnt that the entry which admitted it is committed */
 	bool removed;        /* in the cluster no more */
 	bool spare;          /* the leader says so: it sends no log */
 	uint64_t spare_leader, spare_term; /* who says so, and in which term */
+	uint64_t departed[DEPARTED_MAX];   /* a ring of the ids of removed members; they cannot join again */
+	size_t departed_count;
 	struct probation probation;
 	struct ballot ballot;
 	struct twin_seen twin;
@@ -79,6 +83,15 @@ void member_point(struct cluster *cluster, const struct message *message);
 void members_settled(struct cluster *cluster);
 /* Tells the spares, who get no entries, that they are spares and who leads. */
 void members_tell_spares(struct cluster *cluster);
+
+/* ---- departed.c ---- */
+
+/* Remembers the members of an earlier configuration that the machine's last one lacks. */
+void departed_note(struct cluster *cluster, const struct machine_members *earlier);
+/* Does so for the configurations that the log still has. Blocks. */
+void departed_load(struct cluster *cluster);
+/* Whether somebody who is not a member is known to have been one. */
+bool departed_has(const struct cluster *cluster, uint64_t id);
 
 /* ---- bootstrap.c ---- */
 

@@ -57,6 +57,10 @@ static enum sender needed(const struct cluster *cluster, const struct message *m
 	/* Damage may hide the entry that admitted the leader, which is then asked for the repair. */
 	if (message->type == MESSAGE_FETCH_RESULT && cluster->leader != 0 && message->from == cluster->leader)
 		return SENDER_ANY;
+	/* A new member's log may end before the leader that it has asked to admit it. */
+	if (message->type == MESSAGE_RESULT && message->result.number != 0 &&
+	    message->result.number == cluster->members.join_number && !cluster->members.admitted)
+		return SENDER_ANY;
 	return senders[message->type];
 }
 

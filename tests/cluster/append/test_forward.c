@@ -310,6 +310,8 @@ static void a_patient_batch_waits_on_when_its_removed_member_is_admitted_again(v
 	assert_int_equal(several_remove(&several, 0, 2), 0);
 	several_pass(&several, cluster->election_ms / 2);
 	assert_true(cluster->members.removed);
+	/* As a leader of an older version does for a late request: it has no memory of removed members. */
+	several_cluster(&several, 0)->machine.before.count = 2;
 	several_forge(&several, 2, 0, &late);
 	several_pass(&several, 2 * cluster->deadline_ms);
 	assert_false(cluster->members.removed);

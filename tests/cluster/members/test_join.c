@@ -290,6 +290,140 @@ static void a_member_that_was_removed_joins_again_with_its_log(void **state)
 	several_expect_equal(&several);
 }
 
+/* ---- Removals stay ---- */
+
+static void restart(size_t i)
+{
+	several_close(&several, i);
+	several_open(&several, i);
+}
+
+static void expect_late_request_refused(size_t i, size_t leader)
+{
+	const struct several_node *node = &several.nodes[i];
+	const size_t count = member_count(leader);
+	assert_int_equal(ask_to_join(i, leader, node->name, node->id, node->address), -ENOENT);
+	assert_int_equal(member_count(leader), count);
+}
+
+static void a_late_request_does_not_undo_a_removal(void **state)
+{
+	several.options.voters = 2;
+	several_found(&several, 4);
+	assert_int_equal(several_remove(&several, 0, 3), 0);
+	expect_late_request_refused(3, 0);
+	/* Nor after other changes, at another leader, which has restarted with them in an old segment. */
+	assert_int_equal(several_set_role(&several, 0, 2, SERVICE_SPARE), 0);
+	assert_int_equal(several_set_role(&several, 0, 2, SERVICE_STANDBY), 0);
+	several_elect(&several, 1);
+	expect_late_request_refused(3, 1);
+	several_fill(&several, 1, 40, LOG_SEGMENT_SIZE_MIN / 8);
+	restart(0);
+	several_elect(&several, 0);
+	expect_late_request_refused(3, 0);
+	several_wipe(&several, 3);
+	several_join(&several, 3);
+	several_expect_equal(&several);
+}
+
+static void the_last_removals_are_remembered(void **state)
+{
+	several.options.voters = 1;
+	several_found(&several, 2);
+	assert_int_equal(several_remove(&several, 0, 1), 0);
+	several_add(&several);
+	for (unsigned i = 1; i < DEPARTED_MAX; i++) {
+		several_join(&several, 2);
+		assert_int_equal(several_remove(&several, 0, 2), 0);
+		several_wipe(&several, 2);
+	}
+	several_join(&several, 2);
+	expect_late_request_refused(1, 0);
+}
+
+/* Loses entries from this one on, on their way to node 3. */
+static uint64_t first_lost;
+
+static bool lose_entries(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (to != 3 || message->type != MESSAGE_APPEND || message->append.count == 0)
+		return false;
+	uint32_t count = 0;
+	size_t size = 0, used;
+	for (; count < message->append.count && message->append.entry + count + 1 < first_lost; count++, size += used) {
+		struct log_frame *frame;
+		assert_int_equal(
+			log_frame_parse(&frame, (const char *)message->data + size, message->size - size, &used), 0);
+		log_frame_unref(frame);
+	}
+	message->append.count = count;
+	message->size = size;
+	return count == 0;
+}
+
+static void a_member_that_is_removed_before_it_has_caught_up_stays_out(void **state)
+{
+	for (uint64_t entries = 0; entries < 2; entries++) {
+		several_found(&several, 3);
+		first_lost = entries + 1;
+		several.filter = lose_entries;
+		several_open_at(&several, 3, 0);
+		several_await_role(&several, 0, 3, SERVICE_STANDBY);
+		several_pass(&several, 1000);
+		assert_int_equal(member_count(3), entries);
+		assert_int_equal(several_remove(&several, 0, 3), 0);
+		for (int life = 0; life < 2; life++) {
+			several_pass(&several, 3000);
+			assert_int_equal(several_role(&several, 0, 3), -1);
+			assert_true(several_cluster(&several, 3)->members.removed);
+			several_close(&several, 3);
+			several_open_at(&several, 3, 0);
+		}
+		several_finish(&several);
+		several_init(&several);
+	}
+}
+
+/* ---- Admissions that are overwritten ---- */
+
+/* Only node 0 has the entry that admits node 3, and dies. Node 3 lacks so many entries, and has no other seed. */
+static void lose_admission(uint64_t lacking)
+{
+	several_found(&several, 3);
+	several_append(&several, 0, "before");
+	several_agree(&several);
+	several.cut[0][1] = several.cut[0][2] = true;
+	const uint64_t admission = several_cluster(&several, 0)->machine.entry + 1;
+	first_lost = admission + 1 - lacking;
+	several.filter = lose_entries;
+	several_open_at(&several, 3, 0);
+	for (unsigned ms = 0; several_cluster(&several, 3)->machine.entry + 1 < first_lost; ms += 10) {
+		assert_in_range(ms, 0, SEVERAL_LONG_MS);
+		several_pass(&several, 10);
+	}
+	assert_int_equal(several_cluster(&several, 0)->machine.members.entry, admission);
+	assert_true(cluster_leads(several_cluster(&several, 0)));
+	several_kill(&several, 0);
+	several.filter = NULL;
+}
+
+static void a_member_whose_admission_is_overwritten_asks_again(void **state)
+{
+	for (unsigned way = 0; way < 6; way++) {
+		lose_admission(way / 2);
+		if (way % 2 == 1) {
+			several_close(&several, 3);
+			several_open_at(&several, 3, 0);
+		}
+		several_await_role(&several, 1, 3, SERVICE_STANDBY);
+		several_append(&several, 3, "after");
+		several_agree(&several);
+		several_expect_equal(&several);
+		several_finish(&several);
+		several_init(&several);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -309,6 +443,10 @@ int main(void)
 		several_test(a_join_that_is_malformed_is_refused),
 		several_test(who_joins_while_another_change_is_under_way_is_told_to_wait),
 		several_test(a_member_that_was_removed_joins_again_with_its_log),
+		several_test(a_late_request_does_not_undo_a_removal),
+		several_test(the_last_removals_are_remembered),
+		several_test(a_member_that_is_removed_before_it_has_caught_up_stays_out),
+		several_test(a_member_whose_admission_is_overwritten_asks_again),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
