@@ -3,6 +3,7 @@
  *   plan.c      the leader decides when a log needs a pass, and how far (plan.h)
  *   estimate.c  it finds out how much room a pass would make (estimate.h)
  *   pass.c      it makes one (pass.h); sieve.c chooses the records that stay
+ *   turns.c     it pauses a long pass, so that other logs get their turn
  *   newest.c    finds the newest record of each key, for a pass (newest.h)
  *   guard.c     it judges appends with a condition on their keys
  *   gaps.c      reads that include kept records, whose offsets have gaps
@@ -23,6 +24,7 @@ struct keys {
 	struct plans plans;
 	struct estimate estimate;
 	struct pass pass;
+	struct pass *paused; /* a list */
 	struct indexes indexes;
 	LIST_HEAD(, gaps_read) gaps_reads; /* under way */
 	LIST_HEAD(, find) finds;           /* likewise */
@@ -86,6 +88,7 @@ static inline void keys_finish(struct cluster *cluster)
 {
 	estimate_finish(cluster);
 	pass_finish(cluster);
+	turns_finish(cluster);
 	index_finish(cluster);
 	find_finish(cluster);
 	gaps_finish(cluster);

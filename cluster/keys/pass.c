@@ -62,6 +62,9 @@ bool pass_may_run(const struct cluster *cluster)
 
 bool pass_has(const struct cluster *cluster, uint32_t log)
 {
+	for (const struct pass *paused = cluster->keys.paused; paused != NULL; paused = paused->next)
+		if (paused->log.id == log)
+			return true;
 	return cluster->keys.pass.state != PASS_IDLE && cluster->keys.pass.log.id == log;
 }
 
@@ -99,6 +102,7 @@ void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t
 	                      .start = companion->kept.start,
 	                      .excess = log->retain_bytes > 0 && size > log->retain_bytes ? size - log->retain_bytes
 	                                                                                  : 0,
+	                      .slice_ms = cluster_now(cluster) + PASS_SLICE_MS,
 	                      .begun_ms = cluster_now(cluster)};
 	/* The last copy of an interrupted pass tells how far that has come. */
 	pass->at.source = pass->copies.id;
@@ -138,10 +142,8 @@ static void end(struct cluster *cluster, int status)
 	              OBSERVE_NUMBER("took_ms", cluster_now(cluster) - pass->begun_ms));
 }
 
-/* Whether all that the pass relies on is as it was. */
-static bool is_intact(const struct cluster *cluster)
+bool pass_is_intact(const struct cluster *cluster, const struct pass *pass)
 {
-	const struct pass *const pass = &cluster->keys.pass;
 	const struct catalog_row *const row = catalog_row(&cluster->machine.logs, pass->log.id);
 	return pass_may_run(cluster) && cluster->term == pass->term && row != NULL && row->log.compact &&
 	       row->log.expire_keys == pass->log.expire_keys && row->log.first_offset == pass->log.first_offset &&
@@ -214,7 +216,7 @@ static void read_done(struct service_read *read, void *arg)
 	struct cluster *const cluster = arg;
 	struct pass *const pass = &cluster->keys.pass;
 	pass->reading = false;
-	if (pass->state != PASS_IDLE && is_intact(cluster))
+	if (pass->state != PASS_IDLE && pass_is_intact(cluster, pass))
 		take_range(cluster, read->status);
 	service_read_end(&cluster->service, read);
 }
@@ -389,8 +391,9 @@ static void conclude_step(struct cluster *cluster)
 void pass_turn(struct cluster *cluster)
 {
 	struct pass *const pass = &cluster->keys.pass;
-	if (pass->state != PASS_IDLE && !is_intact(cluster))
+	if (pass->state != PASS_IDLE && !pass_is_intact(cluster, pass))
 		end(cluster, VERDICT_IGNORE);
+	turns_advance(cluster);
 	if (pass->state == PASS_IDLE || pass->reading)
 		return;
 	if (pass->state == PASS_PROPOSING) {

@@ -1,5 +1,5 @@
 /* A pass: the leader moves a log's beginning up to a cut, and keeps each key's current value in its companion
- * (machine/kept.h). It makes one pass at a time, and reads a little in each turn of the event loop.
+ * (machine/kept.h). It runs one pass at a time, and reads a little in each turn of the event loop.
  *
  *   IDLE --> STARTING --> SCANNING --> COPYING <--> PROPOSING --> IDLE
  *                             ^------- next round -------'
@@ -11,6 +11,9 @@
  *
  * With more keys than the table holds, the steps stop at the first record that the scan could not judge, and another
  * round scans the rest. So a pass always reaches its cut, and copies no record twice.
+ *
+ * Logs take turns. A pass that has run for PASS_SLICE_MS *pauses* while it scans or between two steps, if another log
+ * is waiting. It keeps its table, so it loses no work.
  *
  * A record goes only if the pass has read a later one with its key. A tombstone goes once it has been its key's only
  * record for PASS_TOMBSTONE_S, so that a consumer who has read an older value has that long to learn of the removal.
@@ -30,11 +33,15 @@ struct log_frame;
 #define PASS_STEP_SIZE (512U << 10)  /* bytes of copies from which on a step ends */
 #define PASS_TOMBSTONE_S 86400U
 #define PASS_ROOM_MS 30000U /* for which it waits for room on the disk, before other logs get their turn */
+#define PASS_SLICE_MS 2000U
 #else                       /* A simulation (mutant.h) has seconds, and few records. */
 #define PASS_STEP_SIZE 256U
 #define PASS_TOMBSTONE_S 1U
 #define PASS_ROOM_MS 1000U
+#define PASS_SLICE_MS 1U
 #endif
+#define PASS_PAUSED_MAX 64U              /* paused passes, */
+#define PASS_PAUSED_SIZE_MAX (96U << 20) /* and bytes of their tables. A pass that does not fit runs on */
 
 enum pass_state { PASS_IDLE, PASS_STARTING, PASS_SCANNING, PASS_COPYING, PASS_PROPOSING, PASS_STATES };
 
@@ -81,19 +88,25 @@ struct pass {
 	struct pass_place first_copy; /* where the original of the first one is */
 	uint64_t entry;               /* of the step before, which must be applied first */
 	uint64_t room_ms;             /* when it gives up waiting for room; 0: it has not begun to */
+	/* Taking turns. */
+	uint64_t slice_ms; /* when its turn is over */
+	bool yields;       /* it pauses as soon as it can */
+	struct pass *next; /* among the paused ones */
 	/* For the event. */
 	uint64_t scan_count, read_count, copy_count, begun_ms;
 };
 
 /* Whether this member can make passes now. */
 bool pass_may_run(const struct cluster *cluster);
-/* Whether a pass of that log is under way. */
+/* Whether a pass of that log is running or paused. */
 bool pass_has(const struct cluster *cluster, uint32_t log);
 /* The lowest place of a log's readers with `keep`, or UINT64_MAX. */
 uint64_t pass_limit(const struct cluster *cluster, uint32_t log);
 /* Begins a pass of a served log, which the machine has alike. It may do nothing, if an old read is still under way. */
 void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t cut);
-/* Does the work of one turn. */
+/* Whether all that a pass relies on is as it was. */
+bool pass_is_intact(const struct cluster *cluster, const struct pass *pass);
+/* Does the work of one turn of the event loop. */
 void pass_turn(struct cluster *cluster);
 /* Asks for a turn if the step before has been applied; or, at a look, if the pass waits for anything. */
 void pass_advance(struct cluster *cluster, bool look);
@@ -101,6 +114,16 @@ void pass_advance(struct cluster *cluster, bool look);
  * entries_propose. */
 int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row);
 void pass_finish(struct cluster *cluster);
+
+/* ---- turns.c: paused passes ---- */
+
+/* A log waits for its turn. Returns whether it can have it now; otherwise the running pass pauses after its slice. */
+bool turns_ask(struct cluster *cluster);
+/* The same for a log that may have a paused pass. Returns whether it has continued that. */
+bool turns_continue(struct cluster *cluster, uint32_t log);
+/* Drops the paused passes that are not intact, and pauses the running one if that is due. */
+void turns_advance(struct cluster *cluster);
+void turns_finish(struct cluster *cluster);
 
 /* ---- sieve.c: which records stay ---- */
 

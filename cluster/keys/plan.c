@@ -344,7 +344,6 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 	const uint64_t cut = due_cut(cluster, row);
 	/* A resumed pass leaves its earlier copies as they are. It stops short, so that callers keep waiting. */
 	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;
-	cluster->keys.plans.begun_ms = cluster_now(cluster);
 	pass_begin(cluster, row, cut - (row->plan.again && cut > row->log.first_offset && !row->log.whole_parts));
 }
 
@@ -357,6 +356,8 @@ static void look_at(struct cluster *cluster, struct catalog_row *row)
 		*plan = (struct catalog_plan){.term = plan->term};
 	if (plan->status != 0)
 		cluster->keys.plans.stuck = log->id;
+	if (turns_continue(cluster, log->id))
+		cluster->keys.plans.turn++;
 	if (!is_at_rest(cluster, row))
 		return;
 	if (log->compacted == 0 && (pass_drop_copies(cluster, row) != 0 || !is_at_rest(cluster, row)))
@@ -365,7 +366,7 @@ static void look_at(struct cluster *cluster, struct catalog_row *row)
 		plan->look_ms = now_ms + PLAN_LOOK_MS;
 	if (log->compact && !plan->due)
 		make_room(cluster, log, plan);
-	if (plan->due && now_ms >= plan->retry_ms && cluster->keys.pass.state == PASS_IDLE) {
+	if (plan->due && now_ms >= plan->retry_ms && turns_ask(cluster)) {
 		begin(cluster, row);
 		cluster->keys.plans.turn++;
 	}
@@ -405,7 +406,7 @@ void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t f
 		return;
 	if (plan->thorough) {
 		plan->estimate.useful = plan->estimate.least = ESTIMATE_NONE;
-		rest(cluster, plan, cluster->keys.plans.begun_ms);
+		rest(cluster, plan, cluster->keys.pass.begun_ms);
 	}
 	plan->thorough = plan->expires = false;
 	plan->forced = plan->overtake_ms = 0;

@@ -46,7 +46,6 @@ struct service_state;
 struct plans {
 	uint32_t turn;  /* the place in the table of the log that is looked at next */
 	uint32_t stuck; /* a log whose last pass has failed, if its plan still says so */
-	uint64_t begun_ms; /* of the last pass */
 };
 
 /* As leader: looks at the compacted logs, and begins a pass that is due. */
