@@ -30,11 +30,17 @@ static void plain_log(const struct cluster *cluster, struct service_log *log)
 }
 
 /* A table that has lost the entry which allowed many logs takes all earlier records for the default log's. The next
- * record of that log corrects its end, and gives it a time. Until then only the records before the damage count. */
+ * record of that log corrects its end, and gives it a time. Until then only the records before the damage count.
+ *
+ * If all later entries are lost too, there is no table. A member that decides on appends then continues the only log
+ * after all those records, so there its end is right. */
 static void limit_to_known(const struct cluster *cluster, struct service_log *log)
 {
 	const struct hidden_level *hidden = &cluster->hidden_level;
-	if (hidden->entry == 0 || !cluster->logs.served.lost || log->time_ns != 0)
+	if (hidden->entry == 0 || !cluster->logs.served.lost)
+		return;
+	if (catalog_active(&cluster->logs.served) ? log->time_ns != 0
+	                                          : cluster_alone(cluster) || cluster->role == CORE_LEADER)
 		return;
 	log->next_offset = MAX(log->first_offset, hidden->before.next_offset);
 	log->stream_end = MAX(log->stream_begin, hidden->before.stream_size);
@@ -47,7 +53,7 @@ bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *
 		service_log_copy(log, &row->log);
 	else if (id == SERVICE_DEFAULT_LOG)
 		plain_log(cluster, log);
-	if (row != NULL && id == SERVICE_DEFAULT_LOG)
+	if (id == SERVICE_DEFAULT_LOG)
 		limit_to_known(cluster, log);
 	return row != NULL || id == SERVICE_DEFAULT_LOG;
 }

@@ -353,6 +353,19 @@ static void damage_that_hides_the_level_does_not_lengthen_the_default_log(void *
 	}
 }
 
+static void nor_does_it_while_no_repair_comes(void **state)
+{
+	hide_the_level(true, false);
+	several_lose(&several, 1, MESSAGE_FETCH, UINT32_MAX);
+	for (unsigned i = 0; i < 2 * MEND_TRIES; i++) {
+		several_pass(&several, FETCH_MS);
+		assert_false(is_repaired(&several, NULL));
+	}
+	assert_int_equal(harm_cluster(1)->applied.entry, harm_cluster(0)->applied.entry);
+	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).next_offset, 2);
+	assert_int_equal(many_log(1, SERVICE_DEFAULT_LOG).stream_end, many_log(0, SERVICE_DEFAULT_LOG).stream_end);
+}
+
 static void a_member_starts_with_settings_above_the_level_that_it_can_read(void **state)
 {
 	hide_the_level(false, true);
@@ -373,6 +386,7 @@ int main(void)
 		several_test(voters_that_have_all_lost_an_entry_elect_a_leader),
 		several_test(a_lone_member_without_its_end_starts_only_when_told_to),
 		several_test(damage_that_hides_the_level_does_not_lengthen_the_default_log),
+		several_test(nor_does_it_while_no_repair_comes),
 		several_test(a_member_starts_with_settings_above_the_level_that_it_can_read),
 		several_test(a_member_whose_configurations_are_repaired_leads_all_members),
 		several_test(a_member_that_knows_only_a_removed_founder_asks_the_leader_for_a_repair),
