@@ -16,7 +16,7 @@ cluster_sources = files(
   'data/birth.c', 'data/first_level.c', 'data/heard.c', 'data/hint.c', 'data/identity.c', 'data/origin.c', 'data/recover.c', 'data/restore.c',
   'data/saved.c',
   'keys/estimate.c', 'keys/find.c', 'keys/gaps.c', 'keys/guard.c', 'keys/index.c', 'keys/newest.c', 'keys/pass.c', 'keys/plan.c',
-  'keys/sieve.c', 'keys/table.c', 'keys/turns.c',
+  'keys/sieve.c', 'keys/table.c', 'keys/turns.c', 'logs/effect.c',
   'locks/lock_floor.c', 'locks/lock_leader.c', 'locks/lock_list.c', 'locks/lock_member.c', 'locks/lock_rows.c',
   'locks/lock_table.c',
   'logs/change.c', 'logs/command.c', 'logs/paging.c', 'logs/claims.c', 'logs/groups.c', 'logs/hold.c', 'logs/lease.c', 'logs/lookup.c', 'logs/reads.c', 'logs/redrive.c', 'logs/seek.c', 'logs/served.c', 'logs/skipped.c', 'logs/stranded.c',

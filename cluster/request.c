@@ -99,6 +99,7 @@ static void answer(struct cluster *cluster, struct service_command *command, int
 	}
 	command->status = status;
 	command->value = value;
+	effect_finish(cluster, command);
 	command_finish(cluster, command);
 	change_finish(cluster, command);
 	command->cb(command, command->arg);
@@ -222,6 +223,7 @@ static void send_commands(struct cluster *cluster)
 		if (transit->state != COMMAND_UNSENT && !again)
 			continue;
 		request_move(cluster, command, COMMAND_SENT);
+		transit->repeated = again;
 		transit->resend_ms = cluster_now(cluster) + transit->resend_wait_ms;
 		transit->resend_wait_ms = (uint64_t)2 * cluster->election_ms;
 		make_message(cluster, command, again, &message, code);

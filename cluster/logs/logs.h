@@ -3,6 +3,7 @@
  *   served.c     the table as far as it is applied, which users see
  *   command.c    creating, removing and trimming logs, and raising the cluster's level
  *   change.c     changes of single settings: of a retention, of a delivery, and compression
+ *   effect.c     notices that a command which is sent again has taken effect
  *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
  *   skipped.c    reports the records that they lose      groups.c   the readers of consumer groups (groups.h)
  *   survey.c     the activity of readers, for listings and metrics (survey.h)
@@ -104,6 +105,13 @@ int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member);
 int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
 /* Completes the leader's answer with what is applied here. */
 void command_finish(const struct cluster *cluster, struct service_command *command);
+
+/* ---- effect.c ---- */
+
+/* A control is applied here. NULL: this member has passed over entries. */
+void effect_follow(struct cluster *cluster, const struct control *control);
+/* Corrects a refusal that an earlier try of the command has made untrue, or may have. */
+void effect_finish(const struct cluster *cluster, struct service_command *command);
 
 /* ---- creation.c ---- */
 

@@ -152,6 +152,7 @@ int served_load(struct cluster *cluster)
 	cluster->logs.served = table;
 	cluster->logs.lease.term = 0; /* the machine was made anew, without the times of leases */
 	hold_follow(cluster, NULL);
+	effect_follow(cluster, NULL);
 	service_mark_logs(&cluster->service);
 	served_trim(cluster, &cluster->logs.served);
 	refill_loaded(cluster);
@@ -172,6 +173,7 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 static void follow_command(struct cluster *cluster, const struct control *control)
 {
 	hold_follow(cluster, control);
+	effect_follow(cluster, control);
 	dispatch_follow(cluster,
 	                control->type == CONTROL_PLACES ? readers_place_of(control, 0).reader : control->reader);
 	skipped_follow(cluster);

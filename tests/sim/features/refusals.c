@@ -16,7 +16,6 @@ struct refusals_effect {
 	struct control control; /* its pointers are not valid */
 	char name[16];          /* of what it creates */
 	uint64_t entry;
-	unsigned level;
 };
 
 /* ---- Calls and their effects ---- */
@@ -76,7 +75,7 @@ void refusals_take(struct sim *sim, const struct control *control)
 		features->effects = world_allocate(features->effects,
 		                                   (features->effect_count + 256) * sizeof *features->effects);
 	struct refusals_effect *effect = &features->effects[features->effect_count++];
-	*effect = (struct refusals_effect){.control = *control, .entry = sim->check.last, .level = level};
+	*effect = (struct refusals_effect){.control = *control, .entry = sim->check.last};
 	if (control->key_size > 0 && control->key_size < sizeof effect->name)
 		memcpy(effect->name, control->key, control->key_size);
 }
@@ -123,20 +122,6 @@ static bool explains(const struct service_command *command, const struct refusal
 	}
 }
 
-/* Whether a repeated creation cannot recognise its first try. A reader that has skipped records loses its token at
- * level 2, and when the level rises. A log may have been removed, and another one have taken the name. */
-static bool is_unrecognised(const struct check *check, const struct refusals_effect *effect)
-{
-	if (effect->control.type == CONTROL_CREATE_READER)
-		return effect->level < CATALOG_LEVEL_MAX && check->readers[effect->control.reader].skipped > 0;
-	if (effect->control.type != CONTROL_CREATE_LOG)
-		return false;
-	for (uint32_t id = effect->control.log + 1; id < CHECK_LOGS_MAX; id++)
-		if (check->logs[id].created != 0 && strcmp(check->logs[id].name, effect->name) == 0)
-			return true;
-	return false;
-}
-
 static void check_effect(struct sim *sim, const struct refusals_effect *effect)
 {
 	const struct features *features = &sim->features;
@@ -145,7 +130,7 @@ static void check_effect(struct sim *sim, const struct refusals_effect *effect)
 		if (!explains(&features->calls[i].command, effect))
 			continue;
 		refusal = features->calls[i].refusal;
-		if (refusal == 0 || (refusal == -EEXIST && is_unrecognised(&sim->check, effect)))
+		if (refusal == 0)
 			return;
 	}
 	world_break(&sim->world, "entry %" PRIu64 " carries out command %d for log %u, which %s (%d)", effect->entry,

@@ -1,0 +1,56 @@
+/* A command is sent again after an election, and the new leader judges it by the present state. So it may refuse one
+ * whose first try has taken effect: a delivery's dead-letter log has gone since, or a name no longer has the token of
+ * its creation. But the member that was asked applies all earlier entries before it answers, and looks for its command
+ * among them. A creation's token proves success. A setting's entry may be another caller's, so its outcome is
+ * unknown. */
+#include "cluster/state.h"
+
+#include <errno.h>
+
+/* Whether a leader may refuse it after it has taken effect. */
+static bool is_watched(const struct service_command *command)
+{
+	const enum service_command_kind kind = command->kind;
+	return command->transit.number != 0 &&
+	       (kind == SERVICE_CREATE_LOG || kind == SERVICE_CREATE_READER || kind == SERVICE_DELIVERY ||
+	        kind == SERVICE_RETAIN || kind == SERVICE_CONFIGURE || service_command_row(kind)->flag != NULL);
+}
+
+static void compare(struct service_command *command, const struct control *control)
+{
+	const struct control own = command_control(command);
+	if (control->type != (own.type == CONTROL_RETAIN ? CONTROL_RETAIN_LOG : own.type))
+		return;
+	if (own.type != CONTROL_CREATE_LOG && own.type != CONTROL_CREATE_READER)
+		command->transit.possible |= own.log == control->log && own.reader == control->reader &&
+		                             own.flag == control->flag && own.on == control->on;
+	else if (own.token == control->token)
+		command->transit.created = own.type == CONTROL_CREATE_LOG ? control->log : control->reader;
+}
+
+void effect_follow(struct cluster *cluster, const struct control *control)
+{
+	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
+		if (!is_watched(command))
+			continue;
+		if (control != NULL)
+			compare(command, control);
+		else
+			command->transit.possible = true;
+	}
+}
+
+void effect_finish(const struct cluster *cluster, struct service_command *command)
+{
+	const struct service_transit *transit = &command->transit;
+	const int status = command->status;
+	/* After -EIDRM the subject has gone, together with whatever was done to it. */
+	if (!transit->repeated || !is_watched(command) || status == 0 || status == -EIDRM || status == -ECONNABORTED)
+		return;
+	if (transit->created != 0) {
+		command->status = 0;
+		command->id = transit->created;
+	} else if (transit->possible || cluster_detached(cluster) || cluster->logs.served.lost) {
+		command->status = -ETIMEDOUT;
+	}
+}

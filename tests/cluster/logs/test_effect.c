@@ -1,0 +1,124 @@
+/* A command whose first try has taken effect is not refused when it is sent to the next leader. */
+#include "tests/cluster/queue/jobs.h"
+
+static struct told told;
+
+static bool lose_results(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return to == 2 && message->type == MESSAGE_RESULT;
+}
+
+static bool lose_requests(struct several *all, size_t from, size_t to, struct message *message)
+{
+	return from == 2 && message->type == MESSAGE_CONTROL;
+}
+
+/* Node 2 asks for the command, and gets no answer from this leader. */
+static void ask(struct service_command command, bool arrives)
+{
+	several_agree(&several);
+	told = (struct told){.command = command};
+	several.filter = arrives ? lose_results : lose_requests;
+	several_tell(&several, 2, &told);
+	several_pass(&several, 100);
+	several.filter = lose_requests;
+}
+
+static bool is_answered(struct several *all, void *arg)
+{
+	return told.answers > 0;
+}
+
+static int answer_of_next_leader(void)
+{
+	several_elect(&several, 1);
+	assert_int_equal(told.answers, 0);
+	several.filter = NULL;
+	several_await(&several, is_answered, NULL, "the answer");
+	return told.command.status;
+}
+
+static struct service_command set_aside(void)
+{
+	return (struct service_command){.kind = SERVICE_DELIVERY,
+	                                .log = jobs_log,
+	                                .reader = jobs_reader,
+	                                .delivery = {.attempts = 2, .dead_letter = jobs_failed}};
+}
+
+static void a_delivery_whose_dead_letter_log_has_gone_since_is_not_refused(void **state)
+{
+	jobs_found(3, 0);
+	ask(set_aside(), true);
+	assert_int_equal(jobs_seen(0).delivery.attempts, 2);
+	JOBS_DELIVER(.in_flight = 2);
+	assert_true(MANY(0, REMOVE_LOG, .log = jobs_failed) >= 0);
+	assert_int_equal(answer_of_next_leader(), -ETIMEDOUT);
+}
+
+static void one_that_has_not_taken_effect_is(void **state)
+{
+	jobs_found(3, 0);
+	ask(set_aside(), false);
+	assert_true(MANY(0, REMOVE_LOG, .log = jobs_failed) >= 0);
+	assert_int_equal(answer_of_next_leader(), -ENOENT);
+}
+
+static void a_spare_cannot_know_that(void **state)
+{
+	jobs_found(3, 0);
+	assert_int_equal(several_set_role(&several, 0, 2, SERVICE_SPARE), 0);
+	several_pass(&several, 2000);
+	ask(set_aside(), true);
+	JOBS_DELIVER(.in_flight = 2);
+	assert_true(MANY(0, REMOVE_LOG, .log = jobs_failed) >= 0);
+	assert_int_equal(answer_of_next_leader(), -ETIMEDOUT);
+}
+
+static void a_reader_that_has_lost_its_token_at_level_2_was_created(void **state)
+{
+	several_found(&several, 3);
+	const uint32_t log = many_create(0, "orders");
+	many_fill(0, log, 3, 10);
+	ask((struct service_command){.kind = SERVICE_CREATE_READER, .log = log, .name = "billing"}, true);
+	assert_true(MANY(0, TRIM, .log = log, .offset = 2) >= 0);
+	assert_int_equal(MANY(0, RAISE, .level = 3), 3);
+	struct service_reader reader;
+	assert_int_equal(service_reader_find(many_service(0), log, "billing", &reader), 0);
+	assert_int_equal(reader.skipped, 2);
+	assert_int_equal(answer_of_next_leader(), 0);
+	assert_int_equal(told.command.id, reader.id);
+}
+
+static void a_log_whose_name_another_has_taken_since_was_created(void **state)
+{
+	several_found(&several, 3);
+	ask((struct service_command){.kind = SERVICE_CREATE_LOG, .name = "orders"}, true);
+	const int64_t first = MANY(0, FIND_LOG, .name = "orders");
+	assert_true(MANY(0, REMOVE_LOG, .log = (uint32_t)first) >= 0);
+	many_create(0, "orders");
+	assert_int_equal(answer_of_next_leader(), 0);
+	assert_int_equal(told.command.id, first);
+}
+
+static void a_name_that_another_caller_has_taken_first_is_refused(void **state)
+{
+	several_found(&several, 3);
+	ask((struct service_command){.kind = SERVICE_CREATE_LOG, .name = "orders"}, false);
+	many_create(0, "orders");
+	assert_int_equal(answer_of_next_leader(), -EEXIST);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		several_test(a_delivery_whose_dead_letter_log_has_gone_since_is_not_refused),
+		several_test(one_that_has_not_taken_effect_is),
+		several_test(a_spare_cannot_know_that),
+		several_test(a_reader_that_has_lost_its_token_at_level_2_was_created),
+		several_test(a_log_whose_name_another_has_taken_since_was_created),
+		several_test(a_name_that_another_caller_has_taken_first_is_refused),
+	};
+	member_hush();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
