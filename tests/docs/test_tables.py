@@ -21,6 +21,7 @@ LIMITS = {
         "a member's requests": "REFRESH_BURST 1000/REFRESH_GAP_MS",
     },
     "Keys": {
+        "passes of compaction": "PASS_PAUSED_MAX PASS_PAUSED_SIZE_MAX",
         "[locks]": "SERVICE_LOCKS_MAX",
         "the name of a locked key": "SERVICE_LOCK_KEY_MAX",
         "rows in a listing of locks": "SERVICE_LOCK_ROWS_MAX",
@@ -48,6 +49,7 @@ LIMITS = {
     "The cluster": {
         "voters": "CLUSTER_VOTERS_MAX",
         "members": "SERVICE_MEMBERS_MAX",
+        "removed members": "DEPARTED_MAX",
         "networks in": "ACCEPTOR_NETWORKS_MAX",
         "members promoted": "CLUSTER_VOTERS",
         "appends waiting": "CLUSTER_QUEUE_SIZE_MAX CLUSTER_QUEUE_COUNT_MAX",
