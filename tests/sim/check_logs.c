@@ -339,6 +339,12 @@ bool check_unreadable(struct node *node, struct service_read *found)
 		                               .log = (uint32_t)(log->owner - check->logs),
 		                               .offset = log->records[read.offset].origin,
 		                               .kept = true};
+	/* Nor can they read a copy that a trim has overtaken, so this stands in for the scrub again. */
+	if (found->kept && node->sim->schedule.calm && node->door.scrub_ms == 0) {
+		const struct service_log owner = look_served(node->cluster, found->log);
+		if (found->offset < service_log_start(&owner))
+			read_on(look_log(node->cluster), &read, true);
+	}
 	log_read_finish(&read);
 	node->waits.checker_reads = false;
 	waits_enter_loop(node);
