@@ -13,6 +13,7 @@ from versions import NEW, NUMBERS, OLD, program, read
 
 class UnderLoad(under_load.UnderLoad):
     delivery = "in_flight=4"
+    top_level = 3
 
     def assert_status(self, status):
         answering = next(one for one in self.members if one.name == status["server"])

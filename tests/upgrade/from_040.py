@@ -15,7 +15,7 @@ from member import MemberTest, mounts
 from mount_mapped import Mapping, page_after
 from mount_parts import SIZE, lines
 from users import outcome, write
-from versions import BUILDS, NEW, OLD, Installed, program, read, until
+from versions import BUILDS, NEW, NUMBERS, OLD, Installed, program, read, until
 
 SERVER = "127.0.0.1:8400"
 LINES = b"".join(b"%0999d\n" % i for i in range(16000))  # eight segments
@@ -47,6 +47,7 @@ STATE = """
 class From040(MemberTest):
     starts = False
     limit_s = 150
+    session, state_script = SESSION, STATE
 
     def new_member(self, name="one", *options):
         self.members.append(Installed(name, "--grpc", SERVER, *options))
@@ -73,25 +74,29 @@ class Data(From040):
     def setUp(self):
         super().setUp()
         self.start(OLD)
-        self.script(OLD, SESSION)
+        self.script(OLD, self.session)
         for job, answer in (b"hopeless", b"fail"), (b"later", b"retry 1d"), (b"good", b"ok"):
             self.take(job, answer)
         until(lambda: read(self.member.path("dead/stream")) == b"hopeless\n", what="there is a dead letter")
+        self.use_newest_features()
         self.shell("cat > mnt/log/lines", feed=LINES)
         until(lambda: glob.glob(self.member.data + "/log/*.pack") and
               not glob.glob(self.member.data + f"/log/{1:020}.store"), 60, "the first segment is compressed")
-        self.state = self.script(OLD, STATE)
+        self.state = self.script(OLD, self.state_script)
         self.assertIn(b"cfg/keys/colour:blue\n", self.state)
 
+    def use_newest_features(self):
+        """For a later release."""
+
     def assert_whole(self):
-        self.assertEqual(self.script(OLD, STATE), self.state)
+        self.assertEqual(self.script(OLD, self.state_script), self.state)
         self.assert_same(read(self.member.path("log/stream")), LINES, "log/stream")
 
     def work_on(self):
         """The job that is put off goes on waiting, and the one that is done does not come again."""
         self.take(b"untouched", b"ok")
         self.script(NEW, "clog --log cfg key put size 11; clog log compact cfg")
-        self.state = self.script(NEW, STATE)
+        self.state = self.script(NEW, self.state_script)
 
     def test_its_data_folder_opens_after_a_crash_and_can_go_back(self):
         self.member.kill()
@@ -172,14 +177,14 @@ class Clients(From040):
         printed = []
         for client, member in (OLD, OLD), (OLD, NEW), (NEW, OLD), (NEW, NEW):
             self.start(member)
-            printed.append(self.script(client, SESSION))
+            printed.append(self.script(client, self.session))
             self.wipe()
         self.assertIn(b"hopeless\nlater\n", printed[0])
         self.assertEqual(printed, printed[:1] * 4)
 
     def test_its_clog_mount_works_at_a_new_member(self):
         self.start(NEW)
-        self.script(NEW, SESSION)
+        self.script(NEW, self.session)
         self.spawn([program(OLD), "--server", SERVER, "mount", "far"])
         until(lambda: mounts(self.member.folder + "/far"), 60, "clog has mounted")
         self.assertEqual(self.shell("echo green > far/cfg/keys/colour; cat mnt/cfg/keys/colour;"
@@ -188,7 +193,7 @@ class Clients(From040):
 
     def test_a_new_clog_mount_locks_for_itself_at_an_old_member(self):
         self.start(OLD)
-        self.script(OLD, SESSION)
+        self.script(OLD, self.session)
         self.spawn([program(NEW), "--server", SERVER, "mount", "far"])
         until(lambda: mounts(self.member.folder + "/far"), 60, "clog has mounted")
         self.assertEqual(self.shell("k=far/cfg/keys/colour; flock $k sh -c \"flock -n $k true || echo green > $k\";"
@@ -197,7 +202,7 @@ class Clients(From040):
         self.assertIn("does not support locks; upgrade it", self.complaint)
 
     def test_a_program_that_was_built_for_its_library_runs_with_either(self):
-        source, printed, symbols = released.source("0.4.0"), [], []
+        source, printed, symbols = released.source(NUMBERS[OLD]), [], []
         self.run_program(["cc", "-o", "example", source + "/docs/client_example.c", "-I", source + "/client/lib",
                           BUILDS[OLD] + "/client/lib/libclog.so.0"])
         for folder in BUILDS[OLD] + "/client/lib", BUILDS[NEW] + "/client/lib":

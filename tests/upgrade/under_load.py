@@ -139,11 +139,14 @@ class Serving(UpgradeTest):
 
 
 class UnderLoad(Serving):
-    delivery = "in_flight=4 retry=1ms"  # it needs the release's highest level
+    delivery = "in_flight=4 retry=1ms"  # it needs level 4
+    top_level = 5  # of the release
 
     def setUp(self):
         super().setUp()
         self.shell(f"cd mnt && mkdir jobs jobs/readers/crew && echo {self.delivery} > jobs/readers/crew/delivery")
+        if self.top_level > 4:
+            self.shell(f"echo {self.top_level} > mnt/status/level")
         until(lambda: all(os.path.exists(one.path("jobs/readers/crew")) for one in self.members), 30, "all have it")
         self.seen, self.done, self.all_writers = set(), set(), []
         self.sources = {b"kafka": Producer(self.servers(9092)),
@@ -164,7 +167,7 @@ class UnderLoad(Serving):
     def assert_status(self, status):
         self.assertEqual({one["name"]: one["version"] for one in status["members"]},
                          {one.name: NUMBERS[one.version] for one in self.members})
-        self.assertEqual(status["level"], 4)
+        self.assertEqual(status["level"], self.top_level)
 
     def assert_going_on(self, loads):
         """Everybody gets on, and each version's clog shows what it can at each member."""
@@ -220,4 +223,4 @@ class UnderLoad(Serving):
 
 
 if __name__ == "__main__":
-    versions.main("0.4.0")
+    versions.main("0.5.0")

@@ -1,0 +1,96 @@
+"""What 0.5.0 has stored opens whole, its clients go on working, and a member can go back: with the features of level 5.
+
+    from_050.py build/cmd/clogd
+"""
+
+import errno
+import os
+
+from kafka.admin import ConfigResource, ConfigResourceType, KafkaAdminClient
+
+import backups
+import from_040
+import versions  # before the next ones: it puts tests/system on the path
+from locker import EX, NB, Locker
+from users import outcome, write
+from versions import NEW, OLD, read
+
+LIST = b"p, user:61003, *, read\n"
+SESSION = from_040.SESSION + f"""
+    printf '{LIST.decode()}' | clog acl set -
+    clog log create later; clog --log later reader create crew; clog --log later reader delivery crew in_flight=2
+    echo tomorrow | clog --log later append --due 1d
+    echo put off | clog --log later append
+    clog --log cfg key locks
+"""
+STATE = from_040.STATE + """
+    cat acl status/level later/stream
+    grep -o '^offset=[0-9]*\\|attempts=[0-9]*' {jobs,later}/readers/crew/waiting
+    clog topic show later
+"""
+
+
+class Level5:
+    session, state_script = SESSION, STATE
+
+    def new_member(self, name="one", *options):
+        return super().new_member(name, "--kafka", "127.0.0.1:9092", *options)
+
+
+class Data(Level5, from_040.Data):
+    def use_newest_features(self):
+        with open(self.member.path("later/readers/crew/take"), "r+b", buffering=0) as take:
+            self.assertEqual(take.read(), b"put off\n")
+            take.write(b"release 1d\n")
+        admin = KafkaAdminClient(bootstrap_servers="127.0.0.1:9092")
+        admin.alter_configs([ConfigResource(ConfigResourceType.TOPIC, "later", configs={"segment.ms": "86400000"})])
+        admin.close()
+        state = self.script(OLD, STATE)
+        for part in LIST, b"\n5\n", b"waiting:offset=0", b"waiting:offset=1", b"segment.ms":
+            self.assertIn(part, state)
+
+
+class Clients(Level5, from_040.Clients):
+    test_a_new_clog_mount_locks_for_itself_at_an_old_member = None
+
+
+class Folders(from_040.From040):
+    test_its_folder_is_repaired_and_stays_its_own = backups.Backups.test_its_folder_is_repaired_and_stays_its_own
+    back_up, restore = backups.Backups.back_up, backups.Backups.restore
+
+
+class HandOvers(Level5, from_040.From040):
+    def change(self, version):
+        self.member.put(version)
+        self.member.hand_over()
+
+    def test_a_lock_and_an_open_key_go_both_ways(self):
+        self.start(OLD)
+        self.script(OLD, SESSION)
+        path = self.member.path("cfg/keys/colour")
+        holder, other = Locker(self, path, os.O_RDONLY), Locker(self, path, os.O_RDONLY)
+        self.assertEqual(holder.flock(EX), 0)
+        with open(self.member.path("cfg/keys/size"), "ab", buffering=0) as key:
+            for version in NEW, OLD, NEW:
+                key.write(b"0")
+                self.change(version)
+                self.assertEqual(other.flock(EX | NB), errno.EWOULDBLOCK)
+        self.assertEqual(read(self.member.path("cfg/keys/size")), b"9000")
+        self.assert_told(self.member, "event=mount_continued", 3)
+
+    def test_a_removed_list_and_a_copy_under_way_do_no_harm_on_the_way_back(self):
+        self.start(NEW)
+        acl = self.member.path("acl")
+        write(acl, LIST)
+        with open(acl, "wb", buffering=0) as file:
+            os.fchmod(file.fileno(), 0o644)
+            self.shell("rm mnt/acl")
+            self.change(OLD)
+            self.assertEqual(outcome(file.write, b"p, *, *, read\n"), 0)
+        self.assertEqual(read(acl), b"p, *, *, read\n")
+        self.assert_told(self.member, "event=mount_continued", 1)
+
+
+if __name__ == "__main__":
+    os.environ["CLOG_TEST_SEGMENT_MIB"] = "2"
+    versions.main("0.5.0")
