@@ -232,6 +232,8 @@ static void on_getxattr(fuse_req_t req, fuse_ino_t id, const char *name, size_t 
 	uint64_t version, tag;
 	if (!is_key(id) || (!wants_tag && strcmp(name, VERSION_XATTR) != 0))
 		operations.getxattr(req, id, name, size);
+	else if (!names_may_consume(fs_of(req), access_caller(req), log_of(req, id)))
+		reply_error(req, -EACCES);
 	else if (version_of(req, id, &version, &tag))
 		reply_condition(req, wants_tag ? tag : version, size);
 }

@@ -272,6 +272,11 @@ class AtAMember(member.MemberTest, Uses):
         # The event for a write looks the file up, too, and must leave it its writer's, as cp -p needs it.
         self.assertEqual(set(producer.outcomes((calls[4:5] + calls[5:6] * 20) * 200)), {0})
 
+        def version():
+            with open(keys.path("a"), "wb") as file:
+                os.getxattr(file.fileno(), "user.clog.offset")
+        self.assertEqual(producer.outcomes([(version,)]), [no])
+
 
 class SeveralUsers(member.MemberTest):
     """No user takes what belongs to all, or learns names from events."""
