@@ -184,7 +184,7 @@ static bool is_restorable(const struct fs *fs)
 bool acl_restore_before(struct fs *fs, const struct write *call, acl_resume_cb resume)
 {
 	const struct fuse_ctx *const caller = fuse_req_ctx(call->req);
-	if (!is_restorable(fs))
+	if (!is_restorable(fs) || age_ms(fs) >= ACL_REMEMBER_MS)
 		return false;
 	const bool user_writes = call->data != NULL && caller->uid == access_unpack(fs->acl_removal->principal).uid;
 	if (!user_writes && !acl_is_remover(fs, caller->pid))

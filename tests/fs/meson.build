@@ -4,8 +4,8 @@ fs_test_deps = [fs_dep, fuse_dep, dependency('libuv'), dependency('cmocka'), dep
 fs_test_lib = static_library('fs_test', 'dead_mount.c', 'fake_service.c', 'mounted.c', include_directories: root,
   dependencies: fs_test_deps)
 
-# In the test of access, another policy stands for the one of auth/.
-fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize']}
+# In the test of access, another policy stands for the one of auth/. That of acl moves the clock.
+fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize'], 'acl': ['-Wl,--wrap=uv_now']}
 
 foreach place : ['access', 'listing', 'logs', 'node', 'operations', 'programs', 'quota', 'refusals', 'reply', 'submit', 'tree',
     'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/line_ends', 'files/records', 'files/retention',

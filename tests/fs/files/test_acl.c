@@ -1,17 +1,29 @@
 /* The access list as a file, and what it does to users of the mount. */
 #include "base/auth/auth.h"
+#include "fs/files/acl.h"
 #include "tests/fs/mounted.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define NOBODY 65534
 #define LIST "# who may\np, user:65534, log, consume\n"
+
+static _Atomic uint64_t *ahead_ms; /* of the server's clock; shared with it */
+
+uint64_t __real_uv_now(const uv_loop_t *loop);
+uint64_t __wrap_uv_now(const uv_loop_t *loop);
+
+uint64_t __wrap_uv_now(const uv_loop_t *loop)
+{
+	return __real_uv_now(loop) + *ahead_ms;
+}
 
 /* Writes a text as cp does. Returns 0 or the errno of the write. */
 static int put_bytes(struct mounted *m, const char *text, size_t size)
@@ -75,6 +87,17 @@ static void a_removed_list_that_cannot_return_at_once_does_so_later(void **state
 	m->fake->command_failure = 0;
 	assert_true(fake_await(m->fake, has_list));
 	assert_text(m, "acl", LIST);
+}
+
+static void a_removed_list_is_forgotten_in_time(void **state)
+{
+	struct mounted *m = *state;
+	assert_int_equal(put(m, LIST), 0);
+	assert_int_equal(unlink(at(m, "acl")), 0);
+	*ahead_ms += ACL_REMEMBER_MS;
+	assert_int_equal(ERRNO(open(at(m, "acl"), O_WRONLY | O_CREAT | O_EXCL, 0600)), EEXIST);
+	assert_int_equal(put(m, "no list\n"), EINVAL);
+	assert_text(m, "acl", "");
 }
 
 static void truncating_changes_nothing(void **state)
@@ -344,6 +367,7 @@ int main(void)
 		TEST(a_write_and_a_close_replace_the_list),
 		TEST(rm_takes_the_list_away),
 		TEST(a_removed_list_that_cannot_return_at_once_does_so_later),
+		TEST(a_removed_list_is_forgotten_in_time),
 		TEST(truncating_changes_nothing),
 		TEST(a_wrong_list_is_refused_and_its_line_told),
 		TEST(a_list_in_pieces_comes_into_force_when_the_file_is_closed),
@@ -359,5 +383,6 @@ int main(void)
 		TEST_WITH(a_user_is_known_by_its_name, mounted_for_a_name),
 		TEST_WITH(the_list_is_its_owner_s_alone, mounted_for_all),
 	};
+	ahead_ms = mmap(NULL, sizeof *ahead_ms, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
