@@ -308,6 +308,36 @@ static void a_follower_without_room_for_the_live_records_is_full_until_its_disk_
 	many_expect_filled(2, quiet);
 }
 
+static int append_large(uint32_t log)
+{
+	static const unsigned char bytes[10000];
+	struct sent sent;
+	many_send(0, &sent, (struct service_target){log, many_log(0, log).next_offset}, bytes, sizeof bytes);
+	const int status = several_answer(&several, &sent);
+	several_settle(&several);
+	return status;
+}
+
+/* Only a log of up to a quarter of a segment may spend its reserve on a segment. Here its packs are larger than that,
+ * by dead records that are too few to be merged. */
+static void a_disk_too_small_for_the_reserve_recovers_once_little_is_alive(void **state)
+{
+	several.options.reserve_size = several.options.segment_size = 4 * SEGMENT_SIZE;
+	several_found(&several, 1);
+	quiet = many_create(0, "quiet");
+	busy = many_create(0, "busy");
+	memory_disk_set_capacity(several_member(&several, 0)->memory, 4 * several.options.segment_size);
+	many_fill(0, quiet, 13, 10000);
+	while (append_large(busy) == 0)
+		continue;
+	assert_int_equal(MANY(0, TRIM, .log = busy, .offset = many_log(0, busy).next_offset), 0);
+	several_pass(&several, 8000);
+	assert_int_equal(MANY(0, TRIM, .log = quiet, .offset = 7), 0);
+	several_pass(&several, 8000);
+	assert_int_equal(log_room(several_cluster(&several, 0)->log, LOG_SEGMENT_SIZE_MAX), 0);
+	assert_int_equal(append_large(busy), 0);
+}
+
 /* Gives a table readers with long names, and all the ranges that it may have. */
 static void inflate(struct catalog *table)
 {
@@ -352,6 +382,7 @@ int main(void)
 		several_test(a_restarted_leader_does_not_offer_records_that_its_last_trim_has_deleted),
 		several_test(a_full_disk_frees_a_segment_with_few_records_although_none_is_dead),
 		several_test(a_follower_without_room_for_the_live_records_is_full_until_its_disk_grows),
+		several_test(a_disk_too_small_for_the_reserve_recovers_once_little_is_alive),
 		several_test(a_large_table_leaves_fewer_records_in_an_answer),
 	};
 	member_hush();

@@ -398,24 +398,6 @@ static void a_full_member_that_the_others_do_without_learns_of_trims_and_catches
 	}
 }
 
-/* Only a log of up to a quarter of a segment may spend its reserve on a segment. Here its packs are larger than that,
- * by dead records that are too few to be merged. */
-static void a_disk_too_small_for_the_reserve_recovers_once_little_is_alive(void **state)
-{
-	several.options.reserve_size = SEGMENT_SIZE;
-	found((struct scene){1, 1});
-	memory_disk_set_capacity(disk_of(0), 4 * SEGMENT_SIZE);
-	many_fill(0, kept, 13, RECORD_SIZE);
-	while (append(flood, RECORD_SIZE) == 0)
-		continue;
-	assert_int_equal(AT_LEADER(TRIM, .log = flood, .offset = end_of(flood)), 0);
-	several_pass(&several, 8000);
-	assert_int_equal(AT_LEADER(TRIM, .log = kept, .offset = 7), 0);
-	several_pass(&several, 8000);
-	assert_int_equal(log_room(several_cluster(&several, 0)->log, LOG_SEGMENT_SIZE_MAX), 0);
-	assert_int_equal(append(flood, RECORD_SIZE), 0);
-}
-
 static void a_leader_that_is_full_alone_frees_its_disk_as_a_follower(void **state)
 {
 	found((struct scene){3, 1});
@@ -508,7 +490,6 @@ int main(void)
 		several_test(sessions_leave_room_for_a_trim_of_the_only_log),
 		several_test(dead_records_in_packs_return_though_most_are_alive),
 		several_test(a_full_member_that_the_others_do_without_learns_of_trims_and_catches_up),
-		several_test(a_disk_too_small_for_the_reserve_recovers_once_little_is_alive),
 		several_test(a_leader_that_is_full_alone_frees_its_disk_as_a_follower),
 		several_test(records_that_cannot_commit_otherwise_go_into_the_overflow_store),
 		several_test(a_full_member_and_one_that_is_away_are_a_majority_without_room),
