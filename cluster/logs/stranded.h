@@ -4,8 +4,8 @@
  *
  * 1. It does not wait for the entry in the answer to its wishes (lease.h). It fetches that leader's committed table
  *    instead, which includes the entry. The wishes count as answered when the table has come.
- * 2. Its holds go by that table: holder, grant, place, marks and pause. The table stays until wishes are answered in the
- *    usual way, for then the member's own is at least as new. So no hold sees a reader's state go back.
+ * 2. Its holds go by that table: holder, grant, place, marks and pause. The table stays until wishes are answered in
+ *    the usual way, for then the member's own is at least as new. So no hold sees a reader's state go back.
  * 3. It asks for a reader only while it has records for it. Otherwise the lease lapses, and another member can go on.
  * 4. Its takes ask for records too. If one gets a record that is not here, it gives that back and rests. */
 #ifndef CLOG_CLUSTER_LOGS_STRANDED_H

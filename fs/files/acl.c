@@ -171,7 +171,7 @@ static int restore(struct fs *fs, const struct write *call, acl_resume_cb resume
 	return 0;
 }
 
-/* Whether a removed list is remembered, and nobody has set another since. This member may still show the removed one. */
+/* Whether a removed list is remembered, and nobody has set another since. This member may still show the old one. */
 static bool is_restorable(const struct fs *fs)
 {
 	const struct acl_removal *const removal = fs->acl_removal;

@@ -26,8 +26,8 @@ bool acl_is_gone(const struct fs *fs, fuse_req_t req);
 
 /* Continues a call, or refuses it with the status. */
 typedef void (*acl_resume_cb)(struct fs *fs, const struct write *call, int status);
-/* Applies rule 3 to a call on `acl` by a caller who has the right. call->data is NULL unless it is a write. Returns true
- * if it has taken the call over: resume() is then called now or later, unless the caller dies. */
+/* Applies rule 3 to a call on `acl` by a caller who has the right. call->data is NULL unless it is a write. Returns
+ * true if it has taken the call over: resume() is then called now or later, unless the caller dies. */
 bool acl_restore_before(struct fs *fs, const struct write *call, acl_resume_cb resume);
 
 /* Notes that the caller is copying a list. */
