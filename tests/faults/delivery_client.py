@@ -13,7 +13,6 @@ import http.client
 import itertools
 import os
 import random
-import re
 import signal
 import ssl
 import subprocess
@@ -27,17 +26,11 @@ from machine import until
 REFUSALS = (errno.ENOSPC, errno.EHOSTUNREACH, errno.ESHUTDOWN, errno.EAGAIN)
 PAUSE_S = 0.3  # between jobs, and after an error. A worker on a busy machine does only a few a second
 HTTP_S = 15
-LOOK_S = 10  # between looks at the health of a member
 
 
 def pause():
     end = time.monotonic() + PAUSE_S
     until(lambda: time.monotonic() > end, 60)
-
-
-def is_behind(mount):
-    with open(f"{mount}/status/health", encoding="utf-8") as health:
-        return re.match("out of disk space.*reads may be stale", health.read()) is not None
 
 
 class Client:
@@ -92,23 +85,10 @@ class Client:
                     file.write(b"ok")
                     self.note("done", job, self.kind)
 
-    @contextlib.contextmanager
-    def moved_when_behind(self, mount):
-        """A read waits while its member is behind on a full disk. As the manual says, the consumer then moves."""
-        def look(_, frame):
-            if frame.f_code.co_name == self.kind and is_behind(mount):
-                raise OSError(f"{mount} has fallen behind")
-        signal.signal(signal.SIGALRM, look)
-        signal.setitimer(signal.ITIMER_REAL, LOOK_S, LOOK_S)
-        try:
-            yield
-        finally:
-            signal.setitimer(signal.ITIMER_REAL, 0)
-
     def pending(self, mount):
         """It reads ahead, and now and then gives up in the middle."""
         asked, path = time.monotonic_ns(), f"{mount}/jobs/readers/pending/pending"
-        with self.moved_when_behind(mount), open(os.open(path, os.O_RDWR), "rb") as file:
+        with open(os.open(path, os.O_RDWR), "rb") as file:
             for line in file:
                 if self.dice.random() < 0.02:
                     return
@@ -118,7 +98,7 @@ class Client:
         pause()
 
     def follow(self, mount):
-        with self.moved_when_behind(mount), open(f"{mount}/jobs/readers/follow/follow", "rb") as file:
+        with open(f"{mount}/jobs/readers/follow/follow", "rb") as file:
             for line in file:
                 self.receive(line, 0)
                 self.rest()
