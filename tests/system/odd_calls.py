@@ -36,6 +36,7 @@ KINDS = {
 }
 WRITABLE = "append lines first retention role"
 COPIED_TO = "append lines claim"  # what programs set of them after they have written changes nothing
+OPEN_COPY = COPIED_TO + " retention"  # some programs set the mode of the open file before they write
 FOLDERS = "records member root"
 NOBODY = 0xFFFFFFFF
 
@@ -383,13 +384,13 @@ BY_HANDLE = (
     ("unlinkat", E.ENOTDIR, {FOLDERS: E.ENOENT}, lambda handle: os.unlink("new", dir_fd=handle)),
     ("linkat", E.EPERM, {}, lambda handle: kernel.linkat(handle, mount_of(handle) + "/new")),
     ("fchdir", E.ENOTDIR, {FOLDERS: None}, lambda handle: (os.fchdir(handle), os.chdir("/"))),
-    ("fchmod", E.EPERM, {COPIED_TO: None, "path": E.EBADF}, lambda handle: os.fchmod(handle, 0o4711)),
-    ("fchown", E.EPERM, {COPIED_TO: None, "path": E.EBADF}, lambda handle: os.fchown(handle, 1, 1)),
+    ("fchmod", E.EPERM, {OPEN_COPY: None, "path": E.EBADF}, lambda handle: os.fchmod(handle, 0o4711)),
+    ("fchown", E.EPERM, {OPEN_COPY: None, "path": E.EBADF}, lambda handle: os.fchown(handle, 1, 1)),
     ("futimens", E.EPERM, {WRITABLE + " claim": None, "path": E.EBADF}, lambda handle: os.utime(handle, (1, 1))),
     ("fstat", None, {}, os.fstat),
     ("fstatfs", None, {}, os.fstatvfs),
     ("fgetxattr", E.ENODATA, {"record": None, "path": E.EBADF}, lambda handle: os.getxattr(handle, "user.clog.offset")),
-    ("fsetxattr", E.EOPNOTSUPP, {COPIED_TO: None, "path": E.EBADF}, lambda handle: os.setxattr(handle, "user.x", b"y")),
+    ("fsetxattr", E.EOPNOTSUPP, {OPEN_COPY: None, "path": E.EBADF}, lambda handle: os.setxattr(handle, "user.x", b"y")),
     ("fexecve", E.EACCES, {}, lambda handle: os.execve(handle, ["x"], {})),
     ("open, by /proc, to read", None, {"claim": E.ESTALE}, reopen(os.O_RDONLY)),
     ("open, by /proc, to write", E.EPERM, {WRITABLE + " path": None, FOLDERS: E.EISDIR}, reopen(os.O_WRONLY)),
