@@ -128,8 +128,10 @@ static int send_back(struct sweep *sweep, struct aside_copy *copy)
 		rc = admit(cluster, log_frame_size(frame));
 	if (rc == 0)
 		rc = aside_submit(cluster, frame);
-	if (rc == 0)
+	if (rc == 0) {
 		guard_note_key(cluster, copy->log, copy->attributes->key);
+		dispatch_skip(cluster, copy->reader, copy->original->offset);
+	}
 	log_frame_unref(frame);
 	return rc;
 }

@@ -169,11 +169,7 @@ static bool give_job(struct queue *queue, const struct readers_row *row, uint64_
 		jobs, sets, 0, MIN((int64_t)now_ms, by_offset ? INT64_MAX : timetable_due_ms(jobs, sets)));
 	if (job == NULL || (by_offset && job->offset >= queue->cursor) || !is_in_reach(queue, row, job->offset))
 		return false;
-	/* A redrive acknowledges records behind the queue's back. */
-	if (marks_is_handled(row, job->offset))
-		agenda_remove(queue, job->offset);
-	else
-		give(queue, job->offset, now_ms);
+	give(queue, job->offset, now_ms);
 	return true;
 }
 

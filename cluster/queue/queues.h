@@ -154,7 +154,7 @@ void dispatch_advance(struct cluster *cluster);
 /* A command about the reader is applied. For a CONTROL_PLACES the caller passes the first row's reader: a move has one
  * row. */
 void dispatch_follow(struct cluster *cluster, uint32_t reader);
-/* A CONTROL_SKIP is proposed: takes the record from its worker, or out of its pause. */
+/* A CONTROL_SKIP or a redrive is proposed: takes the record from its worker, or out of its pause. */
 void dispatch_skip(struct cluster *cluster, uint32_t reader, uint64_t offset);
 /* A lookup is back. */
 void dispatch_resume(struct cluster *cluster);

@@ -388,6 +388,24 @@ static void a_worker_that_has_a_letter_keeps_it_from_going_back(void **state)
 	expect_jobs(0, 0, 2, 2);
 }
 
+static void a_letter_that_has_gone_back_is_no_waiting_job(void **state)
+{
+	static struct service_failing rows[SERVICE_FAILING_MAX];
+	found_queue(1);
+	add_letters("r", 4);
+	assert_int_equal(sent_by(0, RANGE(0, 1)), 1);
+	const uint32_t id = tracker(0).id;
+	for (uint64_t offset = 1; offset <= 2; offset++) {
+		struct service_take *take = jobs_start(0, (struct service_take){.reader = id});
+		jobs_expect(take, offset, 1);
+		assert_int_equal(jobs_say(0, take, "release 1h"), 0);
+	}
+	assert_int_equal(sent_by(0, RANGE(2, 3)), 1);
+	assert_int_equal(MANY(0, FIND_WAITING, .log = jobs_failed, .reader = id, .failing = rows), 1);
+	assert_int_equal(rows[0].offset, 1);
+	assert_int_equal(tracker(0).waiting, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -406,6 +424,7 @@ int main(void)
 		several_test(out_of_marks_it_stops_until_the_earlier_letters_are_handled),
 		several_test(it_leaves_the_other_marks_to_workers),
 		several_test(a_worker_that_has_a_letter_keeps_it_from_going_back),
+		several_test(a_letter_that_has_gone_back_is_no_waiting_job),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
