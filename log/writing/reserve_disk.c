@@ -161,6 +161,11 @@ static int pass_sync_folder(struct log_disk *disk, const char *path)
 	return inner(disk)->sync_folder(inner(disk), path);
 }
 
+static void pass_pause(struct log_disk *disk, unsigned ms)
+{
+	inner(disk)->pause(inner(disk), ms);
+}
+
 void reserve_init(const struct log *log, struct reserve_use *use)
 {
 	*use = (struct reserve_use){.drawing = {.open = drawing_open,
@@ -172,7 +177,8 @@ void reserve_init(const struct log *log, struct reserve_use *use)
 	                                        .rename = drawing_rename,
 	                                        .remove = pass_remove,
 	                                        .sync_folder = pass_sync_folder,
-	                                        .resize = drawing_resize},
+	                                        .resize = drawing_resize,
+	                                        .pause = log->disk->pause != NULL ? pass_pause : NULL},
 	                            .disk = log->disk,
 	                            .folder = log->path,
 	                            .segment_size = log->segment_size,

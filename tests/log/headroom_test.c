@@ -1,5 +1,6 @@
 /* What a log with a reserve allows on a full disk, and once the disk has room again. */
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "log/pages.h"
 #include "log/space.h"
 #include "log/writing/job.h"
 #include "tests/log/fixture/subject.h"
@@ -82,6 +84,26 @@ static void a_disk_that_is_still_full_goes_on_with_its_trims_at_once(void **stat
 	}
 }
 
+static void come_back(struct log_disk *door, unsigned ms)
+{
+	memory_disk_fail_reads(disk, NULL);
+}
+
+/* A new store is written that way. Taken for lost, a page would become zeros, with the frames that it has. */
+static void a_write_that_may_draw_on_the_reserve_waits_for_its_page(void **state)
+{
+	struct reserve_use use;
+	memory_disk_door(disk)->pause = come_back;
+	reserve_init(log_under_test, &use);
+	struct log_disk *drawing = reserve_disk(&use);
+	const int handle = drawing->open(drawing, "log/00000000000000000001.store", O_RDWR);
+	memory_disk_fail_reads(disk, ".store");
+	pages_set_patience(LOG_PATIENCE_MS);
+	assert_int_equal(pages_unreadable(drawing, handle, 1, PAGES_SIZE), 0);
+	pages_set_patience(0);
+	drawing->close(drawing, handle);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -90,6 +112,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(room_that_has_returned_is_found_before_other_chores, fill_disk,
 	                                        subject_end),
 		cmocka_unit_test_setup_teardown(a_disk_that_is_still_full_goes_on_with_its_trims_at_once, fill_disk,
+	                                        subject_end),
+		cmocka_unit_test_setup_teardown(a_write_that_may_draw_on_the_reserve_waits_for_its_page, fill_disk,
 	                                        subject_end),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
