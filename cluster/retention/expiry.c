@@ -73,8 +73,9 @@ static void take(struct cluster *cluster, int status)
 	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns, limit_ns)
 	                                         : WRONG;
 	const uint64_t overdue_ns = PART_AGE_FACTOR * service_part_span_ns(&expiry->log);
+	/* Not by its time: the rest of its part may be as old, and seem young because it came after the start. */
 	if (verdict == PAST && overdue_ns != 0 && read->record.size > 0 &&
-	    judge(cluster, read->record.entry, read->record.time_ns, overdue_ns) == PAST)
+	    read->record.entry < first_young(cluster, overdue_ns))
 		expiry->overdue = true;
 	if (verdict == FRESH)
 		expiry->high = read->offset;

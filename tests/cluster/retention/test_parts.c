@@ -111,6 +111,30 @@ static void removals_expire_unless_a_value_shares_their_part(void **state)
 	assert_int_equal(first(), 3);
 }
 
+/* The member judges the records from before its start by their times, and the later one by how long it has had it. */
+static void a_long_outage_cuts_no_part(void **state)
+{
+	several_found(&several, 3);
+	const uint32_t log = many_create(0, "shipped");
+	assert_int_equal(MANY(0, WHOLE_PARTS, .log = log, .on = true), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = log, .retain.time_ns = UINT64_C(60000000000)), 0);
+	many_fill(0, log, 2, 10);
+	many_fill(0, SERVICE_DEFAULT_LOG, 1, 10);
+	several_pass(&several, 1000);
+	several_kill(&several, 1);
+	many_fill(0, log, 1, 10);
+	for (size_t i = 0; i < 3; i++)
+		several_member(&several, i)->host.time_ns += UINT64_C(3600000000000);
+	several_open(&several, 1);
+	several_member(&several, 1)->host.door.clock_steady_ms = 1000;
+	several_pass(&several, 2000);
+	several_elect(&several, 1);
+	several_pass(&several, 20000);
+	assert_int_equal(many_log(1, log).first_offset, 0);
+	several_pass(&several, 60000);
+	assert_int_equal(many_log(1, log).first_offset, 3);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -120,6 +144,7 @@ int main(void)
 		several_test(removals_expire_unless_a_value_shares_their_part),
 		several_test(a_reader_that_need_not_be_overtaken_any_more_cuts_no_part),
 		several_test(a_cap_below_a_part_stops_no_writer),
+		several_test(a_long_outage_cuts_no_part),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
