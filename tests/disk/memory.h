@@ -110,6 +110,8 @@ uint64_t memory_disk_used(const struct memory_disk *disk);
 void memory_disk_set_capacity(struct memory_disk *disk, uint64_t size);
 /* A second limit of that kind, of which `space` knows nothing: a quota, or somebody who is quicker. */
 void memory_disk_set_room(struct memory_disk *disk, uint64_t size);
+/* Whether either limit is set. */
+bool memory_disk_is_limited(const struct memory_disk *disk);
 /* Handles that are open now; and the most that were at once. */
 unsigned memory_disk_handles(const struct memory_disk *disk);
 unsigned memory_disk_handles_most(const struct memory_disk *disk);

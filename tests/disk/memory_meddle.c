@@ -52,6 +52,11 @@ void memory_disk_set_capacity(struct memory_disk *disk, uint64_t size)
 	disk->capacity = size;
 }
 
+bool memory_disk_is_limited(const struct memory_disk *disk)
+{
+	return disk->room != UINT64_MAX || disk->capacity != UINT64_MAX;
+}
+
 void memory_disk_set_room(struct memory_disk *disk, uint64_t size)
 {
 	disk->room = size;

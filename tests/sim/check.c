@@ -91,15 +91,6 @@ struct check_append *check_new_append(struct sim *sim, struct node *node, uint32
 	return append;
 }
 
-bool check_is_at(const struct check_append *append, uint64_t offset)
-{
-	const struct check_log *log = &append->sim->check.logs[append->log];
-	if (!check_is_loose(append))
-		return append->of->placed && append->of->place == offset;
-	return offset < log->next_offset && log->records[offset].append == append->of->number &&
-	       log->records[offset].i == 0;
-}
-
 /* ---- The truth ---- */
 
 static uint64_t hash_of(const void *data, size_t size)
@@ -285,7 +276,10 @@ static void take(struct node *node, const struct log_frame *frame, uint64_t hash
 	if (header->term < check->entries[check->last].term)
 		world_break(&sim->world, "entry %" PRIu64 " has term %" PRIu64 ", the one before %" PRIu64,
 		            header->entry, header->term, check->entries[check->last].term);
-	check->entries[++check->last] = (struct check_entry){.hash = hash, .term = header->term};
+	check->entries[++check->last] = (struct check_entry){.hash = hash,
+	                                                     .term = header->term,
+	                                                     .seen_us = sim->world.now_us,
+	                                                     .seen_late = header->entry <= sim->excuses.hidden_entry};
 	world_mix(&sim->world, hash);
 	sim->counts.commits++;
 	world_trace(&sim->world, "entry %" PRIu64 " of term %" PRIu64 " is committed: %u records from %" PRIu64,
@@ -300,8 +294,7 @@ static void take(struct node *node, const struct log_frame *frame, uint64_t hash
 	check_logs_take(sim, frame);
 	check_settings_taken(sim);
 	check_clocks(sim, frame);
-	/* Not while a disk is lost: what was on it does not count any more. */
-	if (sim->schedule.damaged == 0 && !check_durable(sim, check->last))
+	if (!check_durable(sim, check->last, SHARE_COMMIT_DURABLE))
 		world_break(&sim->world, "%s holds entry %" PRIu64 " for committed, and it is durable on no majority",
 		            node->name, header->entry);
 	if (rc != 0)
@@ -357,23 +350,29 @@ bool check_entry(struct node *node, uint64_t entry)
 	return false;
 }
 
+struct check_leader *check_leader_of(struct sim *sim, uint64_t term)
+{
+	for (size_t i = sim->check.leader_count; i-- > 0;)
+		if (sim->check.leaders[i].term == term)
+			return &sim->check.leaders[i];
+	return NULL;
+}
+
 static void check_leader(struct node *node)
 {
 	struct check *check = &node->sim->check;
 	uint64_t term = look_term(node->cluster);
-	for (size_t i = check->leader_count; i-- > 0;) {
-		if (check->leaders[i].term != term)
-			continue;
-		if (check->leaders[i].member != node->id)
-			world_break(&node->sim->world, "two members lead in term %" PRIu64 ": %" PRIx64 " and %" PRIx64,
-			            term, check->leaders[i].member, node->id);
+	const struct check_leader *known = check_leader_of(node->sim, term);
+	if (known != NULL && known->member != node->id)
+		world_break(&node->sim->world, "two members lead in term %" PRIu64 ": %" PRIx64 " and %" PRIx64, term,
+		            known->member, node->id);
+	if (known != NULL)
 		return;
-	}
 	if (check->leader_count == check->leader_capacity) {
 		check->leader_capacity = 2 * check->leader_capacity + 64;
 		check->leaders = world_allocate(check->leaders, check->leader_capacity * sizeof *check->leaders);
 	}
-	check->leaders[check->leader_count++] = (struct check_leader){term, node->id, node->index};
+	check->leaders[check->leader_count++] = (struct check_leader){term, node->id, node->index, node->time_shift_ns};
 	node->sim->counts.elections++;
 	world_trace(&node->sim->world, "%s leads in term %" PRIu64, node->name, term);
 }
@@ -386,6 +385,7 @@ void check_member(struct node *node)
 	struct service_log shown;
 	if (look_leads(node->cluster))
 		check_leader(node);
+	excuses_look(node);
 	uint64_t commit = look_commit(node->cluster);
 	log_stat(look_log(node->cluster), &stat);
 	if (node->checked + 1 < stat.first_entry)
@@ -406,11 +406,8 @@ void check_member(struct node *node)
 		            "%s shows %" PRIu64 " as the next offset, after %" PRIu64 ", and %" PRIu64 " are committed",
 		            node->name, shown.next_offset, node->next_offset, log->next_offset);
 	node->next_offset = shown.next_offset;
-	const uint64_t *faults = sim->counts.faults;
-	/* A disk that fails every read looks damaged. */
-	if (state.condition == SERVICE_DAMAGED && sim_checks(sim, SIM_CHECK_HEALTH) && !node->troubled &&
-	    !waits_outage(node) && !node->rotted &&
-	    faults[FAULT_ROT] + faults[FAULT_FLAW] + faults[FAULT_OVERWRITE] + faults[FAULT_UNREADABLE] + faults[FAULT_MISSING] == 0)
+	if (sim_checks(sim, SIM_CHECK_HEALTH) && shares_judge(sim, SHARE_NOT_DAMAGED, excuses_harmed(node)) &&
+	    state.condition == SERVICE_DAMAGED)
 		world_break(&sim->world, "%s says that it is damaged, and nothing has rotted", node->name);
 	check_settings(node);
 	check_logs(node);
@@ -445,6 +442,10 @@ void check_opened(struct node *node)
 
 void check_dies(struct node *node)
 {
+	struct log_stat stat;
+	log_stat(look_log(node->cluster), &stat);
+	excuses_dies(node);
+	node->first_entry = stat.first_entry;
 	node->durable = log_durable(look_log(node->cluster));
 	node->durable_term_count = copy_terms(node, &node->durable_terms);
 	node->last_count = service_members(node->service, node->last_members, SERVICE_MEMBERS_MAX);

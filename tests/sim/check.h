@@ -9,6 +9,7 @@
 #include "cluster/machine/machine.h"
 #include "log/log.h"
 #include "service/service.h"
+#include "tests/sim/excuses/shares.h"
 #include "tests/sim/queue/agenda.h"
 #include "tests/sim/queue/times.h"
 
@@ -72,6 +73,8 @@ struct check_append {
 struct check_entry {
 	uint64_t hash; /* of its frame */
 	uint64_t term;
+	uint64_t seen_us; /* when the checker saw it committed */
+	bool seen_late;   /* damage had hidden it for a while */
 };
 
 /* Where a dead letter came from. */
@@ -125,7 +128,6 @@ struct check_log {
 	uint64_t acknowledged; /* the offset after the highest one that was acknowledged */
 	uint64_t trimmed;      /* an acknowledged trim asked for that */
 	uint64_t retain_bytes, retain_ns, cap;
-	uint64_t least_cap;     /* that was asked for; 0: none */
 	unsigned flags;         /* by their bits in service/flags.h */
 	bool whole_parts_asked;
 	uint64_t features_used; /* those that are events, as FEATURE_BIT */
@@ -156,6 +158,7 @@ struct check_job {
 	uint32_t marked;     /* the failures in its failed mark; 0: it has none */
 	struct agenda_slip slip;
 	uint64_t changed; /* the last entry with a mark or a slip for it */
+	uint64_t end_entry; /* the last one that a leader has proposed to finish it */
 	struct times_wait wait;
 	/* What users have done or asked for. A move of the reader does not undo it. */
 	uint32_t failed; /* the last attempt in which a worker has failed, vanished or taken too long */
@@ -183,10 +186,11 @@ struct check_reader {
 	bool for_workers; /* they have a grant */
 	bool timed;       /* a timeout was asked for */
 	bool unordered; /* more than one record in flight was asked for */
-	bool lettered;  /* a dead-letter log was asked for */
-	bool pause_asked, resume_asked, removal_asked;
+	bool pause_asked, resume_asked;
 	uint64_t paused_us, delayed_us; /* since when it is paused, and has a delay; 0: it is not, and has none */
-	unsigned moves_asked;
+	uint64_t move_entry;            /* the last one that a leader has proposed to move or remove it */
+	uint64_t delivery_entry;        /* or to change its delivery */
+	uint32_t proposed_attempts;     /* the fewest of those proposals; 0: none has set a limit */
 	uint64_t redriven_from, unlabelled_from; /* the logs, as bits, from which runs have asked for such records */
 	uint64_t moved_us;      /* 0: never */
 	struct check_job *jobs; /* by offset */
@@ -199,6 +203,7 @@ struct check_reader {
 struct check_leader {
 	uint64_t term, member;
 	unsigned node;
+	uint64_t shift_ns; /* of its clock, when it last led */
 };
 
 struct check {
@@ -258,6 +263,8 @@ bool check_votes(const struct node *node);
 /* Whether it is one and has the log: a voter or a standby. */
 bool check_has_log(const struct node *node);
 struct node *check_find(struct sim *sim, uint64_t member);
+/* NULL if nobody was seen to lead in that term. */
+struct check_leader *check_leader_of(struct sim *sim, uint64_t term);
 /* The next frame of the log that the member holds for committed is as it must be. False when it cannot be read now. */
 bool check_entry(struct node *node, uint64_t entry);
 /* Reads again all that it holds for committed. Returns whether all of it could be read. */
@@ -268,11 +275,15 @@ bool check_whole(struct node *node);
 /* An entry was taken into the truth: times and ages hold, whatever the clocks do. */
 void check_clocks(struct sim *sim, const struct log_frame *frame);
 
+/* ---- excuses/durable.c ---- */
+
+/* Whether a crash of everything would leave the entry on a majority of the voters, or would have but for a fault. */
+bool check_durable(struct sim *sim, uint64_t entry, enum share share);
+
 /* ---- check_answers.c ---- */
 
-/* Whether a crash of everything would leave the entry on a majority of the voters. */
-bool check_durable(struct sim *sim, uint64_t entry);
-
+/* The term of an entry by a log's list of terms; 0 past its end. */
+uint64_t check_term_of(const struct log_term *terms, size_t count, uint64_t entry);
 /* The append was answered; with an error also when it was not taken. */
 void check_answer(struct check_append *append, int status);
 /* Its answers will not come: the member has died. */
@@ -298,6 +309,8 @@ bool check_has_flag(const struct check_log *log, enum service_command_kind kind)
 bool check_same_settings(const struct check_log *log, const struct service_log *shown);
 /* Whether the retention that is in force may drop the records below the offset. */
 bool check_retention_allows(const struct check_log *log, uint64_t offset);
+/* When an entry, or else the last one, was committed. A call that knew of it began no earlier. */
+uint64_t check_seen_us(const struct sim *sim, uint64_t entry);
 /* Whether rot hides entries from the checker that some member holds for committed. */
 bool check_lags(const struct sim *sim);
 /* Takes a committed command into the truth's logs. */

@@ -12,9 +12,7 @@
 /* An answer may come that much after its deadline. */
 #define LATE_US (2 * WORLD_SECOND)
 
-/* ---- Durable at a majority ---- */
-
-static uint64_t term_of(const struct log_term *terms, size_t count, uint64_t entry)
+uint64_t check_term_of(const struct log_term *terms, size_t count, uint64_t entry)
 {
 	for (size_t i = 0; i < count; i++)
 		if (entry <= terms[i].last_entry)
@@ -22,62 +20,16 @@ static uint64_t term_of(const struct log_term *terms, size_t count, uint64_t ent
 	return 0;
 }
 
-/* Whether a crash of everything would leave the entry on the member's disk. */
-static bool holds(struct sim *sim, const struct node *node, uint64_t entry)
-{
-	uint64_t term = sim->check.entries[entry].term;
-	if (!node_up(node))
-		return node->durable >= entry && term_of(node->durable_terms, node->durable_term_count, entry) == term;
-	struct log_stat stat;
-	struct log *log = look_log(node->cluster);
-	log_stat(log, &stat);
-	return log_durable(log) >= entry && (entry < stat.first_entry || log_term(log, entry) == term);
-}
-
-static bool majority(struct sim *sim, const struct service_member *members, size_t count, uint64_t entry)
-{
-	unsigned voters = 0, holders = 0;
-	for (size_t i = 0; i < count; i++) {
-		if (members[i].role != SERVICE_VOTER)
-			continue;
-		const struct node *node = check_find(sim, members[i].id);
-		voters++;
-		holders += node != NULL && holds(sim, node, entry);
-	}
-	return 2 * holders > voters;
-}
-
-/* The configuration in force is the newest that the leader has; a leader may be one that nobody has heard of yet, or one
- * that leads no more by what it has just committed. */
-static bool majority_of_any_leader(struct sim *sim, uint64_t entry)
-{
-	for (unsigned i = 0; i < sim->node_count; i++) {
-		const struct node *node = &sim->nodes[i];
-		struct service_member members[SERVICE_MEMBERS_MAX];
-		/* A leader that died may have told of a commit by a configuration that nobody else has. */
-		if (!node_up(node) && node->last_commit >= entry &&
-		    majority(sim, node->last_members, node->last_count, entry))
-			return true;
-		if (!node_up(node) || (!look_leads(node->cluster) && look_commit(node->cluster) < entry))
-			continue;
-		if (majority(sim, members, service_members(node->service, members, SERVICE_MEMBERS_MAX), entry))
-			return true;
-		/* It may have begun a change by what it has just committed. */
-		const struct machine_members *before = &look_machine(node->cluster)->before;
-		if (majority(sim, before->members, before->count, entry))
-			return true;
-	}
-	return false;
-}
-
-bool check_durable(struct sim *sim, uint64_t entry)
-{
-	const struct machine_members *members = &sim->check.machine.members, *before = &sim->check.machine.before;
-	return majority(sim, members->members, members->count, entry) ||
-	       majority(sim, before->members, before->count, entry) || majority_of_any_leader(sim, entry);
-}
-
 /* ---- Appends ---- */
+
+bool check_is_at(const struct check_append *append, uint64_t offset)
+{
+	const struct check_log *log = &append->sim->check.logs[append->log];
+	if (!check_is_loose(append))
+		return append->of->placed && append->of->place == offset;
+	return offset < log->next_offset && log->records[offset].append == append->of->number &&
+	       log->records[offset].i == 0;
+}
 
 /* Whether the member, as far as it knows, has the log: a spare has not. */
 static bool knows_log(const struct node *node)
@@ -90,14 +42,6 @@ static bool knows_log(const struct node *node)
 	return false;
 }
 
-static bool all_up(const struct sim *sim)
-{
-	for (unsigned i = 0; i < sim->node_count; i++)
-		if (!node_up(&sim->nodes[i]))
-			return false;
-	return true;
-}
-
 static void acknowledged(struct check_append *append)
 {
 	struct sim *sim = append->sim;
@@ -105,12 +49,12 @@ static void acknowledged(struct check_append *append)
 	struct node *node = append->node;
 	struct check_append *of = append->of;
 	uint64_t first_offset = append->append.first_offset;
-	check_member(node);
 	if (append->wrong)
 		world_break(&sim->world, "%s acknowledges append %" PRIu64 ", under another key than its session has",
 		            node->name, append->number);
 	/* Its entry has rotted on the only member that was seen to commit it: the others show it later, if there are any. */
 	if (!of->placed && node->checked < look_commit(node->cluster)) {
+		shares_judge(sim, SHARE_ACK_DURABLE, true);
 		of->unseen = true;
 		append->fate = CHECK_DONE;
 		append->first_offset = first_offset;
@@ -127,9 +71,7 @@ static void acknowledged(struct check_append *append)
 	append->first_offset = first_offset;
 	sim->counts.acknowledged++;
 	sim->counts.events[SIM_REPEATED] += append->stream != NULL && append != of && append->floor > first_offset;
-	/* Not while a disk is lost: what was on it does not count any more. Nor while a member is down: it may have led,
-	 * by a configuration that nobody else has. That it was durable when it was committed has been looked at then. */
-	if (sim->schedule.damaged == 0 && all_up(sim) && !check_durable(sim, log->records[of->place].entry))
+	if (!check_durable(sim, log->records[of->place].entry, SHARE_ACK_DURABLE))
 		world_break(&sim->world, "append %" PRIu64 " is acknowledged, and is durable on no majority",
 		            append->number);
 	if (first_offset + append->count > log->acknowledged)
@@ -152,11 +94,16 @@ static bool has_session(const struct machine *machine, uint64_t id)
 	return false;
 }
 
+static bool is_broken(const struct check_append *append)
+{
+	return excuses_broken_since(append->node, append->sent_us);
+}
+
 /* Whether some leader can say that the session has ended. */
 static bool may_have_ended(const struct check_append *append)
 {
 	const struct sim *sim = append->sim;
-	if (!has_session(&sim->check.machine, append->session.id) || sim->schedule.damaged > 0)
+	if (!has_session(&sim->check.machine, append->session.id) || is_broken(append))
 		return true;
 	for (unsigned i = 0; i < sim->node_count; i++)
 		if (node_up(&sim->nodes[i]) && look_machine(sim->nodes[i].cluster)->entry >= append->session.id &&
@@ -173,6 +120,11 @@ static uint64_t committed_end(const struct check_append *append)
 	    service_log(append->node->service, append->log, &shown) == 0)
 		return shown.next_offset;
 	return append->sim->check.logs[append->log].next_offset;
+}
+
+static bool has_rule(const struct check_append *append, enum excuses_rule rule)
+{
+	return excuses_rule_since(append->node, append->log, rule, append->sent_us);
 }
 
 /* Whether the reason to refuse it is one. */
@@ -198,15 +150,18 @@ static bool well_refused(const struct check_append *append, int status)
 	case -EUCLEAN:
 		return check_absence(append->node, append->log, status);
 	case -EPROTONOSUPPORT:
-		return append->of->attributed && !append->sure;
+		return append->of->attributed && !append->sure &&
+		       excuses_below_since(append->node,
+		                           append->of->due_time.ns != 0 ? SERVICE_AGENDA_LEVEL : PRODUCERS_LEVEL,
+		                           append->sent_us);
 	case -ENODATA:
-		return append->of->key_count == 0 && sim->check.logs[append->log].compact_asked;
+		return append->of->key_count == 0 && has_rule(append, EXCUSES_COMPACT);
 	case -EDQUOT:
-		return space_may_refuse(append->sim, &sim->check.logs[append->log]);
-	case -ERANGE: /* an age was asked for, which would drop the record before it is due */
-		return append->of->due_time.ns != 0 && sim->check.logs[append->log].least_kept == 0;
+		return space_may_refuse(append->node, append->log, append->sent_us);
+	case -ERANGE: /* an age would drop the record before it is due */
+		return append->of->due_time.ns != 0 && has_rule(append, EXCUSES_AGE);
 	case -ENOSPC:
-		return schedule_was_full(sim);
+		return excuses_short_since(sim, append->sent_us);
 	case -EHOSTUNREACH:
 	case -ESHUTDOWN:
 	case -EAGAIN:
@@ -222,7 +177,6 @@ static void refused(struct check_append *append, int status)
 	append->fate = CHECK_REFUSED;
 	append->of->alive -= status != -EALREADY; /* which says that it is there, perhaps by this very call */
 	sim->counts.refused++;
-	check_member(append->node);
 	/* What is not known of another time that it was given may have come true. */
 	if (append->of->placed && append->of->alive == 0)
 		world_break(&sim->world, "append %" PRIu64 " is refused (%d), and is committed at %" PRIu64,
@@ -235,12 +189,12 @@ static void refused(struct check_append *append, int status)
 /* Whether an append without a deadline may fail for another reason than its content. */
 static bool may_give_up(const struct check_append *append)
 {
-	const struct sim *sim = append->sim;
 	struct service_state state;
 	service_state(append->node->service, &state);
-	return append->node->stopping || state.removed || sim->schedule.damaged > 0 ||
+	return append->node->stopping || state.removed || is_broken(append) ||
 	       client_sees(append->node, append->log).id != append->log ||
-	       sim->check.machine.session_count == MACHINE_SESSIONS_MAX;
+	       (append->session.id != 0 ? may_have_ended(append)
+	                                : excuses_evicted_since(append->node, append->sent_us));
 }
 
 void check_answer(struct check_append *append, int status)
@@ -257,6 +211,12 @@ void check_answer(struct check_append *append, int status)
 	            append->node->name, append->number, append->count, (int64_t)append->expected, status,
 	            append->append.first_offset);
 	world_mix(&sim->world, append->number * 3 + (uint64_t)(status == 0));
+	check_member(append->node);
+	shares_judge(sim, SHARE_NO_SPACE, excuses_short_since(sim, append->sent_us));
+	if (append->session.id != 0)
+		shares_judge(sim, SHARE_SESSION, is_broken(append));
+	if (append->patient)
+		shares_judge(sim, SHARE_PATIENT, may_give_up(append));
 	if (status == 0) {
 		append->node->acknowledged_us = sim->world.now_us;
 		acknowledged(append);
@@ -408,15 +368,14 @@ static bool may_be_trimmed(const struct check *check, const struct service_read 
 
 /* Whether a node shows what the checker has not seen: what has rotted where it was committed first is seen once it is
  * mended, and of a damaged entry the records that are whole are served. */
-static bool cannot_be_judged(const struct sim *sim, const struct service_read *read, int status, uint64_t floor)
+static bool cannot_be_judged(const struct sim *sim, const struct service_read *read, uint64_t floor)
 {
 	const struct check_log *log = &sim->check.logs[read->log];
 	bool stream = read->kind == SERVICE_STREAM;
 	uint64_t end = stream ? read->position + read->data_size : read->offset + 1;
 	if (read->kind == SERVICE_RANGE)
 		end = floor;
-	return status == 0 && sim->schedule.damaged > 0 && end <= floor &&
-	       end > (stream ? log->stream_size : log->next_offset);
+	return excuses_hidden(sim) && end <= floor && end > (stream ? log->stream_size : log->next_offset);
 }
 
 /* Whether the member had what is asked for when it started, as it was committed: then it is there, or not known yet. */
@@ -428,7 +387,7 @@ static bool had_it(const struct node *node, const struct service_read *read)
 		return false;
 	uint64_t entry = log->records[read->offset].entry;
 	return entry <= node->opened_entry &&
-	       term_of(node->opened_terms, node->opened_term_count, entry) == check->entries[entry].term;
+	       check_term_of(node->opened_terms, node->opened_term_count, entry) == check->entries[entry].term;
 }
 
 void check_read(struct node *node, const struct service_read *read, int status, uint64_t floor)
@@ -441,7 +400,8 @@ void check_read(struct node *node, const struct service_read *read, int status, 
 	/* One that waited is answered in the step that commits what it asked for. */
 	if (!node->dying)
 		check_member(node);
-	if (cannot_be_judged(sim, read, status, floor))
+	shares_judge(sim, SHARE_READ_ERROR, excuses_unreadable(node));
+	if (status == 0 && !shares_judge(sim, SHARE_READ_BYTES, cannot_be_judged(sim, read, floor)))
 		return;
 	switch (status) {
 	case 0:
@@ -469,7 +429,7 @@ void check_read(struct node *node, const struct service_read *read, int status, 
 		right = may_be_trimmed(check, read) || check_lags(sim);
 		break;
 	case -EIO:
-		right = node->troubled || waits_outage(node) || schedule_damaged(node);
+		right = excuses_unreadable(node);
 		break;
 	case -ESHUTDOWN:
 	case -EHOSTUNREACH:
@@ -490,7 +450,8 @@ void check_end_answer(struct node *node, uint32_t id, uint64_t value, uint64_t f
 	struct sim *sim = node->sim;
 	const struct check_log *log = &sim->check.logs[id];
 	/* What has rotted where it was committed first is seen once it is mended. */
-	if (value < floor || (value > log->next_offset && sim->schedule.damaged == 0))
+	const bool judged = shares_judge(sim, SHARE_LOG_END, excuses_hidden(sim));
+	if (value < floor || (value > log->next_offset && judged))
 		world_break(&sim->world,
 		            "%s says that the log ends at %" PRIu64 "; %" PRIu64
 		            " were acknowledged before the question, and %" PRIu64 " are committed",

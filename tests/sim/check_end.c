@@ -82,8 +82,9 @@ static bool logs_settled(struct node *node, const char **why)
 static bool has_broker_to_lead(const struct sim *sim)
 {
 	for (const struct node *node = sim->nodes; node < sim->nodes + sim->node_count; node++)
-		if (host_serves_kafka(node) && node_up(node) && check_votes(node) && !look_damaged(node->cluster))
-			return sim->counts.faults[FAULT_CLOCK] == 0;
+		if (host_serves_kafka(node) && node_up(node) && check_votes(node) && !look_damaged(node->cluster) &&
+		    !excuses_far_from_any(node))
+			return true;
 	return false;
 }
 
@@ -91,7 +92,7 @@ bool check_is_well(const struct node *node)
 {
 	const char *health = trial_health(node);
 	if (strcmp(health, "clock_far") == 0)
-		return node->sim->counts.faults[FAULT_CLOCK] > 0;
+		return excuses_far_from_most(node);
 	if (strcmp(health, "kafka") == 0)
 		return !has_broker_to_lead(node->sim);
 	return strcmp(health, "ok") == 0 || (strcmp(health, "damaged") == 0 && look_damaged(node->cluster));
@@ -259,7 +260,11 @@ static void same_machine(struct node *node)
 static void check_node(struct node *node)
 {
 	struct sim *sim = node->sim;
-	if (!check_whole(node) && !schedule_damaged(node))
+	shares_judge(sim, SHARE_HEALTH,
+	             excuses_far_from_most(node) || look_damaged(node->cluster) ||
+	                     strcmp(trial_health(node), "ok") != 0);
+	const bool whole = check_whole(node);
+	if (shares_judge(sim, SHARE_WHOLE, schedule_damaged(node)) && !whole)
 		world_break(&sim->world, "%s cannot read all of its log", node->name);
 	read_all(node);
 	same_machine(node);

@@ -57,6 +57,11 @@ static bool is_taken(const struct check *check, const char *name, uint64_t since
 	return false;
 }
 
+uint64_t check_seen_us(const struct sim *sim, uint64_t entry)
+{
+	return entry == 0 ? 0 : sim->check.entries[entry < sim->check.last ? entry : sim->check.last].seen_us;
+}
+
 bool check_lags(const struct sim *sim)
 {
 	return sim->schedule.damaged != 0 && sim->check.applied > sim->check.last;
@@ -237,17 +242,22 @@ void check_logs(struct node *node)
 	const uint64_t applied = look_applied(node->cluster);
 	struct log_tail base;
 	check->applied = applied > check->applied ? applied : check->applied;
-	if (!catalog_active(&check->machine.logs) || check_lags(node->sim))
+	if (!catalog_active(&check->machine.logs))
 		return;
 	log_base(look_log(node->cluster), &base);
-	const bool lost = node->rotted && look_logs_lost(node->cluster);
+	const bool lags = check_lags(node->sim), lost = node->rotted && look_logs_lost(node->cluster);
 	const bool harmed = schedule_damaged(node) || faulty_disk_fired(node->faulty);
-	for (uint32_t id = 0; id < check->log_count && applied != node->logs_checked && !lost; id++)
+	const bool shows = applied != node->logs_checked && shares_judge(node->sim, SHARE_LOGS_SHOWN, lags || lost);
+	const bool archives = base.entry != node->base_checked &&
+	                      shares_judge(node->sim, SHARE_ARCHIVED, lags || harmed);
+	for (uint32_t id = 0; id < check->log_count && shows; id++)
 		check_shown(node, id, applied);
-	for (uint32_t id = 0; id < check->log_count && base.entry != node->base_checked && !harmed; id++)
+	for (uint32_t id = 0; id < check->log_count && archives; id++)
 		check_archived(node, id, base.entry);
-	if (applied != node->logs_checked && !lost)
+	if (shows)
 		space_check_shown(node, applied);
+	if (lags)
+		return;
 	node->logs_checked = applied;
 	node->base_checked = base.entry;
 }
@@ -381,7 +391,9 @@ static bool is_right(const struct node *node, const struct service_command *comm
 		                   : status != -EINVAL;
 	if (command->kind == SERVICE_TRIM)
 		return status == 0 ? log->era.start >= parts_floor(log, command->offset)
-		                   : status != -EINVAL && (status != -EPERM || log->compact_asked);
+		                   : status != -EINVAL && (status != -EPERM ||
+		                                           excuses_rule_since(node, command->log, EXCUSES_COMPACT,
+		                                                              check_seen_us(node->sim, since)));
 	if (command->kind != SERVICE_CREATE_LOG && command->kind != SERVICE_FIND_LOG)
 		return true;
 	if (status != 0 && status != -EEXIST)
@@ -397,7 +409,7 @@ static bool is_right(const struct node *node, const struct service_command *comm
 void check_logs_answer(struct node *node, const struct service_command *command, int status, uint64_t since)
 {
 	check_member(node);
-	if (!check_lags(node->sim) && !is_right(node, command, status, since))
+	if (shares_judge(node->sim, SHARE_COMMAND, check_lags(node->sim)) && !is_right(node, command, status, since))
 		world_break(&node->sim->world,
 		            "%s answers command %d for log %u with %d and %" PRIu64 ", without reason", node->name,
 		            (int)command->kind, command->log, status, command->value);

@@ -89,7 +89,7 @@ void check_producer_placed(struct check_append *append)
 	if (append->previous != NULL && !append->previous->placed)
 		world_break(&sim->world, "append %" PRIu64 " is committed, and hides the missing one before it",
 		            append->number);
-	if (!follows && !stream->loose)
+	if (shares_judge(sim, SHARE_PRODUCER, stream->loose) && !follows)
 		world_break(&sim->world,
 		            "append %" PRIu64 " is committed with sequence %u of epoch %u, and %u of %u was next",
 		            append->number, producer->sequence, producer->epoch, stream->sequence, stream->epoch);

@@ -130,7 +130,7 @@ void check_readers_take(struct sim *sim, const struct control *control)
 void check_skipped(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass)
 {
 	const struct check_log *from = &sim->check.logs[log];
-	const bool limited = check_retention_allows(from, offset) || space_is_short(sim, from);
+	const bool unlimited = by_pass && !check_retention_allows(from, offset);
 	parts_check_cut(sim, from, offset, by_pass);
 	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
 		struct check_reader *reader = &sim->check.readers[id];
@@ -141,7 +141,8 @@ void check_skipped(struct sim *sim, uint32_t log, uint64_t offset, bool by_pass)
 			reader->skipped += at >= reader->offset &&
 			                   !(at < reader->job_count && reader->jobs[at].acknowledged);
 		sim->counts.events[SIM_SKIPPED] += reader->skipped > before;
-		if (by_pass && !limited && reader->skipped > before)
+		if (unlimited && shares_judge(sim, SHARE_PASS_JOBS, excuses_urged(sim, from, EXCUSES_OVERTAKES)) &&
+		    reader->skipped > before)
 			world_break(&sim->world, "a pass of log %u drops jobs of reader %u, and no limit asks for that",
 			            log, id);
 	}

@@ -216,7 +216,7 @@ static void on_refreshed(void *arg)
 	struct node *node = request->node;
 	struct service_log log;
 	if (heard(node, request->life) && request->refresh.freshness == SERVICE_CONFIRMED &&
-	    request->sim->schedule.damaged == 0 && service_log(node->service, request->log, &log) == 0) {
+	    service_log(node->service, request->log, &log) == 0) {
 		check_member(node);
 		check_end_answer(node, request->log, log.next_offset, request->floor);
 	}

@@ -123,8 +123,6 @@ static struct service_commit draw_row(struct node *node, const char *name)
 		row.offset = SERVICE_COMMIT_RESET;
 		sim->check.readers[reader.id].reset = true;
 	}
-	if (exists)
-		sim->check.readers[reader.id].moves_asked++;
 	return row;
 }
 

@@ -31,7 +31,6 @@ struct coordinator_rosters {
 	struct coordinator_roster truth[COORDINATOR_GROUPS];
 	uint64_t term;                       /* of the last committed entry */
 	uint64_t noted_lives[NET_NODES_MAX]; /* of the nodes, when the last note was committed */
-	bool excused;                        /* a member may miss a roster */
 };
 
 struct coordinator {

@@ -20,14 +20,6 @@ static uint64_t version_of(const void *data, size_t size)
 	return version;
 }
 
-/* Whether something has happened in this life by which a member may miss a roster (service/readers/rosters.h). */
-static bool may_miss(const struct sim *sim)
-{
-	const uint64_t *faults = sim->counts.faults;
-	const uint64_t damage = faults[FAULT_ROT] + faults[FAULT_UNREADABLE] + faults[FAULT_MISSING];
-	return sim->coordinator.rosters.excused || damage + faults[FAULT_FULL] + faults[FAULT_TIGHT] > 0;
-}
-
 /* The only voter cannot tell a start that committed nothing from one of an older version. */
 static bool has_started_twice(const struct node *node)
 {
@@ -37,12 +29,18 @@ static bool has_started_twice(const struct node *node)
 
 /* ---- The truth ---- */
 
-static void lose(struct sim *sim, unsigned group, uint64_t entry)
+/* An entry that is not about the group may drop its roster only if the leader misses it, or has no room. */
+static void pass_over(struct sim *sim, unsigned group, const struct log_header *header, bool drops)
 {
 	struct coordinator_roster *roster = &sim->coordinator.rosters.truth[group];
-	if (roster->version != 0 && !may_miss(sim))
-		world_break(&sim->world, "entry %" PRIu64 " drops the roster of %s", entry, names[group]);
-	roster->version = 0;
+	if (roster->version == 0)
+		return;
+	const struct check_leader *leader = check_leader_of(sim, header->term);
+	const bool misses = leader != NULL && excuses_roster(&sim->nodes[leader->node], roster->entry);
+	if (shares_judge(sim, SHARE_ROSTER_KEPT, misses || excuses_roster_refused(sim)) && drops)
+		world_break(&sim->world, "entry %" PRIu64 " drops the roster of %s", header->entry, names[group]);
+	if (drops)
+		roster->version = 0;
 }
 
 void coordinator_check_note(struct sim *sim, const struct log_frame *frame)
@@ -54,12 +52,15 @@ void coordinator_check_note(struct sim *sim, const struct log_frame *frame)
 	if (!noted && header->term == rosters->term)
 		return;
 	rosters->term = header->term;
+	/* A note of an earlier life may be committed only by this start. */
+	for (unsigned i = 0; i < sim->node_count; i++)
+		if (has_started_twice(&sim->nodes[i]))
+			excuses_lose_rosters(&sim->nodes[i]);
 	for (unsigned i = 0; i < COORDINATOR_GROUPS; i++) {
 		struct coordinator_roster *roster = &rosters->truth[i];
 		const uint64_t version = version_of(note.data, note.size);
 		if (note.name_size == 0 || note.name[0] != names[i][0]) {
-			if (!noted || roster->entry < note.oldest)
-				lose(sim, i, header->entry);
+			pass_over(sim, i, header, !noted || roster->entry < note.oldest);
 			continue;
 		}
 		if (version != 0 && version != roster->version && version <= roster->highest)
@@ -68,11 +69,8 @@ void coordinator_check_note(struct sim *sim, const struct log_frame *frame)
 		sim->counts.events[SIM_ROSTER_RENEWED] += version != 0 && version == roster->version;
 		*roster = (struct coordinator_roster){header->entry, version, version != 0 ? version : roster->highest};
 	}
-	/* A note of an earlier life may be committed only by this start. */
-	for (unsigned i = 0; i < sim->node_count; i++) {
-		rosters->excused = rosters->excused || (noted && has_started_twice(&sim->nodes[i]));
+	for (unsigned i = 0; i < sim->node_count; i++)
 		rosters->noted_lives[i] = sim->nodes[i].life;
-	}
 }
 
 /* ---- The members ---- */
@@ -92,15 +90,19 @@ void coordinator_check_member(struct node *node)
 	struct coordinator_rosters *rosters = &sim->coordinator.rosters;
 	struct log_tail tail;
 	log_tail(look_log(node->cluster), &tail);
-	rosters->excused = rosters->excused || node->full || has_started_twice(node);
+	if (has_started_twice(node))
+		excuses_lose_rosters(node);
 	if (rosters->version == 0 || tail.entry != sim->check.last || tail.term != sim->check.entries[tail.entry].term)
 		return;
 	for (unsigned i = 0; i < COORDINATOR_GROUPS; i++) {
 		const uint64_t version = version_at(node, names[i]);
-		if (version != rosters->truth[i].version && (version != 0 || !may_miss(sim)))
+		const struct coordinator_roster *truth = &rosters->truth[i];
+		const bool judged = truth->version == 0 ||
+		                    shares_judge(sim, SHARE_ROSTER_HELD, excuses_roster(node, truth->entry));
+		if (version != truth->version && (version != 0 || judged))
 			world_break(&sim->world,
 			            "%s has version %" PRIu64 " of the roster of %s, and %" PRIu64 " is committed",
-			            node->name, version, names[i], rosters->truth[i].version);
+			            node->name, version, names[i], truth->version);
 	}
 }
 
@@ -114,7 +116,6 @@ static void on_stored(struct service_command *command, void *arg)
 	const struct coordinator_roster *truth = &rosters->truth[row->name[0] - 'a'];
 	struct node *node = rosters->node;
 	rosters->node = NULL;
-	rosters->excused = rosters->excused || row->status != 0;
 	if (command->status != 0 || node_mute(node))
 		return;
 	check_member(node);

@@ -166,7 +166,6 @@ static void command(struct node *node)
 		                                 .name = names[world_between(world, 0, 1)]};
 	} else if (dice < 20) {
 		asked.kind = SERVICE_REMOVE_READER;
-		sim->check.readers[id].removal_asked = true;
 	} else if (dice < 40 && (sim->worker_count == 0 || id % 2 == 0)) {
 		asked.kind = SERVICE_MOVE_READER;
 		asked.offset = world_between(world, 0, client_sees(node, asked.log).next_offset);

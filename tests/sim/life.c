@@ -65,6 +65,7 @@ void sim_add(struct sim_counts *total, const struct sim_counts *counts)
 		total->faults[i] += counts->faults[i];
 		total->trials[i] += counts->trials[i];
 	}
+	shares_add(&total->shares, &counts->shares);
 	for (unsigned i = 0; i < WAITS_CALLERS_MAX; i++)
 		total->waits[i] += counts->waits[i];
 	for (unsigned i = 0; i < SIM_EVENT_COUNT; i++)
@@ -114,6 +115,7 @@ static void end(struct sim *sim)
 	net_finish(sim);
 	refusals_finish(sim);
 	keys_life_finish(sim);
+	excuses_finish(sim);
 	check_finish(sim);
 	world_finish(&sim->world);
 }

@@ -2,9 +2,11 @@
 
 #include <errno.h>
 
+#include "cluster/machine/control.h"
 #include "cluster/state.h"
 #include "log/state.h"
 #include "log/writing/job.h"
+#include "tests/sim/queue/waiting.h"
 
 struct log *look_log(const struct cluster *cluster)
 {
@@ -103,6 +105,11 @@ void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size)
 	*size = cluster->appends.queue_size;
 }
 
+uint64_t look_session(const struct cluster *cluster)
+{
+	return cluster->appends.session.id;
+}
+
 uint64_t look_clock_steady_ms(const struct cluster *cluster)
 {
 	return cluster->clock.steady_ms;
@@ -122,6 +129,80 @@ struct service_log look_served(const struct cluster *cluster, uint32_t id)
 {
 	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
 	return row != NULL ? row->log : (struct service_log){0};
+}
+
+struct service_log look_proposed(const struct cluster *cluster, uint32_t id)
+{
+	const struct catalog_row *row = catalog_row(&cluster->machine.logs, id);
+	return row != NULL ? row->log : (struct service_log){0};
+}
+
+unsigned look_level(const struct cluster *cluster)
+{
+	return catalog_level(&cluster->logs.served);
+}
+
+bool look_lacks_room(const struct cluster *cluster)
+{
+	return chore_lacks_room(cluster);
+}
+
+bool look_followers_full(const struct cluster *cluster)
+{
+	return members_full(cluster);
+}
+
+bool look_doubts_room(const struct cluster *cluster)
+{
+	return cluster->log->no_space;
+}
+
+bool look_filling(const struct cluster *cluster)
+{
+	return room_is_filling(cluster);
+}
+
+bool look_knows_damage(const struct cluster *cluster)
+{
+	struct log_archive_stat archive;
+	struct log_span span;
+	log_archive_stat(cluster->log, &archive);
+	for (uint32_t id = 0; log_archive_first(cluster->log, id, &span); id = span.log + 1)
+		if (log_archive_lacks(cluster->log, &span))
+			return true;
+	return archive.unreadable > 0 || look_damaged(cluster) || look_lacks_entries(cluster);
+}
+
+bool look_lacks_entries(const struct cluster *cluster)
+{
+	return cluster->machine_broken || cluster->machine.logs.lost || cluster->logs.served.lost;
+}
+
+bool look_rosters_unread(const struct cluster *cluster)
+{
+	return cluster->logs.groups.rosters.damaged;
+}
+
+bool look_pass_pending(const struct cluster *cluster, uint32_t id)
+{
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
+	return row != NULL && ((row->plan.term == cluster->term && row->plan.due) || pass_has(cluster, id));
+}
+
+bool look_pass_forced(const struct cluster *cluster, uint32_t id)
+{
+	const struct catalog_row *row = catalog_row(&cluster->logs.served, id);
+	return row != NULL && row->plan.term == cluster->term && row->plan.forced != 0;
+}
+
+/* A wake need not make an entry, and its caller may never get an answer. So the linker shows it here. */
+__typeof__(waiting_wake) __real_waiting_wake, __wrap_waiting_wake;
+
+int __wrap_waiting_wake(struct cluster *cluster, const struct control *control, const struct readers_row *row,
+                        uint64_t *value)
+{
+	waiting_note_wake((struct node *)cluster->host, row->reader.id, control->offset);
+	return __real_waiting_wake(cluster, control, row, value);
 }
 
 bool look_refills(const struct cluster *cluster)

@@ -42,12 +42,33 @@ bool look_damaged(const struct cluster *cluster);
 void look_damage(const struct cluster *cluster, uint64_t *count, bool *broken, uint64_t *suspect);
 /* What it keeps of appends that are not answered yet. */
 void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size);
+/* The session under which it forwards appends; 0: it has none. */
+uint64_t look_session(const struct cluster *cluster);
 /* Since when its time of day runs steadily, as it has noticed; of its clock that never goes back. */
 uint64_t look_clock_steady_ms(const struct cluster *cluster);
 /* Whether damage has kept an entry out of the table of logs that it serves. */
 bool look_logs_lost(const struct cluster *cluster);
 /* A log as it serves it, also a companion; all zeros if it has none with that id. */
 struct service_log look_served(const struct cluster *cluster, uint32_t id);
+/* The same with the entries that are not committed yet. */
+struct service_log look_proposed(const struct cluster *cluster, uint32_t id);
+/* The level of the entries that it has applied. */
+unsigned look_level(const struct cluster *cluster);
+/* Whether it has no room for its next segment; and whether, as leader, too many followers report a full disk. */
+bool look_lacks_room(const struct cluster *cluster);
+bool look_followers_full(const struct cluster *cluster);
+/* Whether its last attempt to get room has failed. It makes no other while it reuses a trimmed segment. */
+bool look_doubts_room(const struct cluster *cluster);
+/* Whether it expects to refuse records soon. */
+bool look_filling(const struct cluster *cluster);
+/* Whether it has found damage in its segments or its archive; and whether that has kept entries out of its state. */
+bool look_knows_damage(const struct cluster *cluster);
+bool look_lacks_entries(const struct cluster *cluster);
+/* Whether it could not read an entry when it last searched its log for rosters. */
+bool look_rosters_unread(const struct cluster *cluster);
+/* As leader: whether a pass of the log is planned or under way; and whether it is to overtake readers. */
+bool look_pass_pending(const struct cluster *cluster, uint32_t id);
+bool look_pass_forced(const struct cluster *cluster, uint32_t id);
 /* Whether the pack that it begins to write came from another member; if not, whether it is made of other packs. */
 bool look_refills(const struct cluster *cluster);
 bool look_merges(const struct cluster *cluster);

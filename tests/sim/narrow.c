@@ -104,11 +104,13 @@ static void fire(void *arg, uint64_t token)
 	struct sim *sim = arg;
 	struct narrow *narrow = &sim->trial.narrow;
 	struct node *leader = find_leader(sim);
-	if (narrow->ticks <= FEED_TICKS && leader != NULL)
+	if (narrow->ticks <= FEED_TICKS && leader != NULL) {
 		narrow->term = look_term(leader->cluster);
+		narrow->excused = excuses_far_from_most(leader);
+	}
+	shares_judge(sim, SHARE_NARROW, narrow->excused);
 	if (leader == NULL || look_term(leader->cluster) != narrow->term) {
-		/* A leader whose clock is far off hands over. */
-		if (!schedule_happens(sim, FAULT_CLOCK))
+		if (!narrow->excused)
 			world_break(&sim->world, "trial narrow: the leader loses its term");
 		narrow->on = false;
 		trial_end(sim);

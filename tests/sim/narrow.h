@@ -7,6 +7,7 @@
 #include "tests/sim/net.h"
 
 struct narrow {
+	bool excused; /* the leader's clock is far off, so it hands over */
 	bool on; /* the trial is under way */
 	unsigned ticks;
 	uint64_t term;

@@ -218,7 +218,7 @@ static void stay_closed(struct node *node, const struct clog_error *err)
 	node->wake++;
 	node->failure = (struct clog_error){0};
 	leave_disk(node, fired && world_chance(&sim->world, 700) ? NODE_POWER : NODE_KILLED);
-	if (!fired && !lacks_state(node, err) && (err->code != -ENOSPC || !schedule_was_full(sim))) {
+	if (!fired && !lacks_state(node, err) && (err->code != -ENOSPC || !memory_disk_is_limited(node->memory))) {
 		if (node->mixed || schedule_may_refuse(node, err))
 			node_wipe(node);
 		else
@@ -291,6 +291,7 @@ void node_open(struct node *node)
 
 void node_change_disk(struct node *node, struct memory_disk *memory)
 {
+	excuses_lose(node, node->durable);
 	faulty_disk_destroy(node->faulty);
 	memory_disk_destroy(node->memory);
 	new_disk(node, memory);
@@ -323,7 +324,7 @@ static void fails(struct node *node)
 {
 	struct sim *sim = node->sim;
 	world_trace(&sim->world, "%s fails: %s", node->name, node->failure.text);
-	bool full = node->failure.code == -ENOSPC && schedule_was_full(sim);
+	bool full = node->failure.code == -ENOSPC && excuses_starves(node);
 	const bool damaged = schedule_damaged(node) && (node->lossy ? node->failure.code != -EIO : !node->copied);
 	if (!faulty_disk_fired(node->faulty) && !full && !damaged && !lacks_state(node, &node->failure) &&
 	    check_is_member(node))
@@ -332,10 +333,18 @@ static void fails(struct node *node)
 	node_die(node, world_chance(&sim->world, 500) ? NODE_POWER : NODE_KILLED);
 }
 
+/* Whether `fails` would accept some error now. */
+static bool may_fail(const struct node *node)
+{
+	return faulty_disk_fired(node->faulty) || excuses_starves(node) || schedule_damaged(node) ||
+	       node->waits.outage_until_us > node->sim->world.now_us || !check_is_member(node);
+}
+
 void node_after(struct node *node)
 {
 	if (node->cluster == NULL)
 		return;
+	shares_judge(node->sim, SHARE_STAYS_UP, may_fail(node));
 	if (node_mute(node)) {
 		sim_count(node->sim, FAULT_MIDST);
 		node_die(node, NODE_POWER);

@@ -89,7 +89,8 @@ struct node {
 	uint64_t next_offset;                /* of the default log */
 	uint64_t acknowledged_us, committed_us; /* when an append that was given to it last was */
 	uint64_t durable; /* when it went down */
-	bool rotted;      /* its disk has, once: nothing may have looked at that place since */
+	uint64_t first_entry; /* of its log then */
+	bool rotted;          /* its disk has, and is not whole again yet */
 	/* Its configuration when it died, and what it knew committed by it. */
 	struct service_member last_members[SERVICE_MEMBERS_MAX];
 	size_t last_count;

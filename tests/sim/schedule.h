@@ -83,8 +83,6 @@ void schedule_replace(struct sim *sim);
 void schedule_fill(struct node *node);
 /* Until then it has room for so many more bytes. */
 void schedule_limit(struct node *node, uint64_t size);
-/* Whether any disk has lacked room in this life. */
-bool schedule_was_full(const struct sim *sim);
 /* Whether the node's disk may be damaged now: a majority still has everything afterwards. */
 bool schedule_may_harm(const struct node *victim);
 /* Any such node; NULL when the one that was drawn is none. */

@@ -56,7 +56,8 @@ void schedule_clock(struct sim *sim)
 /* Nothing goes by its age sooner than it was to be kept. */
 static void check_trim(struct sim *sim, const struct check_log *log, uint64_t offset)
 {
-	if (sim->schedule.keep_ns == 0 || sim->schedule.damaged != 0 || offset == 0 || offset > log->next_offset)
+	if (sim->schedule.keep_ns == 0 || offset == 0 || offset > log->next_offset ||
+	    !shares_judge(sim, SHARE_AGE, sim->check.entries[log->records[offset - 1].entry].seen_late))
 		return;
 	uint64_t age_us = sim->world.now_us - log->records[offset - 1].seen_us;
 	if (age_us * 1000 <= sim->schedule.keep_ns)
@@ -66,23 +67,19 @@ static void check_trim(struct sim *sim, const struct check_log *log, uint64_t of
 		            offset - 1, age_us / 1000, sim->schedule.keep_ns / 1000000);
 }
 
-static struct node *leader_of(struct sim *sim, uint64_t term)
-{
-	for (size_t i = 0; i < sim->check.leader_count; i++)
-		if (sim->check.leaders[i].term == term)
-			return check_find(sim, sim->check.leaders[i].member);
-	return NULL;
-}
-
 /* The last record of an entry was sent when its leader's clock had been steady for as long as it must be: its time is
  * of that clock, but for what it may stand still. */
 static void check_time(struct sim *sim, const struct log_header *header)
 {
 	const struct check *check = &sim->check;
-	const struct node *node = leader_of(sim, header->term);
-	if (sim->schedule.steady_ms == 0 || sim->schedule.damaged != 0 || node == NULL || !node_up(node) ||
-	    node_now_us(node) > sim->world.now_us)
+	const struct check_leader *leader = check_leader_of(sim, header->term);
+	const struct node *node = leader != NULL ? check_find(sim, leader->member) : NULL;
+	if (sim->schedule.steady_ms == 0)
 		return;
+	if (node == NULL || !node_up(node) || node_now_us(node) > sim->world.now_us) {
+		shares_judge(sim, SHARE_ENTRY_TIME, true);
+		return;
+	}
 	uint64_t sent_us = check->last_sent_us;
 	uint64_t since_us = (look_clock_steady_ms(node->cluster) - node->base_ms) * WORLD_MS;
 	uint64_t now_ns = node->door.time_ns((struct cluster_host *)&node->door);
@@ -91,6 +88,7 @@ static void check_time(struct sim *sim, const struct log_header *header)
 	if (since_us < node->clock_set_us || sent_us < since_us + (sim->schedule.steady_ms + 1) * WORLD_MS ||
 	    now_ns < CLOCK_SET_NS + waited_ns)
 		return;
+	shares_judge(sim, SHARE_ENTRY_TIME, false);
 	if (header->time_ns + waited_ns < now_ns || header->time_ns > now_ns + CLOCK_HOLD_NS)
 		world_break(&sim->world,
 		            "entry %" PRIu64 " bears the time %" PRIu64

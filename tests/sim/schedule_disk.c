@@ -66,11 +66,6 @@ void schedule_tight(struct sim *sim)
 	}
 }
 
-bool schedule_was_full(const struct sim *sim)
-{
-	return sim->counts.faults[FAULT_FULL] > 0 || sim->counts.faults[FAULT_TIGHT] > 0;
-}
-
 /* ---- Hung and crawling disks ---- */
 
 void schedule_hang(struct sim *sim)
@@ -110,6 +105,7 @@ void schedule_mark_damaged(struct node *node, uint64_t durable)
 {
 	struct schedule *schedule = &node->sim->schedule;
 	uint64_t last = node->sim->check.last;
+	excuses_lose(node, node_up(node) ? log_durable(look_log(node->cluster)) : node->durable);
 	schedule->damaged |= 1u << node->index;
 	schedule->damaged_last[node->index] = durable > last ? durable : last;
 }
@@ -176,7 +172,7 @@ static void look_after(struct node *node)
 		sim->schedule.damaged &= ~(1u << node->index);
 		/* A page that nothing has needed so far must not add to the next fault. */
 		memory_disk_unspoil(node->memory);
-		node->lossy = false;
+		node->lossy = node->rotted = node->mixed = false;
 	}
 	if (node->id != 0 && check_is_member(node)) {
 		node->joined = true;

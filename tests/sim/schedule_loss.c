@@ -65,7 +65,7 @@ static struct node *victim(struct sim *sim, bool *has_copies)
 	struct node *node = schedule_victim(sim);
 	if (node == NULL || !node_up(node) || node->troubled)
 		return NULL;
-	*has_copies = look_sealed(node->cluster) && !schedule_was_full(sim);
+	*has_copies = look_sealed(node->cluster) && !excuses_cramped(node);
 	return node;
 }
 
@@ -203,6 +203,21 @@ void schedule_missing(struct sim *sim)
 	note_loss(node, FAULT_MISSING);
 }
 
+static int look_for_install(const char *name, void *arg)
+{
+	*(bool *)arg = *(bool *)arg || strstr(name, "install") != NULL;
+	return 0;
+}
+
+/* Only the file `base` tells whether an install that was cut short has taken effect. */
+static bool cannot_end_install(const struct node *node, const struct clog_error *err)
+{
+	struct log_disk *disk = memory_disk_door(node->memory);
+	bool installs = false;
+	return node->lossy && err->code == LOG_CELL_UNREADABLE && strstr(err->text, "/base") != NULL &&
+	       disk->list(disk, NODE_DATA "/log", look_for_install, &installs) == 0 && installs;
+}
+
 bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
 {
 	/* By what is left it is the only voter; a trim had begun to delete what is left; a torn round looks like
@@ -213,5 +228,5 @@ bool schedule_may_refuse(const struct node *node, const struct clog_error *err)
 	for (size_t i = 0; node->lossy && i < sizeof reasons / sizeof reasons[0]; i++)
 		if (strstr(err->text, reasons[i]) != NULL)
 			return true;
-	return false;
+	return cannot_end_install(node, err);
 }

@@ -222,7 +222,7 @@ static size_t may_rot(const struct node *node, const char *path, bool *repaired)
 	const unsigned char *bytes = memory_disk_bytes(node->memory, path, &size);
 	*repaired = true;
 	/* A full disk has no room for the copies of the states. */
-	if (ends_with(path, ".index") && schedule_was_full(node->sim))
+	if (ends_with(path, ".index") && excuses_cramped(node))
 		return 0;
 	if (bytes == NULL || ends_with(path, ".index") || ends_with(path, ".state"))
 		return size;

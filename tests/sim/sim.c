@@ -17,7 +17,8 @@ static const char usage[] =
 	"usage: sim [OPTIONS] SEEDS [FIRST]\n"
 	"  --members N      clusters of N members; else the seed says\n"
 	"  --logs KIND      one, many, or many with keys: keys; else the seed says\n"
-	"  --coverage       fails unless each trial, each counted event and each pair of features has happened\n"
+	"  --coverage       fails unless each trial, each counted event and each pair of features has happened,\n"
+	"                   and each check has judged 90 % of its cases\n"
 	"  --faults A,B...  only these kinds of faults, or none\n"
 	"  --features A,... only these features, or none\n"
 	"  --without A,B... all faults and features but these\n"
@@ -287,7 +288,7 @@ int main(int argc, char **argv)
 	runner_run(&arguments.runner, &result);
 	const unsigned unmet = pairs_report(&result.counts, arguments.coverage);
 	if (arguments.coverage) {
-		result.failures += unmet;
+		result.failures += unmet + shares_report(&result.counts.shares, stdout);
 		check_coverage(&result);
 	}
 	report(&result, seconds() - begun);

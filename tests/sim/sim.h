@@ -8,10 +8,12 @@
 #include "tests/mutants/mutants.h"
 #include "tests/sim/check.h"
 #include "tests/sim/client.h"
-#include "tests/sim/faults.h"
-#include "tests/sim/features/features.h"
 #include "tests/sim/configs.h"
 #include "tests/sim/coordinator.h"
+#include "tests/sim/excuses/excuses.h"
+#include "tests/sim/excuses/shares.h"
+#include "tests/sim/faults.h"
+#include "tests/sim/features/features.h"
 #include "tests/sim/goals.h"
 #include "tests/sim/holder.h"
 #include "tests/sim/keys/keys.h"
@@ -19,10 +21,10 @@
 #include "tests/sim/net.h"
 #include "tests/sim/node.h"
 #include "tests/sim/producer.h"
+#include "tests/sim/queue/worker.h"
 #include "tests/sim/schedule.h"
 #include "tests/sim/space.h"
 #include "tests/sim/trial.h"
-#include "tests/sim/queue/worker.h"
 #include "tests/sim/world.h"
 
 #define SIM_CLIENTS_MAX 6
@@ -109,6 +111,7 @@ struct sim_counts {
 	uint64_t pairs[FEATURE_COUNT][FEATURE_COUNT]; /* lives in which two features have met */
 	uint64_t trials[FAULT_COUNT];      /* that were passed */
 	uint64_t waits[WAITS_CALLERS_MAX]; /* for the disk on the event loop, by caller */
+	struct shares shares;
 };
 
 enum sim_logs { SIM_BY_SEED, SIM_ONE_LOG, SIM_MANY_LOGS, SIM_KEYED_LOGS };
@@ -161,6 +164,7 @@ struct sim {
 	struct trial trial;
 	struct goals goals;
 	struct check check;
+	struct excuses excuses;
 	unsigned stage; /* of settling */
 	uint64_t settle_by_us;
 	uint64_t settle_worked; /* SIM_WORKED and SIM_COMPACTED at the last look */

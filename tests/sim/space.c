@@ -33,9 +33,6 @@ static bool awaits_pass(const struct sim *sim, uint32_t id)
 
 static void set_cap(struct node *node, uint32_t id, uint64_t cap)
 {
-	struct check_log *log = &node->sim->check.logs[id];
-	if (cap != SERVICE_CAP_NONE && (log->least_cap == 0 || cap < log->least_cap))
-		log->least_cap = cap;
 	client_command(node, &(struct service_command){
 				     .kind = SERVICE_RETAIN, .log = id, .retain.cap = cap, .kept = SERVICE_RETAIN_ALL});
 }
@@ -118,19 +115,8 @@ void space_check_placed(const struct check_append *append)
 		            " bytes, with a cap of %" PRIu64, append->number, size, log->cap);
 }
 
-/* A pass under way has some values twice. */
-static bool may_have(const struct check_log *log, uint64_t size)
+bool space_may_refuse(const struct node *node, uint32_t log, uint64_t sent_us)
 {
-	return log->stream_size * (log->companion != NULL ? 2 : 1) >= size;
-}
-
-bool space_may_refuse(struct sim *sim, const struct check_log *log)
-{
-	sim->counts.events[SIM_CAPPED]++;
-	return check_lags(sim) || (log->least_cap != 0 && may_have(log, log->least_cap));
-}
-
-bool space_is_short(const struct sim *sim, const struct check_log *log)
-{
-	return schedule_was_full(sim) || (log->cap != 0 && may_have(log, log->cap - log->cap / 4));
+	node->sim->counts.events[SIM_CAPPED]++;
+	return check_lags(node->sim) || excuses_rule_since(node, log, EXCUSES_AT_CAP, sent_us);
 }

@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 struct check_append;
-struct check_log;
 struct control;
 struct node;
 struct sim;
@@ -26,9 +25,7 @@ void space_take(struct sim *sim, const struct control *control);
 void space_check_shown(const struct node *node, uint64_t applied);
 /* An append has come to stand at the end of the truth: one that the leader judges is below the cap. */
 void space_check_placed(const struct check_append *append);
-/* Whether -EDQUOT is a possible answer to a writer of the log. */
-bool space_may_refuse(struct sim *sim, const struct check_log *log);
-/* Whether the log's cap or a full disk may have stopped its writers, or be about to. */
-bool space_is_short(const struct sim *sim, const struct check_log *log);
+/* Whether -EDQUOT is a possible answer to a write that the member got at that time. */
+bool space_may_refuse(const struct node *node, uint32_t log, uint64_t sent_us);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -118,6 +119,101 @@ static void a_busy_queue_does_not_excuse_a_starved_one(void **state)
 	assert_int_equal(busy->offset, 22);
 }
 
+/* ---- Excuses ---- */
+
+/* Gives the report, which the caller frees. Returns how many checks fail the demand. */
+static unsigned report(const struct sim_counts *counts, char **text)
+{
+	size_t size;
+	FILE *file = open_memstream(text, &size);
+	const unsigned failed = shares_report(&counts->shares, file);
+	assert_int_equal(fclose(file), 0);
+	return failed;
+}
+
+static void each_check_must_judge_nine_cases_in_ten(void **state)
+{
+	static struct sim sim;
+	static struct sim_counts total;
+	char *text;
+	assert_int_equal(report(&total, &text), SHARE_COUNT);
+	free(text);
+	for (unsigned share = 0; share < SHARE_COUNT; share++)
+		for (unsigned i = 0; i < 1000; i++)
+			assert_int_equal(shares_judge(&sim, share, i < 100), i >= 100);
+	sim_add(&total, &sim.counts);
+	assert_int_equal(report(&total, &text), 0);
+	free(text);
+	shares_judge(&sim, SHARE_WAKE, true);
+	sim_add(&total, &sim.counts);
+	assert_int_equal(report(&total, &text), 1);
+	assert_non_null(strstr(text, "89.9 %       2001  a confirmed wake is stored: judged too rarely\n"));
+	free(text);
+}
+
+/* Whether the checker accepts an entry in which a pass of that log drops a job. Log 1 was urged up to entry 5. */
+static bool accepts_lost_job(uint32_t log, uint64_t entry)
+{
+	static struct sim sim;
+	memset(&sim, 0, sizeof sim);
+	sim.counts.faults[FAULT_FULL] = sim.counts.faults[FAULT_TIGHT] = 1;
+	sim.excuses.urged_entries[1][EXCUSES_OVERTAKES] = 5;
+	sim.check.readers[1] = (struct check_reader){.log = log, .placed = 1};
+	sim.check.last = entry;
+	check_skipped(&sim, log, 1, true);
+	assert_int_equal(sim.counts.shares.cases[SHARE_PASS_JOBS], 1);
+	assert_int_equal(sim.counts.shares.judged[SHARE_PASS_JOBS], world_broken(&sim.world));
+	return !world_broken(&sim.world);
+}
+
+static void a_full_disk_excuses_only_the_pass_that_it_has_urged(void **state)
+{
+	assert_true(accepts_lost_job(1, 5));
+	assert_false(accepts_lost_job(1, 6));
+	assert_false(accepts_lost_job(2, 5));
+}
+
+static void a_lost_disk_excuses_only_the_entries_that_it_had(void **state)
+{
+	static struct sim sim;
+	static struct check_entry entries[7];
+	sim.check.entries = entries;
+	sim.check.machine.members = (struct machine_members){.count = 1, .members = {{.id = 9, .role = SERVICE_VOTER}}};
+	excuses_lose(&(struct node){.sim = &sim, .id = 8}, 6);
+	excuses_lose(&(struct node){.sim = &sim, .id = 9}, 5);
+	assert_true(check_durable(&sim, 5, SHARE_COMMIT_DURABLE));
+	assert_false(check_durable(&sim, 6, SHARE_COMMIT_DURABLE));
+	assert_int_equal(sim.counts.shares.cases[SHARE_COMMIT_DURABLE], 2);
+	assert_int_equal(sim.counts.shares.judged[SHARE_COMMIT_DURABLE], 1);
+	excuses_finish(&sim);
+}
+
+static void the_excuse_of_a_limited_disk_ends_soon_after_the_limit(void **state)
+{
+	static struct sim sim = {
+		.node_count = 2, .voters = 1, .segment_size = LOG_SEGMENT_SIZE_MIN, .deadline_ms = 1000};
+	struct node *node = &sim.nodes[0];
+	world_init(&sim.world, 0, false);
+	net_init(&sim);
+	check_init(&sim);
+	node_init(node, &sim, 0);
+	node_init(&sim.nodes[1], &sim, 1);
+	schedule_limit(node, 100 * (uint64_t)sim.segment_size);
+	node_open(node);
+	schedule_heal(&sim);
+	assert_true(excuses_cramped(node));
+	assert_false(excuses_cramped(&sim.nodes[1]));
+	sim.world.now_us += EXCUSES_ROOM_US;
+	assert_false(excuses_cramped(node));
+	assert_false(world_broken(&sim.world));
+	node_finish(node);
+	node_finish(&sim.nodes[1]);
+	net_finish(&sim);
+	excuses_finish(&sim);
+	check_finish(&sim);
+	world_finish(&sim.world);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -127,6 +223,10 @@ int main(void)
 		cmocka_unit_test(features_meet_only_on_the_same_log),
 		cmocka_unit_test(a_refused_command_explains_no_entry),
 		cmocka_unit_test(a_busy_queue_does_not_excuse_a_starved_one),
+		cmocka_unit_test(each_check_must_judge_nine_cases_in_ten),
+		cmocka_unit_test(a_full_disk_excuses_only_the_pass_that_it_has_urged),
+		cmocka_unit_test(a_lost_disk_excuses_only_the_entries_that_it_had),
+		cmocka_unit_test(the_excuse_of_a_limited_disk_ends_soon_after_the_limit),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

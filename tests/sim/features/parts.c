@@ -48,19 +48,32 @@ static bool is_late(const struct check_log *log, uint64_t offset)
 	return (record->seen_us - before->seen_us) * 1000 > record->time_ns - before->time_ns + span_of(log);
 }
 
+/* Whether a wrong clock has made the times of the log's records go back, or stand still before the offset. */
+static bool is_mistimed(const struct sim *sim, const struct check_log *log, uint64_t offset)
+{
+	const struct check_record *first = &log->records[log->first_offset], *record = &log->records[offset];
+	if (!excuses_mistimed(sim, first->entry))
+		return false;
+	for (uint64_t at = log->first_offset + 1; at < log->next_offset; at++)
+		if (log->records[at].time_ns < log->records[at - 1].time_ns)
+			return true;
+	return (record->seen_us - first->seen_us) * 1000 > record->time_ns - first->time_ns + span_of(log) / 2;
+}
+
 void parts_check_cut(struct sim *sim, const struct check_log *log, uint64_t offset, bool by_pass)
 {
 	if (!check_has_flag(log, SERVICE_WHOLE_PARTS) || offset <= log->first_offset ||
 	    check_position(log, offset) == log->stream_size)
 		return;
-	if (begins_part(log, offset)) {
-		sim->counts.events[by_pass ? SIM_PART_COMPACTED : SIM_PART_TRIMMED]++;
-		return;
-	}
 	/* Wrong times may hide the end of a part. And writers who are refused cannot wait for that end. */
-	if ((log->retain_ns != 0 && (sim->counts.faults[FAULT_CLOCK] > 0 || is_late(log, offset))) ||
-	    ((by_pass || (log->retain_bytes != 0 && log->cap != 0)) && space_is_short(sim, log)))
-		return;
-	world_break(&sim->world, "a %s cuts a part of log %td at %" PRIu64 ", so a shipper sends the rest twice",
-	            by_pass ? "pass" : "trim", log - sim->check.logs, offset);
+	const bool mistimed = log->retain_ns != 0 && (is_mistimed(sim, log, offset) || is_late(log, offset));
+	const bool capped = (by_pass || log->retain_bytes != 0) && excuses_urged(sim, log, EXCUSES_NEAR_CAP);
+	const bool judged = !capped && shares_judge(sim, SHARE_PARTS,
+	                                            mistimed || (by_pass && excuses_urged(sim, log, EXCUSES_FILLING)));
+	if (begins_part(log, offset))
+		sim->counts.events[by_pass ? SIM_PART_COMPACTED : SIM_PART_TRIMMED]++;
+	else if (judged)
+		world_break(&sim->world,
+		            "a %s cuts a part of log %td at %" PRIu64 ", so a shipper sends the rest twice",
+		            by_pass ? "pass" : "trim", log - sim->check.logs, offset);
 }

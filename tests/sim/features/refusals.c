@@ -66,8 +66,8 @@ void refusals_take(struct sim *sim, const struct control *control)
 	struct features *features = &sim->features;
 	const unsigned level = catalog_level(&sim->check.machine.logs);
 	/* A member needs the catalog to get past damage that nobody can repair. */
-	if (level > features_level(sim) &&
-	    (level > CATALOG_LEVEL || (control->type == CONTROL_LEVEL && sim->schedule.damaged == 0)))
+	const bool judged = control->type == CONTROL_LEVEL && shares_judge(sim, SHARE_LEVEL, excuses_blind(sim));
+	if (level > features_level(sim) && (level > CATALOG_LEVEL || judged))
 		world_break(&sim->world, "the level rises to %u, and no command that succeeds needs that", level);
 	if (!is_users(&sim->check, control))
 		return;

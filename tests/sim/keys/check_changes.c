@@ -176,6 +176,7 @@ static bool is_refused_at(const struct keys_change *call, const struct check_log
 static bool well_refused(const struct keys_change *call, const struct check_log *log, int status)
 {
 	const struct node *node = call->node;
+	const uint32_t id = call->change.log;
 	switch (status) {
 	case -EEXIST:
 	case -ENOENT:
@@ -188,21 +189,22 @@ static bool well_refused(const struct keys_change *call, const struct check_log 
 	case -EUCLEAN:
 		return check_absence(node, call->change.log, status);
 	case -EIO:
-		return node->troubled || waits_outage(node) || schedule_damaged(node);
+		return excuses_unreadable(node);
 	case -EDQUOT:
-		return space_may_refuse(node->sim, log) &&
+		return space_may_refuse(node, id, call->sent_us) &&
 		       (call->change.action != SERVICE_KEY_REMOVE || keys_was_off(log, look_applied(node->cluster)) ||
 		        keys_was_off(log, call->since));
 	case -ERANGE: /* the new record has kept the old one's due time, which an age would overtake */
 		return (call->change.action == SERVICE_KEY_APPEND || call->change.action == SERVICE_KEY_RENAME) &&
-		       features_on(node->sim, FEATURE_DUE) && log->least_kept == 0;
+		       features_on(node->sim, FEATURE_DUE) && excuses_rule_since(node, id, EXCUSES_AGE, call->sent_us);
 	case -ENOLCK:
 		return call->change.lock != 0 &&
 		       (!node->sim->schedule.mild || !lockers_are_sure(node->sim, call->change.lock));
 	case -ENOSPC:
-		return schedule_was_full(node->sim);
+		return excuses_short_since(node->sim, call->sent_us);
 	case -EPROTONOSUPPORT:
-		return keys_era(log, call->since).entry == 0 || !node->sim->schedule.mild;
+		return (keys_era(log, call->since).entry == 0 || !node->sim->schedule.mild) &&
+		       excuses_below_since(node, SERVICE_LEVEL_MAX, call->sent_us);
 	default:
 		return status == -EHOSTUNREACH || status == -ESHUTDOWN || status == -EAGAIN;
 	}
@@ -221,7 +223,9 @@ void keys_check_answer(struct keys_change *call, int status)
 	world_trace(&sim->world, "%s answers change %d of key %u in log %u with %d, %" PRId64, node->name,
 	            (int)change->action, call->key, change->log, status, (int64_t)change->offset);
 	world_mix(&sim->world, (uint64_t)status);
-	if (status == -ETIMEDOUT || status == -ECONNABORTED || (status == 0 && check_lags(sim)))
+	shares_judge(sim, SHARE_NO_SPACE, excuses_short_since(sim, call->sent_us));
+	if (status == -ETIMEDOUT || status == -ECONNABORTED ||
+	    (!shares_judge(sim, SHARE_KEY_CHANGE, check_lags(sim)) && status == 0))
 		return;
 	call->fate = status == 0 ? CHECK_DONE : CHECK_REFUSED;
 	if (!(status == 0 ? claim(call, log) : well_refused(call, log, status)))

@@ -36,7 +36,7 @@ static bool is_due(const struct sim *sim, const struct check_record *copy, uint6
 	struct service_bytes attributes = copy->attributes;
 	struct kept_origin origin;
 	return kept_decode(&attributes, &origin) && origin.alone_s != 0 &&
-	       (sim->counts.faults[FAULT_CLOCK] > 0 || time_ns / MS_NS / 1000 > origin.alone_s + PASS_TOMBSTONE_S);
+	       (excuses_set_back(sim, copy->entry) || time_ns / MS_NS / 1000 > origin.alone_s + PASS_TOMBSTONE_S);
 }
 
 /* A read of a pass's new part misses a tombstone that the pass has left out, while the old part still has it. */
@@ -138,19 +138,25 @@ static void take_companion_step(struct sim *sim, struct check_log *companion, ui
 	companion->first_offset = MAX(first, offset);
 	for (uint64_t at = first; at < offset; at++)
 		companion->owner->records[companion->records[at].origin].copies--;
-	for (uint64_t at = first; at < offset; at++)
-		check_dropped(sim, companion->owner, companion->records[at].origin,
-		              is_due(sim, &companion->records[at], time_ns));
+	for (uint64_t at = first; at < offset; at++) {
+		const struct check_record *copy = &companion->records[at];
+		if (companion->owner->records[copy->origin].null)
+			shares_judge(sim, SHARE_TOMBSTONE, excuses_set_back(sim, copy->entry));
+		check_dropped(sim, companion->owner, copy->origin, is_due(sim, copy, time_ns));
+	}
 }
 
 /* Only a user or a retention lets a pass take recent history, unless room is short. */
 static void check_self_begun(struct sim *sim, const struct check_log *log, uint64_t cut, uint64_t time_ns)
 {
 	const uint32_t id = id_of(sim, log);
-	if (cut <= log->pass_asked || log->stream_size - check_position(log, cut) >= log->least_kept)
+	if (cut <= log->pass_asked || (log->stream_size - check_position(log, cut) >= log->least_kept &&
+	                               excuses_urged(sim, log, EXCUSES_RETAINS)))
 		return;
 	sim->counts.events[SIM_SELF_BEGUN]++;
-	if (sim->counts.faults[FAULT_CLOCK] == 0 && !schedule_was_full(sim) && log->least_cap == 0 &&
+	const bool excused = excuses_set_back(sim, log->records[cut - 1].entry) ||
+	                     excuses_urged(sim, log, EXCUSES_FILLING);
+	if (!excuses_urged(sim, log, EXCUSES_NEAR_CAP) && shares_judge(sim, SHARE_PASS_HISTORY, excused) &&
 	    log->records[cut - 1].time_ns + PLAN_HISTORY_MS * MS_NS > time_ns)
 		world_break(&sim->world, "a pass takes the history of log %u too early", id);
 }
@@ -264,8 +270,10 @@ bool keys_pass_answer_is_right(const struct node *node, const struct service_com
 	const struct check_log *log = &sim->check.logs[command->log];
 	if (status == -EMEDIUMTYPE)
 		return keys_was_off(log, since);
+	/* The error of a pass stands until the next try is over. */
 	if (status == -ENOSPC)
-		return schedule_was_full(sim);
+		return excuses_short_since(sim, check_seen_us(sim, since)) ||
+		       excuses_urged_since(sim, log, EXCUSES_FILLING, since);
 	return status != 0 || command->cut <= MAX(command->offset, log->first_offset);
 }
 

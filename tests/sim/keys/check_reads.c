@@ -120,20 +120,30 @@ static bool is_range(const struct keys_read *asked, const struct check_log *log)
 	return next > asked->read.offset && asked->read.offset >= known_start(asked, log);
 }
 
+/* Whether a clock that was set back has put a record before that time behind one that is not. */
+static bool goes_back(const struct check_log *log, uint64_t start, uint64_t time_ns)
+{
+	for (uint64_t at = start + 1; at < log->next_offset; at++)
+		if (log->records[at - 1].time_ns >= time_ns && log->records[at].time_ns < time_ns)
+			return true;
+	return false;
+}
+
 static bool is_found_by_time(const struct keys_read *asked, const struct check_log *log)
 {
 	const uint64_t found = asked->read.record.offset, time_ns = asked->read.time_ns;
 	if (found > log->next_offset || found < known_start(asked, log))
 		return false;
-	/* Then the times of records go back. */
-	if (asked->node->sim->counts.faults[FAULT_CLOCK] > 0)
+	const bool unsorted = goes_back(log, known_start(asked, log), time_ns);
+	shares_judge(asked->node->sim, SHARE_SEEK, unsorted || excuses_unreadable(asked->node));
+	if (unsorted)
 		return true;
 	for (uint64_t at = log->era.start; at < found; at++)
 		if (log->records[at].time_ns >= time_ns && !keys_may_lack(asked->node->sim, log, at))
 			return false;
 	/* A search that meets a record which cannot be read ends too early (cluster/logs/seek.c). */
 	return found >= check_end_at(log, asked->since) || log->records[found].time_ns >= time_ns ||
-	       asked->node->troubled || waits_outage(asked->node) || schedule_damaged(asked->node);
+	       excuses_unreadable(asked->node);
 }
 
 /* ---- Answers ---- */
@@ -159,7 +169,7 @@ static bool is_right(const struct keys_read *asked, const struct check_log *log,
 	case -EUCLEAN:
 		return check_absence(node, read->log, status);
 	case -EIO:
-		return node->troubled || waits_outage(node) || schedule_damaged(node);
+		return excuses_unreadable(node);
 	default:
 		return status == -ETIMEDOUT || status == -ESHUTDOWN || status == -EHOSTUNREACH;
 	}
@@ -174,7 +184,8 @@ void keys_check_read(const struct keys_read *asked, int status)
 	sim->counts.reads++;
 	check_member(node);
 	world_mix(&sim->world, (uint64_t)status);
-	if (!check_lags(sim) && !is_right(asked, log, status))
+	shares_judge(sim, SHARE_READ_ERROR, excuses_unreadable(node));
+	if (shares_judge(sim, SHARE_KEY_READ, check_lags(sim)) && !is_right(asked, log, status))
 		world_break(&sim->world,
 		            "%s answers a %s read (kind %d) of log %u, key %u, offset %" PRIu64
 		            " with %d: record %" PRIu64 ", as of %" PRIu64 "; it began at entry %" PRIu64,

@@ -23,6 +23,7 @@ struct keys_change {
 	struct node *node;
 	unsigned key, to;
 	uint64_t since; /* the last entry that any member had applied when it was given */
+	uint64_t sent_us;
 	enum check_fate fate;
 	uint64_t visit; /* of the last search for a matching that has tried it */
 	uint64_t match; /* the offset that the matching gives it, or KEYS_NO_RECORD */

@@ -41,9 +41,11 @@ static void check_exclusion(const struct locker *locker)
 {
 	struct sim *sim = locker->sim;
 	const struct service_lock *lock = &locker->lock;
+	if (!shares_judge(sim, SHARE_LOCK, check_lags(sim)))
+		return;
 	for (const struct locker *other = sim->lockers; other < sim->lockers + sim->locker_count; other++)
 		if (other != locker && other->lock.log == lock->log && sim->check.logs[lock->log].removed == 0 &&
-		    service_locks_conflict(lock->mode, other->lock.mode) && is_sure(other) && !check_lags(sim))
+		    service_locks_conflict(lock->mode, other->lock.mode) && is_sure(other))
 			world_break(&sim->world, "%s grants lock %" PRIx64 " while %" PRIx64 " relies on its own",
 			            locker->node->name, lock->token, other->lock.token);
 }
@@ -56,11 +58,12 @@ static bool is_well_refused(const struct locker *locker)
 	case -EHOSTUNREACH:
 		return !locker->lock.waits || (locker->lock.status == -EHOSTUNREACH && !sim->schedule.mild);
 	case -EPROTONOSUPPORT:
-		return locker->level < SERVICE_LOCKS_LEVEL || !sim->schedule.mild;
+		return (locker->level < SERVICE_LOCKS_LEVEL || !sim->schedule.mild) &&
+		       excuses_below_since(locker->node, SERVICE_LOCKS_LEVEL, locker->asked_us);
 	case -EIDRM:
 		return check_absence(locker->node, locker->lock.log, -EIDRM);
 	case -EUCLEAN:
-		return !sim->schedule.mild;
+		return excuses_broken_since(locker->node, locker->asked_us);
 	default:
 		return locker->lock.status == -ESHUTDOWN || (locker->lock.status == -ENOLCK && locker->has_left) ||
 		       (locker->lock.status == -ENOLCK && !sim->schedule.mild);
@@ -153,6 +156,7 @@ static void ask(struct locker *locker, struct node *node)
 	locker->resumes = locker->lock.grant != 0;
 	locker->level = catalog_level(&locker->sim->check.machine.logs);
 	locker->life = node->life;
+	locker->asked_us = locker->sim->world.now_us;
 	world_trace(&locker->sim->world, "%" PRIx64 " asks %s, with grant %" PRIx64, locker->lock.token, node->name,
 	            locker->lock.grant);
 	locker->node = service_lock(node->service, &locker->lock, on_lock, locker) == 0 ? node : NULL;

@@ -28,7 +28,8 @@ struct locker {
 	struct service_lock lock;
 	struct node *node; /* that it has asked; NULL: none */
 	uint64_t life;     /* of that node */
-	unsigned level;    /* of the cluster when it did */
+	uint64_t asked_us; /* when it did */
+	unsigned level;    /* of the cluster then */
 	bool resumes;      /* it has asked with a grant, and has no answer yet */
 	bool has_left;     /* a member with this token, so it may have lost the lock by its own fault */
 	uint64_t safe_us;  /* until when a member has promised that nobody else gets the lock */

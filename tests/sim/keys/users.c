@@ -155,7 +155,8 @@ static struct keys_change *new_change(struct node *node, uint32_t log, enum serv
 	struct keys_change *call = world_allocate(NULL, sizeof *call + size);
 	*call = (struct keys_change){.change = {.action = action, .log = log, .value = {call->value, size}},
 	                             .node = node,
-	                             .since = sim->check.applied};
+	                             .since = sim->check.applied,
+	                             .sent_us = sim->world.now_us};
 	dice_fill(&sim->world.dice, call->value, size);
 	if (keys->change_count == keys->change_capacity) {
 		keys->change_capacity = 2 * keys->change_capacity + 256;

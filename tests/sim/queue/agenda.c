@@ -24,14 +24,37 @@ bool agenda_is_near(uint64_t a_ns, uint64_t b_ns)
 	return MAX(a_ns, b_ns) - MIN(a_ns, b_ns) <= AGENDA_ROUNDING_NS;
 }
 
-bool agenda_is_readable(const struct sim *sim)
-{
-	return sim->schedule.damaged == 0 && sim->counts.faults[FAULT_OUTAGE] + sim->counts.faults[FAULT_ERROR] == 0;
-}
-
 bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip *slip)
 {
 	return agenda_is_failure(slip->cause) && slip->at < reader->woken;
+}
+
+/* A leader measures waits by the monotonic clock, so their ends move with each leap of the time of day. After leaps in
+ * both directions, that could hide any change. */
+static bool judges_time(struct sim *sim, const struct agenda_slip *slip, enum share share)
+{
+	return shares_judge(sim, share,
+	                    excuses_set_back(sim, slip->entry) &&
+	                            excuses_leapt(sim, EXCUSES_AHEAD, slip->entry, UINT64_MAX));
+}
+
+bool agenda_is_shortened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns)
+{
+	const uint64_t leapt_ns = excuses_leapt_ns(sim, EXCUSES_BACK, slip->entry);
+	return judges_time(sim, slip, SHARE_SHORTENED) &&
+	       time_ns + leapt_ns + times_skew_ns(sim) + AGENDA_ROUNDING_NS < slip->time_ns;
+}
+
+bool agenda_is_lengthened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns)
+{
+	const uint64_t leapt_ns = excuses_leapt_ns(sim, EXCUSES_AHEAD, slip->entry);
+	return judges_time(sim, slip, SHARE_LENGTHENED) && time_ns > slip->time_ns + leapt_ns + AGENDA_ROUNDING_NS;
+}
+
+bool agenda_may_be_woken(const struct check_reader *reader, const struct check_job *job)
+{
+	const uint64_t us = job->slip.since_us;
+	return job->wakes.done_us > us || (reader->wakes.done_us > us && agenda_is_failure(job->slip.cause));
 }
 
 /* Counts the slips below an offset of the agenda that count for open jobs. Gives the last of these jobs. */
@@ -77,21 +100,19 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 {
 	const struct agenda_slip *last = &job->slip;
 	const bool releases = slip->cause == SERVICE_CAUSE_RELEASE && job->released;
-	const bool woken = job->wakes.until_us != 0 || (reader->wakes.until_us != 0 && agenda_is_failure(last->cause));
-	if (strcmp(slip->reason, last->reason) != 0 && !releases &&
-	    (slip->reason[0] != '\0' || agenda_is_readable(sim)))
+	const bool woken = agenda_may_be_woken(reader, job);
+	const bool judged = last->reason[0] == '\0' || releases || shares_judge(sim, SHARE_REASON, excuses_blind(sim));
+	if (strcmp(slip->reason, last->reason) != 0 && !releases && (slip->reason[0] != '\0' || judged))
 		return "changes its reason";
-	if (sim->counts.faults[FAULT_CLOCK] > 0)
-		return NULL;
-	if (!woken && slip->time_ns + times_skew_ns(sim) + AGENDA_ROUNDING_NS < last->time_ns)
+	if (!woken && agenda_is_shortened(sim, last, slip->time_ns))
 		return "shortens its wait, and nobody has woken it";
 	if (!woken && !releases && slip->cause != last->cause)
 		return "changes its cause";
 	if (releases || slip->time_ns <= (woken ? now_ns + AGENDA_ROUNDING_NS : 0))
 		return NULL;
 	if (agenda_is_woken(reader, last))
-		return "undoes a wake";
-	return slip->time_ns > last->time_ns + AGENDA_ROUNDING_NS ? "lengthens its wait" : NULL;
+		return excuses_set_back(sim, last->entry) ? NULL : "undoes a wake";
+	return agenda_is_lengthened(sim, last, slip->time_ns) ? "lengthens its wait" : NULL;
 }
 
 static void take_slip(struct sim *sim, uint32_t id, uint64_t offset, const struct agenda_slip *slip, uint64_t now_ns)
@@ -113,7 +134,9 @@ static void take_slip(struct sim *sim, uint32_t id, uint64_t offset, const struc
 	sim->counts.events[succeeds && is_copy(slip, &job->slip) ? SIM_SLIP_COPIED : SIM_SLIP]++;
 	if (slip->failures > job->failures)
 		check_count_failure(sim, reader, job, slip->failures);
+	const uint64_t since_us = succeeds ? job->slip.since_us : job->failed_at.us;
 	job->slip = *slip;
+	job->slip.since_us = since_us;
 	job->changed = sim->check.last;
 }
 

@@ -23,6 +23,7 @@ struct agenda_slip {
 	uint64_t entry;   /* 0: the job has none */
 	uint64_t at;      /* its offset in the agenda */
 	uint64_t time_ns; /* when it is due, not counting a pause that the reader's delivery decides */
+	uint64_t since_us; /* its wait has begun no earlier */
 	uint32_t failures;
 	enum service_cause cause;
 	char reason[AGENDA_REASON_SIZE];
@@ -40,8 +41,11 @@ const struct agenda_slip *agenda_slip(const struct check_job *job);
 bool agenda_is_failure(enum service_cause cause);
 /* Whether two times are the same, but for rounding. */
 bool agenda_is_near(uint64_t a_ns, uint64_t b_ns);
-/* Whether no read of a slip can have failed. A leader does without a reason that it cannot read. */
-bool agenda_is_readable(const struct sim *sim);
+/* Whether a leader's time for the slip's job is earlier, or later, than the clocks explain. */
+bool agenda_is_shortened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
+bool agenda_is_lengthened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
+/* Whether a leader has carried out a wake that may have ended the wait of the job's slip. */
+bool agenda_may_be_woken(const struct check_reader *reader, const struct check_job *job);
 /* Whether a wake of all jobs has ended the slip's wait. */
 bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip *slip);
 /* Counts a reader's open jobs whose slip has a release or a due time. */

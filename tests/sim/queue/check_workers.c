@@ -73,7 +73,6 @@ void check_moved(struct sim *sim, struct check_reader *reader)
 
 void check_move_asked(struct check_reader *reader, uint64_t offset)
 {
-	reader->moves_asked++;
 	check_job(reader, offset)->target = true;
 }
 
@@ -162,8 +161,9 @@ const struct check_reader *check_set_aside(struct sim *sim, const struct marks_c
 	struct check_job *job = open_job(sim, aside);
 	const bool used_up = job->failures >= reader->delivery.attempts || job->given_up;
 	const struct check_log *log = &sim->check.logs[reader->log];
-	/* A job with a due time waits before it has a slip. */
-	const bool waits = job->failures > 0 || job->slip.entry != 0 || times_may_be_due(&log->records[aside->offset]);
+	/* A job with a due time waits before it has a slip. So does one that was released on a full disk. */
+	const bool waits = job->failures > 0 || job->slip.entry != 0 || job->released ||
+	                   times_may_be_due(&log->records[aside->offset]);
 	const bool expires = !reader->keep && waits && check_retention_allows(log, aside->offset + 1);
 	if (reader->delivery.attempts == 0 || !(used_up || expires))
 		world_break(&sim->world, "record %" PRIu64 " of reader %u is set aside after %u of %u attempts",
@@ -202,12 +202,10 @@ static void check_cancelled(const struct worker *worker)
 {
 	struct sim *sim = worker->sim;
 	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
-	const struct check_log *log = &sim->check.logs[reader->log];
 	/* Clocks differ a little. */
 	if (reader->timed && sim->world.now_us > worker->busy_us + WORKER_TIMEOUT_MS_MIN * WORLD_MS * 3 / 4)
 		check_failed(worker);
-	else if (sim->trial.narrow.on && worker->take.offset >= log->trim_asked && log->least_kept == UINT64_MAX &&
-	         sim->schedule.keep_ns == 0)
+	else if (sim->trial.narrow.on && !excuses_trimmed(sim, reader->log, worker->take.offset))
 		world_break(&sim->world, "trial narrow: a worker at %s loses its record", worker->node->name);
 }
 
@@ -215,7 +213,7 @@ static void check_cancelled(const struct worker *worker)
 static bool is_current(const struct worker *worker)
 {
 	const struct check_reader *reader = &worker->sim->check.readers[worker->take.reader];
-	return reader->moved_us == 0 || worker->asked_us > reader->moved_us + MOVING_US;
+	return reader->moved_us == 0 || worker->asked_us > reader->moved_us + MOVING_US || check_has_record(worker);
 }
 
 bool check_is_fresh(const struct worker *worker, uint64_t us)
@@ -226,14 +224,14 @@ bool check_is_fresh(const struct worker *worker, uint64_t us)
 bool check_has_record(const struct worker *worker)
 {
 	const struct sim *sim = worker->sim;
-	struct check_reader *reader = &worker->sim->check.readers[worker->take.reader];
-	const struct check_log *log = &sim->check.logs[reader->log];
-	/* A trim or a skip takes its record before it is committed. */
-	const bool trimmed = worker->take.offset < log->trim_asked || log->least_kept != UINT64_MAX ||
-	                     (worker->take.offset < reader->job_count && reader->jobs[worker->take.offset].skip_asked);
+	const struct check_reader *reader = &sim->check.readers[worker->take.reader];
+	/* A trim, a skip or a move takes its record before it is committed. */
+	const bool taken = excuses_trimmed(sim, reader->log, worker->take.offset) ||
+	                   (worker->take.offset < reader->job_count &&
+	                    excuses_open_at(sim, reader->jobs[worker->take.offset].end_entry, sim->world.now_us)) ||
+	                   excuses_open_at(sim, reader->move_entry, sim->world.now_us);
 	return worker_asks(worker) && !node_mute(worker->node) && worker->take.state == SERVICE_TAKE_IN_HAND &&
-	       is_current(worker) && !trimmed && sim->check.readers[worker->take.reader].moves_asked == 0 &&
-	       look_takes_leased(worker->node->cluster);
+	       !taken && look_takes_leased(worker->node->cluster);
 }
 
 static void check_alone(const struct worker *worker)
@@ -258,14 +256,36 @@ static bool may_be_put_off(const struct sim *sim, const struct check_reader *rea
 }
 
 /* With in_flight=1, only a job that was put off leaves the order. It passes no job that has failed. */
-static void check_order(struct sim *sim, const struct service_take *take)
+static void check_order(const struct worker *worker)
 {
+	struct sim *sim = worker->sim;
+	const struct service_take *take = &worker->take;
 	const struct check_reader *reader = &sim->check.readers[take->reader];
-	for (uint64_t at = reader->offset; !reader->unordered && at < take->offset; at++)
+	const bool changes = reader->unordered && excuses_open_at(sim, reader->delivery_entry, worker->asked_us);
+	if (reader->delivery.in_flight > 1 || !shares_judge(sim, SHARE_ORDER, changes))
+		return;
+	for (uint64_t at = reader->offset; at < take->offset; at++)
 		if (!reader->jobs[at].acknowledged && !may_be_put_off(sim, reader, at) &&
 		    (reader->jobs[at].failures > 0 || !may_be_put_off(sim, reader, take->offset)))
 			world_break(&sim->world, "record %" PRIu64 " of reader %u passes record %" PRIu64, take->offset,
 			            take->reader, at);
+}
+
+/* An excused record escapes the checks that follow, too. */
+static void count_excused(struct sim *sim, struct check_reader *reader, const struct service_take *take)
+{
+	const struct check_log *log = &sim->check.logs[reader->log];
+	if (take->state == SERVICE_TAKE_OVER)
+		return;
+	shares_judge(sim, SHARE_ALONE, true);
+	if (reader->delivery.in_flight <= 1)
+		shares_judge(sim, SHARE_ORDER, true);
+	if (reader->delayed_us != 0 && take->attempt == 1)
+		shares_judge(sim, SHARE_DELAY, true);
+	if (check_job(reader, take->offset)->wait.pause_us != 0)
+		shares_judge(sim, SHARE_PAUSE, true);
+	if (take->offset < log->next_offset && log->records[take->offset].due_time.ns != 0)
+		shares_judge(sim, SHARE_DUE, true);
 }
 
 void check_take(const struct worker *worker)
@@ -276,8 +296,12 @@ void check_take(const struct worker *worker)
 	check_member(worker->node);
 	if (take->status == -ECANCELED && take->attempt != 0)
 		check_cancelled(worker);
-	if (take->status != 0 || check_lags(sim) || !is_current(worker) || !check_reader_exists(sim, take->reader))
+	if (take->status != 0 || !check_reader_exists(sim, take->reader))
 		return;
+	if (!shares_judge(sim, SHARE_TAKE, check_lags(sim) || !is_current(worker))) {
+		count_excused(sim, reader, take);
+		return;
+	}
 	struct check_job *job = check_job(reader, take->offset);
 	if (take->state == SERVICE_TAKE_OVER && worker->word.kind != SERVICE_WORD_OK) {
 		jobs_check_word(worker);
@@ -300,9 +324,9 @@ void check_take(const struct worker *worker)
 		world_break(&sim->world, "%s hands out a record that it does not have", worker->node->name);
 		return;
 	}
-	check_order(sim, take);
+	check_order(worker);
 	jobs_check_given(worker);
-	if (check_has_record(worker))
+	if (shares_judge(sim, SHARE_ALONE, !check_has_record(worker)))
 		check_alone(worker);
 }
 

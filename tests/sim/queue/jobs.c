@@ -162,20 +162,15 @@ void jobs_check_word(const struct worker *worker)
 }
 
 /* How long a delay takes at least. The next leader's time of day may be ahead of the one that a record has got. */
-static uint64_t least_delay_us(const struct sim *sim, uint64_t delay_ns)
+static uint64_t least_delay_us(struct sim *sim, uint64_t delay_ns)
 {
-	uint64_t low_ns = UINT64_MAX, high_ns = 0;
-	for (unsigned i = 0; i < sim->node_count; i++) {
-		low_ns = MIN(low_ns, sim->nodes[i].time_shift_ns);
-		high_ns = MAX(high_ns, sim->nodes[i].time_shift_ns);
-	}
-	return (delay_ns - MIN(delay_ns, MAX(delay_ns / 2, high_ns - low_ns))) / US_NS;
+	return (delay_ns - MIN(delay_ns, MAX(delay_ns / 2, times_skew_ns(sim)))) / US_NS;
 }
 
 /* Why a worker must not have got its record yet, or NULL. */
 static const char *why_early(const struct worker *worker, struct check_reader *reader)
 {
-	const struct sim *sim = worker->sim;
+	struct sim *sim = worker->sim;
 	const struct service_take *take = &worker->take;
 	const struct check_job *job = check_job(reader, take->offset);
 	const struct check_record *record = &sim->check.logs[reader->log].records[take->offset];
@@ -185,9 +180,12 @@ static const char *why_early(const struct worker *worker, struct check_reader *r
 	if (reader->paused_us != 0 && !reader->resume_asked && worker->asked_us > reader->paused_us + STALE_US)
 		return "while the reader is paused";
 	/* A wake also ends the delay of a job that has a due time. */
-	const bool woken = job->wakes.until_us != 0 && times_may_be_due(record);
+	const bool woken = job->wakes.done_us != 0 && times_may_be_due(record);
 	if (!woken && reader->delayed_us != 0 && worker->asked_us > reader->delayed_us + STALE_US &&
-	    take->attempt == 1 && !schedule_happens(sim, FAULT_CLOCK) &&
+	    take->attempt == 1 &&
+	    shares_judge(
+		    sim, SHARE_DELAY,
+		    excuses_leapt(sim, EXCUSES_AHEAD, record->entry, sent_us + reader->delivery.delay_ns / US_NS)) &&
 	    now_us < sent_us + least_delay_us(sim, reader->delivery.delay_ns))
 		return "before its delay is over";
 	return times_why_early(worker, reader, job);

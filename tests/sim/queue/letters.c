@@ -95,7 +95,8 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	check_set_aside(sim, aside);
 	pairs_use(sim, reader->log, FEATURE_DEAD_LETTERS);
 	const struct check_job *job = &reader->jobs[aside->offset];
-	if (agenda_slip(job) != NULL && agenda_is_readable(sim) &&
+	if (agenda_slip(job) != NULL && job->slip.reason[0] != '\0' &&
+	    shares_judge(sim, SHARE_REASON, excuses_blind(sim)) &&
 	    memmem(bytes, size, job->slip.reason, strlen(job->slip.reason)) == NULL)
 		world_break(&sim->world,
 		            "the dead letter of record %" PRIu64 " of reader %u lacks the reason in its slip",
@@ -119,12 +120,13 @@ static void check_rescued(struct sim *sim, uint32_t id, uint64_t offset)
 
 void letters_check_expiry(struct sim *sim, uint32_t log, uint64_t offset)
 {
-	if (schedule_was_full(sim) || sim->check.logs[log].cap != 0)
+	if (excuses_capped(sim, log))
 		return;
 	for (uint32_t id = 1; id < CHECK_READERS_MAX; id++) {
 		const struct check_reader *reader = &sim->check.readers[id];
 		if (check_reader_exists(sim, id) && reader->log == log && reader->delivery.attempts != 0 &&
-		    (reader->holder == 0 || reader->holder == READERS_WORKERS))
+		    !reader->keep && (reader->holder == 0 || reader->holder == READERS_WORKERS) &&
+		    shares_judge(sim, SHARE_EXPIRY_JOBS, excuses_filling(sim)))
 			check_rescued(sim, id, offset);
 	}
 }
@@ -238,7 +240,8 @@ static void check_complete(struct sim *sim, const struct run *run)
 	const struct check_log *log = &check->logs[run->redrive.from];
 	const struct check_reader *tracker = tracker_of(check, run->redrive.from);
 	/* A user who moves the tracker back, or removes it, makes letters wait again. */
-	if (check_lags(sim) || run->redrive.damaged > 0 || log->forgotten > run->since)
+	if (log->forgotten > run->since ||
+	    !shares_judge(sim, SHARE_REDRIVE, check_lags(sim) || run->redrive.damaged > 0))
 		return;
 	uint64_t outdated = run->redrive.outdated;
 	for (uint64_t at = MAX(run->first, log->first_offset); at < run->redrive.end; at++) {

@@ -78,23 +78,17 @@ bool times_is_far(const struct sim *sim, const struct check_record *record, cons
 
 /* ---- Early jobs ---- */
 
-static bool was_set_since(const struct sim *sim, uint64_t us)
-{
-	for (unsigned i = 0; i < sim->node_count; i++)
-		if (sim->nodes[i].clock_set_us >= us)
-			return true;
-	return false;
-}
-
-/* Gives the earliest and the latest time of day of the nodes that have led, from that leader on. */
+/* Gives the earliest and the latest time of the clocks that have led since the last leap, from that leader on. */
 static void read_clocks(struct sim *sim, size_t leader, uint64_t *low_ns, uint64_t *high_ns)
 {
 	*low_ns = UINT64_MAX;
 	*high_ns = 0;
-	for (; leader < sim->check.leader_count; leader++) {
-		struct cluster_host *host = &sim->nodes[sim->check.leaders[leader].node].door;
-		*low_ns = MIN(*low_ns, host->time_ns(host));
-		*high_ns = MAX(*high_ns, host->time_ns(host));
+	for (leader = MAX(leader, sim->excuses.leap_leader); leader < sim->check.leader_count; leader++) {
+		struct node *node = &sim->nodes[sim->check.leaders[leader].node];
+		const uint64_t ns = node->door.time_ns(&node->door) - node->time_shift_ns +
+		                    sim->check.leaders[leader].shift_ns;
+		*low_ns = MIN(*low_ns, ns);
+		*high_ns = MAX(*high_ns, ns);
 	}
 }
 
@@ -105,9 +99,11 @@ uint64_t times_skew_ns(struct sim *sim)
 	return high_ns - low_ns;
 }
 
-static bool may_be_woken(const struct times_wakes *wakes, uint64_t since_us)
+uint64_t times_leader_ns(struct sim *sim)
 {
-	return wakes->open > 0 || wakes->until_us > since_us;
+	uint64_t low_ns, high_ns;
+	read_clocks(sim, 0, &low_ns, &high_ns);
+	return high_ns;
 }
 
 static bool still_waits(const struct worker *worker, const struct check_reader *reader, const struct check_job *job)
@@ -115,10 +111,12 @@ static bool still_waits(const struct worker *worker, const struct check_reader *
 	const struct times_wait *wait = &job->wait;
 	uint64_t low_ns, high_ns;
 	/* A release leaves the attempt as it is, so the record may also be from before it. */
-	if (worker->take.attempt != wait->attempt ||
-	    (!wait->after_failure && !check_is_fresh(worker, wait->known_us)) ||
-	    was_set_since(worker->sim, wait->since.us) || may_be_woken(&job->wakes, wait->since.us) ||
-	    (wait->after_failure && may_be_woken(&reader->wakes, wait->since.us)))
+	if (wait->pause_us == 0 || worker->take.attempt != wait->attempt || job->wakes.done_us >= wait->since.us ||
+	    (wait->after_failure && reader->wakes.done_us >= wait->since.us))
+		return false;
+	const bool stale = !wait->after_failure && !check_is_fresh(worker, wait->known_us);
+	if (!shares_judge(worker->sim, SHARE_PAUSE,
+	                  stale || excuses_leapt_ahead(worker->sim, wait->since.us, wait->since.us + wait->pause_us)))
 		return false;
 	read_clocks(worker->sim, wait->since.leader, &low_ns, &high_ns);
 	return node_now_us(worker->node) + (high_ns - low_ns) / US_NS + 1 < wait->since.us + wait->pause_us;
@@ -127,14 +125,19 @@ static bool still_waits(const struct worker *worker, const struct check_reader *
 static bool is_undue(const struct worker *worker, const struct check_record *record, const struct check_job *job)
 {
 	uint64_t low_ns, high_ns;
-	if (record->due_time.ns == 0 || job->wakes.until_us != 0)
+	if (record->due_time.ns == 0 || job->wakes.done_us != 0)
 		return false;
-	const uint64_t sent_us = worker->sim->check.appends[record->append]->sent_us;
+	const uint64_t due_us = worker->sim->check.appends[record->append]->sent_us + wait_ns(record) / US_NS;
+	/* A time of day has come once any leader's clock has shown it. */
+	const bool excused = !record->due_time.absolute &&
+	                     excuses_leapt(worker->sim, EXCUSES_AHEAD, record->entry, due_us);
+	if (!shares_judge(worker->sim, SHARE_DUE, excused))
+		return false;
 	read_clocks(worker->sim, 0, &low_ns, &high_ns);
 	/* A leader has written the slip by its own clock. */
 	high_ns += job->slip.entry != 0 ? high_ns - low_ns : 0;
-	return !was_set_since(worker->sim, sent_us) && high_ns < record->time_ns + wait_ns(record) &&
-	       node_now_us(worker->node) < sent_us + wait_ns(record) / US_NS;
+	high_ns += excuses_was_ahead_ns(worker->sim, record->entry);
+	return high_ns < record->time_ns + wait_ns(record) && node_now_us(worker->node) < due_us;
 }
 
 const char *times_why_early(const struct worker *worker, const struct check_reader *reader, const struct check_job *job)

@@ -35,11 +35,14 @@ struct times_wait {
 struct times_wakes {
 	unsigned open;     /* that have no definite answer, and so may yet take effect */
 	uint64_t until_us; /* the others have done so by then; 0: none was ever asked for */
+	uint64_t done_us;  /* when a leader last carried one out; 0: none has */
 };
 
 struct times_moment times_now(const struct sim *sim);
-/* By how much the clocks of all leaders so far differ now. */
+/* By how much the clocks of the leaders since the last leap differ. */
 uint64_t times_skew_ns(struct sim *sim);
+/* The latest time of day of those clocks. */
+uint64_t times_leader_ns(struct sim *sim);
 /* The length of a wait that a user asks for. It is far only if somebody will wake the job. */
 uint64_t times_draw_ns(struct sim *sim);
 

@@ -17,6 +17,8 @@ struct call {
 	struct node *node;
 	uint64_t life;
 	uint64_t since; /* the last entry that was committed when it began */
+	uint64_t sent_us;
+	uint32_t attempts; /* that its reader allowed then */
 	struct service_failing rows[];
 };
 
@@ -24,8 +26,13 @@ static void ask(struct node *node, struct service_command command, void (*cb)(st
 {
 	const bool lists = command.kind != SERVICE_WAKE;
 	struct call *call = world_allocate(NULL, sizeof *call + (lists ? SERVICE_FAILING_MAX * sizeof *call->rows : 0));
-	*call = (struct call){.command = command, .node = node, .life = node->life, .since = node->sim->check.last};
+	*call = (struct call){.command = command,
+	                      .node = node,
+	                      .life = node->life,
+	                      .since = node->sim->check.last,
+	                      .sent_us = node->sim->world.now_us};
 	call->command.log = node->sim->check.readers[command.reader].log;
+	call->attempts = node->sim->check.readers[command.reader].delivery.attempts;
 	if (lists)
 		call->command.failing = call->rows;
 	if (service_command(node->service, &call->command, cb, call) != SERVICE_PENDING)
@@ -54,14 +61,17 @@ static bool is_unchanged(const struct call *call, const struct check_reader *rea
 	       !reader->jobs[offset].acknowledged && reader->jobs[offset].changed <= call->since;
 }
 
-/* Whether an entry that is not committed yet may have finished the job. */
-static bool may_be_done(const struct sim *sim, const struct check_reader *reader, uint64_t offset)
+static bool may_have_moved(const struct call *call, const struct check_reader *reader)
 {
-	const struct check_log *log = &sim->check.logs[reader->log];
+	return reader->move_entry > call->since;
+}
+
+/* Whether an entry that is not committed yet may have finished the job. */
+static bool may_be_done(const struct call *call, const struct check_reader *reader, uint64_t offset)
+{
 	const struct check_job *job = &reader->jobs[offset];
-	return job->worked || job->skip_asked || job->given_up || offset < reader->handled || reader->moves_asked > 0 ||
-	       (reader->lettered && job->failed > 0) || offset < log->trim_asked || log->least_kept != UINT64_MAX ||
-	       log->compact_asked || reader->removal_asked || reader->of_group;
+	return job->end_entry > call->since || offset < reader->handled || may_have_moved(call, reader) ||
+	       excuses_trimmed(call->node->sim, reader->log, offset);
 }
 
 /* ---- Listings ---- */
@@ -79,30 +89,31 @@ static const char *why_wrong_row(const struct call *call, struct check_reader *r
 	    (call->command.kind == SERVICE_FIND_FAILING ||
 	     !(job->released || times_may_be_due(&sim->check.logs[reader->log].records[row->offset]))))
 		return "although it has no cause to wait";
-	if (job->acknowledged && job->changed <= call->since && reader->moves_asked == 0)
+	if (job->acknowledged && job->changed <= call->since && !may_have_moved(call, reader))
 		return "although it is done";
-	if (!is_unchanged(call, reader, row->offset) || reader->moves_asked > 0)
+	if (!is_unchanged(call, reader, row->offset) || may_have_moved(call, reader))
 		return NULL;
 	if (row->attempts < job->failures)
 		return "with fewer attempts than it has had";
-	if (slip == NULL || job->failed > slip->failures || job->released || job->wakes.until_us != 0 ||
-	    (reader->wakes.until_us != 0 && agenda_is_failure(slip->cause)))
+	if (slip == NULL || job->failed > slip->failures || job->released || agenda_may_be_woken(reader, job))
 		return NULL;
 	const uint64_t time_ns = row->since_ns + row->pause_ns;
-	const bool moved = time_ns > slip->time_ns + AGENDA_ROUNDING_NS ||
-	                   time_ns + times_skew_ns(sim) + AGENDA_ROUNDING_NS < slip->time_ns;
-	if (row->cause != slip->cause || (moved && sim->counts.faults[FAULT_CLOCK] == 0))
+	if (row->cause != slip->cause || agenda_is_shortened(sim, slip, time_ns) ||
+	    agenda_is_lengthened(sim, slip, time_ns))
 		return "with another wait than its slip has";
-	if (strcmp(row->reason, slip->reason) != 0 && agenda_is_readable(sim))
+	const bool judged = slip->reason[0] == '\0' ||
+	                    shares_judge(sim, SHARE_REASON, excuses_blind_since(sim, call->sent_us));
+	if (judged && strcmp(row->reason, slip->reason) != 0)
 		return "without the reason in its slip";
 	return NULL;
 }
 
 static bool must_be_listed(const struct call *call, const struct check_reader *reader, uint64_t offset)
 {
-	return is_unchanged(call, reader, offset) && !may_be_done(call->node->sim, reader, offset) &&
+	return is_unchanged(call, reader, offset) &&
 	       (reader->jobs[offset].failures > 0 ||
-	        (call->command.kind == SERVICE_FIND_WAITING && reader->jobs[offset].slip.entry != 0));
+	        (call->command.kind == SERVICE_FIND_WAITING && reader->jobs[offset].slip.entry != 0)) &&
+	       shares_judge(call->node->sim, SHARE_LISTED, may_be_done(call, reader, offset));
 }
 
 static void check_listing(const struct call *call)
@@ -114,9 +125,10 @@ static void check_listing(const struct call *call)
 	const char *why = NULL;
 	uint64_t offset = command->failing_from;
 	for (; why == NULL && offset < sim->check.logs[reader->log].next_offset; offset++) {
+		const bool must = must_be_listed(call, reader, offset);
 		if (row < end && row->offset == offset)
 			why = why_wrong_row(call, reader, row++);
-		else if (must_be_listed(call, reader, offset))
+		else if (must)
 			why = "nowhere, although it waits";
 	}
 	if (why != NULL)
@@ -161,19 +173,38 @@ static struct times_wakes *wakes_of(struct check_reader *reader, uint64_t offset
 	return offset == SERVICE_WAKE_ALL ? &reader->wakes : &check_job(reader, offset)->wakes;
 }
 
+void waiting_note_wake(struct node *node, uint32_t reader, uint64_t offset)
+{
+	struct check_reader *known = &node->sim->check.readers[reader];
+	if (offset != SERVICE_WAKE_ALL && offset >= known->job_count)
+		return;
+	struct times_wakes *wakes = wakes_of(known, offset);
+	if (wakes->open > 0 || wakes->until_us > node->sim->world.now_us)
+		wakes->done_us = node->sim->world.now_us;
+}
+
+static bool is_spent(const struct check_job *job, uint32_t attempts)
+{
+	return attempts != 0 && (job->failed >= attempts || job->given_up);
+}
+
 /* Whether the job's slip still has it wait for far longer than clocks differ. */
 static bool sleeps_on(const struct call *call, const struct check_reader *reader, uint64_t offset)
 {
-	const struct sim *sim = call->node->sim;
-	struct cluster_host *host = &call->node->door;
-	const struct agenda_slip *slip = is_unchanged(call, reader, offset) ? agenda_slip(&reader->jobs[offset]) : NULL;
-	if (slip == NULL || agenda_is_woken(reader, slip) || sim->counts.faults[FAULT_CLOCK] > 0 ||
-	    (call->command.offset == SERVICE_WAKE_ALL && !agenda_is_failure(slip->cause)))
+	struct sim *sim = call->node->sim;
+	if (offset < check_first_open(sim, reader) || offset >= reader->job_count || reader->jobs[offset].acknowledged)
 		return false;
-	/* The job may be about to become a dead letter. On a full disk only the leader remembers a wake. */
-	if ((reader->lettered && slip->failures > 0) || schedule_was_full(sim))
+	const struct agenda_slip *slip = agenda_slip(&reader->jobs[offset]);
+	if (slip == NULL || (call->command.offset == SERVICE_WAKE_ALL && !agenda_is_failure(slip->cause)))
 		return false;
-	return slip->time_ns > host->time_ns(host) + 3 * SECOND_NS;
+	/* A job that is to become a dead letter stays as it is. On a full disk only the leader remembers a wake. */
+	const struct check_job *job = &reader->jobs[offset];
+	if (is_spent(job, call->attempts) || is_spent(job, reader->delivery.attempts))
+		return false;
+	const bool excused = excuses_short_since(sim, call->sent_us) || excuses_set_back(sim, slip->entry) ||
+	                     (reader->delivery_entry > call->since && is_spent(job, reader->proposed_attempts));
+	return shares_judge(sim, SHARE_WAKE, excused) && is_unchanged(call, reader, offset) &&
+	       !agenda_is_woken(reader, slip) && slip->time_ns > times_leader_ns(sim) + 3 * SECOND_NS;
 }
 
 static void check_wake(const struct call *call)

@@ -6,8 +6,13 @@
 #ifndef CLOG_TESTS_SIM_QUEUE_WAITING_H
 #define CLOG_TESTS_SIM_QUEUE_WAITING_H
 
+#include <stdint.h>
+
+struct node;
 struct sim;
 
 void waiting_start(struct sim *sim);
+/* That leader carries out a wake of a record, or of SERVICE_WAKE_ALL. */
+void waiting_note_wake(struct node *node, uint32_t reader, uint64_t offset);
 
 #endif

@@ -91,8 +91,8 @@ static void ask(struct worker *worker, bool again)
 	node_after(node);
 }
 
-/* As a user who sees a record hold its reader back. Only in some lives, because other checks are stricter without
- * moves. */
+/* As a user who sees a record hold its reader back. Only in some lives, because moves excuse other checks for a
+ * while. */
 static void move_past(struct node *node, const struct service_take *take)
 {
 	struct check_reader *reader = &node->sim->check.readers[take->reader];
@@ -180,7 +180,6 @@ static void deliver(struct node *node, uint32_t id)
 	jobs_add_times(sim, id, &asked.delivery);
 	sim->check.readers[id].timed = sim->check.readers[id].timed || asked.delivery.timeout_ns != 0;
 	sim->check.readers[id].unordered = sim->check.readers[id].unordered || asked.delivery.in_flight > 1;
-	sim->check.readers[id].lettered = sim->check.readers[id].lettered || asked.delivery.attempts != 0;
 	client_command(node, &asked);
 }
 
