@@ -70,7 +70,8 @@ int aside_submit(struct cluster *cluster, struct log_frame *frame)
 	const int rc = core_submit(cluster->core, cluster_now(cluster), frame);
 	if (rc != VERDICT_NOT_LEADER)
 		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
-	cluster->host->wake_soon(cluster->host);
+	if (rc == 0)
+		cluster->host->wake_soon(cluster->host);
 	return rc;
 }
 

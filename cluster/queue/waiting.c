@@ -199,7 +199,8 @@ int waiting_wake(struct cluster *cluster, const struct control *control, const s
 	struct queue *queue;
 	if (!all && !readers_has_record(&cluster->machine.logs, row->reader.id, control->offset))
 		return REFUSAL_BAD_ARGUMENT;
-	if (!queue_leads(cluster))
+	/* During a transfer the wake could not be stored, and the next leader would not know of it. */
+	if (!queue_leads(cluster) || core_transferring(cluster->core))
 		return VERDICT_NOT_LEADER;
 	int rc = find_jobs(cluster, row, all ? 0 : control->offset + 1, &queue);
 	/* Where nothing waits, the way back to the last version stays open. */

@@ -215,6 +215,18 @@ static void wake_ends_one_wait_or_those_after_failures_for_good(void **state)
 	WAITS(take);
 }
 
+static void a_wake_during_a_transfer_is_not_lost(void **state)
+{
+	found(3, 1);
+	struct cluster *const leader = several_cluster(&several, 0);
+	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "release 1h"), 0);
+	assert_int_equal(core_transfer(leader->core, cluster_now(leader), 0), 0);
+	assert_int_equal(COMMAND(0, WAKE, .offset = 0), 1);
+	several_pass(&several, 1000);
+	assert_int_not_equal(several_lead(&several), 0);
+	assert_int_equal(jobs_ok(1, jobs_take(1, 0, 1)), 0);
+}
+
 static void pauses_grow_by_up_to_a_tenth_and_alike_at_every_leader(void **state)
 {
 	uint64_t first[64], least = UINT64_MAX, most = 0;
@@ -468,6 +480,7 @@ int main(void)
 		several_test(due_jobs_go_out_by_their_times_and_hold_nothing_back),
 		several_test(only_a_time_of_day_follows_a_clock_that_leaps),
 		several_test(wake_ends_one_wait_or_those_after_failures_for_good),
+		several_test(a_wake_during_a_transfer_is_not_lost),
 		several_test(pauses_grow_by_up_to_a_tenth_and_alike_at_every_leader),
 		several_test(thousands_wait_while_the_others_go_on_also_from_a_cold_disk),
 		several_test(a_stale_receipt_is_judged_by_the_agenda),
