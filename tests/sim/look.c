@@ -236,7 +236,9 @@ bool look_holder(const struct cluster *cluster, uint32_t reader, uint64_t *token
 	struct service_holder holder;
 	if (!lease_holder(cluster, reader, &holder) || holder.member == 0)
 		return false;
-	*token = readers_row(&cluster->logs.served.readers, reader)->holder;
+	/* A stranded member has not applied the grant of its own process. */
+	const bool is_own = hold_describe(cluster, reader, &(struct service_holder){0});
+	*token = (is_own ? stranded_row(cluster, reader) : readers_row(&cluster->logs.served.readers, reader))->holder;
 	*pid = holder.worker.pid;
 	return *token != READERS_GROUP;
 }
