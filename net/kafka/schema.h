@@ -33,7 +33,7 @@ enum schema_type {
 	SCHEMA_UUID
 };
 
-/* A topic's id. All zeros is none. */
+/* A topic's id. All zeros mean no id. */
 struct schema_uuid {
 	unsigned char bytes[16];
 };
