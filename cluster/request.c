@@ -200,6 +200,13 @@ static void learn_commit(struct cluster *cluster, const struct message_result *r
 		cluster->commit = result->entry;
 }
 
+bool request_is_overtaken(const struct cluster *cluster, const struct message *message)
+{
+	const struct service_command *command = request_find(cluster, message->result.number);
+	return command != NULL && message->result.status != 0 && command->transit.repeated &&
+	       command->transit.asked != message->from;
+}
+
 void request_result(struct cluster *cluster, const struct message_result *result)
 {
 	learn_commit(cluster, result);
@@ -224,6 +231,7 @@ static void send_commands(struct cluster *cluster)
 			continue;
 		request_move(cluster, command, COMMAND_SENT);
 		transit->repeated = again;
+		transit->asked = here ? cluster->identity.id : cluster->leader;
 		transit->resend_ms = cluster_now(cluster) + transit->resend_wait_ms;
 		transit->resend_wait_ms = (uint64_t)2 * cluster->election_ms;
 		make_message(cluster, command, again, &message, code);

@@ -41,6 +41,8 @@ struct service_command *request_find(const struct cluster *cluster, uint64_t num
 bool request_has_reached(const struct cluster *cluster, uint64_t entry);
 /* Returns a new number for a request to another member. */
 uint64_t request_number(struct cluster *cluster);
+/* Whether the result refuses an earlier try of a command, whose last try another leader may still carry out. */
+bool request_is_overtaken(const struct cluster *cluster, const struct message *message);
 /* Passes the leader's result to the part that has asked for it. */
 void request_result(struct cluster *cluster, const struct message_result *result);
 /* Answers the commands whose entries are applied, and sends those that wait. */

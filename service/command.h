@@ -147,6 +147,7 @@ struct service_transit {
 	bool repeated;   /* it was sent more than once */
 	bool possible;   /* an entry that may have carried it out has been applied here */
 	uint32_t created; /* the id that an applied entry with its token has given out; 0: none */
+	uint64_t asked;   /* the member that was sent the last try */
 	uint64_t token;  /* CREATE_LOG, CREATE_READER: tells a repetition from another command with the same name */
 	uint64_t entry;  /* that this member must apply before it answers */
 	uint64_t deadline_ms;

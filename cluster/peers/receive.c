@@ -269,8 +269,8 @@ static void note_clock(struct cluster *cluster, struct peer *peer)
 
 static void receive_result(struct cluster *cluster, const struct message *message)
 {
-	if (!survey_result(cluster, message) && place_result(cluster, message) && holders_result(cluster, message) &&
-	    lock_list_result(cluster, message))
+	if (!request_is_overtaken(cluster, message) && !survey_result(cluster, message) &&
+	    place_result(cluster, message) && holders_result(cluster, message) && lock_list_result(cluster, message))
 		request_result(cluster, &message->result);
 }
 

@@ -2,10 +2,14 @@
 #include "tests/cluster/queue/jobs.h"
 
 static struct told told;
+static struct message lost; /* the last result */
 
 static bool lose_results(struct several *all, size_t from, size_t to, struct message *message)
 {
-	return to == 2 && message->type == MESSAGE_RESULT;
+	const bool is_result = to == 2 && message->type == MESSAGE_RESULT;
+	if (is_result && message->result.number == told.command.transit.number)
+		lost = *message;
+	return is_result;
 }
 
 static bool lose_requests(struct several *all, size_t from, size_t to, struct message *message)
@@ -109,6 +113,22 @@ static void a_name_that_another_caller_has_taken_first_is_refused(void **state)
 	assert_int_equal(answer_of_next_leader(), -EEXIST);
 }
 
+static void a_late_refusal_does_not_count_once_the_next_leader_is_asked(void **state)
+{
+	several_found(&several, 3);
+	const uint32_t log = many_create(0, "orders");
+	many_fill(0, log, 1, 10);
+	ask((struct service_command){.kind = SERVICE_REMOVE_LOG, .log = log}, true);
+	assert_int_equal(lost.result.status, -ENOTEMPTY);
+	assert_true(MANY(0, TRIM, .log = log, .offset = 1) >= 0);
+	several_elect(&several, 1);
+	several_pass(&several, 100);
+	cluster_receive(several_cluster(&several, 2), &lost);
+	several.filter = NULL;
+	several_await(&several, is_answered, NULL, "the answer");
+	assert_int_equal(told.command.status, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -118,6 +138,7 @@ int main(void)
 		several_test(a_reader_that_has_lost_its_token_at_level_2_was_created),
 		several_test(a_log_whose_name_another_has_taken_since_was_created),
 		several_test(a_name_that_another_caller_has_taken_first_is_refused),
+		several_test(a_late_refusal_does_not_count_once_the_next_leader_is_asked),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
