@@ -123,7 +123,8 @@ static void a_late_refusal_does_not_count_once_the_next_leader_is_asked(void **s
 	assert_true(MANY(0, TRIM, .log = log, .offset = 1) >= 0);
 	several_elect(&several, 1);
 	several_pass(&several, 100);
-	cluster_receive(several_cluster(&several, 2), &lost);
+	several_forge(&several, 0, 2, &lost);
+	several_pass(&several, 100);
 	several.filter = NULL;
 	several_await(&several, is_answered, NULL, "the answer");
 	assert_int_equal(told.command.status, 0);
