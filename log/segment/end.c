@@ -31,7 +31,7 @@ int end_note_next(struct log_disk *disk, int handle, const struct log_tail *base
 	if (rc == 0)
 		rc = store_settle_mark(disk, handle, &cell, &mark);
 	else if (rc == -EBADMSG || rc == LOG_CELL_UNREADABLE)
-		rc = store_write_page(disk, handle, base, &wanted, &cell);
+		rc = store_replace_page(disk, handle, base, &wanted, &cell);
 	return rc == 0 ? 1 : rc;
 }
 

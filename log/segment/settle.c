@@ -56,7 +56,7 @@ int settle_finish(struct settle *settle, int rc)
 int settle_end(struct log_disk *disk, struct log_segment *segment, const struct store_mark *mark, bool lost,
                bool near_lost)
 {
-	int rc = lost ? store_write_page(disk, segment->handle, &segment->base, mark, &segment->mark)
+	int rc = lost ? store_replace_page(disk, segment->handle, &segment->base, mark, &segment->mark)
 	              : store_settle_mark(disk, segment->handle, &segment->mark, mark);
 	/* The wipe may remove what the mark tells of, or the stop that the old mark needs. */
 	if (rc == 0 && (mark->end != STORE_OPEN || near_lost))

@@ -69,6 +69,20 @@ int store_write_page(struct log_disk *disk, int handle, const struct log_tail *b
 	return disk->write(disk, handle, page, sizeof page, 0);
 }
 
+int store_replace_page(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark,
+                       struct log_cell *cell)
+{
+	unsigned char page[STORE_FRAMES];
+	encode_page(page, base, mark, cell);
+	/* One slot goes first, so the page's write does not change it. A page that is truly bad refuses that. */
+	int rc = disk->write(disk, handle, page + STORE_MARK, LOG_CELL_SLOT_SIZE, STORE_MARK);
+	if (rc == 0)
+		rc = disk->sync(disk, handle);
+	else if (rc == -EIO && pages_unreadable(disk, handle, LOG_CELL_SLOT_SIZE, STORE_MARK) == 1)
+		rc = 0;
+	return rc == 0 ? disk->write(disk, handle, page, sizeof page, 0) : rc;
+}
+
 int store_read_head(struct log_disk *disk, int handle, struct log_tail *base)
 {
 	unsigned char head[HEAD_SIZE];
@@ -90,7 +104,7 @@ int store_write_head(struct log_disk *disk, int handle, const struct log_tail *b
 	struct log_cell cell;
 	const int rc = store_read_mark(disk, handle, &cell, &(struct store_mark){0});
 	if (rc == -EBADMSG || rc == LOG_CELL_UNREADABLE)
-		return store_write_page(disk, handle, base, mark, &cell);
+		return store_replace_page(disk, handle, base, mark, &cell);
 	encode_head(head, base);
 	return rc == 0 ? pages_write(disk, handle, head, sizeof head, 0) : rc;
 }

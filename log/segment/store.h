@@ -36,6 +36,9 @@ void store_encode_page(unsigned char page[STORE_FRAMES], const struct log_tail *
 /* Writes the whole first page anew, with that mark in both slots. */
 int store_write_page(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark,
                      struct log_cell *cell);
+/* The same in place of a mark that is lost. If that was unreadable only for a while, a crash leaves one slot valid. */
+int store_replace_page(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark,
+                       struct log_cell *cell);
 /* Writes the head anew. The mark stays; if it is lost too, it becomes the one that is given. */
 int store_write_head(struct log_disk *disk, int handle, const struct log_tail *base, const struct store_mark *mark);
 

@@ -12,6 +12,7 @@
 
 #include "base/error/error.h"
 #include "log/log.h"
+#include "log/segment/store.h"
 #include "tests/disk/faulty.h"
 #include "tests/disk/memory.h"
 
@@ -338,6 +339,36 @@ static void a_path_that_is_too_long_is_refused(void **state)
 	free(path);
 }
 
+static void expect_mark_after_tears(struct memory_disk *watched, enum memory_call call, const char *path, void *arg)
+{
+	unsigned char fates[STORE_FRAMES / LOG_CELL_SLOT_SIZE];
+	memset(fates, MEMORY_TORN_TAIL, sizeof fates);
+	struct memory_disk *copy = memory_disk_clone(watched);
+	struct log_disk *door = memory_disk_door(copy);
+	memory_disk_fail_reads(copy, NULL);
+	memory_disk_crash(copy, fates, NULL);
+	const int handle = door->open(door, PATH, O_RDONLY);
+	assert_int_equal(store_read_mark(door, handle, &(struct log_cell){0}, &(struct store_mark){0}), 0);
+	door->close(door, handle);
+	memory_disk_destroy(copy);
+}
+
+static void a_crash_leaves_a_mark_that_was_unreadable_for_a_while(void **state)
+{
+	const struct log_tail base = {0};
+	struct log_cell cell;
+	const int handle = disk->open(disk, PATH, O_RDWR | O_CREAT);
+	assert_int_equal(store_write_page(disk, handle, &base, &(struct store_mark){.position = STORE_FRAMES}, &cell),
+	                 0);
+	assert_int_equal(disk->sync(disk, handle), 0);
+	assert_int_equal(disk->sync_folder(disk, "d"), 0);
+	memory_disk_fail_reads(memory, "");
+	memory_disk_watch(memory, expect_mark_after_tears, NULL);
+	assert_int_equal(store_write_head(disk, handle, &base, &(struct store_mark){.position = 2 * STORE_FRAMES}), 0);
+	assert_int_equal(disk->sync(disk, handle), 0);
+	disk->close(disk, handle);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -357,6 +388,8 @@ int main(void)
 	                                        tear_down),
 		cmocka_unit_test_setup_teardown(a_value_that_was_loaded_after_a_failed_sync_survives_a_power_cut,
 	                                        set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_crash_leaves_a_mark_that_was_unreadable_for_a_while, set_up,
+	                                        tear_down),
 		cmocka_unit_test_setup_teardown(a_path_that_is_too_long_is_refused, set_up, tear_down),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
