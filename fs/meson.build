@@ -2,12 +2,13 @@
 fuse_dep = dependency('fuse3', version: '>=3.14.0', include_type: 'system')
 uring_dep = dependency('liburing', include_type: 'system')
 fs_lib = static_library('fs',
-  'access.c', 'alias.c', 'command.c', 'defer.c', 'file.c', 'handle.c', 'inquiry.c', 'listing.c', 'logs.c', 'members.c',
-  'node.c', 'operations.c', 'pending.c', 'probe.c', 'process.c', 'programs.c', 'quota.c', 'refuse.c', 'reply.c', 'settle.c',
+  'access.c', 'alias.c', 'command.c', 'defer.c', 'file.c', 'handle.c', 'listing.c', 'logs.c', 'members.c',
+  'node.c', 'operations.c', 'pending.c', 'quota.c', 'refuse.c', 'reply.c', 'settle.c',
   'refusals.c', 'submit.c', 'tree.c', 'write.c',
+  'caller/inquiry.c', 'caller/movers.c', 'caller/probe.c', 'caller/process.c', 'caller/programs.c', 'caller/writers.c',
   'files/acl.c', 'files/admin.c', 'files/append.c', 'files/claim.c', 'files/cursor.c', 'files/draft.c', 'files/follow.c',
-  'files/holders.c', 'files/lines.c', 'files/movers.c', 'files/parts.c', 'files/readers.c', 'files/records.c', 'files/since.c',
-  'files/skip.c', 'files/skip_text.c', 'files/stream.c', 'files/stream_inode.c', 'files/text.c', 'files/writers.c',
+  'files/holders.c', 'files/lines.c', 'files/parts.c', 'files/readers.c', 'files/records.c', 'files/since.c',
+  'files/skip.c', 'files/skip_text.c', 'files/stream.c', 'files/stream_inode.c', 'files/text.c',
   'files/due.c', 'files/help.c', 'files/mapped.c', 'files/draft_settings.c', 'files/stand_in.c', 'files/xattr.c',
   'inotify/audience.c', 'inotify/changes.c', 'inotify/inotify.c', 'inotify/requests.c', 'inotify/toucher.c',
   'inotify/entries.c', 'inotify/key_events.c', 'inotify/saved.c', 'inotify/top.c', 'inotify/touches.c',

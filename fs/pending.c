@@ -7,7 +7,7 @@
 #include "fs/private.h"
 
 #include "base/chain/chain.h"
-#include "fs/inquiry.h"
+#include "fs/caller/inquiry.h"
 
 #include <errno.h>
 

@@ -7,8 +7,8 @@
 #define CLOG_FS_PRIVATE_H
 
 #include "fs/alias.h"
+#include "fs/caller/writers.h"
 #include "fs/files/files.h"
-#include "fs/files/writers.h"
 #include "fs/fs.h"
 #include "fs/mount/folder.h"
 #include "fs/mount/keep.h"
@@ -81,7 +81,7 @@ struct fs {
 	struct write_unlimited unlimited[WRITE_UNLIMITED_COUNT]; /* likewise */
 	bool told_hidden;                                        /* an event has said that /proc hides a writer */
 	bool owes_wakeup;                                        /* see write_look */
-	LIST_HEAD(, mover) movers;                               /* of files/movers.c */
+	LIST_HEAD(, mover) movers;                               /* of caller/movers.c */
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */
 	bool has_draft_writer;                                   /* if there is one */
 	bool gathers_settings;                                   /* files/draft_settings.c may have some to look at */

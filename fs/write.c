@@ -2,8 +2,8 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
+#include "fs/caller/process.h"
 #include "fs/mount/connection.h"
-#include "fs/process.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "fs/files/acl.h"
 
 #include "base/observe/observe.h"
-#include "fs/files/movers.h"
-#include "fs/process.h"
+#include "fs/caller/movers.h"
+#include "fs/caller/process.h"
 #include "service/gate/gate.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 #include "fs/files/cursor.h"
 
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <stdatomic.h>

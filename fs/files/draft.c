@@ -11,9 +11,9 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/caller/movers.h"
+#include "fs/caller/process.h"
 #include "fs/files/acl.h"
-#include "fs/files/movers.h"
-#include "fs/process.h"
 
 #include <assert.h>
 #include <errno.h>

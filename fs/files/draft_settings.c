@@ -5,14 +5,14 @@
  * and waits for the close.
  *
  * A shell does not choose: bash's printf writes line by line, and so may any program whose output is redirected. Such
- * lines are *gathered*, and apply at the close (files/writers.h). A shell ignores the error of a close, so each write
+ * lines are *gathered*, and apply at the close (caller/writers.h). A shell ignores the error of a close, so each write
  * tries the text so far (admin_try). After a refusal nothing of the text applies.
  *
  * A loop may keep the file open and write a new text from time to time. So gathered lines also apply when no more have
  * come for a while, and a line that repeats a setting ends the gathering for good. */
 #include "fs/files/draft.h"
 
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -8,8 +8,8 @@
 #include "fs/files/cursor.h"
 
 #include "base/chain/chain.h"
+#include "fs/caller/process.h"
 #include "fs/mount/connection.h"
-#include "fs/process.h"
 
 #include <assert.h>
 #include <errno.h>

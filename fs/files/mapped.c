@@ -1,7 +1,7 @@
 #include "fs/files/mapped.h"
 
+#include "fs/caller/process.h"
 #include "fs/files/parts.h"
-#include "fs/process.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * says since when the mount has noted its opens. */
 #include "fs/files/stream_inode.h"
 
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <fcntl.h>
 

@@ -8,8 +8,8 @@
  * the kernel asks again for anybody else. */
 #include "fs/inotify/private.h"
 
+#include "fs/caller/process.h"
 #include "fs/keys/keys.h"
-#include "fs/process.h"
 #include "service/text/key_name.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 #include "fs/jobs/job_source.h"
 
 #include "base/chain/chain.h"
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -15,7 +15,7 @@
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold
  *
- * May use: mount/, files/readers.c and files/xattr.c.
+ * May use: caller/, mount/, files/readers.c and files/xattr.c.
  *
  * A failed handler's children do not keep its record. The attempt fails once the handler has exited with an error
  * and left processes behind, the opener has closed the file and has exited or opened take again, and none of those

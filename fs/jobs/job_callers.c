@@ -4,8 +4,8 @@
 #include "fs/jobs/job_source.h"
 
 #include "base/observe/observe.h"
+#include "fs/caller/probe.h"
 #include "fs/files/readers.h"
-#include "fs/probe.h"
 
 #include <sys/param.h>
 #include <sys/wait.h>

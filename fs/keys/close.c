@@ -1,6 +1,6 @@
 /* close: commits a draft as one record, at fsync(2) or at the close(2) that completes it.
  *
- * files/writers.h finds that close for most programs. Two cases need more. A shell (process_is_shell) closes duplicates
+ * caller/writers.h finds that close for most programs. Two cases need more. A shell (process_is_shell) closes duplicates
  * whenever it redirects, and any program may close one before its first write. For these /proc is asked whether the
  * process still has the file open.
  *
@@ -8,7 +8,7 @@
  * but the close has returned by then, and only the event reports a failure. */
 #include "fs/keys/private.h"
 
-#include "fs/probe.h"
+#include "fs/caller/probe.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -12,7 +12,7 @@
 #include "fs/keys/private.h"
 
 #include "base/observe/observe.h"
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <string.h>

@@ -3,12 +3,12 @@
  * The source of a rename is a key, a temporary file, or a draft that its writer has not committed yet. A draft only
  * gets the new name, and is committed when it is complete.
  *
- * A removal that is held back (files/movers.h) ends with the creation that follows. If none does, it takes effect when
+ * A removal that is held back (caller/movers.h) ends with the creation that follows. If none does, it takes effect when
  * its process has ended, or after MOVE_HOLD_MS, unless the key has changed since. */
 #include "fs/keys/private.h"
 
-#include "fs/files/movers.h"
-#include "fs/process.h"
+#include "fs/caller/movers.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <linux/fuse.h>

@@ -1,4 +1,4 @@
-/* move: how removals that are held back (files/movers.h) bear on other requests. */
+/* move: how removals that are held back (caller/movers.h) bear on other requests. */
 #ifndef CLOG_FS_KEYS_MOVE_H
 #define CLOG_FS_KEYS_MOVE_H
 

@@ -4,7 +4,7 @@
  * leader it finds the last known keys, and fails for other names. */
 #include "fs/keys/private.h"
 
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 

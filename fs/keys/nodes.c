@@ -4,7 +4,7 @@
  * is stale, and the kernel looks its name up again. */
 #include "fs/keys/private.h"
 
-#include "fs/files/movers.h"
+#include "fs/caller/movers.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -121,7 +121,7 @@ struct key_caller {
 	uint64_t size;     /* with this size */
 	uint64_t deleted;  /* the last name whose removal was held back (move_hides) */
 	pid_t process;
-	bool has_read;       /* only 0.4.0 sets it: see files/movers.h */
+	bool has_read;       /* only 0.4.0 sets it: see caller/movers.h */
 	uint8_t is_unstored; /* the last commit of the name in `written` has failed */
 };
 

@@ -9,7 +9,7 @@
  * appended, since it would become a job. */
 #include "fs/keys/private.h"
 
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 #include "fs/locks/private.h"
 
 #include "base/clock/clock.h"
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <stdlib.h>

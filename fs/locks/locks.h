@@ -11,7 +11,7 @@
  *     flock_claim.c  takes a key's lock in the cluster
  *     flock_keep.c   takes locks and their waiters to the next process
  *
- * May use: mount/.
+ * May use: caller/, mount/.
  *
  * FUSE hands over all flock(2) calls or none, so the mount serves them for every file. The kept answer to the
  * kernel's first request names flock only once a program has used it: 0.4.0 compares that answer, and can continue

@@ -2,8 +2,8 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "fs/caller/inquiry.h"
 #include "fs/files/acl.h"
-#include "fs/inquiry.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
 #include "fs/locks/locks.h"

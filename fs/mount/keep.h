@@ -35,7 +35,7 @@ struct clog_error;
 #define KEEP_VISITS 0x76697369u
 /* Likewise: its rest is the table of files/mapped.c. */
 #define KEEP_MAPPED 0x6d617070U
-/* Likewise: its rest is a table of files/writers.c, or of files/movers.c. */
+/* Likewise: its rest is a table of caller/writers.c, or of caller/movers.c. */
 #define KEEP_STARTERS 0x73747274u
 #define KEEP_MOVERS 0x6d6f7665u
 /* Likewise: it is a lock, or a piece of a lock's key (locks/flock_keep.c). */

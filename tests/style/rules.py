@@ -85,7 +85,7 @@ MAIN_HEADERS = """
     fs/jobs/job.h fs/locks/locks.h
 """.split()
 # Other sub-folders of modules need a main header, unless LAYERS or CLUSTER_OWNERS has them.
-UNRESTRICTED = {"log/repair", "fs/files", "fs/inotify", "fs/keys", "fs/mount"}
+UNRESTRICTED = {"log/repair", "fs/caller", "fs/files", "fs/inotify", "fs/keys", "fs/mount"}
 # The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
 CLUSTER_OWNERS = {
     "appends": "cluster/append",

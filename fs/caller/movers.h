@@ -3,8 +3,8 @@
  * Their removal of a key, or of a file of draft.c, is *held back*: only they find the file gone, and others see the old
  * content until the new one is there. But one that has read such a file is moving it elsewhere, so its removals take
  * effect at once. Each note is about one process, and outlasts a hand-over. */
-#ifndef CLOG_FS_FILES_MOVERS_H
-#define CLOG_FS_FILES_MOVERS_H
+#ifndef CLOG_FS_CALLER_MOVERS_H
+#define CLOG_FS_CALLER_MOVERS_H
 
 #include "fs/private.h"
 #include "service/text/key_name.h"

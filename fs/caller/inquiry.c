@@ -1,4 +1,4 @@
-#include "fs/inquiry.h"
+#include "fs/caller/inquiry.h"
 
 #include "base/observe/observe.h"
 #include "fs/files/acl.h"
@@ -137,7 +137,8 @@ static bool has_room(const struct fs *fs, uid_t user, size_t size, enum inquiry_
 	size_t of_user = size, of_state = size;
 	if (fs->inquiries_size + size <= INQUIRY_SIZE_MAX)
 		return true;
-	TAILQ_FOREACH (other, &fs->inquiries, link) {
+	TAILQ_FOREACH(other, &fs->inquiries, link)
+	{
 		of_user += other->user == user ? sizeof *other + other->size : 0;
 		of_state += other->state == state ? sizeof *other + other->size : 0;
 	}
@@ -193,8 +194,7 @@ static void answered(void *arg, int status, const struct buffer *answer)
 	} else {
 		process_guess(inquiry->question.caller, &inquiry->facts);
 		report(inquiry->fs, inquiry->question.caller, inquiry->user,
-		       status == -ETIMEDOUT ? "reading /proc timed out"
-		                            : "cannot start a process to read /proc");
+		       status == -ETIMEDOUT ? "reading /proc timed out" : "cannot start a process to read /proc");
 	}
 	inquiry->state = ANSWERED;
 	advance(inquiry);

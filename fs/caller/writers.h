@@ -7,8 +7,8 @@
  * A file is not whole if its opener or its last writer was killed. Nor is it if a *starter* was killed, an ancestor of
  * that writer such as the script in `timeout 8 sh script > file`, unless another process carries on writing, as in
  * `{ timeout 8 sh script || echo failed; } > file`. The orphans of the killed process do not count for that. */
-#ifndef CLOG_FS_FILES_WRITERS_H
-#define CLOG_FS_FILES_WRITERS_H
+#ifndef CLOG_FS_CALLER_WRITERS_H
+#define CLOG_FS_CALLER_WRITERS_H
 
 #include <stdbool.h>
 #include <stdint.h>

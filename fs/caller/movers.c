@@ -1,7 +1,7 @@
-#include "fs/files/movers.h"
+#include "fs/caller/movers.h"
 
 #include "base/buffer/buffer.h"
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,8 +1,8 @@
-#include "fs/files/writers.h"
+#include "fs/caller/writers.h"
 
 #include "base/buffer/buffer.h"
+#include "fs/caller/process.h"
 #include "fs/private.h"
-#include "fs/process.h"
 
 #include <errno.h>
 #include <stdlib.h>

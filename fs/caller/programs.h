@@ -3,13 +3,13 @@
  * A name may save a record or a wait, or choose the error of a call that fails anyway. It never decides whether data is
  * lost: under another name the same program leaves the same files. Shells are known by their behaviour
  * (process_is_shell). */
-#ifndef CLOG_FS_PROGRAMS_H
-#define CLOG_FS_PROGRAMS_H
+#ifndef CLOG_FS_CALLER_PROGRAMS_H
+#define CLOG_FS_CALLER_PROGRAMS_H
 
 #include <stdbool.h>
 
 enum program_habit {
-	PROGRAM_RECREATES,  /* deletes a file in order to create it again (files/movers.h) */
+	PROGRAM_RECREATES,  /* deletes a file in order to create it again (caller/movers.h) */
 	PROGRAM_REMOVES,    /* takes ENOENT for a success, and creates nothing (keys/move.c) */
 	PROGRAM_EDITS,      /* makes swap and backup files, as vim does (keys/temporary.c) */
 	PROGRAM_SURVEYS,    /* calls stat(2) on the open files of other processes (jobs/job_callers.c) */

@@ -1,4 +1,4 @@
-#include "fs/programs.h"
+#include "fs/caller/programs.h"
 
 #include <string.h>
 

@@ -4,11 +4,11 @@
  *   fdinfo               for epoll's mutex, which a thread holds during a poll
  *   stat, fd, cwd        for the lock of execve(2), which closes files
  *   syscall              for the same lock */
-#ifndef CLOG_FS_PROBE_H
-#define CLOG_FS_PROBE_H
+#ifndef CLOG_FS_CALLER_PROBE_H
+#define CLOG_FS_CALLER_PROBE_H
 
 #include "base/errand/errand.h"
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #define PROBE_DEADLINE_MS 5000U
 

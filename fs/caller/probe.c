@@ -1,4 +1,4 @@
-#include "fs/probe.h"
+#include "fs/caller/probe.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -11,7 +11,7 @@
 
 #define PATH_SIZE 64U
 #define STAT_SIZE 2048U
-#define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
+#define STAT_FLAGS 9 /* the fields of /proc/PID/stat, counted from 1 */
 #define STAT_START_TIME 22
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
 #define FLAG_FORKED 0x40U    /* the kernel's PF_FORKNOEXEC */

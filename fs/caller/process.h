@@ -5,17 +5,17 @@
  * of clogd's PID namespace, of which nothing is known.
  *
  * These functions never wait for a process. What can be read only at that risk, a probe finds out (probe.h). */
-#ifndef CLOG_FS_PROCESS_H
-#define CLOG_FS_PROCESS_H
+#ifndef CLOG_FS_CALLER_PROCESS_H
+#define CLOG_FS_CALLER_PROCESS_H
 
-#include "fs/programs.h"
+#include "fs/caller/programs.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/resource.h>
 #include <sys/types.h>
 
-#define PROCESS_NAME_SIZE 24U /* bytes of a name, its NUL included; longer ones are cut */
+#define PROCESS_NAME_SIZE 24U     /* bytes of a name, its NUL included; longer ones are cut */
 #define PROCESS_ANCESTORS_MAX 64U /* that are searched */
 
 /* For questions that take the right to trace the process, or a recent kernel. */
@@ -87,9 +87,9 @@ struct process_facts {
 	bool only_looks;                 /* its system call is known to need no free name, unlike O_EXCL */
 	bool duplicates;                 /* see process_note_duplicate */
 	bool has_executed;               /* it is exiting, and its process has executed a program since its creation */
-	bool killed;     /* it is exiting because a signal has ended its process */
-	int exit_status; /* as wait(2) gives it, but any signal may appear as SIGKILL; -1: unknown */
-	uint64_t learnt_ms; /* of the loop's clock; 0: they are a guess that was not kept */
+	bool killed;                     /* it is exiting because a signal has ended its process */
+	int exit_status;                 /* as wait(2) gives it, but any signal may appear as SIGKILL; -1: unknown */
+	uint64_t learnt_ms;              /* of the loop's clock; 0: they are a guess that was not kept */
 };
 
 /* Facts of which all are unknown. */

@@ -3,11 +3,11 @@
  * That is the name of its user, if the access list has names, and the facts of process.h. The request waits as the
  * kernel has sent it, before libfuse sees it, so it has had no effect yet and libfuse keeps its interrupt. Other
  * requests overtake it. If an answer is late, the request is served without it. */
-#ifndef CLOG_FS_INQUIRY_H
-#define CLOG_FS_INQUIRY_H
+#ifndef CLOG_FS_CALLER_INQUIRY_H
+#define CLOG_FS_CALLER_INQUIRY_H
 
+#include "fs/caller/probe.h"
 #include "fs/private.h"
-#include "fs/probe.h"
 
 /* Bytes of waiting requests: for each user. All users have twice that for names, and again for facts. Past that a
  * request is served at once. */

@@ -1,4 +1,4 @@
-#include "fs/process.h"
+#include "fs/caller/process.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,7 +20,7 @@
 #define KNOWN_SETS 256U
 #define KNOWN_WAYS 8U  /* callers in a set */
 #define KNOWN_MS 1000U /* for which facts are trusted: an id may be given to another process */
-#define SIGNAL(number) (UINT64_C(1) << ((number) - 1))
+#define SIGNAL(number) (UINT64_C(1) << ((number)-1))
 
 /* The kernel's struct pidfd_info, which older headers lack. */
 struct exit_info {
