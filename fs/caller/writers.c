@@ -36,9 +36,25 @@ static struct starters find_starters(pid_t opener, pid_t writer)
 	return found;
 }
 
+void writers_open(struct writers *writers, pid_t caller, bool writes)
+{
+	const pid_t process = process_of(caller);
+	*writers = (struct writers){.opener = process, .writer = process};
+	if (!writes)
+		return;
+	writers->command = process_command(caller);
+	writers->descriptors = process_facts(caller)->descriptors;
+}
+
+struct writers writers_resume(pid_t opener, pid_t writer, uint64_t command, bool has_written)
+{
+	return (struct writers){.opener = opener, .writer = writer, .command = command, .has_written = has_written};
+}
+
 void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller)
 {
 	const pid_t process = process_of(caller), killed = starters->killed;
+	writers->has_written = true;
 	if (process == writers->writer && process != writers->opener)
 		return;
 	writers->writer = process;

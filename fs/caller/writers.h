@@ -19,10 +19,14 @@
 
 struct fs;
 
-/* Processes (process_of); 0 for one in another PID namespace. */
+/* What the mount has seen of those who use an open file. */
 struct writers {
-	pid_t opener;
-	pid_t writer; /* the last one */
+	pid_t opener;         /* a process (process_of); 0 for one in another PID namespace */
+	pid_t writer;         /* the last one, likewise */
+	uint64_t command;     /* the opener's at the open (process_command) */
+	uint32_t descriptors; /* that the opener had at the open; 0: unknown */
+	bool has_written;     /* somebody has, since the open */
+	bool opener_closed;   /* the opener has closed one of its descriptors */
 };
 
 /* The ancestors of the last writer, up to the opener. Zeros at first. */
@@ -34,6 +38,10 @@ struct starters {
 	bool interrupted; /* a starter was killed, and nobody has carried on: the file is not whole now */
 };
 
+/* The caller opens the file. */
+void writers_open(struct writers *writers, pid_t caller, bool writes);
+/* After a hand-over, which keeps only these. The close that completes the file may then be found late. */
+struct writers writers_resume(pid_t opener, pid_t writer, uint64_t command, bool has_written);
 void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller);
 /* The caller closes the file. Returns true if it was killed, and the file can never be whole. */
 bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller);

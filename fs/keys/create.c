@@ -23,22 +23,27 @@ static void succeed(struct fs *fs, fuse_req_t req, struct key_file *file)
 static void made(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	struct key_file *const file = (struct key_file *)change->handle;
-	struct key_file_state *const state = &file->state;
 	locks_end_creation(&file->handle);
-	if (req != NULL && status == -EEXIST && !state->exclusive) {
-		create_key(fs, req, change->change.log, &change->name, 0, &(struct fuse_file_info){.flags = O_CREAT});
-	} else if (req == NULL || status != 0) {
+	if (req == NULL || status != 0) {
 		reply_error(req, status);
-	} else {
-		state->stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME), 0};
-		state->expected = change->change.offset;
-		state->exclusive = state->exclusive && state->writes;
-		file->node->state.stamp = state->stamp;
-		succeed(fs, req, file);
+		return;
 	}
+	file->stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME), 0};
+	file->expected = change->change.offset;
+	file->node->state.stamp = file->stamp;
+	succeed(fs, req, file);
 }
 
-static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file)
+/* Without O_EXCL, the open takes the key that somebody else has created meanwhile. */
+static void made_or_found(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	if (req != NULL && status == -EEXIST)
+		create_key(fs, req, change->change.log, &change->name, 0, &(struct fuse_file_info){.flags = O_CREAT});
+	else
+		made(fs, req, change, status);
+}
+
+static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file, bool exclusive)
 {
 	struct key_change *const change = calls_prepare(SERVICE_KEY_PUT, file->node->state.log, NULL, 0);
 	if (change == NULL) {
@@ -48,7 +53,7 @@ static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file)
 	nodes_name(file->node, &change->name);
 	change->change.version = SERVICE_VERSION_NONE;
 	change->handle = &file->handle;
-	change->answered = made;
+	change->answered = exclusive ? made : made_or_found;
 	calls_change(fs, req, change);
 }
 
@@ -61,34 +66,44 @@ static void absence_checked(struct fs *fs, fuse_req_t req, struct key_query *que
 		reply_error(req, status == 0 ? -EEXIST : status);
 		return;
 	}
-	file->handle.kept->dirty = true;
+	key_file_change(file);
 	succeed(fs, req, file);
+}
+
+/* Answers and returns false unless the caller has got the name. */
+static bool has_name(fuse_req_t req, int status)
+{
+	if (req == NULL || status != 0)
+		reply_error(req, status == -EWOULDBLOCK ? -EEXIST : status);
+	return req != NULL && status == 0;
+}
+
+static void claimed_for_empty(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
+{
+	if (has_name(req, status))
+		make_empty(fs, req, (struct key_file *)owner, true);
 }
 
 static void claimed(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
 {
-	struct key_file *const file = (struct key_file *)owner;
+	const struct key_file *const file = (struct key_file *)owner;
 	struct key_query question = {.read = {.kind = SERVICE_KEY_STAT, .log = file->node->state.log, .fresh = true},
 	                             .answered = absence_checked,
 	                             .handle = owner,
-	                             .may_consume = !file->state.blind};
+	                             .may_consume = !file->blind};
 	nodes_name(file->node, &question.name);
-	if (req == NULL || status != 0)
-		reply_error(req, status == -EWOULDBLOCK ? -EEXIST : status);
-	else if (file->is_made_at_open)
-		make_empty(fs, req, file);
-	else
+	if (has_name(req, status))
 		calls_ask(fs, req, &question);
 }
 
-static void claim(struct fs *fs, fuse_req_t req, struct key_file *file)
+static void claim(struct fs *fs, fuse_req_t req, struct key_file *file, bool makes_empty)
 {
 	locks_take(fs, req,
 	           &(struct locks_request){.owner = &file->handle,
 	                                   .log = file->node->state.log,
 	                                   .key = {file->node->key, file->node->key_size},
 	                                   .mode = SERVICE_LOCK_CREATION,
-	                                   .answered = claimed});
+	                                   .answered = makes_empty ? claimed_for_empty : claimed});
 }
 
 /* ---- Creating ---- */
@@ -130,13 +145,13 @@ static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, 
 		open_reply(fs, req, file, true);
 		return;
 	}
-	file->handle.kept->dirty = false;
-	file->state.writes = !only_reads;
-	file->is_made_at_open = only_reads || is_noclobber(req, query);
+	key_file_clean(file);
+	if (only_reads)
+		key_file_stop_writing(file);
 	if (exclusive)
-		claim(fs, req, file);
+		claim(fs, req, file, only_reads || is_noclobber(req, query));
 	else
-		make_empty(fs, req, file);
+		make_empty(fs, req, file, false);
 	handle_destroy(&file->handle);
 }
 

@@ -11,6 +11,7 @@
  *     names.c        lookups and attributes
  *     visits.c       which node a lookup or an open gets (visits.h)
  *     folder.c       listings
+ *     file.c         the state of an open file (file.h)
  *     open.c         opens
  *     create.c       opens of new names, and O_EXCL
  *     write.c        writes, truncates and renews

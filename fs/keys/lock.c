@@ -11,28 +11,26 @@
 
 static bool reloads(const struct key_file *file)
 {
-	const struct key_file_state *const state = &file->state;
-	if (state->blind || state->shared || state->unlinked || state->error != 0 || file->commit != NULL ||
-	    file->node->state.condition != SERVICE_VERSION_ANY)
+	if (file->blind || key_file_shares(file) || (file->life != KEY_CLEAN && file->life != KEY_DIRTY) ||
+	    file->commit != NULL || file->node->state.condition != SERVICE_VERSION_ANY)
 		return false;
 	/* O_CREAT has found no key, and an earlier holder may have made one since. */
-	const bool only_creates = !state->written && !state->exclusive && file->content.size == 0 &&
-	                          state->stamp.version == SERVICE_VERSION_NONE &&
-	                          (state->appends || state->expected == SERVICE_VERSION_NONE);
-	return !file->handle.kept->dirty || only_creates;
+	const bool only_creates = (file->way == KEY_APPENDS || file->way == KEY_IN_PLACE) &&
+	                          !file->writers.has_written && file->content.size == 0 &&
+	                          file->stamp.version == SERVICE_VERSION_NONE;
+	return file->life == KEY_CLEAN || only_creates;
 }
 
 static int reload(struct fs *fs, struct key_file *file, const struct service_read *read)
 {
-	struct key_file_state *const state = &file->state;
 	const int rc = nodes_fill(fs, &file->content, &file->charge, read->data, read->record.size);
 	if (rc != 0)
 		return rc;
-	state->stamp = names_stamp(read, 0);
-	state->committed = state->appends ? state->stamp.size : 0;
-	if (state->expected != SERVICE_VERSION_ANY)
-		state->expected = state->stamp.version;
-	file->handle.kept->dirty = false;
+	file->stamp = names_stamp(read, 0);
+	file->committed = key_file_appends(file) ? file->stamp.size : 0;
+	if (file->expected != SERVICE_VERSION_ANY)
+		file->expected = file->stamp.version;
+	key_file_clean(file);
 	return 0;
 }
 
@@ -52,7 +50,6 @@ static void taken(struct fs *fs, fuse_req_t req, struct handle *owner, int statu
 {
 	struct key_file *const file = (struct key_file *)owner;
 	const uint32_t log = file->node->state.log;
-	file->awaits_lock = false;
 	if (req == NULL || status != 0 || !reloads(file)) {
 		reply_error(req, status);
 		return;
@@ -68,7 +65,6 @@ static void taken(struct fs *fs, fuse_req_t req, struct handle *owner, int statu
 static void take(struct fs *fs, fuse_req_t req, struct key_file *file, int operation)
 {
 	const struct key_node *const node = file->node;
-	file->awaits_lock = true;
 	locks_take(fs, req,
 	           &(struct locks_request){.owner = &file->handle,
 	                                   .log = node->state.log,
@@ -85,18 +81,18 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, in
 {
 	struct key_file *const file = (struct key_file *)query->handle;
 	(void)status;
-	if (file->state.error == 0) {
+	if (!key_file_has_failed(file)) {
 		lock_key(fs, req, file, (int)query->number);
 		return;
 	}
 	locks_unlock(&file->handle);
-	reply_error(req, keys_error(file));
+	reply_error(req, key_file_error(file));
 }
 
 void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operation)
 {
 	/* A file that was only truncated may be about to get its value. */
-	const bool has_changes = file->commit != NULL || (file->handle.kept->dirty && file->state.written);
+	const bool has_changes = file->commit != NULL || (key_file_is_dirty(file) && file->writers.has_written);
 	if (file->node != NULL && has_changes && locks_is_owner(&file->handle)) {
 		if (file->commit == NULL)
 			close_commit(fs, NULL, file, false);

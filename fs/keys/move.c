@@ -67,7 +67,7 @@ void move_opened(struct key_file *file, fuse_req_t req)
 {
 	struct fs *const fs = file->handle.fs;
 	struct service_key_name name;
-	if (!file->state.writes) {
+	if (!key_file_writes(file)) {
 		movers_note_read(fs, req, MOVER_READ_KEY);
 		return;
 	}
@@ -152,7 +152,7 @@ int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct
 
 static void drop_draft(struct key_file *draft)
 {
-	draft->state.unlinked = true;
+	key_file_set_unlinked(draft, true);
 	draft->node->state.announced = false;
 	locks_end_creation(&draft->handle);
 }
@@ -172,7 +172,7 @@ static void removed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 {
 	struct key_file *const draft = (struct key_file *)change->handle;
 	if (draft != NULL && status != 0 && status != -ENOENT)
-		draft->state.unlinked = false;
+		key_file_set_unlinked(draft, false);
 	report(fs, req, change, draft != NULL && status == -ENOENT ? 0 : status);
 }
 
@@ -223,15 +223,15 @@ static bool is_unstored(struct fs *fs, fuse_req_t req, const struct key_file *dr
 {
 	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
 	if (draft != NULL)
-		return draft->state.expected == draft->node->state.condition && draft->commit == NULL;
+		return draft->expected == draft->node->state.condition && draft->commit == NULL;
 	return caller != NULL && caller->is_unstored != 0;
 }
 
 /* Whether a new file was renamed over its present name. The key of that name has to go when the file leaves it. */
 static bool covers_key(const struct key_file *draft)
 {
-	return draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE && draft->state.exclusive &&
-	       draft->state.expected == SERVICE_VERSION_ANY && !draft->state.blind;
+	return draft != NULL && draft->stamp.version == SERVICE_VERSION_NONE && key_file_is_exclusive(draft) &&
+	       draft->expected == SERVICE_VERSION_ANY && !draft->blind;
 }
 
 void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
@@ -246,7 +246,7 @@ void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 		remove_key(fs, req, log, name);
 	} else if (conditional && !is_unstored(fs, req, draft)) {
 		reply_error(req, -EPERM);
-	} else if (conditional || (draft != NULL && draft->state.stamp.version == SERVICE_VERSION_NONE)) {
+	} else if (conditional || (draft != NULL && draft->stamp.version == SERVICE_VERSION_NONE)) {
 		/* A writer that cleans up after a failure must not remove the key that it could not change. */
 		forget_written(fs, req, log, name);
 		reply_error(req, 0);
@@ -272,11 +272,7 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 		return rc;
 	node->state.announced = true;
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
-		file->state.expected = expected;
-		file->state.exclusive = true;
-		/* A new file replaces what has its new name. */
-		if (file->state.stamp.version == SERVICE_VERSION_NONE)
-			keys_stop_appending(file);
+		key_file_rename(file, expected);
 		locks_end_creation(&file->handle);
 	}
 	if (node->state.list != KEY_TEMPORARY)
@@ -324,7 +320,7 @@ static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 static bool is_spoiled(const struct key_node *node)
 {
 	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		if (file->handle.starters.interrupted && file->handle.kept->dirty)
+		if (file->handle.starters.interrupted && key_file_is_dirty(file))
 			return true;
 	return node->state.spoiled;
 }
@@ -366,7 +362,7 @@ static void uncovered(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	draft->commit = NULL;
 	if (req == NULL || (status != 0 && status != -ENOENT))
 		report(fs, req, change, status);
-	else if (!draft->handle.kept->dirty)
+	else if (!key_file_is_dirty(draft))
 		reply_error(req, -EIO); /* it was dropped meanwhile */
 	else
 		publish(fs, req, draft->node, &change->to, change->change.to_version, change->replaced);
@@ -377,7 +373,7 @@ static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct
                        const struct service_key_name *to, uint64_t expected, uint64_t replaced)
 {
 	struct key_file *const draft = names_draft(fs, req, log, from);
-	const bool uncovers = covers_key(draft) && draft->handle.kept->dirty && draft->commit == NULL;
+	const bool uncovers = covers_key(draft) && key_file_is_dirty(draft) && draft->commit == NULL;
 	const enum service_key_action action = uncovers ? SERVICE_KEY_REMOVE : SERVICE_KEY_RENAME;
 	struct key_change *const change = calls_prepare(action, log, NULL, 0);
 	if (change == NULL) {
@@ -403,10 +399,10 @@ void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 {
 	struct key_node *local = temporary_find(fs, req, log, from);
 	const struct key_file *const draft = local == NULL ? names_draft(fs, req, log, from) : NULL;
-	if (draft != NULL && draft->handle.kept->dirty && draft->commit == NULL &&
-	    draft->state.stamp.version == SERVICE_VERSION_NONE)
+	if (draft != NULL && key_file_is_dirty(draft) && draft->commit == NULL &&
+	    draft->stamp.version == SERVICE_VERSION_NONE)
 		local = draft->node;
-	const bool blind = local != NULL && (draft != NULL ? draft->state.blind : local->state.blind);
+	const bool blind = local != NULL && (draft != NULL ? draft->blind : local->state.blind);
 	struct key_node *const replaced = temporary_find(fs, req, log, to);
 	/* mv tries RENAME_NOREPLACE first, so that must work in a drop folder. */
 	const uint64_t expected = to->version != SERVICE_VERSION_ANY || replaces || blind ? to->version

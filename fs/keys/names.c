@@ -46,7 +46,7 @@ bool names_may_consume(const struct fs *fs, struct auth_principal principal, uin
 
 static bool is_inherited(const struct key_file *file, pid_t caller)
 {
-	return file->state.writers.opener != 0 && process_child_towards(file->state.writers.opener, caller) != 0;
+	return file->writers.opener != 0 && process_child_towards(file->writers.opener, caller) != 0;
 }
 
 struct key_file *names_own_file(const struct key_node *node, fuse_req_t req)
@@ -54,7 +54,7 @@ struct key_file *names_own_file(const struct key_node *node, fuse_req_t req)
 	const pid_t process = LIST_EMPTY(&node->files) ? 0 : process_of(keys_pid(req));
 	struct key_file *newest = NULL;
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
-		if (file->is_released || file->state.writers.opener != process)
+		if (file->openings == 0 || file->writers.opener != process)
 			continue;
 		if (locks_is_owner(&file->handle))
 			return file;
@@ -62,7 +62,7 @@ struct key_file *names_own_file(const struct key_node *node, fuse_req_t req)
 	}
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL && newest == NULL;
 	     file = LIST_NEXT(file, link))
-		if (file->state.writes && !file->is_released && is_inherited(file, keys_pid(req)))
+		if (key_file_writes(file) && file->openings > 0 && is_inherited(file, keys_pid(req)))
 			return file;
 	return newest;
 }
@@ -72,8 +72,8 @@ struct key_file *names_file(const struct key_node *node, fuse_req_t req)
 	struct key_file *const first = LIST_FIRST(&node->files), *last = first;
 	bool mixed = false;
 	for (struct key_file *file = first; file != NULL; file = LIST_NEXT(file, link)) {
-		mixed = mixed || (file != first && (file->state.writes || first->state.writes ||
-		                                    file->state.stamp.version != first->state.stamp.version));
+		mixed = mixed || (file != first && (key_file_writes(file) || key_file_writes(first) ||
+		                                    file->stamp.version != first->stamp.version));
 		last = file;
 	}
 	struct key_file *const own = mixed ? names_own_file(node, req) : NULL;
@@ -84,7 +84,7 @@ struct key_file *names_draft(const struct fs *fs, fuse_req_t req, uint32_t log, 
 {
 	for (const struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;) {
 		struct key_file *const file = node->state.condition == name->version ? names_own_file(node, req) : NULL;
-		if (file != NULL && file->state.writes && !file->state.unlinked)
+		if (file != NULL && key_file_writes(file) && !key_file_is_unlinked(file))
 			return file;
 	}
 	return NULL;
@@ -106,10 +106,10 @@ uint64_t names_ino(uint64_t hash, uint32_t generation)
 
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr)
 {
-	const struct key_stamp *const stamp = file != NULL ? &file->state.stamp : &node->state.stamp;
+	const struct key_stamp *const stamp = file != NULL ? &file->stamp : &node->state.stamp;
 	uint64_t size = node->state.list == KEY_TEMPORARY ? node->content.size : stamp->size;
 	if (file != NULL)
-		size = keys_content(file)->size;
+		size = key_file_content(file)->size;
 	tree_attr_begin(fs, node->state.id, stamp->time_ns, attr);
 	attr->st_ino = names_ino(node->hash, node->visits.generation);
 	/* Otherwise an fstat(2) would cancel the IN_DELETE_SELF that the kernel raises at the last close. */
@@ -199,7 +199,7 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 {
 	struct key_file *const draft = names_draft(fs, req, log, name);
 	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
-	const bool drafted = draft != NULL && (hidden || draft->handle.kept->dirty);
+	const bool drafted = draft != NULL && (hidden || key_file_is_dirty(draft));
 	if (drafted && visits_is_retry(fs, req))
 		reply_version(fs, req, log, name, (struct key_stamp){.version = SERVICE_VERSION_NONE}, FROM_MEMORY);
 	else if (drafted)

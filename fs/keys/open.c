@@ -5,94 +5,22 @@
  * programs look at what close(2) returns. */
 #include "fs/keys/private.h"
 
-#include "base/clock/clock.h"
 #include "fs/caller/process.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
-
-/* ---- The handle ---- */
-
-static void attach(struct fs *fs, struct key_file *file, struct key_node *node)
-{
-	file->node = node;
-	file->charge = (struct quota_charge){.uid = file->handle.opener.uid, .use = QUOTA_KEYS};
-	LIST_INSERT_HEAD(&node->files, file, link);
-	nodes_tidy(fs, node);
-}
-
-static void finish(struct handle *handle)
-{
-	struct key_file *const file = (struct key_file *)handle;
-	nodes_empty(handle->fs, &file->content, &file->charge);
-	if (file->node == NULL)
-		return;
-	LIST_REMOVE(file, link);
-	nodes_tidy(handle->fs, file->node);
-}
-
-static int save(struct handle *handle)
-{
-	const struct key_file *const file = (const struct key_file *)handle;
-	const int rc = handle_add(handle, &file->state, sizeof file->state);
-	return rc != 0 ? rc : handle_add(handle, file->content.data, file->content.size);
-}
-
-static int load(struct handle *handle, const char *bytes, size_t size)
-{
-	struct key_file *const file = (struct key_file *)handle;
-	struct key_node *const node = nodes_find(handle->fs, handle->kept->node);
-	if (bytes == NULL || node == NULL) {
-		file->state.lost = handle->kept->dirty;
-		return 0;
-	}
-	if (size < sizeof file->state)
-		return -EPROTO;
-	memcpy(&file->state, bytes, sizeof file->state);
-	attach(handle->fs, file, node);
-	const int rc = nodes_restore(handle->fs, &file->content, &file->charge, bytes + sizeof file->state,
-	                             size - sizeof file->state);
-	return rc == 0 && !keys_is_consistent(file) ? -EPROTO : rc;
-}
-
-const struct handle_type handle_key = {
-	.kind = HANDLE_KEY, .size = sizeof(struct key_file), .finish = finish, .save = save, .load = load};
 
 /* ---- Opening ---- */
 
-static bool writes(int flags)
+bool open_writes(int flags)
 {
 	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
-}
-
-static struct key_file_state first_state(fuse_req_t req, const struct opening *opening)
-{
-	const int flags = opening->flags;
-	const pid_t process = process_of(keys_pid(req));
-	const bool shared = opening->node->state.list == KEY_TEMPORARY;
-	struct key_file_state state = {.stamp = opening->stamp,
-	                               .expected = opening->expected,
-	                               .writers = {process, process},
-	                               .writes = writes(flags) || opening->creates,
-	                               .appends = (flags & (O_APPEND | O_TRUNC)) == O_APPEND && !shared,
-	                               .exclusive = opening->expected != SERVICE_VERSION_ANY,
-	                               .blind = opening->blind,
-	                               .shared = shared};
-	state.command = state.writes ? process_command(keys_pid(req)) : 0;
-	state.committed = state.appends ? opening->stamp.size : 0;
-	if (!state.exclusive && !state.blind && !shared && !(flags & (O_APPEND | O_TRUNC)))
-		state.expected = opening->stamp.version; /* it writes in place */
-	if (state.stamp.version == SERVICE_VERSION_NONE && state.stamp.time_ns == 0)
-		state.stamp.time_ns = clock_ns(CLOCK_REALTIME);
-	return state;
 }
 
 void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creates)
 {
 	struct fuse_file_info info = {
-		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !file->state.writes};
+		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !key_file_writes(file)};
 	struct stat attr;
 	if (!creates) {
 		handle_open(req, &info, &file->handle);
@@ -115,15 +43,13 @@ struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening 
 		nodes_tidy(fs, node);
 		return NULL;
 	}
-	file->state = first_state(req, opening);
-	if (LIST_EMPTY(&node->files))
-		node->state.stamp = file->state.stamp;
-	attach(fs, file, node);
-	if (file->state.shared && truncates) {
+	key_file_open(file, opening);
+	writers_open(&file->writers, keys_pid(req), key_file_writes(file));
+	if (key_file_shares(file) && truncates) {
 		node->content.size = 0;
 		node->state.spoiled = false;
 	}
-	const bool copies = !file->state.shared && !truncates;
+	const bool copies = !key_file_shares(file) && !truncates;
 	if (copies && nodes_fill(fs, &file->content, &file->charge, opening->value, opening->stamp.size) != 0) {
 		calls_report(fs, node->state.log, (struct service_bytes){node->key, node->key_size},
 		             fuse_req_ctx(req)->uid, -ENOMEM, QUOTA_REASON);
@@ -131,11 +57,11 @@ struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening 
 		reply_error(req, -ENOMEM);
 		return NULL;
 	}
-	const bool is_new = file->state.shared ? opening->creates : opening->stamp.version == SERVICE_VERSION_NONE;
-	file->handle.kept->dirty = file->state.writes && (truncates || is_new);
-	close_opened(file, req);
+	const bool is_new = key_file_shares(file) ? opening->creates : opening->stamp.version == SERVICE_VERSION_NONE;
+	file->committed = key_file_appends(file) ? file->content.size : 0;
+	if (key_file_writes(file) && (truncates || is_new))
+		key_file_change(file);
 	move_opened(file, req);
-	assert(keys_is_consistent(file));
 	return file;
 }
 
@@ -144,7 +70,7 @@ int open_check(const struct key_query *query, const struct opening *opening, int
 	const int flags = query->file.flags;
 	if (status != 0 && status != -ENOENT && !keys_is_blind(status))
 		return status;
-	if (status != 0 && !writes(flags) && !opening->creates)
+	if (status != 0 && !open_writes(flags) && !opening->creates)
 		return -ENOENT;
 	if (opening->blind && query->name.version != SERVICE_VERSION_ANY)
 		return status;
@@ -181,7 +107,7 @@ void open_ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *que
 	question->read = (struct service_read){
 		.kind = flags & O_TRUNC ? SERVICE_KEY_STAT : SERVICE_KEY, .log = log, .fresh = true};
 	question->may_consume = names_may_consume(fs, access_caller(req), log);
-	question->accepts_stale = fs->stale_keys && !writes(flags) && !(flags & O_CREAT);
+	question->accepts_stale = fs->stale_keys && !open_writes(flags) && !(flags & O_CREAT);
 	calls_ask(fs, req, question);
 }
 
@@ -200,7 +126,7 @@ static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
 {
 	struct key_node *const node = opening->node;
 	if (node->state.list != KEY_TEMPORARY &&
-	    !visits_admit(fs, req, node, writes(opening->flags), opening->stamp.version)) {
+	    !visits_admit(fs, req, node, open_writes(opening->flags), opening->stamp.version)) {
 		reply_error(req, -ESTALE);
 		return;
 	}
@@ -227,29 +153,29 @@ static struct key_file *reopened_draft(struct fs *fs, fuse_req_t req, const stru
 	struct key_file *file = LIST_FIRST(&node->files);
 	if (file == NULL || node->state.list == KEY_TEMPORARY || !visits_is_direct(fs, req, node))
 		return NULL;
-	if (node->visits.bound || LIST_NEXT(file, link) != NULL || file->is_released ||
+	if (node->visits.bound || LIST_NEXT(file, link) != NULL || file->openings == 0 ||
 	    file->handle.opener.uid != fuse_req_ctx(req)->uid)
 		file = names_own_file(node, req);
-	return file != NULL && file->state.writes && (writes(flags) || file->handle.kept->dirty) ? file : NULL;
+	return file != NULL && key_file_writes(file) && (open_writes(flags) || key_file_is_dirty(file)) ? file : NULL;
 }
 
 static void reopen(struct fs *fs, fuse_req_t req, struct key_file *file, int flags)
 {
 	const struct fuse_file_info info = {
-		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !writes(flags)};
-	const int rc = flags & O_TRUNC ? write_resize(fs, file, 0) : 0;
+		.fh = handle_number(&file->handle), .direct_io = 1, .noflush = !open_writes(flags)};
+	const int rc = flags & O_TRUNC ? key_file_resize(file, 0) : 0;
 	visits_end(fs, req, file->node);
 	if (rc != 0)
 		reply_error(req, rc);
 	else if (reply_open(req, &info))
-		file->handle.kept->value++;
+		key_file_reopen(file);
 }
 
 void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info)
 {
 	struct key_query question = {.answered = opened, .file = *info, .node = node->state.id};
 	nodes_name(node, &question.name);
-	const int rc = writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
+	const int rc = open_writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
 	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);
 	/* The leader was asked a moment ago. */
 	const bool replaces = (info->flags & O_TRUNC) && node->visits.confirmed && LIST_EMPTY(&node->files) &&

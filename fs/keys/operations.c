@@ -83,7 +83,7 @@ static struct key_file *usable_file(fuse_req_t req, fuse_ino_t id, const struct 
 	struct key_file *const file = open_handle(req, info);
 	if (file == NULL || !logs_present(fs_of(req), req, id, -EIDRM) || !passes(req, file->node == NULL ? -EIO : 0))
 		return NULL;
-	const bool own = file->state.blind || file->state.shared;
+	const bool own = file->blind || key_file_shares(file);
 	return passes(req, access_ask(fs_of(req), file->handle.opener, id, change || own)) ? file : NULL;
 }
 
@@ -155,7 +155,7 @@ static struct key_file *file_meant(fuse_req_t req, const struct key_node *node, 
 static struct key_file *draft_meant(fuse_req_t req, const struct key_node *node, const struct fuse_file_info *info)
 {
 	struct key_file *const file = info != NULL ? file_meant(req, node, info) : names_own_file(node, req);
-	return file != NULL && file->state.writes ? file : NULL;
+	return file != NULL && key_file_writes(file) ? file : NULL;
 }
 
 static void on_getattr(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *info)
@@ -210,11 +210,11 @@ static bool version_of(fuse_req_t req, fuse_ino_t id, uint64_t *version, uint64_
 	if (node == NULL)
 		return false;
 	const struct key_file *const file = names_file(node, req);
-	const struct key_stamp stamp = file != NULL ? file->state.stamp : node->state.stamp;
+	const struct key_stamp stamp = file != NULL ? file->stamp : node->state.stamp;
 	*version = *tag = SERVICE_VERSION_NONE;
 	if (names_may_consume(fs_of(req), access_caller(req), node->state.log))
 		*version = stamp.version;
-	if (*version != SERVICE_VERSION_NONE && (file == NULL || !file->state.writes))
+	if (*version != SERVICE_VERSION_NONE && (file == NULL || !key_file_writes(file)))
 		*tag = service_key_tag(stamp.version, stamp.time_ns);
 	return true;
 }
@@ -290,7 +290,7 @@ static void on_read(fuse_req_t req, fuse_ino_t id, size_t size, off_t position, 
 	if (!is_key(id))
 		operations.read(req, id, size, position, info);
 	else if ((file = usable_file(req, id, info, false)) != NULL)
-		reply_piece(req, keys_content(file)->data, keys_content(file)->size, size, position);
+		reply_piece(req, key_file_content(file)->data, key_file_content(file)->size, size, position);
 }
 
 static void on_write(fuse_req_t req, fuse_ino_t id, const char *data, size_t size, off_t position,
@@ -337,12 +337,10 @@ static void on_release(fuse_req_t req, fuse_ino_t id, struct fuse_file_info *inf
 	struct key_file *const file = open_handle(req, info);
 	if (file == NULL)
 		return;
-	if (file->handle.kept->value > 0) {
-		file->handle.kept->value--;
+	if (!key_file_release(file)) {
 		reply_error(req, 0);
 		return;
 	}
-	file->is_released = true;
 	locks_note_released(&file->handle);
 	close_key(fs_of(req), req, file, DRAFT_RELEASED);
 	handle_destroy(&file->handle);

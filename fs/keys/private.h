@@ -2,7 +2,7 @@
 #ifndef CLOG_FS_KEYS_PRIVATE_H
 #define CLOG_FS_KEYS_PRIVATE_H
 
-#include "fs/keys/close.h"
+#include "fs/keys/file.h"
 #include "fs/keys/keys.h"
 #include "fs/keys/move.h"
 #include "fs/keys/visits.h"
@@ -24,13 +24,6 @@
 #define KEYS_CALLERS 256U
 #define KEYS_OWN_COUNT 1024U
 #define KEYS_LAST_PAGES 64U /* logs whose last listing is remembered */
-
-/* A version of a key. */
-struct key_stamp {
-	uint64_t version; /* SERVICE_VERSION_NONE: there is no record */
-	uint64_t time_ns;
-	uint64_t size;
-};
 
 enum key_list {
 	KEY_LISTED, /* idle, and only looked up by programs that were listing the folder */
@@ -70,48 +63,6 @@ struct key_node {
 	LIST_HEAD(, key_file) files;
 	LIST_ENTRY(key_node) by_id, by_key;
 	TAILQ_ENTRY(key_node) link;
-};
-
-/* What the next process gets of an open file, besides its content. */
-struct key_file_state {
-	struct key_stamp stamp; /* that it was opened at, or has made */
-	uint64_t expected;      /* the condition of its next commit */
-	uint64_t committed;     /* bytes at the beginning that an appending commit leaves out */
-	uint64_t command;       /* process_command of the opener */
-	struct writers writers;
-	int32_t error;  /* of a refused write or a failed commit: nothing is committed any more */
-	bool writes;    /* it was opened to write */
-	bool appends;   /* O_APPEND, and not truncated */
-	bool exclusive; /* its condition was asked for, by O_EXCL, in its name or by a rename */
-	bool blind;
-	bool shared;   /* its content is the node's */
-	bool written;  /* since it was opened */
-	bool unlinked; /* its commits do nothing */
-	bool lost;     /* with the process that had it, and no close has said so yet */
-};
-
-/* An open file. kept->dirty: it has something to commit. kept->value: how often it is reopened, as by /dev/stdout; the
- * kernel releases each opening.
- *
- * Its state is several flags, since it can be written during a commit. Invariants, which are asserted after each open,
- * write and truncation, and at each close and commit:
- *
- * - After an error it has nothing to commit.
- * - `committed` lies within its content if it appends, and is 0 otherwise.
- * - If it shares its node's content, it has none of its own and does not append.
- * - It has one commit under way at most. It begins none after an error or an unlink, or while it is temporary. */
-struct key_file {
-	struct handle handle;
-	struct key_file_state state;
-	struct key_node *node; /* NULL after a crash, and for the toucher */
-	struct buffer content;
-	struct quota_charge charge;
-	struct key_change *commit; /* under way, or NULL */
-	bool is_released; /* the kernel has closed it for good, and only its commit still uses it */
-	bool awaits_lock;
-	bool is_made_at_open; /* see create.c */
-	struct close_hints hints;
-	LIST_ENTRY(key_file) link;
 };
 
 /* What a process has done in the last KEYS_CALLER_MS. Names are given by keys_hash_name. */
@@ -155,39 +106,6 @@ static inline struct service_bytes keys_key(const struct service_key_name *name)
 static inline pid_t keys_pid(fuse_req_t req)
 {
 	return fuse_req_ctx(req)->pid;
-}
-
-static inline struct buffer *keys_content(struct key_file *file)
-{
-	return file->state.shared ? &file->node->content : &file->content;
-}
-
-static inline bool keys_uses_lock(const struct key_file *file)
-{
-	return file->awaits_lock || locks_is_owner(&file->handle);
-}
-
-/* From now on its commits store its whole content. */
-static inline void keys_stop_appending(struct key_file *file)
-{
-	file->state.appends = false;
-	file->state.committed = 0;
-}
-
-/* The error of a file's further calls, or 0. EINTR stands for a killed writer: a program would repeat its call for
- * ever. */
-static inline int keys_error(const struct key_file *file)
-{
-	return file->state.error == -EINTR ? -EIO : file->state.error;
-}
-
-/* Whether the first three invariants of struct key_file hold. */
-static inline bool keys_is_consistent(const struct key_file *file)
-{
-	const struct key_file_state *const state = &file->state;
-	return (state->error == 0 || !file->handle.kept->dirty) &&
-	       state->committed <= (state->appends ? file->content.size : 0) &&
-	       (!state->shared || (file->content.size == 0 && !state->appends));
 }
 
 /* ---- nodes.c ---- */
@@ -339,6 +257,8 @@ struct opening {
 	bool blind;
 };
 
+/* Whether an open with these flags may change the key. */
+bool open_writes(int flags);
 void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info);
 /* Whether the caller could commit the key: 0, or the refusal. */
 int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
@@ -360,8 +280,6 @@ void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct servic
 /* ---- write.c ---- */
 
 void write_key(struct fs *fs, struct key_file *file, const struct write *write);
-/* Sets the size of a draft. An error spoils it. */
-int write_resize(struct fs *fs, struct key_file *file, uint64_t size);
 /* These go through a draft, which may be NULL, and answer with the attributes. */
 void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
 void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
@@ -379,8 +297,6 @@ bool close_is_shell(pid_t caller);
 void close_key(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_end end);
 /* Commits a draft that has changes and no commit under way. req may be NULL. late: as in struct key_change. */
 void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late);
-/* The file commits nothing any more, and its writes fail. Raises an event the first time. */
-void close_spoil(struct key_file *file, int error, const char *reason);
 
 /* ---- move.c ---- */
 

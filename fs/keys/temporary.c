@@ -95,7 +95,7 @@ void temporary_end(struct fs *fs, struct key_node *node)
 void temporary_remove(struct fs *fs, struct key_node *node)
 {
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		file->state.unlinked = true;
+		key_file_set_unlinked(file, true);
 	temporary_end(fs, node);
 }
 
@@ -166,7 +166,7 @@ static void settle_one(struct fs *fs, struct key_node *node)
 bool temporary_is_incomplete(const struct key_node *node)
 {
 	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		if (file->handle.kept->dirty)
+		if (key_file_is_dirty(file))
 			return true;
 	return false;
 }

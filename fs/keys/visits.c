@@ -107,7 +107,7 @@ void visits_retry(struct fs *fs, fuse_req_t req)
 
 static bool awaits_changes(const struct key_file *file)
 {
-	return !file->state.writes && !keys_uses_lock(file);
+	return !key_file_writes(file) && !locks_is_user(&file->handle);
 }
 
 /* A generation that no reader of another version has: if possible, that of this version's readers. */
@@ -118,8 +118,8 @@ static uint32_t generation_for(const struct fs *fs, uint32_t log, struct service
 		const uint64_t bit = node->visits.generation < GENERATIONS ? UINT64_C(1) << node->visits.generation : 0;
 		for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL;
 		     file = LIST_NEXT(file, link)) {
-			same |= file->state.stamp.version == version ? bit : 0;
-			other |= file->state.stamp.version != version && awaits_changes(file) ? bit : 0;
+			same |= file->stamp.version == version ? bit : 0;
+			other |= file->stamp.version != version && awaits_changes(file) ? bit : 0;
 		}
 	}
 	const uint64_t choice = (same & ~other) != 0 ? same & ~other : ~other;
@@ -149,7 +149,7 @@ void visits_follow(struct fs *fs, struct key_node *node, const struct key_stamp 
 static bool takes_reader(const struct key_node *node, uint64_t version)
 {
 	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		if (!awaits_changes(file) || file->state.shared || file->state.stamp.version != version)
+		if (!awaits_changes(file) || key_file_shares(file) || file->stamp.version != version)
 			return false;
 	return true;
 }

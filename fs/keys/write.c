@@ -3,49 +3,28 @@
 
 #include "base/clock/clock.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 
-int write_resize(struct fs *fs, struct key_file *file, uint64_t size)
-{
-	struct quota_charge *const charge = file->state.shared ? &file->node->charge : &file->charge;
-	const int rc = file->state.error != 0 ? keys_error(file) : nodes_resize(fs, keys_content(file), charge, size);
-	if (rc != 0) {
-		close_spoil(file, rc,
-		            rc == -ENOMEM ? QUOTA_REASON : "the value is too large (at most 1,044,480 bytes)");
-		return rc;
-	}
-	file->handle.kept->dirty = true;
-	/* Cutting the value that it started from makes it a write in place. */
-	if (file->state.appends && size < file->state.committed) {
-		keys_stop_appending(file);
-		if (!file->state.blind && file->state.expected == SERVICE_VERSION_ANY)
-			file->state.expected = file->state.stamp.version;
-	}
-	assert(keys_is_consistent(file));
-	return 0;
-}
-
 void write_key(struct fs *fs, struct key_file *file, const struct write *write)
 {
-	struct buffer *const content = keys_content(file);
+	(void)fs;
+	struct buffer *const content = key_file_content(file);
 	/* The kernel's idea of the end is that of the node, which may be another file's. */
-	const bool at_end = file->state.appends || (write->file.flags & O_APPEND);
+	const bool at_end = key_file_appends(file) || (write->file.flags & O_APPEND);
 	const uint64_t position = at_end ? content->size : (uint64_t)write->position;
 	const uint64_t end = position + write->size;
 	if (write_is_cut(write))
-		close_spoil(file, -EFBIG, "a write was cut short by the program's file size limit (ulimit -f)");
-	const int rc = write_resize(fs, file, end > content->size ? end : content->size);
+		key_file_fail(file, -EFBIG, "a write was cut short by the program's file size limit (ulimit -f)");
+	const int rc = key_file_resize(file, end > content->size ? end : content->size);
 	if (rc != 0) {
 		reply_error(write->req, rc);
 		return;
 	}
 	if (write->size > 0)
 		memcpy((char *)content->data + position, write->data, write->size);
-	close_wrote(file, keys_pid(write->req));
-	assert(keys_is_consistent(file));
+	writers_wrote(&file->writers, &file->handle.starters, keys_pid(write->req));
 	reply_written(write->req, write->size);
 }
 
@@ -97,7 +76,7 @@ void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct
 		open_ask(fs, req, node->state.log, &question);
 		return;
 	}
-	const int rc = file != NULL ? write_resize(fs, file, size)
+	const int rc = file != NULL ? key_file_resize(file, size)
 	                            : nodes_resize(fs, &node->content, &node->charge, size);
 	if (rc != 0)
 		reply_error(req, rc);
@@ -113,11 +92,11 @@ static void renewed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 {
 	struct key_file *const file = (struct key_file *)change->handle;
 	struct key_node *const node = nodes_find(fs, change->node);
-	if (status == 0 && file != NULL && file->state.stamp.version == change->change.version) {
-		file->state.stamp.version = change->change.offset;
-		file->state.stamp.time_ns = clock_ns(CLOCK_REALTIME);
-		if (file->state.expected == change->change.version)
-			file->state.expected = change->change.offset;
+	if (status == 0 && file != NULL && file->stamp.version == change->change.version) {
+		file->stamp.version = change->change.offset;
+		file->stamp.time_ns = clock_ns(CLOCK_REALTIME);
+		if (file->expected == change->change.version)
+			file->expected = change->change.offset;
 	}
 	if (req == NULL)
 		return;
@@ -138,7 +117,7 @@ static void renew(struct fs *fs, fuse_req_t req, struct key_node *node, struct k
 		return;
 	}
 	nodes_name(node, &change->name);
-	change->change.version = file != NULL ? file->state.stamp.version : SERVICE_VERSION_SOME;
+	change->change.version = file != NULL ? file->stamp.version : SERVICE_VERSION_SOME;
 	change->handle = file != NULL ? &file->handle : NULL;
 	change->node = node->state.id;
 	change->answered = renewed;
@@ -150,11 +129,12 @@ void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct ke
 	struct service_log log;
 	const bool expires = service_log(fs->service, node->state.log, &log) == 0 && log.compact && log.expire_keys;
 	/* A draft's own record will do. */
-	const bool commits = file != NULL && (file->handle.kept->dirty || file->commit != NULL || file->state.unlinked);
+	const bool commits = file != NULL &&
+	                     (key_file_is_dirty(file) || file->commit != NULL || key_file_is_unlinked(file));
 	if (!expires || commits || node->state.list == KEY_TEMPORARY || node->state.condition != SERVICE_VERSION_ANY)
 		names_reply_attr(fs, req, node, names_file(node, req));
 	else if (!names_may_consume(fs, access_caller(req), log.id))
 		reply_error(req, -EACCES);
 	else
-		renew(fs, req, node, file != NULL && file->state.stamp.version != SERVICE_VERSION_NONE ? file : NULL);
+		renew(fs, req, node, file != NULL && file->stamp.version != SERVICE_VERSION_NONE ? file : NULL);
 }

@@ -136,6 +136,14 @@ bool locks_is_owner(const struct handle *owner)
 	return flock_table_owned(owner->fs, 0, handle_number(owner), false) != NULL;
 }
 
+bool locks_is_user(const struct handle *owner)
+{
+	const struct lock *lock = flock_table_next(owner->fs, 0, handle_number(owner), NULL);
+	while (lock != NULL && lock->claim.mode == SERVICE_LOCK_CREATION)
+		lock = flock_table_next(owner->fs, 0, handle_number(owner), lock);
+	return lock != NULL;
+}
+
 int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t *token)
 {
 	const struct lock_name *const name = flock_table_name(fs, 0, log, key);

@@ -51,6 +51,8 @@ void locks_end_creation(struct handle *owner);
 void locks_note_released(struct handle *owner);
 /* Whether the owner has a lock of flock(2), held or lost. */
 bool locks_is_owner(const struct handle *owner);
+/* Whether it has such a lock, or waits for one. */
+bool locks_is_user(const struct handle *owner);
 /* Gives the token that a change of the key has to carry, or 0 if this mount holds no lock of flock(2) on it in the
  * cluster. -ENOLCK: it has lost one. The lock is pinned until locks_unfence: if its owner ends it, it stays like that
  * of a released owner, and fences no further change. */
