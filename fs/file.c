@@ -1,12 +1,168 @@
-/* file: passes an open or a read that is allowed to the code for its kind of file. */
+/* file: the operations of each kind of file, except those of keys/. */
+#include "fs/file.h"
+
+#include "fs/caller/inquiry.h"
+#include "fs/files/acl.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
+#include "fs/files/stream_inode.h"
 #include "fs/jobs/job.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fuse.h>
+#include <string.h>
 
-void file_open_draft(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+/* Links have no operations: tree_link reads them. */
+const struct file_ops ops_none = {0};
+
+bool file_takes_attributes(const struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	(void)fs, (void)req, (void)node;
+	return true;
+}
+
+/* Truncating and touching what can be written changes nothing, and programs that do it by habit go on. */
+static void set_nothing(struct fs *fs, fuse_req_t req, uint64_t node, const struct stat *attr, int set,
+                        const struct fuse_file_info *file)
+{
+	const struct file_ops *const ops = node_ops(node);
+	struct stat now;
+	(void)file;
+	tree_attr_begin(fs, node, 0, &now);
+	const bool sets_mode = (set & FUSE_SET_ATTR_MODE) != 0, is_list = node_kind(node) == NODE_ACL;
+	if (sets_mode && is_list && draft_is_open_in(fs, req, node))
+		acl_note_copy(fs, req);
+	const bool same = (!sets_mode || is_list || (attr->st_mode & 07777) == (now.st_mode & 07777)) &&
+	                  (!(set & FUSE_SET_ATTR_UID) || attr->st_uid == now.st_uid) &&
+	                  (!(set & FUSE_SET_ATTR_GID) || attr->st_gid == now.st_gid);
+	if (same || (ops->takes_attributes != NULL && ops->takes_attributes(fs, req, node)))
+		tree_attr(fs, req, node);
+	else
+		reply_error(req, -EPERM);
+}
+
+/* ---- Streams, parts and records ---- */
+
+/* stream_inode.c may need to know when the caller started. */
+static bool stream_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
+{
+	(void)fs;
+	return question->start && head->opcode != FUSE_READ &&
+	       (!process_is_known(question->caller) || !process_facts(question->caller)->has_start);
+}
+
+static void open_stream(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	stream_open(fs, req, node, file);
+}
+
+static void release_stream(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+{
+	stream_inode_close(fs, node, file->fh);
+	reply_error(req, 0);
+}
+
+static bool follow_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
+{
+	(void)fs;
+	return head->opcode == FUSE_POLL && node_is_of_reader(head->nodeid) && !process_is_known(question->caller);
+}
+
+static void read_follow(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                        const struct fuse_file_info *file)
+{
+	(void)node;
+	follow_read(fs, req, size, position, file);
+}
+
+const struct file_ops ops_stream = {
+	.asks = stream_asks, .open = open_stream, .read = stream_read, .release = release_stream};
+const struct file_ops ops_follow = {.asks = follow_asks, .open = follow_open, .read = read_follow, .poll = follow_poll};
+const struct file_ops ops_part = {
+	.attr = tree_part_attr, .file_attr = parts_attr_for_read, .open = parts_open, .read = parts_read};
+const struct file_ops ops_record = {.attr = records_attr,
+                                    .xattr = records_xattr,
+                                    .list_xattr = records_list_xattr,
+                                    .open = records_open,
+                                    .read = records_read};
+
+/* ---- Files that append ---- */
+
+static void end_line(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
+{
+	const uint64_t node = ((const struct handle *)handle_of(fs, file))->kept->node;
+	write_start(fs, &(struct write){.req = req, .node = node, .file = *file, .closes = end == DRAFT_CLOSED});
+}
+
+static void read_nothing(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                         const struct fuse_file_info *file)
+{
+	(void)fs, (void)node, (void)size, (void)position, (void)file;
+	reply_data(req, NULL, 0);
+}
+
+#define APPENDS .setattr = set_nothing, .takes_attributes = file_takes_attributes, .write = write_start
+
+const struct file_ops ops_append = {APPENDS, .open = append_open, .read = acknowledgement_answer};
+const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = acknowledgement_answer};
+const struct file_ops ops_claim = {APPENDS, .read = read_nothing};
+const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = acknowledgement_answer, .end = end_line,
+                                   .release = lines_release};
+
+/* ---- Texts ---- */
+
+static void open_text(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	readers_open(fs, req, node, file, text_open);
+}
+
+static void write_setting(struct fs *fs, const struct write *write)
+{
+	admin_write(fs, write, write->data, write->size);
+}
+
+#define TEXT .is_text = true, .read = text_read
+
+const struct file_ops ops_text = {TEXT, .open = open_text};
+const struct file_ops ops_holders = {TEXT, .open = holders_open};
+const struct file_ops ops_setting = {TEXT, .open = open_text, .setattr = set_nothing, .write = write_setting};
+const struct file_ops ops_skip = {TEXT, .open = open_text, .setattr = set_nothing, .write = skip_write};
+
+/* ---- Texts that programs replace in pieces, or delete first ---- */
+
+static bool draft_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
+{
+	(void)fs;
+	if (head->opcode == FUSE_OPEN)
+		return !process_is_known(question->caller) && !process_learn_name(question->caller);
+	return head->opcode == FUSE_FLUSH && process_is_exiting(question->caller);
+}
+
+static void create_draft(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, mode_t mode,
+                         struct fuse_file_info *file)
+{
+	(void)name, (void)mode;
+	draft_create(fs, req, node, file);
+}
+
+static void unlink_draft(struct fs *fs, fuse_req_t req, uint64_t node, const char *name)
+{
+	(void)name;
+	if (draft_delete(fs, req, node))
+		return;
+	if (node_kind(node) == NODE_ACL)
+		acl_unlink(fs, req);
+	else
+		reply_error(req, -EPERM);
+}
+
+static bool is_draft_writer(const struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	return draft_is_written_by(fs, req) || draft_is_open_in(fs, req, node);
+}
+
+static void open_draft_now(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	if ((file->flags & O_ACCMODE) != O_RDONLY) {
 		draft_open(fs, req, node, file);
@@ -16,93 +172,124 @@ void file_open_draft(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_f
 	text_open(fs, req, node, file);
 }
 
-void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+static void open_draft(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	switch (node_kind(node)) {
-	case NODE_APPEND:
-		append_open(req, node, file);
-		break;
-	case NODE_LINES:
-		lines_open(req, node, file);
-		break;
-	case NODE_DUE_FILE:
-		due_open(fs, req, node, file);
-		break;
-	case NODE_RECORD:
-		records_open(fs, req, node, file);
-		break;
-	case NODE_CLAIM: /* again, by /proc: it is no file yet */
-		reply_error(req, -ESTALE);
-		break;
-	case NODE_FOLLOW:
-	case NODE_READER_FOLLOW:
-		follow_open(fs, req, node, file);
-		break;
-	case NODE_STREAM:
-		stream_open(fs, req, node, file);
-		break;
-	case NODE_PART:
-		parts_open(fs, req, node, file);
-		break;
-	case NODE_ACL:
-	case NODE_RETENTION:
-		file_open_draft(fs, req, node, file);
-		break;
-	case NODE_READER_HOLDERS:
-	case NODE_READER_FAILING:
-	case NODE_READER_WAITING:
-	case NODE_LOCKS:
-		holders_open(fs, req, node, file);
-		break;
-	case NODE_TAKE_JOB:
-	case NODE_PENDING_JOB:
-		/* A new pending ends where the leader says that the log does. */
-		if (node_kind(node) == NODE_PENDING_JOB && !job_is_open(fs, node))
-			readers_open(fs, req, node, file);
-		else
-			job_open(fs, req, node, file);
-		break;
-	default:
-		if (node_is_of_reader(node))
-			readers_open(fs, req, node, file);
-		else
-			text_open(fs, req, node, file);
-		break;
-	}
+	readers_open(fs, req, node, file, open_draft_now);
 }
 
-void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
-               const struct fuse_file_info *file)
+static void read_draft(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                       const struct fuse_file_info *file)
 {
-	switch (node_kind(node)) {
-	case NODE_APPEND:
-	case NODE_LINES:
-	case NODE_DUE_FILE:
-		acknowledgement_answer(fs, req, size, file);
-		break;
-	case NODE_RECORD:
-		records_read(fs, req, node, size, position, file);
-		break;
-	case NODE_CLAIM:
-		reply_data(req, NULL, 0);
-		break;
-	case NODE_FOLLOW:
-	case NODE_READER_FOLLOW:
-		follow_read(fs, req, size, position, file);
-		break;
-	case NODE_TAKE_JOB:
-	case NODE_PENDING_JOB:
-		job_read(fs, req, size, position, file);
-		break;
-	case NODE_STREAM:
-		stream_read(fs, req, node, size, position, file);
-		break;
-	case NODE_PART:
-		parts_read(fs, req, node, size, position, file);
-		break;
-	default:
-		if (!draft_is(node_kind(node)) || !draft_read(fs, req, size, position, file))
-			text_read(fs, req, size, position, file);
-		break;
-	}
+	if (!draft_read(fs, req, size, position, file))
+		text_read(fs, req, node, size, position, file);
 }
+
+static void release_draft(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+{
+	(void)node;
+	draft_end(fs, req, file, DRAFT_RELEASED);
+}
+
+/* A creation changes nothing yet, and the command that an end sends has its own check of rights. */
+const struct file_ops ops_draft = {.skips = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_OPENER_AT_END,
+                                   .is_text = true,
+                                   .asks = draft_asks,
+                                   .create = create_draft,
+                                   .unlink = unlink_draft,
+                                   .setattr = set_nothing,
+                                   .takes_attributes = is_draft_writer,
+                                   .open = open_draft,
+                                   .read = read_draft,
+                                   .write = draft_write,
+                                   .end = draft_end,
+                                   .release = release_draft};
+
+/* ---- Jobs ---- */
+
+static bool job_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
+{
+	if (head->opcode == FUSE_GETATTR || head->opcode == FUSE_GETXATTR || head->opcode == FUSE_LISTXATTR)
+		return job_look_asks(fs, head->nodeid, question);
+	return head->opcode == FUSE_FLUSH && node_kind(head->nodeid) == NODE_TAKE_JOB &&
+	       job_close_asks(fs, head->nodeid, question->caller);
+}
+
+/* A new pending ends where the leader says that the log does. */
+static void open_job(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	if (node_kind(node) == NODE_PENDING_JOB && !job_is_open(fs, node))
+		readers_open(fs, req, node, file, job_open);
+	else
+		job_open(fs, req, node, file);
+}
+
+static void end_job(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
+{
+	if (end == DRAFT_CLOSED)
+		job_flush(fs, req, file);
+	else
+		reply_error(req, 0);
+}
+
+/* A write is a word, not a record, and a close only notes which process has ended. */
+const struct file_ops ops_job = {.skips = FILE_SKIPS_CUT_AT_WRITE | FILE_SKIPS_ONCE_AT_END | FILE_SKIPS_OPENER_AT_END,
+                                 .asks = job_asks,
+                                 .attr = job_attr,
+                                 .xattr = job_xattr,
+                                 .list_xattr = job_list_xattr,
+                                 .open = open_job,
+                                 .read = job_read,
+                                 .write = job_write,
+                                 .end = end_job,
+                                 .poll = job_poll};
+
+/* ---- Folders ---- */
+
+static void open_folder(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	(void)fs, (void)node;
+	file->fh = access_pack(access_caller(req));
+	reply_open(req, file);
+}
+
+static void open_readers(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+{
+	readers_open(fs, req, node, file, open_folder);
+}
+
+static void create_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
+{
+	admin_change_reader(fs, req, folder, name, true);
+}
+
+static void remove_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
+{
+	admin_change_reader(fs, req, folder, name, false);
+}
+
+static bool top_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
+{
+	question->call = head->opcode == FUSE_LOOKUP && strcmp((const char *)(head + 1), AUTH_ACL_KEY) == 0 &&
+	                 acl_is_remover(fs, question->caller);
+	return question->call;
+}
+
+#define FOLDER .open = open_folder, .read = listing_read
+
+const struct file_ops ops_folder = {FOLDER};
+const struct file_ops ops_log = {FOLDER, .asks = stream_asks};
+const struct file_ops ops_since = {FOLDER, .lookup = since_lookup};
+const struct file_ops ops_parts = {FOLDER, .lookup = parts_lookup, .list = listing_add_parts};
+const struct file_ops ops_cluster = {FOLDER, .rmdir = admin_remove, .list = listing_add_members};
+const struct file_ops ops_top = {FOLDER, .asks = top_asks, .mkdir = admin_create_log, .rmdir = admin_remove_log,
+                                 .list = listing_add_top};
+const struct file_ops ops_readers = {.lookup = readers_lookup,
+                                     .mkdir = create_reader,
+                                     .rmdir = remove_reader,
+                                     .list = listing_add_readers,
+                                     .open = open_readers,
+                                     .read = listing_read};
+/* In these two, a creation appends nothing yet. */
+const struct file_ops ops_due = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .create = due_create};
+const struct file_ops ops_records = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .lookup = records_lookup,
+                                     .create = claim_create, .list = listing_add_records};

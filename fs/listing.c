@@ -6,6 +6,7 @@
  * a part at its position in the stream plus 2. */
 #include "fs/private.h"
 
+#include "fs/file.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
@@ -24,9 +25,11 @@
 struct listing {
 	struct fs *fs;
 	fuse_req_t req;
+	const struct settle *settle; /* what is asked */
 	size_t room;
 	size_t used;
 	bool full;
+	bool is_answered; /* or will be served again */
 	int error;
 	struct service_log log; /* that the folder belongs to */
 };
@@ -48,7 +51,7 @@ static bool add(struct listing *listing, const char *name, uint64_t node, uint64
 	return true;
 }
 
-static void add_records(struct listing *listing, uint64_t number)
+void listing_add_records(struct listing *listing, uint64_t number)
 {
 	const struct service_log *log = &listing->log;
 	uint64_t node;
@@ -63,13 +66,13 @@ static void add_records(struct listing *listing, uint64_t number)
 }
 
 /* Returns false when the request is answered, or will be served again. */
-static bool add_parts(struct listing *listing, uint64_t number, const struct settle *settle)
+static bool add_parts(struct listing *listing, uint64_t number)
 {
 	struct parts_query query;
 	struct parts_border border, end;
 	uint64_t node;
 	char name[PARTS_DIGITS + sizeof PARTS_SUFFIX];
-	if (!parts_begin(&query, listing->fs, listing->req, settle))
+	if (!parts_begin(&query, listing->fs, listing->req, listing->settle))
 		return false;
 	for (uint64_t part = MAX(query.first, (number - 2) / SERVICE_PART_SIZE); part <= query.last; part++) {
 		if (!parts_border(&query, part, &border) || !parts_border(&query, part + 1, &end))
@@ -87,7 +90,12 @@ static bool add_parts(struct listing *listing, uint64_t number, const struct set
 	return true;
 }
 
-static void add_readers(struct listing *listing, uint64_t number)
+void listing_add_parts(struct listing *listing, uint64_t number)
+{
+	listing->is_answered = !add_parts(listing, number);
+}
+
+void listing_add_readers(struct listing *listing, uint64_t number)
 {
 	struct service *service = listing->fs->service;
 	struct service_reader reader = {0};
@@ -109,7 +117,7 @@ static void add_readers(struct listing *listing, uint64_t number)
 	free(ids);
 }
 
-static void add_members(struct listing *listing, uint64_t number)
+void listing_add_members(struct listing *listing, uint64_t number)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	size_t count = service_members(listing->fs->service, members, SERVICE_MEMBERS_MAX);
@@ -137,8 +145,9 @@ static bool hides_parts(const struct fs *fs)
 }
 
 /* Adds the nodes that have a name of their own; each one's number is its kind's. */
-static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
+static void add_named(struct listing *listing, uint64_t number)
 {
+	const uint64_t folder = listing->settle->node;
 	struct keep *const keep = &listing->fs->keep;
 	const enum node_kind end = node_kind(folder) == NODE_LOG ? listed_end(listing->fs) : NODE_KIND_LIMIT;
 	for (uint64_t kind = number > NODE_ROOT ? number : NODE_ROOT + 1; kind < end; kind++) {
@@ -162,10 +171,12 @@ static void add_named(struct listing *listing, uint64_t folder, uint64_t number)
 	}
 }
 
-/* Adds the logs on which the principal has some right. The default one is among the fixed names. */
-static void add_logs(struct listing *listing, uint64_t number, struct auth_principal principal)
+/* Adds the fixed names, among them the default log, and the other logs on which the opener has some right. */
+void listing_add_top(struct listing *listing, uint64_t number)
 {
+	const struct auth_principal principal = access_unpack(listing->settle->file.fh);
 	struct service_log log;
+	add_named(listing, number);
 	if (number >= LOGS_NUMBER + SERVICE_LOG_SLOTS)
 		return;
 	uint32_t slot = number > LOGS_NUMBER ? (uint32_t)(number - LOGS_NUMBER) : 1;
@@ -185,7 +196,7 @@ static void list(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	const uint64_t folder = settle->node;
 	if (node_kind(folder) == NODE_RECORDS && settle_first(fs, req, settle))
 		return;
-	struct listing listing = {.fs = fs, .req = req, .room = MIN(settle->size, FS_LISTING_SIZE)};
+	struct listing listing = {.fs = fs, .req = req, .settle = settle, .room = MIN(settle->size, FS_LISTING_SIZE)};
 	if (logs_of(fs, folder, &listing.log) != 0) {
 		reply_error(req, -EIDRM);
 		return;
@@ -195,18 +206,10 @@ static void list(struct fs *fs, fuse_req_t req, const struct settle *settle)
 		number = 1;
 	if (number == 1 && add(&listing, "..", parent(listing.log.id, folder), 1))
 		number = 2;
-	if (number >= 2 && node_kind(folder) == NODE_PARTS && !add_parts(&listing, number, settle))
+	if (number >= 2)
+		(node_ops(folder)->list != NULL ? node_ops(folder)->list : add_named)(&listing, number);
+	if (listing.is_answered)
 		return;
-	if (number >= 2 && node_kind(folder) == NODE_RECORDS)
-		add_records(&listing, number);
-	else if (number >= 2 && node_kind(folder) == NODE_CLUSTER)
-		add_members(&listing, number);
-	else if (number >= 2 && node_kind(folder) == NODE_READERS)
-		add_readers(&listing, number);
-	else if (number >= 2)
-		add_named(&listing, folder, number);
-	if (node_kind(folder) == NODE_ROOT)
-		add_logs(&listing, number, access_unpack(settle->file.fh));
 	if (listing.error != 0)
 		reply_error(req, listing.error);
 	else

@@ -24,6 +24,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+struct file_ops;
 struct keep;
 
 /* The kernel keeps these numbers while a mount goes from one version of clogd to the next: a new kind comes last. */
@@ -110,6 +111,7 @@ struct node_type {
 	const char *name;        /* in its folder; NULL where the number makes the name */
 	enum node_kind folder;   /* that holds it */
 	mode_t mode;             /* its type, and the most that anyone may: access_mode has what it is shown with */
+	const struct file_ops *ops; /* see file.h */
 	enum auth_action action; /* that looking it up, asking for its attributes and opening it to read are */
 	enum auth_action change; /* that writing to it is, or making and removing something in it */
 	bool common;             /* whoever may do any action may look it up and open it to read */
@@ -145,8 +147,6 @@ bool node_is_of_reader(uint64_t id);
 bool node_is_follow(uint64_t id);
 /* Whether a write to it appends records at once: append, lines, and what is created in records/ or due/. */
 bool node_appends(uint64_t id);
-/* Whether it is what a reader's take or pending leads to. */
-bool node_is_job(uint64_t id);
 /* The log, the number and the st_ino of any node. A log's named files, records and parts have the same st_ino on every
  * mount. All but those of parts are below 2^53, so that JavaScript can tell them apart. All nodes of a log's append
  * share one st_ino, and so do those of its lines. */

@@ -1,7 +1,7 @@
 /* private: what the files of fs/ share.
  *
- * How a request goes: session.c takes it from the kernel, operations.c finds out whether its caller may do that and
- * which kind of node it is for, and the file of that kind answers it, at once or when the service has answered. Every
+ * How a request goes: session.c takes it from the kernel, operations.c finds out whether its caller may do that,
+ * and the operation in the node's row (file.h) answers it, at once or when the service has answered. Every
  * request is answered exactly once, by a function of reply.c, and is not touched after that. */
 #ifndef CLOG_FS_PRIVATE_H
 #define CLOG_FS_PRIVATE_H
@@ -65,6 +65,7 @@ struct handle;
 struct inotify;
 struct job_slot;
 struct keys;
+struct listing;
 struct mapped;
 struct locks;
 struct parts_table;
@@ -178,14 +179,6 @@ struct fs {
 
 /* What the kernel may ask; userdata is the struct fs. */
 extern const struct fuse_lowlevel_ops operations;
-
-/* ---- file.c ---- */
-
-void file_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-/* Opens a file of draft.c, to read or to write. */
-void file_open_draft(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void file_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
-               const struct fuse_file_info *file);
 
 /* ---- access.c ---- */
 
@@ -425,7 +418,7 @@ bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle);
 void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle);
 /* Whether opening the node, or the attributes of a part, need a refresh. */
 bool settle_shows_end(const struct fs *fs, uint64_t node);
-/* file_open, after a refresh if that is needed. */
+/* Calls the node's open, after a refresh if that is needed. */
 void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 
 /* ---- logs.c: the logs' folders ---- */
@@ -461,12 +454,20 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind);
 void tree_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 /* Answers a lookup with a node that is no record and no part. */
 void tree_entry(struct fs *fs, fuse_req_t req, uint64_t node);
+/* Answer with the attributes of such a node, and of a part. */
 void tree_attr(struct fs *fs, fuse_req_t req, uint64_t node);
+void tree_part_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void tree_link(struct fs *fs, fuse_req_t req, uint64_t node);
 
 /* ---- listing.c ---- */
 
 void listing_read(struct fs *fs, fuse_req_t req, uint64_t folder, size_t size, off_t position,
                   const struct fuse_file_info *file);
+/* For file_ops.list. */
+void listing_add_top(struct listing *listing, uint64_t number);
+void listing_add_records(struct listing *listing, uint64_t number);
+void listing_add_parts(struct listing *listing, uint64_t number);
+void listing_add_readers(struct listing *listing, uint64_t number);
+void listing_add_members(struct listing *listing, uint64_t number);
 
 #endif

@@ -28,23 +28,10 @@ void refuse_mknod(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mo
 	refuse_name(req, folder, name);
 }
 
-void refuse_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
-{
-	(void)folder, (void)name;
-	reply_error(req, -EPERM);
-}
-
 void refuse_symlink(fuse_req_t req, const char *target, fuse_ino_t folder, const char *name)
 {
 	(void)target;
 	refuse_name(req, folder, name);
-}
-
-void refuse_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_ino_t to_folder, const char *to_name,
-                   unsigned flags)
-{
-	(void)folder, (void)name, (void)to_folder, (void)to_name, (void)flags;
-	reply_error(req, -EPERM);
 }
 
 void refuse_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t folder, const char *name)

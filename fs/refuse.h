@@ -6,10 +6,7 @@
 
 /* What a log forbids. */
 void refuse_mknod(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode, dev_t device);
-void refuse_unlink(fuse_req_t req, fuse_ino_t folder, const char *name);
 void refuse_symlink(fuse_req_t req, const char *target, fuse_ino_t folder, const char *name);
-void refuse_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_ino_t to_folder, const char *to_name,
-                   unsigned flags);
 void refuse_link(fuse_req_t req, fuse_ino_t node, fuse_ino_t folder, const char *name);
 void refuse_removexattr(fuse_req_t req, fuse_ino_t node, const char *name);
 void refuse_ioctl(fuse_req_t req, fuse_ino_t node, unsigned command, void *arg, struct fuse_file_info *file,

@@ -7,7 +7,7 @@
  *
  * After a start a member may not know yet whether the last records in its log are committed, though it may have
  * acknowledged them itself: until then its log seems to end too early (service_state.settled). */
-#include "fs/private.h"
+#include "fs/file.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -145,7 +145,7 @@ bool settle_shows_end(const struct fs *fs, uint64_t node)
 static void open_now(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	struct fuse_file_info file = settle->file;
-	file_open(fs, req, settle->node, &file);
+	node_ops(settle->node)->open(fs, req, settle->node, &file);
 }
 
 void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
@@ -153,5 +153,5 @@ void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 	if (settle_shows_end(fs, node))
 		settle_fresh(fs, req, &(struct settle){.again = open_now, .node = node, .file = *file});
 	else
-		file_open(fs, req, node, file);
+		node_ops(node)->open(fs, req, node, file);
 }

@@ -1,8 +1,8 @@
 /* tree: names and attributes. */
 #include "fs/private.h"
 
+#include "fs/file.h"
 #include "fs/files/parts.h"
-#include "fs/files/readers.h"
 #include "fs/files/stream_inode.h"
 #include "fs/jobs/job.h"
 
@@ -109,7 +109,7 @@ static int attributes(struct fs *fs, uint64_t node, struct stat *attr)
 		rc = link_target(fs, node, &target);
 		if (rc == 0)
 			size = strlen(target.path);
-	} else if (S_ISREG(attr->st_mode) && !node_appends(node) && !node_is_follow(node) && !node_is_job(node)) {
+	} else if (node_ops(node)->is_text) {
 		rc = text_render(fs, node, &text, &size);
 		if (rc == 0)
 			free(text);
@@ -182,19 +182,11 @@ static void look_up_stream(struct fs *fs, fuse_req_t req, const struct settle *s
 	look_up(fs, req, settle->node, node_type(NODE_STREAM)->name);
 }
 
-/* The folders whose names only the service knows. */
-static void (*const lookups[NODE_KIND_LIMIT])(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name) = {
-	[NODE_RECORDS] = records_lookup,
-	[NODE_READERS] = readers_lookup,
-	[NODE_PARTS] = parts_lookup,
-	[NODE_SINCE] = since_lookup,
-};
-
 static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
 	uint64_t node;
-	if (lookups[node_kind(folder)] != NULL && strlen(name) <= NAME_MAX) {
-		lookups[node_kind(folder)](fs, req, folder, name);
+	if (node_ops(folder)->lookup != NULL && strlen(name) <= NAME_MAX) {
+		node_ops(folder)->lookup(fs, req, folder, name);
 		return;
 	}
 	/* The kernel passes longer ones on. */
@@ -270,23 +262,20 @@ static void stat_part(struct fs *fs, fuse_req_t req, const struct settle *settle
 	parts_attr(fs, req, settle->node);
 }
 
+void tree_part_attr(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	if (settle_shows_end(fs, node))
+		settle_fresh(fs, req, &(struct settle){.again = stat_part, .node = node});
+	else
+		parts_attr(fs, req, node);
+}
+
 void tree_attr(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct stat attr;
 	if (node_kind(node) == NODE_STREAM &&
 	    settle_first(fs, req, &(struct settle){.again = stat_stream, .node = node}))
 		return;
-	if (node_kind(node) == NODE_PART) {
-		if (settle_shows_end(fs, node))
-			settle_fresh(fs, req, &(struct settle){.again = stat_part, .node = node});
-		else
-			parts_attr(fs, req, node);
-		return;
-	}
-	if (node_kind(node) == NODE_RECORD) {
-		records_attr(fs, req, node);
-		return;
-	}
 	int rc = attributes(fs, node, &attr);
 	if (rc == 0)
 		tree_own(fs, req, node, &attr);

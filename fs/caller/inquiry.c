@@ -1,12 +1,9 @@
 #include "fs/caller/inquiry.h"
 
 #include "base/observe/observe.h"
-#include "fs/files/acl.h"
-#include "fs/jobs/job.h"
-#include "fs/keys/keys.h"
+#include "fs/file.h"
 #include "fs/mount/connection.h"
 
-#include <fcntl.h>
 #include <linux/fuse.h>
 #include <sys/param.h>
 
@@ -73,51 +70,23 @@ static uid_t user_of(const struct fs *fs, const struct fuse_in_header *head)
 	return handle != NULL ? handle->opener.uid : head->uid;
 }
 
-static bool close_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
+const struct handle *inquiry_handle(const struct fs *fs, const struct fuse_in_header *head)
 {
-	const enum node_kind kind = node_kind(head->nodeid);
 	struct fuse_file_info file = {0};
-	if (kind == NODE_TAKE_JOB)
-		return job_close_asks(fs, head->nodeid, question->caller);
-	if (kind == NODE_KEY && find_file(head, &file) && handle_of(fs, &file) != NULL)
-		return keys_close_asks(handle_of(fs, &file), question);
-	return draft_is(kind) && process_is_exiting(question->caller);
+	return find_file(head, &file) ? handle_of(fs, &file) : NULL;
 }
 
-/* Whether serving the request takes facts that are not at hand. Every use of such a fact has its case here. */
+/* Whether serving the request takes facts that are not at hand. Every unlink needs them. For all other requests, the
+ * node's row says so: every use of such a fact has its case there. */
 static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
-	const enum node_kind kind = node_kind(head->nodeid);
-	const pid_t caller = (pid_t)head->pid;
-	*question = (struct probe_question){.caller = caller, .start = fs->streams_since != 0};
-	if (caller == 0)
+	const struct file_ops *const ops = node_ops(head->nodeid);
+	*question = (struct probe_question){.caller = (pid_t)head->pid, .start = fs->streams_since != 0};
+	if (question->caller == 0)
 		return false;
-	if (question->start && (kind == NODE_LOG || kind == NODE_STREAM) && head->opcode != FUSE_READ)
-		return !process_is_known(caller) || !process_facts(caller)->has_start;
-	switch (head->opcode) {
-	case FUSE_LOOKUP:
-		question->call = kind == NODE_ROOT && strcmp((const char *)(head + 1), AUTH_ACL_KEY) == 0 &&
-		                 acl_is_remover(fs, caller);
-		return question->call || (kind == NODE_KEYS && keys_lookup_asks(fs, head));
-	case FUSE_OPEN:
-		if (kind == NODE_KEY)
-			return keys_open_asks(caller, (int)((const struct fuse_open_in *)(head + 1))->flags);
-		return draft_is(kind) && !process_is_known(caller) && !process_learn_name(caller);
-	case FUSE_CREATE:
-		return kind == NODE_KEYS && keys_open_asks(caller, O_WRONLY);
-	case FUSE_UNLINK:
-		return !process_is_known(caller);
-	case FUSE_POLL:
-		return kind == NODE_READER_FOLLOW && !process_is_known(caller);
-	case FUSE_GETATTR:
-	case FUSE_GETXATTR:
-	case FUSE_LISTXATTR:
-		return node_is_job(head->nodeid) && job_look_asks(fs, head->nodeid, question);
-	case FUSE_FLUSH:
-		return close_asks(fs, head, question);
-	default:
-		return false;
-	}
+	if (head->opcode == FUSE_UNLINK && !process_is_known(question->caller))
+		return true;
+	return ops->asks != NULL && ops->asks(fs, head, question);
 }
 
 /* ---- Waiting ---- */

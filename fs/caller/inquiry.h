@@ -13,8 +13,12 @@
  * request is served at once. */
 #define INQUIRY_SIZE_MAX (8U << 20)
 
+struct fuse_in_header;
+
 /* Returns true if it has kept a copy of the request, which it gives to connection_serve later. */
 bool inquiry_holds(struct fs *fs, const struct fuse_buf *request);
+/* The open file that a request comes by, or NULL. Only for kinds that have handles. */
+const struct handle *inquiry_handle(const struct fs *fs, const struct fuse_in_header *head);
 /* Renews the facts of a caller whose request waits for something else. */
 void inquiry_renew(struct fs *fs, pid_t caller, uid_t user);
 /* Serves the requests that need wait no longer. */

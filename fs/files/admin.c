@@ -38,13 +38,6 @@ struct admin_command {
 	char list[]; /* acl: what was written; a new reader: its name */
 };
 
-bool admin_writable(enum node_kind kind)
-{
-	return kind == NODE_FIRST || kind == NODE_RETENTION || kind == NODE_MEMBER_ROLE || kind == NODE_ACL ||
-	       kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || kind == NODE_LEVEL ||
-	       kind == NODE_COMPRESSION || (kind != NODE_NONE && node_type(kind)->flag != 0);
-}
-
 static const char *reason_for(const struct admin_command *admin, int status, char text[static SERVICE_REASON_SIZE])
 {
 	const struct service_command *command = &admin->command.command;
@@ -435,8 +428,9 @@ void admin_try(struct fs *fs, const struct write *write, const char *data, size_
 	command_start(&admin->command, fs, write->req);
 }
 
-void admin_remove(struct fs *fs, fuse_req_t req, const char *name)
+void admin_remove(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
+	(void)folder;
 	struct service_member member;
 	int rc = member_by_name(fs, name, &member);
 	struct admin_command *admin = rc == 0 ? admin_create(fs, access_caller(req), 0) : NULL;
@@ -485,12 +479,14 @@ static void change_log(struct fs *fs, fuse_req_t req, const char *name, enum ser
 	start(admin, fs, req);
 }
 
-void admin_create_log(struct fs *fs, fuse_req_t req, const char *name)
+void admin_create_log(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
+	(void)folder;
 	change_log(fs, req, name, SERVICE_CREATE_LOG);
 }
 
-void admin_remove_log(struct fs *fs, fuse_req_t req, const char *name)
+void admin_remove_log(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
+	(void)folder;
 	change_log(fs, req, name, SERVICE_REMOVE_LOG);
 }

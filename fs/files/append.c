@@ -39,19 +39,21 @@ void acknowledgement_set(struct handle *handle, const char *format, ...)
 	acknowledgement->cursor = acknowledgement->before = 0;
 }
 
-void append_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+void append_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	struct handle *handle = handle_create(req, &handle_append, node, access_caller(req));
 	if (handle == NULL)
 		return;
-	alias_count(&handle->fs->aliases, node, 1);
+	alias_count(&fs->aliases, node, 1);
 	file->direct_io = 1; /* through the page cache writes would be split and merged */
 	file->noflush = 1;
 	handle_open(req, file, handle);
 }
 
-void acknowledgement_answer(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file)
+void acknowledgement_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                            const struct fuse_file_info *file)
 {
+	(void)node, (void)position;
 	struct handle *handle = handle_of(fs, file);
 	struct acknowledgement *acknowledgement = &handle->kept->acknowledgement;
 	if (acknowledgement->answered == connection_request(fs))

@@ -14,8 +14,10 @@ struct claim_request {
 	uint32_t size;
 };
 
-void claim_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file)
+void claim_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
+                  struct fuse_file_info *file)
 {
+	(void)mode;
 	struct stat attr;
 	uint64_t offset, node = node_in(node_log(&fs->keep, folder), NODE_CLAIM, tree_number(fs, NODE_CLAIM));
 	/* Without O_EXCL it would be a name for a record that may be another's. */

@@ -45,8 +45,10 @@ static void refuse(struct fs *fs, fuse_req_t req, uint64_t folder, const char *n
 	reply_error(req, -EINVAL);
 }
 
-void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file)
+void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
+                struct fuse_file_info *file)
 {
+	(void)mode;
 	struct clog_error err = {0};
 	struct service_due due;
 	struct stat attr;

@@ -14,8 +14,6 @@ struct write;
 
 /* ---- admin.c: what changes the log and the cluster ---- */
 
-/* Whether nodes of that kind are texts that can be written. */
-bool admin_writable(enum node_kind kind);
 /* Does what a text says, and answers the write, whose request may be NULL. */
 void admin_write(struct fs *fs, const struct write *write, const char *data, size_t size);
 /* Gets the outcome of the two calls below, now or later, and answers the write of that size. The caller keeps the
@@ -31,10 +29,10 @@ bool admin_is_valid(const struct write *write, const char *data, size_t size);
 /* Sets the access list, which is copied, and answers the request. */
 void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);
 /* Removes a member. */
-void admin_remove(struct fs *fs, fuse_req_t req, const char *name);
+void admin_remove(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 /* Create and remove a log. */
-void admin_create_log(struct fs *fs, fuse_req_t req, const char *name);
-void admin_remove_log(struct fs *fs, fuse_req_t req, const char *name);
+void admin_create_log(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
+void admin_remove_log(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 /* Creates or removes a reader. */
 void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, bool create);
 /* Takes the access list away. */
@@ -69,7 +67,8 @@ bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node);
 
 /* ---- claim.c: names that are created in records/ ---- */
 
-void claim_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file);
+void claim_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
+                  struct fuse_file_info *file);
 int claim_write(struct fs *fs, const struct write *write);
 
 /* ---- append.c ---- */
@@ -77,16 +76,18 @@ int claim_write(struct fs *fs, const struct write *write);
 /* Sets what the reader of append or lines gets: what was acknowledged last. */
 void acknowledgement_set(struct handle *handle, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Answers a read with what the reader has not had of it, and at most size bytes. */
-void acknowledgement_answer(struct fs *fs, fuse_req_t req, size_t size, const struct fuse_file_info *file);
+void acknowledgement_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                            const struct fuse_file_info *file);
 
-void append_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+void append_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 int append_write(struct fs *fs, const struct write *write);
 
 /* ---- due.c: names that are created in due/. append.c takes their writes and reads ---- */
 
 #define DUE_ATTRIBUTES_SIZE 128U /* bytes: more than a record's attributes with only a due time take */
 
-void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, struct fuse_file_info *file);
+void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
+                struct fuse_file_info *file);
 /* Opens such a file once more, by /proc. */
 void due_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 /* Encodes the attributes of a record that is written to it. */
@@ -99,7 +100,7 @@ extern const char help_of_mount[];
 
 /* ---- lines.c ---- */
 
-void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+void lines_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 int lines_write(struct fs *fs, const struct write *write);
 /* An end has come. Returns false if it has nothing to do: there is no unfinished line, or it is the close of a process
  * that did not write it. */
@@ -180,6 +181,7 @@ struct service_bytes text_list(const struct fs *fs);
 void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char *text, size_t size,
                struct fuse_file_info *file);
 void text_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void text_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
+void text_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+               const struct fuse_file_info *file);
 
 #endif

@@ -99,7 +99,7 @@ static bool needs_leader(const struct fs *fs, uint64_t node)
 	return node_kind(node) != NODE_LOCKS || logs_of(fs, node, &log) != 0 || log.compact;
 }
 
-void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	struct holders_opening model = {
 		.command = {.command = question_for(fs, node), .pending.any_signal = true, .answered = answered},

@@ -133,8 +133,9 @@ static void note_carry(struct lines_handle *handle)
 	handle->handle.kept->value = handle->carry.writer;
 }
 
-void lines_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+void lines_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
+	(void)fs;
 	struct lines_handle *handle = handle_create(req, &handle_lines, node, access_caller(req));
 	if (handle == NULL)
 		return;

@@ -430,11 +430,12 @@ static void stat_for_read(struct fs *fs, fuse_req_t req, const struct settle *se
 	if (is_finished(&query, settle->node, &attr))
 		reply_attr_for(req, settle->node, &attr, PARTS_TRUST_S);
 	else
-		tree_attr(fs, req, settle->node); /* which refreshes */
+		tree_part_attr(fs, req, settle->node); /* which refreshes */
 }
 
-void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node)
+void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
 {
+	(void)file;
 	stat_for_read(fs, req, &(struct settle){.again = stat_for_read, .node = node});
 }
 

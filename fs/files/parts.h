@@ -54,7 +54,7 @@ void parts_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
 void parts_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 /* Answers the question for attributes that comes with a read(2) or an lseek(2). */
-void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node);
+void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
 void parts_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
                 const struct fuse_file_info *file);
 /* Frees what is known of the borders. */

@@ -1,7 +1,5 @@
 #include "fs/files/readers.h"
 
-#include "fs/jobs/job.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +10,7 @@ struct refresh {
 	struct command command;
 	uint64_t node;
 	struct fuse_file_info file;
+	readers_open_cb then;
 	char name[SERVICE_LOG_NAME_SIZE];
 };
 
@@ -80,17 +79,15 @@ static void open_now(struct command *command, fuse_req_t req, int status)
 		return;
 	if (status == -EACCES)
 		reply_error(req, status);
-	else if (node_kind(refresh->node) == NODE_READERS)
-		reply_open(req, &refresh->file);
-	else if (node_is_job(refresh->node))
-		job_open(fuse_req_userdata(req), req, refresh->node, &refresh->file);
-	else if (draft_is(node_kind(refresh->node)))
-		file_open_draft(fuse_req_userdata(req), req, refresh->node, &refresh->file);
 	else
-		text_open(fuse_req_userdata(req), req, refresh->node, &refresh->file);
+		refresh->then(fuse_req_userdata(req), req, refresh->node, &refresh->file);
 }
 
-void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file, readers_open_cb then)
 {
-	start(fs, req, &(struct refresh){.command.answered = open_now, .node = node, .file = *file});
+	if (node_kind(node) != NODE_READERS && !node_is_of_reader(node))
+		then(fs, req, node, file);
+	else
+		start(fs, req,
+		      &(struct refresh){.command.answered = open_now, .node = node, .file = *file, .then = then});
 }

@@ -11,15 +11,14 @@ int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 
 /* These ask the leader first, since another member may just have changed the readers. Without an answer, what this
- * member knows stands. readers_open opens readers/ itself, pending, and a reader's small files. */
+ * member knows stands. readers_open goes on with then(); at once if the node is neither readers/ nor in it. */
 void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
-void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
+typedef void (*readers_open_cb)(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file, readers_open_cb then);
 
 /* Opens holders, failing, waiting or a log's locks, which only the leader knows: -EHOSTUNREACH without one. */
-void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
-/* Whether files of that kind take offsets: skip and wake. */
-bool skip_takes(enum node_kind kind);
-/* Answers a write to such a file, once its records are skipped or woken. */
+void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+/* Answers a write to skip or wake, once its records are skipped or woken. */
 void skip_write(struct fs *fs, const struct write *write);
 
 #endif

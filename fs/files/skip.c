@@ -29,11 +29,6 @@ struct skip_step {
 	struct skipping *skipping;
 };
 
-bool skip_takes(enum node_kind kind)
-{
-	return kind == NODE_READER_SKIP || kind == NODE_READER_WAKE;
-}
-
 static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping);
 
 static void answered(struct command *command, fuse_req_t req, int status)

@@ -334,8 +334,10 @@ void text_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_in
 		reply_error(req, rc);
 }
 
-void text_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
+void text_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+               const struct fuse_file_info *file)
 {
+	(void)node;
 	struct text_handle *handle = handle_of(fs, file);
 	reply_piece(req, handle->text, handle->size, size, position);
 }

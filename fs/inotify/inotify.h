@@ -43,13 +43,12 @@ void inotify_note_log(struct fs *fs, const char *name, uint32_t id, bool created
 
 /* These answer a request of the toucher at once. They return false for all others, which are still to be answered. */
 bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name);
-bool inotify_attr(fuse_req_t req, uint64_t node); /* getattr and setattr */
-bool inotify_touch_folder(fuse_req_t req, uint64_t node);
+bool inotify_attr(fuse_req_t req, uint64_t node);
+bool inotify_setattr(fuse_req_t req, uint64_t node);
 bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_mkdir(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name);
-/* Whether the request is the toucher's open of a key, which the caller lets succeed. */
-bool inotify_opens(fuse_req_t req, uint64_t node);
+bool inotify_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 
 #endif

@@ -217,8 +217,10 @@ bool inotify_attr(fuse_req_t req, uint64_t node)
 	return true;
 }
 
-bool inotify_touch_folder(fuse_req_t req, uint64_t node)
+bool inotify_setattr(fuse_req_t req, uint64_t node)
 {
+	if (node_kind(node) != NODE_KEYS)
+		return inotify_attr(req, node);
 	const struct inotify *const inotify = of_toucher(req);
 	const bool ours = inotify != NULL && node == inotify->job.node;
 	if (ours && !inotify_attr(req, node))
@@ -282,8 +284,15 @@ bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name)
 	return true;
 }
 
-bool inotify_opens(fuse_req_t req, uint64_t node)
+bool inotify_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
-	const struct inotify *const inotify = of_toucher(req);
-	return inotify != NULL && inotify->job.message.call == TOUCHER_WRITE && node == inotify->job.node;
+	const struct inotify *const inotify = node_kind(node) == NODE_KEY ? of_toucher(req) : NULL;
+	if (inotify == NULL || inotify->job.message.call != TOUCHER_WRITE || node != inotify->job.node)
+		return false;
+	struct handle *const handle = handle_create(req, &handle_key, node, access_caller(req));
+	file->direct_io = 1;
+	file->noflush = 1;
+	if (handle != NULL)
+		handle_open(req, file, handle);
+	return true;
 }

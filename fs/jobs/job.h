@@ -41,7 +41,8 @@ int job_find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node);
 /* Whether opening the node joins a job. */
 bool job_is_open(const struct fs *fs, uint64_t node);
 void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void job_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
+void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+              const struct fuse_file_info *file);
 void job_write(struct fs *fs, const struct write *write);
 void job_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
 /* A process has closed one of its descriptors. */

@@ -329,8 +329,10 @@ static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 	job_changed(job);
 }
 
-void job_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
+void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+              const struct fuse_file_info *file)
 {
+	(void)node;
 	struct job_opening *opening = handle_of(fs, file);
 	const struct keep_job *kept = job_kept(opening->job);
 	const struct keep_shift *shift = &opening->handle.kept->shift;

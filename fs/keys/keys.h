@@ -6,7 +6,7 @@
  * A *temporary file* (temporary.c) stays in this mount's memory until it is renamed. A caller is *blind* where it
  * cannot read keys, because the log is not compacted or the caller may only produce: it finds no key, and creates any.
  *
- *     operations.c   takes the requests for these nodes, and checks rights
+ *     operations.c   the operations of these nodes (fs/file.h)
  *     nodes.c        the table of nodes
  *     names.c        lookups and attributes
  *     visits.c       which node a lookup or an open gets (visits.h)
@@ -38,8 +38,6 @@ void keys_table_destroy(struct fs *fs);
 int keys_save(struct fs *fs);
 int keys_load(struct fs *fs);
 
-/* Puts the operations of keys/ in front of those in a table, which must be a copy of `operations`. */
-void keys_route(struct fuse_lowlevel_ops *table);
 /* Repeats changes that found the queue full. Returns whether some still wait. */
 bool keys_retry(struct fs *fs, uint64_t now_ms);
 /* Appends the temporary files that were abandoned; with UINT64_MAX, before the mount ends, all that are complete.

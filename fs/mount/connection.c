@@ -93,9 +93,7 @@ static int new_session(struct fs *fs, const struct fs_options *options)
 	    (!options->read_only || fuse_opt_add_opt(&list, "ro") == 0)) {
 		char *argv[] = {program, option, list, NULL};
 		struct fuse_args args = FUSE_ARGS_INIT(3, argv);
-		struct fuse_lowlevel_ops table = operations;
-		keys_route(&table);
-		fs->session = fuse_session_new(&args, &table, sizeof table, fs);
+		fs->session = fuse_session_new(&args, &operations, sizeof operations, fs);
 		fuse_opt_free_args(&args);
 	}
 	free(list);

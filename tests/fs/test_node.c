@@ -1,5 +1,6 @@
 #include "fs/node.h"
 
+#include "fs/file.h"
 #include "fs/mount/keep.h"
 
 #include <errno.h>
@@ -90,13 +91,47 @@ static void what_may_be_written_is_known(void **state)
 		                  kind == NODE_ACL || kind == NODE_READER_KEEP || kind == NODE_WHOLE_PARTS ||
 		                  kind == NODE_LEVEL || kind == NODE_COMPRESSION;
 		if (kind == NODE_READER_OFFSET || kind == NODE_READER_DELIVERY || kind == NODE_READER_SKIP ||
-		    node_is_job(kind)) {
+		    kind == NODE_TAKE_JOB || kind == NODE_PENDING_JOB) {
 			assert_true(writable && type->change == AUTH_CONSUME);
 			continue;
 		}
 		assert_int_equal(writable, produces || administers);
 		if (writable)
 			assert_int_equal(type->change, produces ? AUTH_PRODUCE : AUTH_ADMIN);
+	}
+}
+
+static void each_kind_has_the_operations_that_its_mode_promises(void **state)
+{
+	(void)state;
+	assert_ptr_equal(node_ops(0), &ops_none);
+	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++) {
+		const mode_t mode = node_type(kind)->mode;
+		if (mode == 0)
+			continue;
+		const struct file_ops *const ops = node_ops(node_id(kind, 0));
+		const bool changes_names = ops->mkdir != NULL || ops->rmdir != NULL || ops->rename != NULL ||
+		                           ops->create != NULL || ops->unlink != NULL;
+		assert_int_equal(ops->open != NULL, !S_ISLNK(mode) && kind != NODE_CLAIM);
+		assert_int_equal(ops->read != NULL, !S_ISLNK(mode));
+		assert_int_equal(ops->write != NULL, S_ISREG(mode) && (mode & 0222) != 0);
+		assert_true(!changes_names || S_ISDIR(mode) || draft_is(kind));
+		/* The checks of an end need a handle, and only a file that takes writes is checked for repeats. */
+		assert_true(ops->end == NULL || (handle_is_used_by(kind) && ops->write != NULL));
+	}
+}
+
+/* A kind that skips a check of rights needs its own, and a test of that in tests/system/. */
+static void only_keys_jobs_and_drafts_skip_checks_of_rights(void **state)
+{
+	const unsigned others = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_ONCE_AT_END |
+	                        FILE_SKIPS_CUT_AT_WRITE;
+	(void)state;
+	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++) {
+		const bool is_job = kind == NODE_TAKE_JOB || kind == NODE_PENDING_JOB;
+		if (node_type(kind)->mode != 0 && kind != NODE_KEY)
+			assert_int_equal(node_type(kind)->ops->skips & ~others,
+			                 is_job || draft_is(kind) ? FILE_SKIPS_OPENER_AT_END : 0);
 	}
 }
 
@@ -220,6 +255,8 @@ int main(void)
 		cmocka_unit_test(every_kind_is_found_by_its_name_in_its_folder),
 		cmocka_unit_test(flags_keep_their_released_kinds),
 		cmocka_unit_test(what_may_be_written_is_known),
+		cmocka_unit_test(each_kind_has_the_operations_that_its_mode_promises),
+		cmocka_unit_test(only_keys_jobs_and_drafts_skip_checks_of_rights),
 		cmocka_unit_test(an_id_of_any_log_and_number_means_the_same_to_the_next_process),
 		cmocka_unit_test(extended_kinds_have_any_log_and_reader_and_a_code_that_no_release_uses),
 		cmocka_unit_test(inode_numbers_differ_and_fit_a_double),
