@@ -4,55 +4,10 @@
 #include "service/gate/gate.h"
 
 #include <errno.h>
-#include <stdlib.h>
-
-#define GROUPS 64     /* that most users have fewer of */
-#define KNOWN_MS 1000 /* how long it is trusted that a process is in the group */
 
 /* Each of these lets a user see the nodes that are `common` (node.h). */
 static const enum auth_action common_actions[] = {AUTH_PRODUCE, AUTH_READ, AUTH_CONSUME, AUTH_OBSERVE};
 #define COMMON_ACTIONS (sizeof common_actions / sizeof common_actions[0])
-
-static bool contains(const gid_t *groups, int count, gid_t group)
-{
-	for (int i = 0; i < count; i++)
-		if (groups[i] == group)
-			return true;
-	return false;
-}
-
-/* Whether the caller is in a group by its supplementary ones. The kernel passes on the first alone; the others are in
- * /proc, and whom it hides (another namespace's processes, say) is in none. */
-static bool in_group(fuse_req_t req, gid_t group)
-{
-	gid_t some[GROUPS];
-	int count = fuse_req_getgroups(req, GROUPS, some);
-	if (count <= GROUPS)
-		return contains(some, count, group);
-	gid_t *all = calloc((size_t)count, sizeof *all);
-	if (all == NULL)
-		return false;
-	int found = fuse_req_getgroups(req, count, all);
-	bool is_in = contains(all, found < count ? found : count, group);
-	free(all);
-	return is_in;
-}
-
-/* The same, remembered for a while: an open asks some times, and /proc is slow. Who has left the group meanwhile the
- * kernel keeps out by the modes; who is not in it may enter, and is looked up again. */
-static bool known_in_group(struct fs *fs, fuse_req_t req, gid_t group)
-{
-	const struct fuse_ctx *ctx = fuse_req_ctx(req);
-	struct access_known *known = &fs->known[(size_t)ctx->pid % ACCESS_KNOWN_COUNT];
-	uint64_t now_ms = uv_now(fs->poll.loop);
-	if (known->pid == ctx->pid && known->uid == ctx->uid && known->gid == ctx->gid && now_ms < known->until_ms)
-		return true;
-	if (!in_group(req, group))
-		return false;
-	*known = (struct access_known){
-		.pid = ctx->pid, .uid = ctx->uid, .gid = ctx->gid, .until_ms = now_ms + KNOWN_MS};
-	return true;
-}
 
 struct auth_principal access_caller(fuse_req_t req)
 {
@@ -63,7 +18,7 @@ struct auth_principal access_caller(fuse_req_t req)
 	/* /proc is asked only where the answer matters: where the group may do what others may not. */
 	bool matters = caller.uid != 0 && caller.uid != policy->owner && caller.gid != policy->group &&
 	               (policy->mode >> 3 & ~policy->mode & 06) != 0;
-	if (matters && known_in_group(fs, req, policy->group))
+	if (matters && caller_is_in_group(&fs->callers, req, policy->group, uv_now(fs->poll.loop)))
 		caller.gid = policy->group;
 	return caller;
 }

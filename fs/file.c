@@ -1,7 +1,6 @@
 /* file: the operations of each kind of file, except those of keys/. */
 #include "fs/file.h"
 
-#include "fs/caller/inquiry.h"
 #include "fs/files/acl.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
@@ -48,8 +47,7 @@ static void set_nothing(struct fs *fs, fuse_req_t req, uint64_t node, const stru
 static bool stream_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
 	(void)fs;
-	return question->start && head->opcode != FUSE_READ &&
-	       (!process_is_known(question->caller) || !process_facts(question->caller)->has_start);
+	return question->start && head->opcode != FUSE_READ && caller_lacks_start(question->caller);
 }
 
 static void open_stream(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
@@ -66,7 +64,7 @@ static void release_stream(struct fs *fs, fuse_req_t req, uint64_t node, const s
 static bool follow_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
 	(void)fs;
-	return head->opcode == FUSE_POLL && node_is_of_reader(head->nodeid) && !process_is_known(question->caller);
+	return head->opcode == FUSE_POLL && node_is_of_reader(head->nodeid) && caller_lacks_program(question->caller);
 }
 
 static void read_follow(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
@@ -135,8 +133,8 @@ static bool draft_asks(const struct fs *fs, const struct fuse_in_header *head, s
 {
 	(void)fs;
 	if (head->opcode == FUSE_OPEN)
-		return !process_is_known(question->caller) && !process_learn_name(question->caller);
-	return head->opcode == FUSE_FLUSH && process_is_exiting(question->caller);
+		return caller_lacks_name(question->caller);
+	return head->opcode == FUSE_FLUSH && caller_is_exiting(question->caller);
 }
 
 static void create_draft(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, mode_t mode,

@@ -21,33 +21,30 @@ static void give_up(struct pending *pending, int error)
 		pending->gave_up(pending);
 }
 
-/* Of a caller that is exiting. Facts from before that time have a command, and a later look finds newer ones. */
+/* Of a caller that is exiting. If that takes a probe, a later look finds its answer. */
 static bool was_killed(struct pending *pending)
 {
-	const struct process_facts *const facts = process_facts(pending->pid);
-	if (facts->learnt_ms > pending->since_ms && facts->command == 0)
-		return facts->killed;
-	if (!pending->probed)
+	const enum guess_answer killed = caller_was_killed_since(pending->pid, pending->since_ms);
+	if (killed == GUESS_UNKNOWN && !pending->probed) {
 		inquiry_renew(pending->fs, pending->pid, fuse_req_ctx(pending->req)->uid);
-	pending->look_ms = pending->probed ? pending->look_ms : 0;
-	pending->probed = true;
-	return false;
+		pending->look_ms = 0;
+		pending->probed = true;
+	}
+	return killed == GUESS_YES;
 }
 
 /* The error that ends the wait now, or 0. */
 static int verdict(struct pending *pending, uint64_t now_ms)
 {
-	const bool overdue = now_ms - pending->since_ms >= FS_DEADLINE_MS;
-	if (process_is_dying(pending->pid))
-		return -EINTR;
-	if (now_ms - pending->since_ms < LOOK_AFTER_MS)
-		return 0;
-	/* No signal reaches a process that exits by itself, so its wait needs a limit. */
-	if (process_is_exiting(pending->pid))
-		return overdue || was_killed(pending) ? -EINTR : 0;
-	/* It may be dying unseen. Not EINTR: a program that lives would send the write again. */
-	const bool suspect = overdue && (pending->signalled || pending->closes);
-	return suspect && (pending->pid == 0 || process_is_hidden(pending->pid)) ? -ETIMEDOUT : 0;
+	struct guess_wait wait = {.is_dying = caller_is_dying(pending->pid),
+	                          .is_signalled = pending->signalled,
+	                          .closes = pending->closes,
+	                          .is_overdue = now_ms - pending->since_ms >= FS_DEADLINE_MS};
+	wait.is_exiting = !wait.is_dying && now_ms - pending->since_ms >= LOOK_AFTER_MS &&
+	                  caller_is_exiting(pending->pid);
+	wait.was_killed = wait.is_exiting && !wait.is_overdue && was_killed(pending);
+	wait.is_unseen = wait.is_overdue && (pending->pid == 0 || caller_is_hidden(pending->pid));
+	return guess_wait(&wait);
 }
 
 bool pending_look(struct fs *fs, uint64_t now_ms)
@@ -76,7 +73,7 @@ static void take_signal(struct pending *pending)
 {
 	pending->signalled = true;
 	pending->look_ms = 0;
-	if (pending->any_signal || process_is_dying(pending->pid))
+	if (pending->any_signal || caller_is_dying(pending->pid))
 		give_up(pending, -EINTR);
 }
 

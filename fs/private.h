@@ -7,6 +7,7 @@
 #define CLOG_FS_PRIVATE_H
 
 #include "fs/alias.h"
+#include "fs/caller/caller.h"
 #include "fs/caller/writers.h"
 #include "fs/files/files.h"
 #include "fs/fs.h"
@@ -33,23 +34,7 @@
 /* Bytes of a path in the mount as events give it, its NUL included. */
 #define FS_PATH_SIZE (2 * SERVICE_LOG_NAME_SIZE + 32u)
 
-/* A process that is in the policy's group by a supplementary one. */
-struct access_known {
-	pid_t pid;
-	uid_t uid;
-	gid_t gid;
-	uint64_t until_ms; /* of the loop's clock; 0: none */
-};
-#define ACCESS_KNOWN_COUNT 64
-
-/* A process whose files may be of any size, as the kernel has said moments ago. */
-struct write_unlimited {
-	pid_t pid;
-	uint64_t until_ms; /* of the loop's clock */
-};
-#define WRITE_UNLIMITED_COUNT 256
-
-/* A process that opens takes (files/job_callers.c). */
+/* A process that opens takes (jobs/job_callers.c). */
 struct job_opener {
 	pid_t pid;
 	bool delegates;    /* it starts other programs as handlers */
@@ -78,9 +63,7 @@ struct fs {
 	const struct auth_policy *auth;
 	const char *config;
 	struct folder folder;
-	struct access_known known[ACCESS_KNOWN_COUNT];           /* by the process's id */
-	struct write_unlimited unlimited[WRITE_UNLIMITED_COUNT]; /* likewise */
-	bool told_hidden;                                        /* an event has said that /proc hides a writer */
+	struct callers callers;
 	bool owes_wakeup;                                        /* see write_look */
 	LIST_HEAD(, mover) movers;                               /* of caller/movers.c */
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */
@@ -157,7 +140,7 @@ struct fs {
 	struct stream_ahead aheads[STREAM_AHEAD_COUNT];
 	uint32_t streams[STREAM_OPENS_MAX]; /* of files/stream_inode.c: the numbers of their keep_files */
 	uint32_t stream_count;
-	uint64_t streams_since; /* process_ticks_now when the mount was taken from a version without them; else 0 */
+	uint64_t streams_since; /* caller_ticks_now when the mount was taken from a version without them; else 0 */
 
 	struct parts_table **parts; /* by the log's slot; NULL until a part is asked for */
 	bool parts_resumed;         /* the request at hand has waited for a border */

@@ -2,40 +2,16 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
-#include "fs/caller/process.h"
 #include "fs/mount/connection.h"
 
 #include <errno.h>
 #include <fcntl.h>
 
-/* Asking the kernel takes a tenth of clogd's time for a write. So a process without a limit is believed for a moment; only
- * a shell may set one between two writes, which is a multiple of SHELL_LIMIT then. */
-#define UNLIMITED_MS 100u
-#define SHELL_LIMIT 512u
-
 bool write_is_cut(const struct write *write)
 {
 	struct fs *fs = fuse_req_userdata(write->req);
-	rlim_t limit;
-	const rlim_t end = (rlim_t)write->position + write->size;
-	const pid_t pid = fuse_req_ctx(write->req)->pid; /* 0: of another namespace */
-	struct write_unlimited *known = &fs->unlimited[(size_t)pid % WRITE_UNLIMITED_COUNT];
-	const uint64_t now_ms = uv_now(fs->poll.loop);
-	const bool believed = known->pid == pid && now_ms < known->until_ms && end % SHELL_LIMIT != 0;
-	if (pid == 0 || believed)
-		return false;
-	if (!process_file_limit(pid, &limit)) {
-		if (!fs->told_hidden && process_is_running(pid)) {
-			fs->told_hidden = true;
-			observe_event(OBSERVE_WARNING, "process_hidden", OBSERVE_NUMBER("pid", (uint64_t)pid),
-			              OBSERVE_TEXT("effect", "cannot read the writer's file size limit (ulimit -f), so "
-			                                     "clogd cannot detect records that were cut short by it"));
-		}
-		limit = RLIM_INFINITY;
-	}
-	if (limit == RLIM_INFINITY)
-		*known = (struct write_unlimited){.pid = pid, .until_ms = now_ms + UNLIMITED_MS};
-	return end == limit;
+	return caller_is_limited_to(&fs->callers, fuse_req_ctx(write->req)->pid,
+	                            (uint64_t)write->position + write->size, uv_now(fs->poll.loop));
 }
 
 int write_try(struct fs *fs, const struct write *write)

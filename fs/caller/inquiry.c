@@ -1,6 +1,7 @@
 #include "fs/caller/inquiry.h"
 
 #include "base/observe/observe.h"
+#include "fs/caller/probe.h"
 #include "fs/file.h"
 #include "fs/mount/connection.h"
 

@@ -6,7 +6,6 @@
 #ifndef CLOG_FS_CALLER_INQUIRY_H
 #define CLOG_FS_CALLER_INQUIRY_H
 
-#include "fs/caller/probe.h"
 #include "fs/private.h"
 
 /* Bytes of waiting requests: for each user. All users have twice that for names, and again for facts. Past that a

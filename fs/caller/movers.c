@@ -1,7 +1,6 @@
 #include "fs/caller/movers.h"
 
 #include "base/buffer/buffer.h"
-#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -28,13 +27,14 @@ struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed)
 	if (!quota_is_fair(own, total, MOVERS_MAX))
 		return NULL;
 	session_look(fs);
-	return insert(fs, &(struct mover_state){.deed = deed, .process = process_of(caller->pid), .uid = caller->uid});
+	return insert(fs,
+	              &(struct mover_state){.deed = deed, .process = caller_process(caller->pid), .uid = caller->uid});
 }
 
 struct mover *movers_next(const struct fs *fs, fuse_req_t req, enum mover_deed deed, const struct mover *after)
 {
 	struct mover *mover = after != NULL ? LIST_NEXT(after, link) : LIST_FIRST(&fs->movers);
-	const pid_t process = mover != NULL ? process_of(fuse_req_ctx(req)->pid) : 0;
+	const pid_t process = mover != NULL ? caller_process(fuse_req_ctx(req)->pid) : 0;
 	while (mover != NULL && (mover->state.deed != deed || mover->state.process != process))
 		mover = LIST_NEXT(mover, link);
 	return mover;
@@ -49,7 +49,8 @@ void movers_remove(struct mover *mover)
 bool movers_hold_back(const struct fs *fs, fuse_req_t req, enum mover_deed reading)
 {
 	const pid_t caller = fuse_req_ctx(req)->pid;
-	return caller != 0 && process_runs(caller, PROGRAM_RECREATES) && movers_next(fs, req, reading, NULL) == NULL;
+	return caller != 0 && caller_has_habit(caller, PROGRAM_RECREATES) &&
+	       movers_next(fs, req, reading, NULL) == NULL;
 }
 
 void movers_note_read(struct fs *fs, fuse_req_t req, enum mover_deed reading)
@@ -61,7 +62,7 @@ void movers_note_read(struct fs *fs, fuse_req_t req, enum mover_deed reading)
 bool movers_is_due(const struct mover *mover, uint64_t now_ms)
 {
 	return now_ms >= mover->state.due_ms ||
-	       (!mover->state.has_failed && mover->state.process != 0 && !process_is_running(mover->state.process));
+	       (!mover->state.has_failed && mover->state.process != 0 && !caller_is_running(mover->state.process));
 }
 
 bool movers_look(struct fs *fs)
@@ -69,7 +70,7 @@ bool movers_look(struct fs *fs)
 	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
 		next = LIST_NEXT(mover, link);
 		const bool removes = mover->state.deed == MOVER_REMOVED_KEY || mover->state.deed == MOVER_REMOVED_DRAFT;
-		if (!removes && !process_is_running(mover->state.process))
+		if (!removes && !caller_is_running(mover->state.process))
 			movers_remove(mover);
 	}
 	return !LIST_EMPTY(&fs->movers);

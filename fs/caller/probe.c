@@ -61,7 +61,7 @@ static void find_exit(struct process_facts *facts)
 	char target[PATH_MAX];
 	const pid_t caller = facts->caller;
 	const bool may_trace = read_link(caller, "", "cwd", target) == 0;
-	const unsigned long flags = read_stat(process_of(caller), STAT_FLAGS); /* of the main thread */
+	const unsigned long flags = read_stat(caller_process(caller), STAT_FLAGS); /* of the main thread */
 	/* exit(3) ends all other threads by a signal, too. The main thread stays until the last has gone; if another
 	 * one has called exit, the flags err on the safe side. */
 	if (may_trace)
@@ -73,49 +73,49 @@ static void find_exit(struct process_facts *facts)
 }
 
 /* Linux shows the inode number since 5.14. */
-static enum process_answer writes_to(const struct probe_question *question, const char *descriptor)
+static enum guess_answer writes_to(const struct probe_question *question, const char *descriptor)
 {
 	char name[PATH_SIZE], text[256];
 	snprintf(name, sizeof name, "fdinfo/%.16s", descriptor);
 	errno = 0;
 	if (process_read(question->caller, name, text, sizeof text) == 0 && errno == ENOENT)
-		return PROCESS_NO;
+		return GUESS_NO;
 	const char *const flags = strstr(text, "\nflags:"), *const number = strstr(text, "\nino:");
 	if (flags == NULL || number == NULL)
-		return PROCESS_UNKNOWN;
+		return GUESS_UNKNOWN;
 	const bool writes = (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
-	return writes && strtoull(number + strlen("\nino:"), NULL, 10) == question->inode ? PROCESS_YES : PROCESS_NO;
+	return writes && strtoull(number + strlen("\nino:"), NULL, 10) == question->inode ? GUESS_YES : GUESS_NO;
 }
 
-static enum process_answer is_wanted(const struct probe_question *question, const char *descriptor)
+static enum guess_answer is_wanted(const struct probe_question *question, const char *descriptor)
 {
 	char target[PATH_MAX];
 	const int rc = read_link(question->caller, "fd/", descriptor, target);
 	const char *const slash = strrchr(target, '/');
 	/* This spares the fdinfo of epoll and the like, where not even SIGKILL ends the wait. */
 	if (rc == -ENOENT || (rc == 0 && slash == NULL))
-		return PROCESS_NO;
+		return GUESS_NO;
 	if (question->inode != 0)
 		return writes_to(question, descriptor);
 	if (slash == NULL)
-		return PROCESS_UNKNOWN;
+		return GUESS_UNKNOWN;
 	/* " (deleted)" may follow. */
-	return strncmp(slash + 1, question->name, strlen(question->name)) == 0 ? PROCESS_YES : PROCESS_NO;
+	return strncmp(slash + 1, question->name, strlen(question->name)) == 0 ? GUESS_YES : GUESS_NO;
 }
 
 /* Tests the caller's descriptors until one gives another answer than no. */
-static enum process_answer search(const struct probe_question *question)
+static enum guess_answer search(const struct probe_question *question)
 {
 	char path[PATH_SIZE];
 	snprintf(path, sizeof path, "/proc/%d/%s", (int)question->caller, question->inode != 0 ? "fdinfo" : "fd");
 	DIR *const folder = opendir(path);
 	if (folder == NULL)
-		return PROCESS_UNKNOWN;
-	enum process_answer answer = PROCESS_NO;
+		return GUESS_UNKNOWN;
+	enum guess_answer answer = GUESS_NO;
 	unsigned count = 0;
-	for (const struct dirent *entry; answer == PROCESS_NO && (entry = readdir(folder)) != NULL;)
+	for (const struct dirent *entry; answer == GUESS_NO && (entry = readdir(folder)) != NULL;)
 		if (entry->d_name[0] != '.')
-			answer = ++count > DESCRIPTORS_MAX ? PROCESS_UNKNOWN : is_wanted(question, entry->d_name);
+			answer = ++count > DESCRIPTORS_MAX ? GUESS_UNKNOWN : is_wanted(question, entry->d_name);
 	closedir(folder);
 	return answer;
 }
@@ -126,7 +126,7 @@ static void count_descriptors(struct process_facts *facts)
 	char path[PATH_SIZE], target[PATH_MAX];
 	struct stat attr;
 	if (read_link(facts->caller, "", "cwd", target) == -EACCES)
-		facts->shows_files = PROCESS_NO;
+		facts->shows_files = GUESS_NO;
 	snprintf(path, sizeof path, "/proc/%d/fd", (int)facts->caller);
 	if (stat(path, &attr) == 0)
 		facts->descriptors = (uint32_t)attr.st_size;
@@ -170,7 +170,7 @@ static int run(const void *data, size_t size, struct buffer *answer)
 	find_program(&facts);
 	/* Without a command line it may be in execve(2), and hold its lock until this probe has answered. */
 	if (facts.command == 0) {
-		if (process_is_exiting(facts.caller))
+		if (caller_is_exiting(facts.caller))
 			find_exit(&facts);
 		return buffer_add(answer, &facts, sizeof facts);
 	}
@@ -178,14 +178,14 @@ static int run(const void *data, size_t size, struct buffer *answer)
 		facts.is_fork = (read_stat(facts.caller, STAT_FLAGS) & FLAG_FORKED) != 0;
 	facts.only_looks = question->call && only_looks(facts.caller);
 	if (question->start)
-		facts.start_ticks = read_stat(process_of(facts.caller), STAT_START_TIME);
+		facts.start_ticks = read_stat(caller_process(facts.caller), STAT_START_TIME);
 	if (question->inode != 0 || question->name[0] != '\0')
 		facts.has_file = search(question);
-	if (question->inode != 0 && facts.has_file != PROCESS_UNKNOWN)
-		facts.shows_files = PROCESS_YES;
+	if (question->inode != 0 && facts.has_file != GUESS_UNKNOWN)
+		facts.shows_files = GUESS_YES;
 	else if (question->name[0] == '\0')
 		count_descriptors(&facts);
-	facts.has_file_as_output = question->name[0] != '\0' && is_wanted(question, "1") == PROCESS_YES;
+	facts.has_file_as_output = question->name[0] != '\0' && is_wanted(question, "1") == GUESS_YES;
 	return buffer_add(answer, &facts, sizeof facts);
 }
 

@@ -12,14 +12,6 @@
 
 #define PROBE_DEADLINE_MS 5000U
 
-struct probe_question {
-	pid_t caller;
-	bool start;                   /* asks for start_ticks */
-	bool call;                    /* asks for only_looks */
-	uint64_t inode;               /* asks whether it has this file open for writing; 0: does not */
-	char name[PROCESS_NAME_SIZE]; /* asks whether it has a file of this name open, in any folder; empty: does not */
-};
-
 /* Its answer is a struct process_facts. */
 const struct errand_kind *probe_kind(void);
 

@@ -1,36 +1,17 @@
 #include "fs/caller/process.h"
 
-#include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
-#include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
 #define PATH_SIZE 48u
-#define GUESS_COUNT 256u
 #define KNOWN_SETS 256U
 #define KNOWN_WAYS 8U  /* callers in a set */
 #define KNOWN_MS 1000U /* for which facts are trusted: an id may be given to another process */
-#define SIGNAL(number) (UINT64_C(1) << ((number)-1))
-
-/* The kernel's struct pidfd_info, which older headers lack. */
-struct exit_info {
-	uint64_t mask;
-	uint64_t cgroup;
-	uint32_t ids[11];
-	int32_t status;
-};
-#define EXIT_INFO_GET _IOWR(0xFF, 11, struct exit_info)
-#define EXIT_INFO_STATUS 8U /* in the mask */
 
 static const char *path_of(pid_t pid, const char *name, char path[static PATH_SIZE])
 {
@@ -85,126 +66,6 @@ bool process_status(pid_t caller, struct process_status *status)
 	return complete;
 }
 
-bool process_is_shell(pid_t caller)
-{
-	struct process_status status;
-	return process_status(caller, &status) && status.threads == 1 && (status.caught & SIGNAL(SIGCHLD)) != 0;
-}
-
-bool process_is_hidden(pid_t caller)
-{
-	char text[2];
-	return caller != 0 && process_read(caller, "comm", text, sizeof text) == 0;
-}
-
-static bool has_thread(pid_t process, pid_t thread)
-{
-	return tgkill(process, thread, 0) == 0 || errno == EPERM;
-}
-
-pid_t process_of(pid_t caller)
-{
-	/* Checking a guess is far faster than /proc, which a worker would have us read for every record. */
-	static _Thread_local pid_t guesses[GUESS_COUNT];
-	pid_t *const guess = &guesses[(size_t)caller % GUESS_COUNT];
-	struct process_status status;
-	if (*guess == 0 || !has_thread(*guess, caller))
-		*guess = !has_thread(caller, caller) && process_status(caller, &status) ? status.process : caller;
-	return *guess;
-}
-
-bool process_is_running(pid_t pid)
-{
-	return kill(pid, 0) == 0 || errno != ESRCH;
-}
-
-uint64_t process_ticks_now(void)
-{
-	struct timespec now;
-	const uint64_t rate = (uint64_t)sysconf(_SC_CLK_TCK);
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec * rate + (uint64_t)now.tv_nsec * rate / 1000000000u;
-}
-
-bool process_is_dying(pid_t caller)
-{
-	struct process_status status;
-	/* The kernel turns every fatal signal into a SIGKILL for each thread. */
-	return process_status(caller, &status) && (status.pending & SIGNAL(SIGKILL)) != 0;
-}
-
-bool process_is_exiting(pid_t caller)
-{
-	struct process_status status;
-	/* A process that ends loses its memory before its files. A thread of the kernel has none either, and only that
-	 * can ignore SIGKILL. */
-	return process_status(caller, &status) && !status.has_memory && (status.ignored & SIGNAL(SIGKILL)) == 0;
-}
-
-bool process_file_limit(pid_t caller, rlim_t *limit)
-{
-	static const char label[] = "\nMax file size";
-	struct rlimit both;
-	char text[512], *end; /* it is in the third line */
-	if (caller == 0)
-		return false;
-	/* Faster, but only for root and the caller's own user. */
-	if (prlimit(caller, RLIMIT_FSIZE, NULL, &both) == 0) {
-		*limit = both.rlim_cur;
-		return true;
-	}
-	process_read(caller, "limits", text, sizeof text);
-	const char *const line = strstr(text, label);
-	if (line == NULL)
-		return false;
-	const rlim_t bytes = strtoull(line + strlen(label), &end, 10);
-	*limit = end != line + strlen(label) ? bytes : RLIM_INFINITY; /* "unlimited" */
-	return true;
-}
-
-pid_t process_child_towards(pid_t ancestor, pid_t caller)
-{
-	struct process_status status;
-	pid_t pid = process_of(caller);
-	for (unsigned step = 0; step < PROCESS_ANCESTORS_MAX && process_status(pid, &status); step++) {
-		if (status.parent == ancestor)
-			return pid;
-		pid = status.parent;
-	}
-	return 0;
-}
-
-bool process_has_children(pid_t pid)
-{
-	char path[PATH_SIZE], name[sizeof "task/2147483647/children"], text[2];
-	bool found = false;
-	DIR *const threads = opendir(path_of(pid, "task", path));
-	if (threads == NULL)
-		return false;
-	for (const struct dirent *entry; !found && (entry = readdir(threads)) != NULL;) {
-		snprintf(name, sizeof name, "task/%.10s/children", entry->d_name);
-		found = entry->d_name[0] != '.' && process_read(pid, name, text, sizeof text) > 0;
-	}
-	closedir(threads);
-	return found;
-}
-
-int process_watch(pid_t pid)
-{
-	return (int)syscall(SYS_pidfd_open, pid, 0);
-}
-
-enum process_answer process_watched_status(int fd, int *status)
-{
-	struct exit_info info = {.mask = EXIT_INFO_STATUS};
-	if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 0)
-		return PROCESS_NO;
-	if (ioctl(fd, EXIT_INFO_GET, &info) != 0)
-		return PROCESS_UNKNOWN;
-	*status = info.status;
-	return info.mask & EXIT_INFO_STATUS ? PROCESS_YES : PROCESS_NO;
-}
-
 /* ---- Facts ---- */
 
 static struct process_facts known[KNOWN_SETS][KNOWN_WAYS];
@@ -221,9 +82,9 @@ static struct process_facts *place_of(pid_t caller)
 	return oldest;
 }
 
-void process_name(pid_t caller, char name[static PROCESS_NAME_SIZE])
+void process_name(pid_t caller, char name[static CALLER_NAME_SIZE])
 {
-	const size_t size = process_read(caller, "comm", name, PROCESS_NAME_SIZE);
+	const size_t size = process_read(caller, "comm", name, CALLER_NAME_SIZE);
 	if (size > 0)
 		name[size - 1] = '\0'; /* a newline */
 }
@@ -231,7 +92,7 @@ void process_name(pid_t caller, char name[static PROCESS_NAME_SIZE])
 struct process_facts process_no_facts(pid_t caller)
 {
 	return (struct process_facts){
-		.caller = caller, .has_file = PROCESS_UNKNOWN, .shows_files = PROCESS_UNKNOWN, .exit_status = -1};
+		.caller = caller, .has_file = GUESS_UNKNOWN, .shows_files = GUESS_UNKNOWN, .exit_status = -1};
 }
 
 void process_guess(pid_t caller, struct process_facts *facts)
@@ -239,12 +100,12 @@ void process_guess(pid_t caller, struct process_facts *facts)
 	static uint64_t count;
 	*facts = process_no_facts(caller);
 	process_name(caller, facts->name);
-	facts->killed = process_is_exiting(caller);
+	facts->killed = caller_is_exiting(caller);
 	if (facts->killed || caller == 0)
 		return;
 	facts->command = ++count << 1; /* true ones are odd */
 	/* A script's process is named after the script. */
-	if (!process_is_shell(caller))
+	if (!caller_is_shell(caller))
 		memcpy(facts->program, facts->name, sizeof facts->program);
 }
 
@@ -274,12 +135,12 @@ const struct process_facts *process_facts(pid_t caller)
 
 bool process_is_known(pid_t caller)
 {
-	char name[PROCESS_NAME_SIZE];
+	char name[CALLER_NAME_SIZE];
 	struct process_facts *const facts = place_of(caller);
 	if (facts->caller != caller)
 		return false;
 	process_name(caller, name);
-	facts->has_file = PROCESS_UNKNOWN;
+	facts->has_file = GUESS_UNKNOWN;
 	facts->has_file_as_output = false;
 	facts->descriptors = 0;
 	if (facts->command == 0 || uv_hrtime() / 1000000 - facts->learnt_ms >= KNOWN_MS ||
@@ -296,25 +157,16 @@ bool process_learn_name(pid_t caller)
 	return !programs_have(facts.program, PROGRAM_HAS_APPLETS);
 }
 
-bool process_runs(pid_t caller, enum program_habit habit)
-{
-	return programs_have(process_facts(caller)->program, habit);
-}
-
-uint64_t process_command(pid_t caller)
-{
-	return process_facts(caller)->command;
-}
-
-bool process_was_killed(pid_t caller)
+bool caller_was_killed(pid_t caller)
 {
 	const struct process_facts *const facts = place_of(caller);
-	return caller != 0 && (facts->caller != caller || facts->killed) && process_is_exiting(caller);
+	return caller != 0 && (facts->caller != caller || facts->killed) && caller_is_exiting(caller);
 }
 
 bool process_may_have_exited(pid_t caller)
 {
-	const uint64_t harmless = SIGNAL(SIGCHLD) | SIGNAL(SIGCONT) | SIGNAL(SIGURG) | SIGNAL(SIGWINCH);
+	const uint64_t harmless = PROCESS_SIGNAL(SIGCHLD) | PROCESS_SIGNAL(SIGCONT) | PROCESS_SIGNAL(SIGURG) |
+	                          PROCESS_SIGNAL(SIGWINCH);
 	struct process_status status;
 	/* A fatal signal that was sent to the process stays pending. */
 	return process_facts(caller)->exit_status == SIGKILL && process_status(caller, &status) &&

@@ -2,7 +2,7 @@
  *
  * A name may save a record or a wait, or choose the error of a call that fails anyway. It never decides whether data is
  * lost: under another name the same program leaves the same files. Shells are known by their behaviour
- * (process_is_shell). */
+ * (caller_is_shell). */
 #ifndef CLOG_FS_CALLER_PROGRAMS_H
 #define CLOG_FS_CALLER_PROGRAMS_H
 

@@ -36,24 +36,36 @@ static struct starters find_starters(pid_t opener, pid_t writer)
 	return found;
 }
 
+/* Where its files cannot be seen, a shell's close goes by its command, and it may have executed another script. */
+bool writers_open_asks(pid_t caller, bool writes)
+{
+	if (!writes)
+		return caller_lacks_name(caller);
+	return !process_is_known(caller) ||
+	       (process_facts(caller)->shows_files != GUESS_YES && caller_is_shell(caller));
+}
+
 void writers_open(struct writers *writers, pid_t caller, bool writes)
 {
-	const pid_t process = process_of(caller);
+	const pid_t process = caller_process(caller);
 	*writers = (struct writers){.opener = process, .writer = process};
 	if (!writes)
 		return;
-	writers->command = process_command(caller);
+	writers->command = process_facts(caller)->command;
 	writers->descriptors = process_facts(caller)->descriptors;
 }
 
 struct writers writers_resume(pid_t opener, pid_t writer, uint64_t command, bool has_written)
 {
-	return (struct writers){.opener = opener, .writer = writer, .command = command, .has_written = has_written};
+	return (struct writers){
+		.opener = opener, .writer = writer, .command = command, .has_written = has_written, .is_shared = true};
 }
 
-void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller)
+void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller, uint64_t table)
 {
-	const pid_t process = process_of(caller), killed = starters->killed;
+	const pid_t process = caller_process(caller), killed = starters->killed;
+	writers->is_shared = writers->is_shared || (writers->has_written && table != writers->table);
+	writers->table = table;
 	writers->has_written = true;
 	if (process == writers->writer && process != writers->opener)
 		return;
@@ -66,35 +78,92 @@ void writers_wrote(struct writers *writers, struct starters *starters, pid_t cal
 	}
 }
 
-bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller)
+/* ---- Closes ---- */
+
+bool writers_close_asks(const struct writers *writers, pid_t caller)
 {
-	if (!process_was_killed(caller))
+	if (caller_process(caller) != writers->opener)
 		return false;
-	const pid_t process = process_of(caller);
-	if (process == writers->opener)
-		starters->killed = process;
-	if (process == writers->opener || process == writers->writer)
-		return true;
-	const int place = place_of(starters, process);
-	const bool has_one_thread = place >= 0 && !(starters->threaded >> place & 1);
-	if (!has_one_thread && process_may_have_exited(caller))
-		return false;
-	starters->interrupted = starters->interrupted || place >= 0;
-	if (writers->opener != 0 && process_has_children(process) &&
-	    process_child_towards(writers->opener, process) != 0)
-		starters->killed = process;
-	return false;
+	const bool known = process_is_known(caller);
+	if (!caller_is_shell(caller))
+		return !writers->has_written;
+	/* Before a write, no probe can show that the close ends the file if the shell is known to redirect, or if its
+	 * files cannot be seen. */
+	const struct process_facts *const facts = process_facts(caller);
+	return !known || writers->has_written ||
+	       (facts->shows_files != GUESS_NO && (!facts->duplicates || writers->opener_closed));
 }
 
-bool writers_done(const struct writers *writers, const struct starters *starters, pid_t caller)
+bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller, bool trusts)
 {
-	const pid_t process = process_of(caller);
-	if (process != writers->opener || process == writers->writer)
-		return process == writers->opener;
+	if (!caller_was_killed(caller))
+		return false;
+	const pid_t process = caller_process(caller);
+	const int place = place_of(starters, process);
+	const struct guess_kill kill = {.is_opener = process == writers->opener,
+	                                .is_writer = process == writers->writer,
+	                                .is_starter = place >= 0,
+	                                .had_threads = place >= 0 && (starters->threaded >> place & 1),
+	                                .may_have_exited = process_may_have_exited(caller)};
+	const enum guess_harm harm = trusts && kill.may_have_exited ? GUESS_HARMLESS : guess_kill(&kill);
+	if (harm == GUESS_HARMLESS)
+		return false;
+	starters->interrupted = starters->interrupted || harm == GUESS_INTERRUPTS;
+	if (kill.is_opener || (harm != GUESS_SPOILS && writers->opener != 0 && caller_has_children(process) &&
+	                       caller_child_towards(writers->opener, process) != 0))
+		starters->killed = process;
+	return harm == GUESS_SPOILS;
+}
+
+static bool writer_runs(const struct writers *writers, const struct starters *starters)
+{
+	if (writers->writer == writers->opener)
+		return false;
 	for (unsigned place = 0; starters->reach_opener && place < WRITERS_STARTERS_MAX; place++)
-		if (starters->processes[place] != 0 && process_is_running(starters->processes[place]))
-			return false;
-	return !process_is_running(writers->writer);
+		if (starters->processes[place] != 0 && caller_is_running(starters->processes[place]))
+			return true;
+	return caller_is_running(writers->writer);
+}
+
+/* Adds what /proc says of an opener that may have another descriptor of the file. */
+static void examine(const struct writers *writers, pid_t caller, struct guess_close *close)
+{
+	close->is_shell = close->is_written ? caller_is_shell(caller) : caller_acts_as_shell(caller);
+	if (close->is_written && !close->is_shell)
+		return;
+	const struct process_facts facts = *process_facts(caller);
+	close->has_file = facts.has_file;
+	/* Without a command line it exits, or it is in execve(2), where its descriptors must not be read. */
+	if (facts.command == 0)
+		close->has_file = caller_is_exiting(caller) ? GUESS_NO : GUESS_YES;
+	close->has_same_command = facts.command == writers->command;
+	close->descriptors = facts.descriptors;
+	close->has_children = !close->is_written && close->has_file == GUESS_NO && caller_has_children(writers->opener);
+	if (close->has_file == GUESS_YES && !close->is_written && !writers->opener_closed)
+		process_note_duplicate(caller);
+}
+
+enum guess_end writers_end(const struct writers *writers, const struct starters *starters, pid_t caller, uint64_t table,
+                           const struct guess_close *close)
+{
+	struct guess_close facts = close != NULL ? *close : (struct guess_close){0};
+	facts.is_written = writers->has_written || close == NULL;
+	facts.is_opener = caller_process(caller) == writers->opener;
+	facts.writer_runs = facts.is_opener && writer_runs(writers, starters);
+	facts.is_foreign = caller == 0;
+	facts.has_all_writes = !writers->is_shared && table == writers->table;
+	facts.has_closed = writers->opener_closed;
+	facts.has_file = GUESS_UNKNOWN;
+	facts.descriptors_at_open = writers->descriptors;
+	if (close != NULL && caller != 0 && facts.is_opener && !facts.writer_runs && !facts.is_reopened)
+		examine(writers, caller, &facts);
+	return guess_close(&facts);
+}
+
+void writers_note_close(struct writers *writers, pid_t caller)
+{
+	writers->opener_closed = writers->opener_closed || caller_process(caller) == writers->opener;
+	writers->is_shared = writers->is_shared || !writers->has_written;
 }
 
 /* ---- From one process to the next ---- */

@@ -1,5 +1,5 @@
-/* writers: decides which close(2) completes a file that takes effect as a whole (draft.c, keys/), and whether it is
- * whole then.
+/* writers: follows those who write a file that takes effect as a whole (files/draft.c, keys/), to guess which close(2)
+ * completes it, and whether it is whole then.
  *
  * The kernel reports the close of every duplicate of a descriptor, in every process. It reports the last one as such
  * only after close(2) has returned, which is too late for an error.
@@ -10,9 +10,7 @@
 #ifndef CLOG_FS_CALLER_WRITERS_H
 #define CLOG_FS_CALLER_WRITERS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <sys/types.h>
+#include "fs/caller/caller.h"
 
 #define WRITERS_STARTERS_MAX 8U /* of more, those nearest to the writer are noted, and the one nearest to the opener */
 #define WRITERS_KILLED "the writing program was killed before it closed the file"
@@ -21,12 +19,14 @@ struct fs;
 
 /* What the mount has seen of those who use an open file. */
 struct writers {
-	pid_t opener;         /* a process (process_of); 0 for one in another PID namespace */
+	pid_t opener;         /* a process (caller_process); 0 for one in another PID namespace */
 	pid_t writer;         /* the last one, likewise */
 	uint64_t command;     /* the opener's at the open (process_command) */
 	uint32_t descriptors; /* that the opener had at the open; 0: unknown */
+	uint64_t table;       /* of descriptors, by which the last write came: the kernel's lock owner */
 	bool has_written;     /* somebody has, since the open */
 	bool opener_closed;   /* the opener has closed one of its descriptors */
+	bool is_shared;       /* another table has written too, or a close came before the first write */
 };
 
 /* The ancestors of the last writer, up to the opener. Zeros at first. */
@@ -38,16 +38,24 @@ struct starters {
 	bool interrupted; /* a starter was killed, and nobody has carried on: the file is not whole now */
 };
 
-/* The caller opens the file. */
+/* Whether writers_open needs a probe. */
+bool writers_open_asks(pid_t caller, bool writes);
 void writers_open(struct writers *writers, pid_t caller, bool writes);
 /* After a hand-over, which keeps only these. The close that completes the file may then be found late. */
 struct writers writers_resume(pid_t opener, pid_t writer, uint64_t command, bool has_written);
-void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller);
-/* The caller closes the file. Returns true if it was killed, and the file can never be whole. */
-bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller);
-/* Whether they have finished, now that the caller closes the file. A shell's child closes what the shell goes on
- * writing to, and a parent what its child does. */
-bool writers_done(const struct writers *writers, const struct starters *starters, pid_t caller);
+void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller, uint64_t table);
+
+/* Whether the two calls below need a probe, for a file that has changes. */
+bool writers_close_asks(const struct writers *writers, pid_t caller);
+/* The caller closes the file. Returns true if it was killed, and the file can never be whole. With `trusts`, a kill that
+ * may be a thread's exit(3) counts as none. */
+bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller, bool trusts);
+/* Then guesses whether that close completes a key. `close` has the facts about the file. With NULL it is a text, which
+ * its opener's close completes even if that is a shell. */
+enum guess_end writers_end(const struct writers *writers, const struct starters *starters, pid_t caller, uint64_t table,
+                           const struct guess_close *close);
+/* Last of all, and for a file without changes, too. */
+void writers_note_close(struct writers *writers, pid_t caller);
 
 /* Adds the starters of all handles to what the next process gets; and takes them up, once the handles are there. */
 int writers_save(struct fs *fs);

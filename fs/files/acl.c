@@ -2,7 +2,6 @@
 
 #include "base/observe/observe.h"
 #include "fs/caller/movers.h"
-#include "fs/caller/process.h"
 #include "service/gate/gate.h"
 
 #include <errno.h>
@@ -80,7 +79,7 @@ static int remember(struct fs *fs, fuse_req_t req)
 		return -ENOMEM;
 	*removal = (struct acl_removal){.since_ms = uv_now(fs->poll.loop),
 	                                .principal = access_pack(access_caller(req)),
-	                                .process = process_of(fuse_req_ctx(req)->pid),
+	                                .process = caller_process(fuse_req_ctx(req)->pid),
 	                                .size = list.size};
 	memcpy(removal->list, list.data, list.size);
 	acl_forget(fs);
@@ -107,7 +106,7 @@ void acl_unlink(struct fs *fs, fuse_req_t req)
 
 bool acl_is_remover(const struct fs *fs, pid_t caller)
 {
-	return fs->acl_removal != NULL && fs->acl_removal->process == process_of(caller) &&
+	return fs->acl_removal != NULL && fs->acl_removal->process == caller_process(caller) &&
 	       age_ms(fs) < (caller != 0 ? ACL_REMEMBER_MS : FOREIGN_MS);
 }
 
@@ -116,7 +115,7 @@ bool acl_is_remover(const struct fs *fs, pid_t caller)
 bool acl_is_gone(const struct fs *fs, fuse_req_t req)
 {
 	const pid_t caller = fuse_req_ctx(req)->pid;
-	return acl_is_remover(fs, caller) && !process_facts(caller)->only_looks;
+	return acl_is_remover(fs, caller) && !caller_only_looks(caller);
 }
 
 /* ---- Restoring ---- */

@@ -1,7 +1,5 @@
 #include "fs/files/cursor.h"
 
-#include "fs/caller/process.h"
-
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -154,7 +152,7 @@ bool cursor_poll(struct cursor *cursor, pid_t caller)
 	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an
 	 * answer. */
 	return cursor->handle->type == &handle_seekable_reader && cursor->hold.held && has_answer(cursor) &&
-	       cursor->several_lines && process_runs(caller, PROGRAM_SEEKS_BACK);
+	       cursor->several_lines && caller_has_habit(caller, PROGRAM_SEEKS_BACK);
 }
 
 /* Passes over records that nobody gets. With none in hand they count as handled. */

@@ -12,7 +12,6 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/caller/movers.h"
-#include "fs/caller/process.h"
 #include "fs/files/acl.h"
 
 #include <assert.h>
@@ -44,12 +43,12 @@ static const char *name_of(const struct fs *fs, uint64_t node, char path[static 
 static bool refuses_hidden(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
 	char path[FS_PATH_SIZE];
-	if (!process_is_hidden(caller(req)))
+	if (!caller_is_hidden(caller(req)))
 		return false;
 	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name_of(fs, node, path)),
 	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", fuse_req_ctx(req)->uid),
-	              OBSERVE_TEXT("reason", PROCESS_HIDDEN));
-	refusals_note(&fs->refusals, fuse_req_ctx(req)->uid, name_of(fs, node, path), PROCESS_HIDDEN);
+	              OBSERVE_TEXT("reason", CALLER_HIDDEN));
+	refusals_note(&fs->refusals, fuse_req_ctx(req)->uid, name_of(fs, node, path), CALLER_HIDDEN);
 	reply_error(req, -EPERM);
 	return true;
 }
@@ -118,7 +117,7 @@ bool draft_is_written_by(const struct fs *fs, fuse_req_t req)
 
 bool draft_is_open_in(const struct fs *fs, fuse_req_t req, uint64_t node)
 {
-	const pid_t process = process_of(caller(req));
+	const pid_t process = caller_process(caller(req));
 	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
 		const struct handle *const handle = fs->handles[i];
 		if (handle != NULL && handle->kept->type == HANDLE_DRAFT && handle->kept->node == node &&
@@ -178,8 +177,8 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	size -= sizeof saved;
 	if (saved.shown_size > size)
 		return -EPROTO;
-	draft->writers.opener = process_of(saved.opener); /* an earlier version saves threads */
-	draft->writers.writer = process_of(saved.writer);
+	draft->writers.opener = caller_process(saved.opener); /* an earlier version saves threads */
+	draft->writers.writer = caller_process(saved.writer);
 	draft->spoiled = saved.spoiled != 0;
 	draft->shown = malloc(saved.shown_size + 1);
 	if (draft->shown == NULL)
@@ -220,7 +219,7 @@ static struct draft *create(struct fs *fs, const struct write *call, struct fuse
 		reply_error(req, rc);
 		return NULL;
 	}
-	draft->writers.opener = process_of(caller(req));
+	draft->writers.opener = caller_process(caller(req));
 	file->fh = handle_number(&draft->handle);
 	file->direct_io = 1;
 	return draft;
@@ -288,7 +287,7 @@ int draft_add(struct draft *draft, const struct write *write, size_t size_max)
 	if (buffer_add(&text, write->data, write->size) != 0)
 		return -ENOMEM;
 	draft->text = text;
-	writers_wrote(&draft->writers, &draft->handle.starters, caller(write->req));
+	writers_wrote(&draft->writers, &draft->handle.starters, caller(write->req), write->file.lock_owner);
 	return 0;
 }
 
@@ -413,12 +412,10 @@ static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
 	struct starters *const starters = &draft->handle.starters;
 	/* Gathered lines must not be dropped for a doubt: their program may have ended well. */
 	const bool gathers = draft->handle.kept->value & DRAFT_GATHERS;
-	if (end == DRAFT_CLOSED && !draft->spoiled &&
-	    !(gathers && process_was_killed(pid) && process_may_have_exited(pid)) &&
-	    writers_closed(&draft->writers, starters, pid))
+	if (end == DRAFT_CLOSED && !draft->spoiled && writers_closed(&draft->writers, starters, pid, gathers))
 		spoil_killed(draft);
 	if (!draft->handle.kept->dirty || draft->spoiled ||
-	    (end == DRAFT_CLOSED && !writers_done(&draft->writers, starters, pid)))
+	    (end == DRAFT_CLOSED && writers_end(&draft->writers, starters, pid, 0, NULL) == GUESS_GOES_ON))
 		return false;
 	if (starters->interrupted)
 		spoil_killed(draft);
@@ -438,7 +435,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	if (draft == NULL || !is_whole(draft, caller(req), end)) {
 		const bool is_dropped = draft != NULL && draft->spoiled && draft->handle.kept->dirty;
 		if (draft != NULL && end == DRAFT_CLOSED && node_kind(draft->handle.kept->node) != NODE_ACL &&
-		    process_of(caller(req)) == draft->writers.opener)
+		    caller_process(caller(req)) == draft->writers.opener)
 			draft_settings_opener_closed(draft);
 		reply_error(req, is_dropped && end == DRAFT_SYNCED ? -EIO : 0);
 		return;

@@ -12,8 +12,6 @@
  * come for a while, and a line that repeats a setting ends the gathering for good. */
 #include "fs/files/draft.h"
 
-#include "fs/caller/process.h"
-
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -71,11 +69,9 @@ static bool is_gathered(const struct draft *draft, const struct write *write)
 {
 	const pid_t caller = fuse_req_ctx(write->req)->pid;
 	const uint64_t flags = draft->handle.kept->value;
-	char name[PROCESS_NAME_SIZE];
 	if (flags & (DRAFT_SEPARATE | DRAFT_REDIRECTED))
 		return !(flags & DRAFT_SEPARATE);
-	process_name(caller, name);
-	return process_is_shell(caller) || programs_have(name, PROGRAM_RELAYS);
+	return caller_relays(caller);
 }
 
 /* Adds the write to the text. Returns whether the result is valid. */

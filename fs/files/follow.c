@@ -8,7 +8,6 @@
 #include "fs/files/cursor.h"
 
 #include "base/chain/chain.h"
-#include "fs/caller/process.h"
 #include "fs/mount/connection.h"
 
 #include <assert.h>
@@ -120,7 +119,7 @@ void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 	if (handle == NULL)
 		return;
 	if (is_named(handle))
-		handle->handle.kept->pid = (uint32_t)process_of(fuse_req_ctx(req)->pid);
+		handle->handle.kept->pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	else
 		handle->handle.kept->value = log.stream_end;
 	begin(handle);

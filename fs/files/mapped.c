@@ -1,6 +1,5 @@
 #include "fs/files/mapped.h"
 
-#include "fs/caller/process.h"
 #include "fs/files/parts.h"
 
 #include <stdlib.h>
@@ -255,7 +254,7 @@ void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node)
 		return;
 	/* The kernel forgets the attributes, so the opener's first read(2) asks for them. */
 	fuse_lowlevel_notify_inval_inode(fs->session, node, -1, 0);
-	file->state.opener = (uint32_t)process_of(fuse_req_ctx(req)->pid);
+	file->state.opener = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	file->state.reading_ms = 0;
 	file->state.idle_ms = uv_now(fs->poll.loop) + MAPPED_IDLE_MS;
 	fs->mapped->has_idle = true;
@@ -283,7 +282,7 @@ void mapped_note_reader(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct mapped_file *const file = find_or_create(fs, node);
 	if (file == NULL ||
-	    (file->state.opener != 0 && file->state.opener != (uint32_t)process_of(fuse_req_ctx(req)->pid)))
+	    (file->state.opener != 0 && file->state.opener != (uint32_t)caller_process(fuse_req_ctx(req)->pid)))
 		return;
 	file->state.reading_ms = uv_now(fs->poll.loop) + READING_MS;
 	file->state.idle_ms = 0;

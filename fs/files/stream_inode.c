@@ -2,8 +2,6 @@
  * says since when the mount has noted its opens. */
 #include "fs/files/stream_inode.h"
 
-#include "fs/caller/process.h"
-
 #include <fcntl.h>
 
 #define TAG UINT32_C(0xffe00000) /* plus the entry's number, in place of a group */
@@ -36,7 +34,7 @@ void stream_inode_start(struct fs *fs)
 		else if (fs->stream_count < STREAM_OPENS_MAX)
 			fs->streams[fs->stream_count++] = number;
 	}
-	fs->streams_since = origin != NULL ? origin->value : fs->taken ? process_ticks_now() : 0;
+	fs->streams_since = origin != NULL ? origin->value : fs->taken ? caller_ticks_now() : 0;
 	if (origin == NULL && keep_take(&fs->keep, &number) == 0)
 		fs->keep.files[number] = (struct keep_file){.dirty = KEEP_STREAM, .value = fs->streams_since};
 }
@@ -68,11 +66,11 @@ uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node)
 	const struct keep *const keep = &fs->keep;
 	if (node_is_since(node) || (fs->stream_count == 0 && fs->streams_since == 0))
 		return node_log_ino(keep, node);
-	const struct keep_stream *const followed = find_followed(fs, req, process_of(fuse_req_ctx(req)->pid), node);
+	const struct keep_stream *const followed = find_followed(fs, req, caller_process(fuse_req_ctx(req)->pid), node);
 	if (followed != NULL)
 		return followed->inode;
 	/* It may have opened the stream under a version that noted nothing, and showed one number for good. */
-	const uint64_t started = fs->streams_since != 0 ? process_facts(fuse_req_ctx(req)->pid)->start_ticks : 0;
+	const uint64_t started = fs->streams_since != 0 ? caller_start_ticks(fuse_req_ctx(req)->pid) : 0;
 	const bool older = started != 0 && started <= fs->streams_since;
 	return node_log_ino(keep, older ? node_in(node_log(keep, node), NODE_STREAM, 0) : node);
 }
@@ -101,7 +99,7 @@ void stream_inode_show(struct fs *fs, fuse_req_t req, uint64_t node, bool lookup
 {
 	if (node_is_since(node))
 		return;
-	const pid_t pid = fs->stream_count > 0 ? process_of(fuse_req_ctx(req)->pid) : 0;
+	const pid_t pid = fs->stream_count > 0 ? caller_process(fuse_req_ctx(req)->pid) : 0;
 	note_questions(fs, req, pid, node, lookup);
 	attr->st_ino = stream_inode(fs, req, node);
 	for (uint32_t index = 0; index < fs->stream_count; index++) {
@@ -142,7 +140,7 @@ uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int fla
 	uint32_t number;
 	if (node_kind(node) != NODE_STREAM || node_is_since(node))
 		return plain;
-	const pid_t pid = process_of(fuse_req_ctx(req)->pid);
+	const pid_t pid = caller_process(fuse_req_ctx(req)->pid);
 	note_questions(fs, req, pid, node, true);
 	if (fs->stream_count == STREAM_OPENS_MAX || keep_take(&fs->keep, &number) != 0)
 		return plain;

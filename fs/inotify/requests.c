@@ -8,7 +8,6 @@
  * the kernel asks again for anybody else. */
 #include "fs/inotify/private.h"
 
-#include "fs/caller/process.h"
 #include "fs/keys/keys.h"
 #include "service/text/key_name.h"
 
@@ -257,9 +256,7 @@ bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
 /* A toucher that was killed, or whose clogd was, may still make its call. That must not reach a real log. */
 static bool refuses_stray(fuse_req_t req)
 {
-	char name[PROCESS_NAME_SIZE];
-	process_name(fuse_req_ctx(req)->pid, name);
-	const bool stray = of_toucher(req) != NULL || strcmp(name, TOUCHER_NAME) == 0;
+	const bool stray = of_toucher(req) != NULL || caller_is_named(fuse_req_ctx(req)->pid, TOUCHER_NAME);
 	if (stray)
 		reply_error(req, -EPERM);
 	return stray;

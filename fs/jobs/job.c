@@ -1,7 +1,6 @@
 #include "fs/jobs/job_source.h"
 
 #include "base/chain/chain.h"
-#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -165,7 +164,7 @@ static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flag
 	struct job *job = handle_create(req, is_take ? &handle_take_job : &handle_pending_job, node, opener);
 	if (job == NULL)
 		return NULL;
-	job->handle.kept->pid = (uint32_t)process_of(fuse_req_ctx(req)->pid);
+	job->handle.kept->pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	job_kept(job)->end = log.next_offset;
 	job_kept(job)->flags = flags & O_NONBLOCK ? JOB_NONBLOCKING : 0;
 	rc = enter(job);

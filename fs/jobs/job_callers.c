@@ -1,14 +1,12 @@
 /* The kernel says which thread makes a request, but not by which descriptor, and it reports an open file's end only
- * when the last process has closed it. This file finds out the rest from /proc. Where it cannot, a request waits and a
+ * when the last process has closed it. This file asks fs/caller/ for the rest. Without an answer a request waits and a
  * record stays with its file. It never acknowledges. */
 #include "fs/jobs/job_source.h"
 
 #include "base/observe/observe.h"
-#include "fs/caller/probe.h"
 #include "fs/files/readers.h"
 
 #include <sys/param.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define KNOWN_MS 1000U   /* that a process is trusted not to have become a shell */
@@ -24,15 +22,11 @@ static uint64_t now_of(const struct job *job)
 	return uv_now(job->handle.fs->poll.loop);
 }
 
-/* ---- Onlookers ----
- *
- * lsof calls stat(2) on the open files of all processes. The mount sees the same request as for a handler's fstat(2),
- * which must wait for the true size. */
+/* ---- Onlookers (guess_only_looks) ---- */
 
-/* bash's echo calls fstat(2) on its output. A trap that says `release` must not wait there for a record. */
 static bool may_echo(const struct job *job, pid_t caller)
 {
-	return !(job_kept(job)->flags & JOB_SHOWN) && process_is_shell(caller);
+	return !(job_kept(job)->flags & JOB_SHOWN) && caller_is_shell(caller);
 }
 
 bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *question)
@@ -43,36 +37,22 @@ bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *qu
 		return false;
 	job_link_name(job, question->name);
 	if (caller != opener_of(job))
-		return process_of(caller) != opener_of(job);
+		return caller_process(caller) != opener_of(job);
 	return may_echo(job, caller);
 }
 
 bool job_callers_only_looks(const struct job *job, fuse_req_t req)
 {
 	const struct fuse_ctx *caller = fuse_req_ctx(req);
-	if (caller->pid == 0)
-		return opener_of(job) != 0; /* the opener's children are in the mount's PID namespace, too */
-	if (may_echo(job, caller->pid) && process_facts(caller->pid)->has_file_as_output)
-		return true;
-	if (process_of(caller->pid) == opener_of(job))
-		return false;
-	if (process_runs(caller->pid, PROGRAM_SURVEYS))
-		return true;
-	const enum process_answer has_it = process_facts(caller->pid)->has_file;
-	if (has_it != PROCESS_UNKNOWN)
-		return has_it == PROCESS_NO;
-	/* A stranger may have got the file through a socket, or as a daemon, and a wrong size would mislead it. */
-	const bool supervises = caller->uid == 0 && job->handle.opener.uid != 0;
-	return (supervises || process_runs(caller->pid, PROGRAM_LISTS)) && !process_is_hidden(caller->pid) &&
-	       process_child_towards(opener_of(job), caller->pid) == 0;
+	return caller_is_onlooker(caller->pid, caller->uid == 0 && job->handle.opener.uid != 0, opener_of(job),
+	                          caller->pid != 0 && may_echo(job, caller->pid));
 }
 
 /* ---- Handlers that read nothing ----
  *
  * `ok` needs a sign that a handler has run for the record. A handler that reads waits for its record, but one that does
  * not may have ended before there was one, and bash's echo then gets a record by its fstat(2). So the other sign is a
- * program that the opener has started, and that exits without a failure once the record is there.
- * A shell's child that has found no program to execute is no such sign. */
+ * program that the opener has started, and that exits without a failure once the record is there. */
 
 static bool may_be_handler(const struct job *job, pid_t process)
 {
@@ -81,11 +61,10 @@ static bool may_be_handler(const struct job *job, pid_t process)
 
 static void note_handler(struct job *job, pid_t caller)
 {
-	if (!may_be_handler(job, process_of(caller)) || !process_is_exiting(caller))
+	if (!may_be_handler(job, caller_process(caller)) || !caller_is_exiting(caller))
 		return;
-	const struct process_facts facts = *process_facts(caller);
-	if (facts.has_executed && (facts.exit_status <= 0 || process_may_have_exited(caller)) &&
-	    process_child_towards(opener_of(job), caller) != 0)
+	const struct guess_exit end = caller_exit(caller, opener_of(job));
+	if (guess_has_handled(&end))
 		job_kept(job)->flags |= JOB_HANDLED;
 }
 
@@ -113,10 +92,10 @@ bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller)
 	const struct job *const job = job_link_user(fs, node);
 	if (job == NULL || (job_kept(job)->flags & (JOB_SHOWN | JOB_DONE)) != JOB_SHOWN)
 		return false;
-	const pid_t process = process_of(caller);
+	const pid_t process = caller_process(caller);
 	return (process == (pid_t)job_kept(job)->handler || may_be_handler(job, process) ||
-	        process_has_children(process)) &&
-	       process_is_exiting(caller);
+	        caller_has_children(process)) &&
+	       caller_is_exiting(caller);
 }
 
 bool job_callers_open(struct job *job)
@@ -126,13 +105,13 @@ bool job_callers_open(struct job *job)
 	if (opener_of(job) == 0)
 		return false;
 	if (!is_current(known, opener_of(job), now_of(job)))
-		*known = (struct job_opener){opener_of(job), process_is_shell(opener_of(job)), now_of(job) + KNOWN_MS};
+		*known = (struct job_opener){opener_of(job), caller_is_shell(opener_of(job)), now_of(job) + KNOWN_MS};
 	return known->delegates;
 }
 
 void job_callers_read(const struct job *job, pid_t caller)
 {
-	if (job->source == &job_take_source && caller != opener_of(job) && process_of(caller) != opener_of(job))
+	if (job->source == &job_take_source && caller != opener_of(job) && caller_process(caller) != opener_of(job))
 		*known_opener(job) = (struct job_opener){.pid = opener_of(job), .delegates = true};
 }
 
@@ -150,9 +129,8 @@ void job_callers_finish(struct job *job)
 
 static void note_status(struct job *job, int status)
 {
-	/* An opener that a signal ends may be a loop, whose handler is still at work. */
-	const bool is_opener = (pid_t)job_kept(job)->handler == opener_of(job);
-	if (status != 0 && !(is_opener && WIFSIGNALED(status)))
+	const struct guess_exit end = {.is_opener = (pid_t)job_kept(job)->handler == opener_of(job), .status = status};
+	if (guess_has_failed(&end))
 		job_kept(job)->flags |= JOB_FAILED;
 }
 
@@ -160,7 +138,7 @@ static void note_status(struct job *job, int status)
 static void note_parent(struct job *job, pid_t process)
 {
 	struct keep_job *kept = job_kept(job);
-	const pid_t handler = process == opener_of(job) ? process : process_child_towards(opener_of(job), process);
+	const pid_t handler = process == opener_of(job) ? process : caller_child_towards(opener_of(job), process);
 	if (handler == 0 || handler == (pid_t)kept->handler)
 		return;
 	unwatch_exit(job);
@@ -173,20 +151,21 @@ void job_callers_closed(struct job *job, pid_t caller)
 	struct keep_job *kept = job_kept(job);
 	if (caller == 0 || (kept->flags & JOB_DONE))
 		return;
-	const pid_t process = process_of(caller);
+	const pid_t process = caller_process(caller);
 	kept->flags |= process == opener_of(job) ? JOB_OPENER_CLOSED : 0;
-	if (!(kept->flags & JOB_SHOWN) || (process == opener_of(job) && !process_is_exiting(caller)))
+	if (!(kept->flags & JOB_SHOWN) || (process == opener_of(job) && !caller_is_exiting(caller)))
 		return;
 	note_handler(job, caller);
-	if (process_has_children(process))
+	if (caller_has_children(process))
 		note_parent(job, process);
 	if (process != (pid_t)kept->handler)
 		return;
 	unwatch_exit(job);
-	if (process_is_exiting(caller) && process_facts(caller)->exit_status >= 0) {
-		note_status(job, process_facts(caller)->exit_status);
+	const int status = caller_is_exiting(caller) ? caller_exit(caller, opener_of(job)).status : -1;
+	if (status >= 0) {
+		note_status(job, status);
 	} else {
-		job->callers.exit_fd = process_watch(process);
+		job->callers.exit_fd = caller_watch(process);
 		job->callers.watches_exit = job->callers.exit_fd >= 0;
 	}
 	session_look(job->handle.fs);
@@ -194,7 +173,7 @@ void job_callers_closed(struct job *job, pid_t caller)
 
 static bool has_ended(pid_t pid)
 {
-	return !process_is_running(pid) || process_is_exiting(pid);
+	return !caller_is_running(pid) || caller_is_exiting(pid);
 }
 
 /* A close by the opener alone proves nothing: it may have had several descriptors. */
@@ -216,7 +195,7 @@ static bool is_in_use(const struct job *job)
 {
 	if (job->callers.user == 0 || has_ended(job->callers.user))
 		return false;
-	const pid_t process = process_of(job->callers.user);
+	const pid_t process = caller_process(job->callers.user);
 	return process != opener_of(job) && process != (pid_t)job_kept(job)->handler;
 }
 
@@ -234,13 +213,13 @@ static bool look_at_handler(struct job *job)
 	struct fs *fs = job->handle.fs;
 	int status;
 	if (job->callers.watches_exit) {
-		const enum process_answer ended = process_watched_status(job->callers.exit_fd, &status);
-		if (ended == PROCESS_NO)
+		const enum guess_answer ended = caller_watched_status(job->callers.exit_fd, &status);
+		if (ended == GUESS_NO)
 			return true;
 		unwatch_exit(job);
-		if (ended == PROCESS_YES)
+		if (ended == GUESS_YES)
 			note_status(job, status);
-		job->callers.status_hidden = ended == PROCESS_UNKNOWN;
+		job->callers.status_hidden = ended == GUESS_UNKNOWN;
 	}
 	const bool failed = job_kept(job)->flags & JOB_FAILED;
 	if (!failed && (!job->callers.status_hidden || fs->told_of_child))
@@ -267,7 +246,7 @@ static bool look_at_handler(struct job *job)
 void job_callers_sized(struct job *job, pid_t caller)
 {
 	if (job->source != &job_take_source || job->callers.sizer != 0 || caller == opener_of(job) ||
-	    (job_kept(job)->flags & JOB_READ) || process_of(caller) != opener_of(job))
+	    (job_kept(job)->flags & JOB_READ) || caller_process(caller) != opener_of(job))
 		return;
 	job->callers.sizer = caller;
 	job->callers.sized_ms = now_of(job);

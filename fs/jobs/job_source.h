@@ -43,7 +43,7 @@ struct job_callers {
 	pid_t user;         /* the thread that has read or written last */
 	bool status_hidden; /* keep_job.handler has ended, and the kernel does not say how */
 	bool watches_exit;
-	int exit_fd;       /* process_watch of keep_job.handler */
+	int exit_fd;       /* caller_watch of keep_job.handler */
 	pid_t sizer;       /* a thread of the opener, other than its main one, that has got the size */
 	uint64_t sized_ms; /* of the loop's clock */
 	uint64_t look_ms;  /* when to look at that thread again */

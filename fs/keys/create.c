@@ -129,7 +129,7 @@ static struct key_file *new_file(struct fs *fs, fuse_req_t req, const struct key
 static bool is_noclobber(fuse_req_t req, const struct key_query *query)
 {
 	return (query->file.flags & O_ACCMODE) == O_WRONLY &&
-	       query->number % 01000 == (0666 & ~fuse_req_ctx(req)->umask) && close_is_shell(keys_pid(req));
+	       query->number % 01000 == (0666 & ~fuse_req_ctx(req)->umask) && caller_acts_as_shell(keys_pid(req));
 }
 
 static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening,

@@ -12,7 +12,6 @@
 #include "fs/keys/private.h"
 
 #include "base/observe/observe.h"
-#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <string.h>
@@ -118,7 +117,7 @@ enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, s
                                   struct key_stamp *stamp)
 {
 	const uint64_t now_ms = uv_now(fs->poll.loop);
-	const pid_t process = process_of(keys_pid(req));
+	const pid_t process = caller_process(keys_pid(req));
 	struct key_folder *folder = LIST_FIRST(&fs->keys->folders);
 	while (folder != NULL && (folder->process != process || node_log(&fs->keep, folder->handle.kept->node) != log))
 		folder = LIST_NEXT(folder, link);
@@ -317,7 +316,7 @@ void folder_keys_read(struct handle *handle, fuse_req_t req, size_t size, off_t 
 	struct key_folder *const folder = (struct key_folder *)handle;
 	const uint64_t number = (uint64_t)position;
 	struct service_log log;
-	folder->process = process_of(keys_pid(req));
+	folder->process = caller_process(keys_pid(req));
 	if (number > 0 && folder->state.end > 0 && MAX(number, DOTS) >= folder->state.first)
 		list_from(folder, req, size, number);
 	else if (logs_of(handle->fs, handle->kept->node, &log) == 0 && log.compact)

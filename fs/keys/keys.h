@@ -44,15 +44,6 @@ bool keys_retry(struct fs *fs, uint64_t now_ms);
  * Returns whether some are left. */
 bool keys_expire(struct fs *fs, uint64_t now_ms);
 
-/* ---- For inquiry.c: whether a request needs a probe of its caller ---- */
-
-struct fuse_in_header;
-struct probe_question;
-bool keys_lookup_asks(const struct fs *fs, const struct fuse_in_header *head);
-bool keys_open_asks(pid_t caller, int flags);
-/* Completes the question. */
-bool keys_close_asks(const struct handle *handle, struct probe_question *question);
-
 /* ---- For inotify/ ---- */
 
 /* Whether this mount has made the record; and whether it did so in a system call that raised its own events. */

@@ -8,7 +8,6 @@
 #include "fs/keys/private.h"
 
 #include "fs/caller/movers.h"
-#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <linux/fuse.h>
@@ -128,12 +127,12 @@ void move_settle(struct fs *fs, uint64_t now_ms)
 
 /* ---- Unlinking ---- */
 
-bool keys_lookup_asks(const struct fs *fs, const struct fuse_in_header *head)
+bool move_lookup_asks(const struct fs *fs, const struct fuse_in_header *head)
 {
 	const struct auth_principal caller = {.kind = AUTH_USER, .uid = head->uid, .gid = head->gid};
 	const bool may_be_hidden = strchr((const char *)(head + 1), '@') != NULL ||
 	                           !names_may_consume(fs, caller, node_log(&fs->keep, head->nodeid));
-	return may_be_hidden && !process_is_known((pid_t)head->pid) && !process_learn_name((pid_t)head->pid);
+	return may_be_hidden && caller_lacks_name((pid_t)head->pid);
 }
 
 /* The kernel does not say what a lookup is for, and most are for a creation, which needs ENOENT. */
@@ -143,9 +142,8 @@ int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct
 	const bool conditional = name->version != SERVICE_VERSION_ANY;
 	if (service_log(fs->service, log, &known) != 0 || !known.compact || (!conditional && temporary_is_name(name)))
 		return -ENOENT;
-	if (!process_is_known(keys_pid(req)))
-		process_learn_name(keys_pid(req));
-	if (!process_runs(keys_pid(req), PROGRAM_REMOVES))
+	caller_lacks_name(keys_pid(req)); /* renews it */
+	if (!caller_has_habit(keys_pid(req), PROGRAM_REMOVES))
 		return -ENOENT;
 	return conditional ? -EPERM : -EACCES;
 }

@@ -4,8 +4,6 @@
  * leader it finds the last known keys, and fails for other names. */
 #include "fs/keys/private.h"
 
-#include "fs/caller/process.h"
-
 #include <errno.h>
 
 #define INO_BITS 53 /* so that a double holds the st_ino */
@@ -14,7 +12,7 @@
 
 struct key_caller *names_caller(struct fs *fs, pid_t caller, bool update)
 {
-	const pid_t process = process_of(caller);
+	const pid_t process = caller_process(caller);
 	const uint64_t now_ms = uv_now(fs->poll.loop);
 	struct key_caller *const known = &fs->keys->callers[(size_t)process % KEYS_CALLERS];
 	const bool holds = known->process == process && now_ms < known->until_ms;
@@ -46,12 +44,12 @@ bool names_may_consume(const struct fs *fs, struct auth_principal principal, uin
 
 static bool is_inherited(const struct key_file *file, pid_t caller)
 {
-	return file->writers.opener != 0 && process_child_towards(file->writers.opener, caller) != 0;
+	return file->writers.opener != 0 && caller_child_towards(file->writers.opener, caller) != 0;
 }
 
 struct key_file *names_own_file(const struct key_node *node, fuse_req_t req)
 {
-	const pid_t process = LIST_EMPTY(&node->files) ? 0 : process_of(keys_pid(req));
+	const pid_t process = LIST_EMPTY(&node->files) ? 0 : caller_process(keys_pid(req));
 	struct key_file *newest = NULL;
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
 		if (file->openings == 0 || file->writers.opener != process)

@@ -5,8 +5,6 @@
  * programs look at what close(2) returns. */
 #include "fs/keys/private.h"
 
-#include "fs/caller/process.h"
-
 #include <errno.h>
 #include <fcntl.h>
 
@@ -93,11 +91,10 @@ struct opening open_of(const struct key_query *query, int status, bool creates)
 /* A writer that /proc hides might be killed halfway, unseen. */
 int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
-	const bool hidden = process_is_hidden(keys_pid(req));
+	const bool hidden = caller_is_hidden(keys_pid(req));
 	const int rc = hidden ? -EPERM : calls_check_lock(fs, log, keys_key(name));
 	if (rc != 0)
-		calls_report(fs, log, keys_key(name), fuse_req_ctx(req)->uid, rc,
-		             hidden ? PROCESS_HIDDEN : NULL);
+		calls_report(fs, log, keys_key(name), fuse_req_ctx(req)->uid, rc, hidden ? CALLER_HIDDEN : NULL);
 	return rc;
 }
 

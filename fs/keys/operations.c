@@ -45,8 +45,8 @@ static struct key_node *node_of(const struct fs *fs, fuse_req_t req, uint64_t id
 static bool folder_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
 	if (head->opcode == FUSE_LOOKUP)
-		return keys_lookup_asks(fs, head);
-	return head->opcode == FUSE_CREATE && keys_open_asks(question->caller, O_WRONLY);
+		return move_lookup_asks(fs, head);
+	return head->opcode == FUSE_CREATE && writers_open_asks(question->caller, true);
 }
 
 static void on_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *text)
@@ -108,9 +108,10 @@ const struct file_ops ops_keys = {.asks = folder_asks,
 static bool key_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
 	if (head->opcode == FUSE_OPEN)
-		return keys_open_asks(question->caller, (int)((const struct fuse_open_in *)(head + 1))->flags);
+		return writers_open_asks(question->caller,
+		                         open_writes((int)((const struct fuse_open_in *)(head + 1))->flags));
 	const struct handle *const handle = head->opcode == FUSE_FLUSH ? inquiry_handle(fs, head) : NULL;
-	return handle != NULL && keys_close_asks(handle, question);
+	return handle != NULL && close_asks((const struct key_file *)handle, question);
 }
 
 static void on_forget(struct fs *fs, uint64_t id, uint64_t count)
@@ -249,12 +250,7 @@ static void on_read(struct fs *fs, fuse_req_t req, uint64_t id, size_t size, off
 
 static void on_write(struct fs *fs, const struct write *write)
 {
-	write_key(fs, handle_of(fs, &write->file), write);
-}
-
-static void on_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
-{
-	close_key(fs, req, handle_of(fs, info), end);
+	write_key(handle_of(fs, &write->file), write);
 }
 
 static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct fuse_file_info *info)
@@ -267,7 +263,7 @@ static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 		return;
 	}
 	locks_note_released(&file->handle);
-	close_key(fs, req, file, DRAFT_RELEASED);
+	close_key(fs, req, info, DRAFT_RELEASED);
 }
 
 static void on_flock(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation)
@@ -293,6 +289,6 @@ const struct file_ops ops_key = {.skips = FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_
                                  .open = on_open,
                                  .read = on_read,
                                  .write = on_write,
-                                 .end = on_end,
+                                 .end = close_key,
                                  .release = on_release,
                                  .flock = on_flock};

@@ -279,7 +279,7 @@ void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct servic
 
 /* ---- write.c ---- */
 
-void write_key(struct fs *fs, struct key_file *file, const struct write *write);
+void write_key(struct key_file *file, const struct write *write);
 /* These go through a draft, which may be NULL, and answer with the attributes. */
 void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
 void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
@@ -291,10 +291,10 @@ void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operatio
 
 /* ---- close.c ---- */
 
-/* Whether the caller is a shell. Shells ignore the errors of close(2). */
-bool close_is_shell(pid_t caller);
+/* Whether a close needs a probe of its caller. Completes the question. */
+bool close_asks(const struct key_file *file, struct probe_question *question);
 /* Commits a draft that is complete, and answers the request. */
-void close_key(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_end end);
+void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end);
 /* Commits a draft that has changes and no commit under way. req may be NULL. late: as in struct key_change. */
 void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late);
 

@@ -9,8 +9,6 @@
  * appended, since it would become a job. */
 #include "fs/keys/private.h"
 
-#include "fs/caller/process.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -55,7 +53,7 @@ enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name 
 	if (name->version != SERVICE_VERSION_ANY)
 		return TEMPORARY_NO;
 	/* vim creates the file that its user saves without O_EXCL, whatever its name. */
-	const bool is_vims = (flags & O_EXCL) && process_runs(caller, PROGRAM_EDITS);
+	const bool is_vims = (flags & O_EXCL) && caller_has_habit(caller, PROGRAM_EDITS);
 	if (is_vims && is_probe_name(key))
 		return TEMPORARY_PROBE;
 	if (!blind)

@@ -7,9 +7,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-void write_key(struct fs *fs, struct key_file *file, const struct write *write)
+void write_key(struct key_file *file, const struct write *write)
 {
-	(void)fs;
 	struct buffer *const content = key_file_content(file);
 	/* The kernel's idea of the end is that of the node, which may be another file's. */
 	const bool at_end = key_file_appends(file) || (write->file.flags & O_APPEND);
@@ -24,7 +23,7 @@ void write_key(struct fs *fs, struct key_file *file, const struct write *write)
 	}
 	if (write->size > 0)
 		memcpy((char *)content->data + position, write->data, write->size);
-	writers_wrote(&file->writers, &file->handle.starters, keys_pid(write->req));
+	writers_wrote(&file->writers, &file->handle.starters, keys_pid(write->req), write->file.lock_owner);
 	reply_written(write->req, write->size);
 }
 

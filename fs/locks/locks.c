@@ -2,7 +2,6 @@
 #include "fs/locks/private.h"
 
 #include "base/clock/clock.h"
-#include "fs/caller/process.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -99,7 +98,7 @@ void locks_take(struct fs *fs, fuse_req_t req, const struct locks_request *reque
 	                               .key = request->key,
 	                               .owner = handle_number(request->owner),
 	                               .user = user,
-	                               .pid = (uint32_t)process_of(fuse_req_ctx(req)->pid),
+	                               .pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid),
 	                               .mode = request->mode,
 	                               .reach = local ? LOCK_LOCAL : LOCK_WANTED,
 	                               .unlisted = request->local};

@@ -111,6 +111,10 @@ SECOND_DOORS = {
 OUTSIDE = {"lib", "cmd", "bench", "docs", "tests"}  # no room includes these
 MAY_INCLUDE_RAFT = {"cluster/raft/raft_core.h"}
 GENERATED = re.compile(r"proto/\w+\.pb-c\.h")  # proto/ has no door: what it gives is made from its .proto files
+CALLER_PRIVATE = {"fs/caller/process.h", "fs/caller/probe.h"}
+# Of /proc, the rest of the mount reads only what describes itself or the kernel.
+READS_CALLER = re.compile(r'"/proc/(?!self/|sys/|clog/)|\bfuse_req_getgroups\b|\bprograms_have\b')
+PROGRAM_NAMES_MAX = 32
 MAY_SLEEP = {"tests/system/wait.py"}
 EMPTY_NAMES = {"util", "utils", "misc", "common", "helper", "helpers"}
 
@@ -222,6 +226,16 @@ def calls(source):
             yield source.line(match.start()), f"a test does not {match.group(1)}: wait for a condition, with a deadline"
 
 
+def callers(source):
+    if source.path == "fs/caller/programs.c":
+        if len(re.findall(r'(?<!#include )"[^"\s]+"', source.text)) > PROGRAM_NAMES_MAX:
+            yield 1, "no further program gets a name: find a rule that needs none"
+    elif source.path.startswith("fs/") and not source.path.startswith("fs/caller/"):
+        lines = [line for line, target in source.includes if target in CALLER_PRIVATE]
+        for line in lines + [source.line(match.start()) for match in READS_CALLER.finditer(source.text)]:
+            yield line, "only fs/caller/ looks at a caller: ask it through caller.h"
+
+
 def owners(source):
     folder = os.path.dirname(source.path)
     if folder != "cluster" and folder not in CLUSTER_OWNERS.values():
@@ -287,6 +301,7 @@ C_RULES = (
     function_length,
     includes,
     calls,
+    callers,
     owners,
     typedefs,
     names,

@@ -256,6 +256,14 @@ class Rules(unittest.TestCase):
         self.assert_breach("tests/log/a.c", "#define COPY(a, b) \\\n\tstrcpy\t(a, b)\n", 2, "strcpy is banned")
         self.assert_fine("log/a.c", "int a = snprintf(b) + strtok_r(c) + x.gets(d) + x->gets(e) + my_atoi(f);\n")
 
+    def test_only_one_folder_looks_at_callers(self):
+        for code in '#include "fs/caller/process.h"', 'int a = open("/proc/1/comm");', "int a = programs_have(b);":
+            self.assert_breach("fs/keys/a.c", f"int b;\n{code}\n", 2, "only fs/caller/")
+            self.assert_fine("fs/caller/a.c", code + "\n")
+        self.assert_fine("fs/mount/a.c", 'int a = open("/proc/self/mountinfo");\n')
+        self.assert_fine("fs/caller/programs.c", "char *a[] = {" + '"cp",' * 32 + "};\n")
+        self.assert_breach("fs/caller/programs.c", "char *a[] = {" + '"cp",' * 33 + "};\n", 1, "no further program")
+
     def test_typedefs(self):
         self.assert_breach("log/a.c", "int b;\ntypedef struct a a;\n", 2, "typedef")
         self.assert_breach("log/a.c", "typedef struct {\n\tint a;\n} a;\n", 1, "typedef")
