@@ -5,7 +5,8 @@
  *     present   the node's log and reader exist
  *     caller    they exist, and the caller has the right that the row names
  *     opener    the same for the user who opened the file, which is still open
- *     once      the kernel has not sent the request again after a crash, when it may already have taken effect
+ *     once      the kernel has not sent the request again after a crash, when it may already have taken effect.
+ *               Except at an end, it also overtakes no late change (late.h)
  *
  * A kind gets all checks unless it names one in `skips`. An operation answers its request, now or later. One that is
  * NULL is refused with EPERM, unless its comment says otherwise. */

@@ -86,6 +86,7 @@ void handle_keep(struct handle *handle)
 
 static void drop(struct handle *handle)
 {
+	late_end(handle->fs, &handle->late);
 	if (handle->type->finish != NULL)
 		handle->type->finish(handle);
 	handle->fs->handles[number_of(handle)] = NULL;

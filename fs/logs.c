@@ -6,18 +6,15 @@
  *
  * A client learns of readers only by asking. After a hand-over the kernel still has nodes of readers that the last
  * process knew, such as a worker's current folder. So a request for an unknown reader is parked while we ask. */
-#include "fs/mount/connection.h"
-
 #include "fs/files/readers.h"
+#include "fs/parked.h"
 
 #include <errno.h>
-#include <linux/fuse.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define FIND_MS 2000u               /* how long the lookup of an unknown name waits for the leader */
-#define PARKED_SIZE_MAX (32u << 20) /* bytes of parked requests; past it -EAGAIN */
+#define FIND_MS 2000u /* how long the lookup of an unknown name waits for the leader */
 
 struct finding {
 	struct command command;
@@ -26,16 +23,14 @@ struct finding {
 	char name[SERVICE_LOG_NAME_SIZE];
 };
 
-struct parked {
-	struct pending pending;
-	STAILQ_ENTRY(parked) link;
+/* A request for an id that is not known yet. */
+struct stranger {
+	struct parked parked;
 	uint64_t deadline_ms;
 	uint64_t node;
 	int absence;                     /* the answer if its reader does not exist */
 	struct service_command question; /* for the readers of its log */
 	bool asking;                     /* the service has the question */
-	size_t size;
-	char request[]; /* as the kernel sent it */
 };
 
 int logs_of(const struct fs *fs, uint64_t node, struct service_log *log)
@@ -140,47 +135,51 @@ void logs_lookup(struct fs *fs, fuse_req_t req, const char *name)
 
 static void readers_found(struct service_command *question, void *arg)
 {
-	struct parked *parked = arg;
+	struct stranger *stranger = arg;
 	struct service_reader reader;
 	const bool answered = question->status == 0 || question->status == -EIDRM;
-	parked->asking = false;
-	if (readers_of(parked->pending.fs, parked->node, &reader) != 0)
-		reply_error(pending_end(&parked->pending), answered ? parked->absence : question->status);
+	stranger->asking = false;
+	if (readers_of(stranger->parked.pending.fs, stranger->node, &reader) != 0)
+		reply_error(pending_end(&stranger->parked.pending), answered ? stranger->absence : question->status);
 }
 
-static int ask_for_readers(struct fs *fs, struct parked *parked)
+static int ask_for_readers(struct fs *fs, struct stranger *stranger)
 {
-	parked->question.kind = SERVICE_FIND_READERS;
-	parked->question.log = node_log(&fs->keep, parked->node);
-	parked->asking = true;
-	return service_command(fs->service, &parked->question, readers_found, parked);
+	stranger->question.kind = SERVICE_FIND_READERS;
+	stranger->question.log = node_log(&fs->keep, stranger->node);
+	stranger->asking = true;
+	return service_command(fs->service, &stranger->question, readers_found, stranger);
+}
+
+static enum parked_turn turn(const struct parked *parked, uint64_t now_ms)
+{
+	const struct stranger *stranger = (const struct stranger *)parked;
+	if (stranger->asking)
+		return PARKED_WAITS;
+	if (settle_done(parked->pending.fs))
+		return PARKED_STARTS_OVER;
+	return parked->pending.fs->draining || now_ms >= stranger->deadline_ms ? PARKED_TIMED_OUT : PARKED_WAITS;
 }
 
 static int park(struct fs *fs, fuse_req_t req, uint64_t node, int absence, bool asks)
 {
-	const size_t size = ((const struct fuse_in_header *)fs->at_hand)->len;
 	if (fs->draining)
 		return -ESHUTDOWN;
-	if (fs->parked_size + size > PARKED_SIZE_MAX)
+	if (!parked_has_room(fs))
 		return -EAGAIN;
-	struct parked *parked = calloc(1, sizeof *parked + size);
-	if (parked == NULL)
+	struct stranger *stranger = parked_create(fs, sizeof *stranger);
+	if (stranger == NULL)
 		return -ENOMEM;
-	parked->node = node;
-	parked->absence = absence;
-	const int rc = asks ? ask_for_readers(fs, parked) : 0;
+	stranger->node = node;
+	stranger->absence = absence;
+	const int rc = asks ? ask_for_readers(fs, stranger) : 0;
 	if (rc < 0) {
-		free(parked);
+		free(stranger);
 		return rc;
 	}
-	parked->deadline_ms = uv_now(fs->poll.loop) + FS_DEADLINE_MS;
-	parked->size = size;
-	memcpy(parked->request, fs->at_hand, size);
-	STAILQ_INSERT_TAIL(&fs->parked, parked, link);
-	fs->parked_size += size;
-	session_wait(fs);
-	session_look(fs);
-	pending_start(&parked->pending, fs, req);
+	stranger->deadline_ms = uv_now(fs->poll.loop) + FS_DEADLINE_MS;
+	stranger->parked.turn = turn;
+	parked_start(&stranger->parked, fs, req);
 	return 0;
 }
 
@@ -198,34 +197,10 @@ bool logs_present(struct fs *fs, fuse_req_t req, uint64_t node, int error)
 	return false;
 }
 
-/* Serves the first parked request, or refuses it. */
-static void unpark(struct fs *fs, bool serve)
-{
-	struct parked *parked = STAILQ_FIRST(&fs->parked);
-	fuse_req_t req = pending_end(&parked->pending);
-	STAILQ_REMOVE_HEAD(&fs->parked, link);
-	fs->parked_size -= parked->size;
-	free(fs->unparked);
-	fs->unparked = parked;
-	if (req != NULL && serve && !fuse_req_interrupted(req)) {
-		fuse_reply_none(req); /* the kernel gets its answer from the copy */
-		connection_process(fs, &(struct fuse_buf){.mem = parked->request, .size = parked->size});
-	} else {
-		reply_error(req, serve ? -EINTR : -EHOSTUNREACH);
-	}
-	session_answered(fs);
-}
-
 bool logs_look(struct fs *fs, uint64_t now_ms)
 {
 	for (struct finding *finding = LIST_FIRST(&fs->findings); finding != NULL; finding = LIST_NEXT(finding, link))
 		if (finding->deadline_ms <= now_ms)
 			fall_back(pending_end(&finding->command.pending), finding->name);
-	while (!STAILQ_EMPTY(&fs->parked) && !STAILQ_FIRST(&fs->parked)->asking && !fs->stalled) {
-		const bool settled = settle_done(fs);
-		if (!settled && !fs->draining && now_ms < STAILQ_FIRST(&fs->parked)->deadline_ms)
-			break;
-		unpark(fs, settled);
-	}
-	return !LIST_EMPTY(&fs->findings) || !STAILQ_EMPTY(&fs->parked);
+	return !LIST_EMPTY(&fs->findings);
 }

@@ -101,6 +101,17 @@ static bool is_first_time(fuse_req_t req)
 	return passes(req, connection_resent(fs_of(req)) ? -ETIMEDOUT : 0);
 }
 
+/* Whether a request that changes or acknowledges something overtakes no late change. If it would, it is served later. */
+static bool is_in_turn(fuse_req_t req)
+{
+	return !late_holds_change(fs_of(req), req);
+}
+
+static bool may_take_effect(fuse_req_t req)
+{
+	return is_first_time(req) && is_in_turn(req);
+}
+
 /* ---- The session ---- */
 
 static void on_init(void *userdata, struct fuse_conn_info *connection)
@@ -127,7 +138,7 @@ static void on_statfs(fuse_req_t req, fuse_ino_t node)
 
 static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
-	if (inotify_lookup(req, folder, name))
+	if (inotify_lookup(req, folder, name) || late_holds_read(fs_of(req), req, folder))
 		return;
 	if (node_kind(folder) == NODE_ROOT && service_log_name_flaw(name, strlen(name)) == NULL)
 		logs_lookup(fs_of(req), req, name);
@@ -161,7 +172,7 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_
 {
 	const uint64_t node = owner_of(req, folder, name);
 	const struct file_ops *const ops = node_ops(node);
-	if (has(req, ops->create != NULL) && (skips(node, FILE_SKIPS_ONCE_AT_CREATE) || is_first_time(req)) &&
+	if (has(req, ops->create != NULL) && (skips(node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
 	    caller_may_change(req, node))
 		ops->create(fs_of(req), req, node, name, mode, file);
 }
@@ -176,7 +187,7 @@ static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const uint64_t node = owner_of(req, folder, name);
 	const struct file_ops *const ops = node_ops(node);
-	if (!inotify_unlink(req, folder, name) && is_first_time(req) && has(req, ops->unlink != NULL) &&
+	if (!inotify_unlink(req, folder, name) && may_take_effect(req) && has(req, ops->unlink != NULL) &&
 	    caller_may_change(req, node))
 		ops->unlink(fs_of(req), req, node, name);
 }
@@ -184,7 +195,7 @@ static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 /* Rights on a log go by its name, so admin.c checks them for the top folder. */
 static bool may_change_folders(fuse_req_t req, fuse_ino_t folder)
 {
-	return is_first_time(req) && (node_kind(folder) == NODE_ROOT || caller_may_change(req, folder));
+	return may_take_effect(req) && (node_kind(folder) == NODE_ROOT || caller_may_change(req, folder));
 }
 
 static void on_mkdir(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode)
@@ -214,7 +225,7 @@ static void on_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_
 		reply_error(req, -EXDEV); /* mv then copies */
 	else if ((flags & ~(unsigned)RENAME_NOREPLACE) != 0)
 		reply_error(req, -EINVAL);
-	else if (is_first_time(req) && caller_may_change(req, folder))
+	else if (may_take_effect(req) && caller_may_change(req, folder))
 		ops->rename(fs_of(req), req, folder, name, to_name, flags == 0);
 }
 
@@ -239,7 +250,7 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 static void on_setattr(fuse_req_t req, fuse_ino_t node, struct stat *attr, int set, struct fuse_file_info *file)
 {
 	const struct file_ops *const ops = node_ops(node);
-	if (!inotify_setattr(req, node) &&
+	if (!inotify_setattr(req, node) && is_in_turn(req) &&
 	    (file != NULL ? opener_allowed_to(req, node, file, true) : caller_may_change(req, node)) &&
 	    has(req, ops->setattr != NULL))
 		ops->setattr(fs_of(req), req, node, attr, set, file);
@@ -292,14 +303,16 @@ static bool open_allowed(fuse_req_t req, fuse_ino_t node, int flags)
 
 static void on_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	if (!inotify_open(req, node, file) && open_allowed(req, node, file->flags) &&
-	    passes(req, node_ops(node)->open == NULL ? -ESTALE : 0))
+	if (!inotify_open(req, node, file) && !late_holds_read(fs_of(req), req, node) &&
+	    open_allowed(req, node, file->flags) && passes(req, node_ops(node)->open == NULL ? -ESTALE : 0))
 		settle_open(fs_of(req), req, node, file);
 }
 
 static void on_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t position, struct fuse_file_info *file)
 {
-	if (opener_allowed(req, node, file) && has(req, node_ops(node)->read != NULL))
+	const bool acknowledges = node_kind(node) == NODE_READER_FOLLOW;
+	if ((!acknowledges || is_in_turn(req)) && opener_allowed(req, node, file) &&
+	    has(req, node_ops(node)->read != NULL))
 		node_ops(node)->read(fs_of(req), req, node, size, position, file);
 }
 
@@ -309,7 +322,7 @@ static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t s
 	const struct file_ops *const ops = node_ops(node);
 	const struct write write = {
 		.req = req, .node = node, .file = *file, .data = data, .size = size, .position = position};
-	if (!has(req, ops->write != NULL) || (!skips(node, FILE_SKIPS_ONCE_AT_WRITE) && !is_first_time(req)) ||
+	if (!has(req, ops->write != NULL) || (!skips(node, FILE_SKIPS_ONCE_AT_WRITE) && !may_take_effect(req)) ||
 	    !opener_allowed_to(req, node, file, true))
 		return;
 	if (size == 0)
@@ -335,7 +348,7 @@ static void on_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *fil
 {
 	if (node_ops(node)->flock == NULL)
 		locks_flock(req, node, file, operation);
-	else if (is_open(req, node, file))
+	else if (is_open(req, node, file) && is_in_turn(req))
 		node_ops(node)->flock(fs_of(req), req, file, operation);
 }
 

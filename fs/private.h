@@ -11,6 +11,7 @@
 #include "fs/caller/writers.h"
 #include "fs/files/files.h"
 #include "fs/fs.h"
+#include "fs/late.h"
 #include "fs/mount/folder.h"
 #include "fs/mount/keep.h"
 #include "fs/mount/session.h"
@@ -90,6 +91,7 @@ struct fs {
 	bool taken;           /* another process has mounted it */
 	uv_poll_t poll;
 	uv_timer_t timer;     /* runs while requests wait */
+	uv_timer_t soon;      /* of session_resume_soon */
 	uint64_t mounted_ms;  /* when this process began to serve it */
 	uint64_t patience_ms; /* that a request may wait before the kernel cuts the mount off; 0: it never does */
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
@@ -121,7 +123,9 @@ struct fs {
 	bool stale_keys;
 
 	LIST_HEAD(, finding) findings; /* lookups that have asked the leader for a log */
-	STAILQ_HEAD(, parked) parked;  /* requests for logs that are not known yet */
+	TAILQ_HEAD(, late) lates;      /* of late.c, oldest first */
+	uint64_t late_count;           /* that have begun */
+	TAILQ_HEAD(, parked) parked;   /* of parked.c */
 	size_t parked_size;            /* bytes that they hold */
 	struct parked *unparked;       /* the last one served: a stalled write borrows from it */
 
@@ -242,6 +246,7 @@ struct handle {
 	uint32_t uses;                /* the kernel's, and those of requests that wait */
 	uint64_t write_poller;        /* see write_look; 0: none */
 	struct starters starters;     /* of a file that takes effect as a whole */
+	struct late late;             /* from the release of such a file with changes; it ends with the handle */
 };
 
 /* What a kind of handle has besides. NULL for nothing to do. */

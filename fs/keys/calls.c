@@ -158,7 +158,7 @@ static bool is_seen_by(const struct key_change *change, const struct key_query *
 
 void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question)
 {
-	move_settle(fs, uv_now(fs->poll.loop));
+	keys_begin_due(fs);
 	struct key_change *change = TAILQ_LAST(&fs->keys->changes, key_changes);
 	while (change != NULL && !(change->late && is_seen_by(change, question)))
 		change = TAILQ_PREV(change, key_changes, link);
@@ -217,6 +217,7 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	TAILQ_REMOVE(&fs->keys->changes, change, link);
 	fs->keys->change_count++;
 	fs->submit_count--;
+	late_end(fs, &change->order);
 	if (status == 0) {
 		fs->appended_ms = uv_now(fs->poll.loop);
 		note_own(fs, &change->change, change->late || is_unseen(fs, change));

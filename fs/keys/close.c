@@ -130,12 +130,6 @@ void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool lat
 		commit(fs, req, file, late);
 }
 
-static void close_again(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
-{
-	(void)status;
-	close_key(fs, req, &query->file, (enum draft_end)query->number);
-}
-
 static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file)
 {
 	const bool lost = file->life == KEY_LOST;
@@ -146,22 +140,22 @@ static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file)
 	reply_error(req, lost ? -EIO : 0);
 }
 
-void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
+static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end);
+
+static void go_on_after_commit(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
+{
+	(void)status;
+	go_on(fs, req, &query->file, (enum draft_end)query->number);
+}
+
+static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
 {
 	struct key_file *const file = handle_of(fs, info);
-	if (file->node == NULL) {
-		close_lost(fs, req, file);
-		return;
-	}
-	if (end == DRAFT_CLOSED && key_file_writes(file) && file->error == 0)
-		check_killed(file, keys_pid(req));
-	if (end != DRAFT_RELEASED && key_file_is_dirty(file) && !key_file_is_unlinked(file))
-		names_note_written(fs, req, file->node, file->blind, key_file_content(file)->size);
 	/* The next commit needs the version that this one makes. */
 	if (file->commit != NULL) {
 		calls_wait(fs, req,
 		           &(struct key_query){.pending = {.closes = end == DRAFT_CLOSED},
-		                               .answered = close_again,
+		                               .answered = go_on_after_commit,
 		                               .handle = &file->handle,
 		                               .file = *info,
 		                               .number = end},
@@ -176,4 +170,26 @@ void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info,
 	if (end == DRAFT_RELEASED)
 		reply_error(req, 0);
 	close_commit(fs, end == DRAFT_RELEASED ? NULL : req, file, end == DRAFT_RELEASED);
+}
+
+void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
+{
+	struct key_file *const file = handle_of(fs, info);
+	if (file->node == NULL) {
+		close_lost(fs, req, file);
+		return;
+	}
+	if (end == DRAFT_CLOSED && key_file_writes(file) && !key_file_has_failed(file))
+		check_killed(file, keys_pid(req));
+	if (end == DRAFT_RELEASED) {
+		keys_begin_due(fs); /* before the file's lock ends */
+		if (key_file_is_dirty(file) || file->commit != NULL)
+			late_begin(fs, &file->handle.late, file->handle.opener.uid, file->node->state.log);
+	} else if (key_file_is_dirty(file) && !key_file_is_unlinked(file)) {
+		names_note_written(fs, req, file->node, file->blind, key_file_content(file)->size);
+		/* This comes after check_killed, since a close that waits may end unserved. */
+		if (late_holds_change(fs, req))
+			return;
+	}
+	go_on(fs, req, info, end);
 }

@@ -40,6 +40,8 @@ int keys_load(struct fs *fs);
 
 /* Repeats changes that found the queue full. Returns whether some still wait. */
 bool keys_retry(struct fs *fs, uint64_t now_ms);
+/* Starts the removals that were held back and are due, as late changes. */
+void keys_begin_due(struct fs *fs);
 /* Appends the temporary files that were abandoned; with UINT64_MAX, before the mount ends, all that are complete.
  * Returns whether some are left. */
 bool keys_expire(struct fs *fs, uint64_t now_ms);

@@ -120,9 +120,15 @@ void move_settle(struct fs *fs, uint64_t now_ms)
 		change->name = mover->state.name;
 		change->late = true;
 		change->answered = settled;
+		late_begin(fs, &change->order, mover->state.uid, mover->state.log);
 		mover->change = change;
 		calls_change(fs, NULL, change);
 	}
+}
+
+void keys_begin_due(struct fs *fs)
+{
+	move_settle(fs, uv_now(fs->poll.loop));
 }
 
 /* ---- Unlinking ---- */

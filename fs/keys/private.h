@@ -169,6 +169,7 @@ struct key_change {
 	uint64_t node;              /* for answered() */
 	uint64_t replaced;          /* likewise */
 	bool late;                  /* its caller's close(2) has returned, so reads on this mount wait for it */
+	struct late order;          /* of a late change that has no handle */
 	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
 	/* Private. */
 	bool queued; /* it waits for room */

@@ -44,10 +44,19 @@ static void decide(struct lock *lock, int status)
 	STAILQ_INSERT_TAIL(&lock->fs->locks->answers, call, link);
 }
 
+void flock_queue_pin(struct lock *lock)
+{
+	if (lock->pins++ == 0)
+		LIST_INSERT_HEAD(&lock->fs->locks->pinned, lock, in_pinned);
+}
+
 void flock_queue_end(struct lock *lock, int status)
 {
 	if (lock->call != NULL)
 		decide(lock, status);
+	if (!lock->ended && lock->state == LOCK_HELD && lock->reach == LOCK_OFFERED &&
+	    lock->claim.mode != SERVICE_LOCK_CREATION && (lock->late = late_newest(lock->fs)) != 0)
+		flock_queue_pin(lock);
 	if (lock->pins > 0) {
 		lock->released = lock->ended = true;
 		flock_keep_update(lock);

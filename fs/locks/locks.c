@@ -161,10 +161,18 @@ int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uin
 	}
 	if (fence == NULL)
 		return 0;
-	if (fence->pins++ == 0)
-		LIST_INSERT_HEAD(&fs->locks->pinned, fence, in_pinned);
+	flock_queue_pin(fence);
 	*token = fence->claim.token;
 	return 0;
+}
+
+static void unpin(struct lock *lock)
+{
+	if (--lock->pins > 0)
+		return;
+	LIST_REMOVE(lock, in_pinned);
+	if (lock->ended)
+		flock_queue_end(lock, 0);
 }
 
 void locks_unfence(struct fs *fs, uint64_t token)
@@ -172,11 +180,21 @@ void locks_unfence(struct fs *fs, uint64_t token)
 	struct lock *lock = LIST_FIRST(&fs->locks->pinned);
 	while (lock != NULL && lock->claim.token != token)
 		lock = LIST_NEXT(lock, in_pinned);
-	if (lock == NULL || --lock->pins > 0)
+	if (lock == NULL)
 		return;
-	LIST_REMOVE(lock, in_pinned);
-	if (lock->ended)
-		flock_queue_end(lock, 0);
+	unpin(lock);
+	flock_queue_settle(fs);
+}
+
+void locks_end_delayed(struct fs *fs)
+{
+	for (struct lock *lock = LIST_FIRST(&fs->locks->pinned), *next; lock != NULL; lock = next) {
+		next = LIST_NEXT(lock, in_pinned);
+		if (lock->late != 0 && !late_goes_on(fs, lock->late)) {
+			lock->late = 0;
+			unpin(lock);
+		}
+	}
 	flock_queue_settle(fs);
 }
 

@@ -83,6 +83,8 @@ void locks_clear(struct fs *fs);
 void locks_destroy(struct fs *fs);
 /* Does what is due. Returns whether it needs further looks. */
 bool locks_look(struct fs *fs, uint64_t now_ms);
+/* Ends the locks that have only waited for late changes (late.h). */
+void locks_end_delayed(struct fs *fs);
 /* Refuses those who wait. */
 void locks_drain(struct fs *fs);
 /* Adds the requests of those who wait, as follow_save does. Held locks are in the keep already. */

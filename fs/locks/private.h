@@ -60,7 +60,8 @@ struct lock {
 	bool unlisted;          /* the file locks does not show it */
 	bool released;          /* it is about to end */
 	bool ended;             /* it has no owner any more, and stays only for its pins */
-	uint32_t pins;          /* changes under way that carry its token */
+	uint32_t pins;          /* changes under way that carry its token, and one for the next field */
+	uint64_t late;          /* the number of the late change that its end waits for; or 0 */
 	struct lock_call *call; /* exactly while it is QUEUED or ASKED */
 	struct keep_file *kept;
 	struct quota *pool;
@@ -111,7 +112,8 @@ void flock_table_tidy(struct lock_name *name);
 
 /* ---- flock_queue.c: nothing here answers a request but flock_queue_settle ---- */
 
-/* Ends a lock, which stays while it is pinned. If it has a call, that gets the status. */
+void flock_queue_pin(struct lock *lock);
+/* Ends a lock, which stays while it is pinned or earlier late changes go on. If it has a call, that gets the status. */
 void flock_queue_end(struct lock *lock, int status);
 /* The lock is held, and its call succeeds. */
 void flock_queue_grant(struct lock *lock);

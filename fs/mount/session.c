@@ -4,6 +4,7 @@
  * until the service has answered what is under way, and only then is the mount taken off. So a writer at that time
  * gets its answer, or learns that its record was refused; only what comes in the last moment is cut off. */
 #include "fs/mount/connection.h"
+#include "fs/parked.h"
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
@@ -48,6 +49,7 @@ static void close_if_idle(struct fs *fs)
 	fs->closing = true;
 	answers_close(fs);
 	inotify_stop(fs);
+	uv_close((uv_handle_t *)&fs->soon, NULL);
 	uv_close((uv_handle_t *)&fs->timer, timer_closed);
 }
 
@@ -121,6 +123,7 @@ static void look(uv_timer_t *timer)
 	if (fs->patience_ms != 0)
 		follow_expire(fs, uv_now(timer->loop));
 	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
+	const bool has_parked = parked_look(fs, uv_now(timer->loop));
 	const bool awaits_jobs = job_expire(fs, uv_now(timer->loop));
 	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
 	const bool awaits_copies = mapped_look(fs, uv_now(timer->loop));
@@ -133,7 +136,7 @@ static void look(uv_timer_t *timer)
 	const bool owes_wakeup = write_look(fs);
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches && !has_locks &&
 	    !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && !has_settings &&
-	    !has_removal && fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
+	    !has_removal && !has_parked && fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 
@@ -141,6 +144,18 @@ void session_look(struct fs *fs)
 {
 	if (!fs->closing && !uv_is_active((const uv_handle_t *)&fs->timer))
 		uv_timer_start(&fs->timer, look, LOOK_MS, LOOK_MS);
+}
+
+static void resume(uv_timer_t *soon)
+{
+	locks_end_delayed(soon->data);
+	parked_look(soon->data, uv_now(soon->loop));
+}
+
+void session_resume_soon(struct fs *fs)
+{
+	if (!fs->closing)
+		uv_timer_start(&fs->soon, resume, 0, 0);
 }
 
 static void release(struct fs *fs)
@@ -267,7 +282,9 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->poll.data = fs;
 	fs->timer.data = fs;
 	fs->deferred_last = &fs->deferred;
-	STAILQ_INIT(&fs->parked);
+	fs->soon.data = fs;
+	TAILQ_INIT(&fs->lates);
+	TAILQ_INIT(&fs->parked);
 	TAILQ_INIT(&fs->inquiries);
 	fs->keep.fd = -1;
 
@@ -292,6 +309,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 		return rc;
 	}
 	uv_timer_init(loop, &fs->timer);
+	uv_timer_init(loop, &fs->soon);
 	answers_open(fs);
 	stream_inode_start(fs);
 	mapped_start(fs);

@@ -14,5 +14,7 @@ void session_stall(struct fs *fs);
 void session_resume(struct fs *fs);
 /* Looks now and then at the requests that wait. */
 void session_look(struct fs *fs);
+/* Lets those go on that have waited for a late change (late.h), once the present callback has returned. */
+void session_resume_soon(struct fs *fs);
 
 #endif
