@@ -207,6 +207,8 @@ void reply_piece(fuse_req_t req, const void *data, size_t data_size, size_t size
 bool reply_data(fuse_req_t req, const void *data, size_t size);
 void reply_poll(fuse_req_t req, unsigned events);
 void reply_written(fuse_req_t req, size_t size);
+/* Answers a write of that size, or with 0 a close or an fsync, with its outcome. */
+void reply_done(fuse_req_t req, size_t size, int status);
 void reply_link(fuse_req_t req, const char *target);
 /* Answer an open, and one that makes the file. Return false when the kernel has no more use for it: no release will
  * come. */

@@ -77,6 +77,14 @@ void reply_written(fuse_req_t req, size_t size)
 	fs->answers_write = false;
 }
 
+void reply_done(fuse_req_t req, size_t size, int status)
+{
+	if (status == 0 && size > 0)
+		reply_written(req, size);
+	else
+		reply_error(req, status);
+}
+
 void reply_link(fuse_req_t req, const char *target)
 {
 	fuse_reply_readlink(req, target);

@@ -79,6 +79,8 @@ struct service_append {
 };
 /* What an append expects that may get any offset. */
 #define SERVICE_ANYWHERE UINT64_MAX
+/* An offset that no log reaches. An append that expects it is a trial: -ENXIO means that nothing else refuses it. */
+#define SERVICE_NOWHERE (UINT64_C(1) << 62)
 
 /* A session of the caller's (SERVICE_OPEN_SESSION), under which a batch that is given again is appended once, whichever
  * member it is given to. A batch keeps its records and its first number when it is given again; the numbers of others

@@ -1,6 +1,8 @@
 /* Listings of keys, and the loop that changes one. */
 #include "service/keys.h"
 
+#include "service/errors.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
@@ -119,12 +121,13 @@ static void appended(struct service_append *append, void *arg);
 /* found: as for build. */
 static int send_records(struct service_key_change *change, const struct service_read *found)
 {
-	const bool conditional = service_key_change_reads(change);
-	const struct service_target target = {.log = change->log,
-	                                      .expected = conditional ? change->as_of : SERVICE_ANYWHERE,
-	                                      .by_key = conditional,
-	                                      .locks = {change->lock, change->to_lock},
-	                                      .patience = change->patience};
+	struct service_target target = {.log = change->log,
+	                                .expected = change->is_trial ? SERVICE_NOWHERE : SERVICE_ANYWHERE,
+	                                .by_key = service_key_change_reads(change) && !change->is_trial,
+	                                .locks = {change->lock, change->to_lock},
+	                                .patience = change->patience};
+	if (target.by_key)
+		target.expected = change->as_of;
 	int rc = build(change, found);
 	if (rc == 0)
 		rc = service_append_to(change->service, &change->append, &target, &change->builder.batch, appended,
@@ -216,7 +219,9 @@ static void appended(struct service_append *append, void *arg)
 {
 	struct service_key_change *change = arg;
 	change->offset = append->first_offset;
-	const int ended = append->status == 0 ? SERVICE_DONE : append->status;
+	int ended = append->status == (change->is_trial ? -ENXIO : 0) ? SERVICE_DONE : append->status;
+	if (change->is_trial && service_unknown(ended))
+		ended = -EHOSTUNREACH;
 	change->tries += append->status == -EEXIST;
 	if (go_on(change, append->status == -EEXIST ? begin_try(change) : ended))
 		change->cb(change, change->arg);

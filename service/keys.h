@@ -79,6 +79,7 @@ struct service_key_change {
 	const struct service_patience *patience;     /* NULL: the service's usual deadline */
 	/* Tokens of locks on the key and on `to` (locks.h), or 0. Unless they are still held, it fails with -ENOLCK. */
 	uint64_t lock, to_lock;
+	bool is_trial; /* it changes nothing: status 0 means that it would not be refused now */
 	/* The answer. Status 0: the change is on disk at a quorum. -EEXIST: a key has another version, or exists
 	 * against SERVICE_VERSION_NONE, or is gone although a version was named. -ENOENT: there is no such key, against
 	 * SERVICE_VERSION_SOME or for a RENAME. Else an error of SERVICE_KEY or of an append; service_unknown tells

@@ -71,7 +71,7 @@ static void answer(struct cluster *cluster, struct batch *batch, int status)
 		place_answer(cluster, batch, status);
 	if (trace_on())
 		spans_answer(cluster, batch, status, now_ns);
-	if (status != 0)
+	if (status != 0 && (status != -ENXIO || batch->expected != SERVICE_NOWHERE))
 		observe_refused_appends(status, batch->append_count);
 	struct observe_append times = {
 		.proposed_ns = batch->proposed_ns, .written_ns = batch->written_ns, .ended_ns = now_ns};

@@ -124,6 +124,8 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	/* A record at that offset must commit first. An offset past the end may exist in a newer leader's log. */
 	if (batch->expected < next_offset)
 		append_settle(cluster, batch, -EEXIST, tail.entry, 0);
+	else if (batch->expected == SERVICE_NOWHERE && !has_room(cluster, log_frame_size(batch->frame)))
+		append_settle(cluster, batch, -ENOSPC, 0, 0);
 	else
 		append_doubt(cluster, batch, -ENXIO, 0, 0);
 	return true;

@@ -2,7 +2,7 @@
  *
  * They read nothing and keep nothing, so tables test them (tests/fs/caller/). caller.c and writers.c gather the facts.
  * A wrong guess may cost time or an extra record, but never rights, a stored value or the process. The cases that
- * cannot be decided are in the manual, in docs/reference/settings.md. */
+ * cannot be decided are in the manual, in docs/reference/environments.md. */
 #ifndef CLOG_FS_CALLER_GUESS_H
 #define CLOG_FS_CALLER_GUESS_H
 

@@ -269,21 +269,29 @@ bool admin_is_valid(const struct write *write, const char *data, size_t size)
 	return is_comment(text, words) || parse(write, words, &command, &allowed, NULL);
 }
 
-void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size)
+void admin_set_list(struct handle *handle, fuse_req_t req, const char *text, size_t size, bool tries, admin_cb then)
 {
-	struct admin_command *admin = admin_create(fs, principal, size);
+	struct admin_command *admin = admin_create(handle->fs, handle->opener, size);
 	if (admin == NULL) {
-		reply_error(req, -ENOMEM);
+		then(handle, req, 0, -ENOMEM);
 		return;
 	}
 	snprintf(admin->file, sizeof admin->file, AUTH_ACL_KEY);
 	snprintf(admin->text, sizeof admin->text, "%zu bytes", size);
-	memcpy(admin->list, text, size);
+	auth_acl_clean(memcpy(admin->list, text, size), size);
 	admin->command.command.kind = SERVICE_SET;
 	admin->command.command.set.key = AUTH_ACL_KEY;
 	admin->command.command.set.value = admin->list;
 	admin->command.command.set.size = size;
-	start(admin, fs, req);
+	admin->handle = handle;
+	admin->then = then;
+	const int rc = judge(admin);
+	if (rc == 0 && !tries) {
+		command_start(&admin->command, handle->fs, req);
+		return;
+	}
+	free(admin);
+	then(handle, req, 0, rc);
 }
 
 void admin_change_reader(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, bool create)
@@ -387,10 +395,7 @@ void admin_write_then(struct fs *fs, const struct write *write, const char *data
 static void answer_write(struct handle *handle, fuse_req_t req, size_t size, int status)
 {
 	(void)handle;
-	if (status == 0 && size > 0)
-		reply_written(req, size);
-	else
-		reply_error(req, status);
+	reply_done(req, size, status);
 }
 
 void admin_write(struct fs *fs, const struct write *write, const char *data, size_t size)

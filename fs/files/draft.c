@@ -179,6 +179,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 		return -EPROTO;
 	draft->writers.opener = caller_process(saved.opener); /* an earlier version saves threads */
 	draft->writers.writer = caller_process(saved.writer);
+	draft->writers.is_shared = true;
 	draft->spoiled = saved.spoiled != 0;
 	draft->shown = malloc(saved.shown_size + 1);
 	if (draft->shown == NULL)
@@ -324,7 +325,7 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	return rc;
 }
 
-/* A list's first write. It is answered when a trim to 0 has been committed, which changes nothing, and
+/* A list's first write, or a close that tries it. It is answered when a trim to 0 has been committed, which changes nothing, and
  * which needs the same rights and the same majority. */
 struct writing {
 	struct command command;
@@ -337,16 +338,13 @@ static void take_trim(struct command *command, fuse_req_t req, int status)
 	struct writing *const writing = (struct writing *)command;
 	const struct handle *const handle = &writing->draft->handle;
 	char path[FS_PATH_SIZE];
-	if (status == 0) {
-		reply_written(req, writing->size);
-	} else {
+	if (status != 0)
 		observe_event(OBSERVE_WARNING, "admin_failed",
 		              OBSERVE_TEXT("file", name_of(handle->fs, handle->kept->node, path)),
 		              OBSERVE_NUMBER("size", writing->size),
 		              OBSERVE_NUMBER("uid", writing->draft->handle.opener.uid),
 		              OBSERVE_TEXT("error", strerror(reply_errno(status))));
-		reply_error(req, status);
-	}
+	reply_done(req, writing->size, status);
 	writing->draft->spoiled = writing->draft->spoiled || status != 0;
 	handle_destroy(&writing->draft->handle);
 }
@@ -407,24 +405,62 @@ static void spoil_killed(struct draft *draft)
 }
 
 /* Whether what was written, and is not in force, is the whole text now. */
-static bool is_whole(struct draft *draft, pid_t pid, enum draft_end end)
+static enum guess_end judge(struct draft *draft, pid_t pid, uint64_t table, enum draft_end end)
 {
 	struct starters *const starters = &draft->handle.starters;
 	/* Gathered lines must not be dropped for a doubt: their program may have ended well. */
 	const bool gathers = draft->handle.kept->value & DRAFT_GATHERS;
 	if (end == DRAFT_CLOSED && !draft->spoiled && writers_closed(&draft->writers, starters, pid, gathers))
 		spoil_killed(draft);
-	if (!draft->handle.kept->dirty || draft->spoiled ||
-	    (end == DRAFT_CLOSED && writers_end(&draft->writers, starters, pid, 0, NULL) == GUESS_GOES_ON))
-		return false;
-	if (starters->interrupted)
-		spoil_killed(draft);
-	return !starters->interrupted;
+	enum guess_end verdict = draft->handle.kept->dirty && !draft->spoiled ? GUESS_ENDS : GUESS_GOES_ON;
+	if (end == DRAFT_CLOSED && verdict == GUESS_ENDS)
+		verdict = writers_end(&draft->writers, starters, pid, table, NULL);
+	if (end == DRAFT_CLOSED)
+		writers_note_close(&draft->writers, pid);
+	if (verdict == GUESS_GOES_ON || !starters->interrupted)
+		return verdict;
+	spoil_killed(draft);
+	return GUESS_GOES_ON;
+}
+
+void draft_answer(struct handle *handle, fuse_req_t req, size_t size, int status)
+{
+	reply_done(req, size, status);
+	handle_destroy(handle);
+}
+
+static void list_judged(struct handle *handle, fuse_req_t req, size_t size, int status)
+{
+	struct draft *const draft = (struct draft *)handle;
+	(void)size;
+	draft->spoiled = status != 0;
+	if (status == 0)
+		answer_later(handle->fs, draft, &(struct write){.req = req, .node = handle->kept->node});
+	else
+		reply_error(req, status);
+}
+
+static void end_list(struct draft *draft, fuse_req_t req, bool tries)
+{
+	struct clog_error err = {0};
+	const int rc = auth_acl_check(draft->text.data, draft->text.size, &err);
+	draft->handle.kept->dirty = rc == 0 && tries;
+	if (rc != 0) {
+		draft->spoiled = true;
+		draft_refuse(draft, draft->text.size, err.text);
+		reply_error(req, rc);
+		return;
+	}
+	if (!tries) {
+		draft->is_applied = true;
+		handle_keep(&draft->handle);
+	}
+	admin_set_list(&draft->handle, req, draft->text.data, draft->text.size, tries,
+	               tries ? list_judged : draft_answer);
 }
 
 void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, enum draft_end end)
 {
-	struct clog_error err = {0};
 	struct draft *const draft = draft_of(fs, file);
 	if (draft != NULL && draft->lost) {
 		draft->lost = false;
@@ -432,7 +468,8 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		reply_error(req, -EIO);
 		return;
 	}
-	if (draft == NULL || !is_whole(draft, caller(req), end)) {
+	const enum guess_end verdict = draft != NULL ? judge(draft, caller(req), file->lock_owner, end) : GUESS_GOES_ON;
+	if (verdict == GUESS_GOES_ON) {
 		const bool is_dropped = draft != NULL && draft->spoiled && draft->handle.kept->dirty;
 		if (draft != NULL && end == DRAFT_CLOSED && node_kind(draft->handle.kept->node) != NODE_ACL &&
 		    caller_process(caller(req)) == draft->writers.opener)
@@ -441,19 +478,15 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 		return;
 	}
 	assert(!draft->spoiled && !draft->lost);
-	if (node_kind(draft->handle.kept->node) != NODE_ACL) {
+	const uint64_t node = draft->handle.kept->node;
+	const bool is_list = node_kind(node) == NODE_ACL;
+	if (end == DRAFT_RELEASED)
+		late_begin(fs, &draft->handle.late, is_list ? LATE_ALL : draft->handle.opener.uid,
+		           node_log(&fs->keep, node));
+	if (is_list)
+		end_list(draft, req, verdict == GUESS_MAY_END);
+	else if (verdict == GUESS_MAY_END)
+		draft_settings_try(draft, req);
+	else
 		draft_settings_apply(draft, req);
-		return;
-	}
-	draft->handle.kept->dirty = false;
-	const int rc = auth_acl_check(draft->text.data, draft->text.size, &err);
-	if (rc == 0) {
-		draft->is_applied = true;
-		auth_acl_clean(draft->text.data, draft->text.size);
-		admin_set_list(fs, req, draft->handle.opener, draft->text.data, draft->text.size);
-		return;
-	}
-	draft->spoiled = true;
-	draft_refuse(draft, draft->text.size, err.text);
-	reply_error(req, rc);
 }

@@ -34,6 +34,8 @@ struct draft {
 int draft_add(struct draft *draft, const struct write *write, size_t size_max);
 /* Gives the reason of a refusal in an event. */
 void draft_refuse(const struct draft *draft, size_t size, const char *reason);
+/* An admin_cb that answers the request, and ends one use of the handle. */
+void draft_answer(struct handle *handle, fuse_req_t req, size_t size, int status);
 
 /* ---- draft_settings.c: retention and delivery ---- */
 
@@ -42,6 +44,8 @@ bool draft_settings_line_goes_on(const struct write *write);
 void draft_settings_write(struct draft *draft, const struct write *write);
 /* Puts the text in force, and answers the request, which may be NULL. */
 void draft_settings_apply(struct draft *draft, fuse_req_t req);
+/* Answers a close as that would, and changes nothing. */
+void draft_settings_try(struct draft *draft, fuse_req_t req);
 /* Its opener has closed a descriptor, and no text was applied. */
 void draft_settings_opener_closed(struct draft *draft);
 /* Ends the texts whose writers have fallen silent. Returns whether to call it again. */

@@ -49,13 +49,22 @@ bool draft_settings_line_goes_on(const struct write *write)
 	return node_kind(write->node) == NODE_RETENTION && write->data[write->size - 1] != '\n';
 }
 
+/* Stands for the whole text in a request. */
+static struct write whole_of(const struct draft *draft, fuse_req_t req, size_t write_size)
+{
+	return (struct write){
+		.req = req,
+		.node = draft->handle.kept->node,
+		.file = {.fh = handle_number(&draft->handle), .flags = (int)(draft->handle.kept->value & O_APPEND)},
+		.size = write_size};
+}
+
 static void apply(struct draft *draft, fuse_req_t req, size_t write_size)
 {
-	struct write whole = {.req = req, .node = draft->handle.kept->node, .size = write_size};
-	whole.file.fh = handle_number(&draft->handle);
-	whole.file.flags = (int)(draft->handle.kept->value & O_APPEND);
+	const struct write whole = whole_of(draft, req, write_size);
 	draft->handle.kept->dirty = false;
-	admin_write(draft->handle.fs, &whole, draft->text.data, draft->text.size);
+	handle_keep(&draft->handle);
+	admin_write_then(draft->handle.fs, &whole, draft->text.data, draft->text.size, draft_answer);
 }
 
 void draft_settings_apply(struct draft *draft, fuse_req_t req)
@@ -83,14 +92,18 @@ static bool extends(struct draft *draft, const struct write *write)
 static void tried(struct handle *handle, fuse_req_t req, size_t size, int status)
 {
 	struct draft *const draft = (struct draft *)handle;
-	if (status == 0) {
-		reply_written(req, size);
-	} else {
+	if (status != 0) {
 		draft->spoiled = true;
 		draft->refusal = status;
-		reply_error(req, status);
 	}
-	handle_destroy(handle);
+	draft_answer(handle, req, size, status);
+}
+
+void draft_settings_try(struct draft *draft, fuse_req_t req)
+{
+	const struct write whole = whole_of(draft, req, 0);
+	handle_keep(&draft->handle);
+	admin_try(draft->handle.fs, &whole, draft->text.data, draft->text.size, tried);
 }
 
 static void applied_earlier(struct handle *handle, fuse_req_t req, size_t size, int status)

@@ -26,8 +26,8 @@ void admin_try(struct fs *fs, const struct write *write, const char *data, size_
 /* Whether a text can be written to retention, or to a reader's delivery. */
 bool admin_is_valid(const struct write *write, const char *data, size_t size);
 #define ADMIN_TEXT_SIZE 512u /* bytes of what may be written, its NUL included: more is nothing that is understood */
-/* Sets the access list, which is copied, and answers the request. */
-void admin_set_list(struct fs *fs, fuse_req_t req, struct auth_principal principal, const char *text, size_t size);
+/* Sets the access list, which is copied; with `tries` it only checks that the opener may. then() as above. */
+void admin_set_list(struct handle *handle, fuse_req_t req, const char *text, size_t size, bool tries, admin_cb then);
 /* Removes a member. */
 void admin_remove(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 /* Create and remove a log. */

@@ -259,10 +259,7 @@ static void answered(struct submit *submit, fuse_req_t req, int status)
 		take_back(handle, request, status);
 	}
 	free(request->before.bytes);
-	if (status == 0 && request->size > 0)
-		reply_written(req, request->size);
-	else
-		reply_error(req, status);
+	reply_done(req, request->size, status);
 }
 
 /* Gives lines to the service. What follows them, which may be nothing, is the carry from here on. */

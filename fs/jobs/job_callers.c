@@ -6,6 +6,7 @@
 #include "base/observe/observe.h"
 #include "fs/files/readers.h"
 
+#include <inttypes.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -199,10 +200,22 @@ static bool is_in_use(const struct job *job)
 	return process != opener_of(job) && process != (pid_t)job_kept(job)->handler;
 }
 
-static void tell_of_child(const struct job *job, const char *effect)
+static void tell_of_child(const struct job *job)
 {
 	char path[FS_PATH_SIZE];
+	struct fs *const fs = job->handle.fs;
+	const bool failed = job_kept(job)->flags & JOB_FAILED;
+	const char *const effect =
+		failed ? "the handler failed, so the job will be delivered again"
+		       : "cannot get the handler's exit status, so the job stays in progress until the "
+			 "handler's child process exits; make the handler write 'retry' when it fails";
 	job_path(job, path);
+	if (!failed)
+		refusals_note(&fs->refusals, job->handle.opener.uid, path, "offset %" PRIu64 ": %s",
+		              job_kept(job)->offset, effect);
+	if (!failed && fs->told_of_child)
+		return;
+	fs->told_of_child = fs->told_of_child || !failed;
 	observe_event(OBSERVE_WARNING, "handler_left_child", OBSERVE_TEXT("file", path),
 	              OBSERVE_NUMBER("offset", job_kept(job)->offset), OBSERVE_NUMBER("pid", job_kept(job)->handler),
 	              OBSERVE_TEXT("effect", effect));
@@ -210,7 +223,6 @@ static void tell_of_child(const struct job *job, const char *effect)
 
 static bool look_at_handler(struct job *job)
 {
-	struct fs *fs = job->handle.fs;
 	int status;
 	if (job->callers.watches_exit) {
 		const enum guess_answer ended = caller_watched_status(job->callers.exit_fd, &status);
@@ -222,18 +234,14 @@ static bool look_at_handler(struct job *job)
 		job->callers.status_hidden = ended == GUESS_UNKNOWN;
 	}
 	const bool failed = job_kept(job)->flags & JOB_FAILED;
-	if (!failed && (!job->callers.status_hidden || fs->told_of_child))
+	if (!failed && !job->callers.status_hidden)
 		return false;
 	if (!opener_has_moved_on(job) || is_in_use(job))
 		return true;
-	if (failed) {
-		tell_of_child(job, "the handler failed, so the job will be delivered again");
+	job->callers.status_hidden = false;
+	tell_of_child(job);
+	if (failed)
 		job_take_give_up(job, SERVICE_TAKE_FAILED);
-	} else {
-		tell_of_child(job, "cannot get the handler's exit status, so the job stays in progress until the "
-		                   "handler's child process exits; make the handler write 'retry' when it fails");
-		fs->told_of_child = true;
-	}
 	return false;
 }
 

@@ -41,7 +41,7 @@ struct job_tally {
 struct job_callers {
 	uint64_t opened_ns; /* uv_hrtime */
 	pid_t user;         /* the thread that has read or written last */
-	bool status_hidden; /* keep_job.handler has ended, and the kernel does not say how */
+	bool status_hidden; /* keep_job.handler has ended, and the kernel does not say how. Nobody has been told yet */
 	bool watches_exit;
 	int exit_fd;       /* caller_watch of keep_job.handler */
 	pid_t sizer;       /* a thread of the opener, other than its main one, that has got the size */

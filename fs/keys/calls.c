@@ -218,7 +218,7 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	fs->keys->change_count++;
 	fs->submit_count--;
 	late_end(fs, &change->order);
-	if (status == 0) {
+	if (status == 0 && !change->change.is_trial) {
 		fs->appended_ms = uv_now(fs->poll.loop);
 		note_own(fs, &change->change, change->late || is_unseen(fs, change));
 	}

@@ -1,11 +1,13 @@
 /* close: commits a draft as one record, at fsync(2) or at the close(2) that completes it (caller/writers.h).
  *
  * Where in doubt, the commit is *late*: it waits until the kernel releases the file. That is always the right moment,
- * but the close has returned by then, and only status/errors and the event report a failure. */
+ * but the close has returned by then, and only status/errors and the event can report a failure. So a close that may be
+ * the last one *tries* the commit, and fails if the cluster would refuse it now. late.h keeps the order. */
 #include "fs/keys/private.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 /* ---- Which close ---- */
 
@@ -54,6 +56,8 @@ static bool is_whole(struct key_file *file)
 /* A close does not fail because a writer was killed: its parent knows, and timeout(1) would change its exit status. */
 static int error_at(const struct key_file *file, enum draft_end end)
 {
+	if (!key_file_has_failed(file))
+		return 0;
 	if (file->error != -EINTR)
 		return file->error;
 	return end == DRAFT_SYNCED ? -EIO : 0;
@@ -77,7 +81,8 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 		return;
 	}
 	if (status != 0) {
-		key_file_fail(file, status, NULL);
+		if (!overdue_takes(file, change, status))
+			key_file_fail(file, status, NULL);
 		reply_error(req, status);
 		return;
 	}
@@ -87,13 +92,14 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	reply_error(req, 0);
 }
 
-static void commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late)
+/* The file's commit, without its condition. NULL: the file has failed, and the request is answered. */
+static struct key_change *prepare(struct fs *fs, fuse_req_t req, struct key_file *file, size_t size_max)
 {
-	assert(file->commit == NULL);
-	assert(file->error == 0 && !key_file_is_unlinked(file) && file->node->state.list != KEY_TEMPORARY);
+	assert(file->commit == NULL && !key_file_has_failed(file));
+	assert(!key_file_is_unlinked(file) && file->node->state.list != KEY_TEMPORARY);
 	const struct buffer *const content = key_file_content(file);
 	const bool appends = key_file_appends(file) && !file->blind;
-	const size_t size = content->size - file->committed;
+	const size_t size = MIN(content->size - file->committed, appends ? SIZE_MAX : size_max);
 	const char *const value = size > 0 ? (const char *)content->data + file->committed : NULL;
 	struct key_change *const change = calls_prepare(appends ? SERVICE_KEY_APPEND : SERVICE_KEY_PUT,
 	                                                file->node->state.log, value, size);
@@ -103,32 +109,71 @@ static void commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool la
 		free(change);
 		key_file_fail(file, rc, NULL);
 		reply_error(req, rc);
-		return;
+		return NULL;
 	}
 	nodes_name(file->node, &change->name);
-	file->committed = key_file_appends(file) ? content->size : 0;
-	const bool only_truncates = !file->writers.has_written && size == 0 && !appends && !file->blind &&
-	                            !key_file_is_exclusive(file);
-	change->change.version = only_truncates && file->expected == SERVICE_VERSION_ANY ? file->stamp.version
-	                                                                                 : file->expected;
+	change->change.version = file->expected;
 	change->handle = &file->handle;
 	change->pending.closes = true;
-	change->late = late;
-	change->answered = committed;
 	file->commit = change;
-	calls_change(fs, req, change);
+	return change;
+}
+
+static bool is_only_here(const struct key_file *file)
+{
+	return key_file_is_unlinked(file) || file->node->state.list == KEY_TEMPORARY;
 }
 
 void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late)
 {
+	const bool is_promised = file->life == KEY_PROMISED;
 	key_file_clean(file);
-	if (!is_whole(file))
-		reply_error(req, -EIO);
-	else if (key_file_is_unlinked(file) || file->node->state.list == KEY_TEMPORARY)
-		reply_error(req, 0);
-	else
-		commit(fs, req, file, late);
+	if (!is_whole(file) || is_only_here(file)) {
+		reply_error(req, key_file_error(file));
+		return;
+	}
+	struct key_change *const change = prepare(fs, req, file, SIZE_MAX);
+	if (change == NULL)
+		return;
+	file->committed = key_file_appends(file) ? file->content.size : 0;
+	const bool only_truncates = file->way == KEY_REPLACES && !file->writers.has_written && !file->blind &&
+	                            change->change.value.size == 0;
+	if (only_truncates)
+		change->change.version = file->stamp.version;
+	change->late = late;
+	change->is_promised = is_promised;
+	change->answered = committed;
+	calls_change(fs, req, change);
 }
+
+/* ---- Trying ---- */
+
+/* A visible caller may be a shell that only redirects, and goes on after an outage. A foreign one may be a child, whose
+ * failure makes its script leave out the rest. */
+static void tried(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+{
+	struct key_file *const file = (struct key_file *)change->handle;
+	(void)fs;
+	file->commit = NULL;
+	if (status != 0 && file->writers.opener == 0)
+		key_file_fail(file, status, NULL);
+	else if (req != NULL)
+		key_file_note_trial(file, status);
+	reply_error(req, status);
+}
+
+static void try_commit(struct fs *fs, fuse_req_t req, struct key_file *file)
+{
+	/* No refusal depends on the size of a value, unless it is empty. */
+	struct key_change *const change = prepare(fs, req, file, 1);
+	if (change == NULL)
+		return;
+	change->change.is_trial = true;
+	change->answered = tried;
+	calls_change(fs, req, change);
+}
+
+/* ---- Closing ---- */
 
 static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file)
 {
@@ -163,13 +208,23 @@ static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *in
 		return;
 	}
 	file->node->state.used_ms = uv_now(fs->poll.loop);
-	if (judge(file, keys_pid(req), info->lock_owner, end) != GUESS_ENDS || !is_whole(file)) {
+	if (end == DRAFT_RELEASED && file->life == KEY_REFUSED)
+		key_file_fail(file, file->error, NULL);
+	const enum guess_end verdict = judge(file, keys_pid(req), info->lock_owner, end);
+	const bool tries = verdict == GUESS_MAY_END && !is_only_here(file) && !file->handle.starters.interrupted;
+	if (!tries && (verdict != GUESS_ENDS || !is_whole(file))) {
 		reply_error(req, error_at(file, end));
 		return;
 	}
-	if (end == DRAFT_RELEASED)
+	overdue_hurry(fs, file->node->state.log);
+	if (tries) {
+		try_commit(fs, req, file);
+	} else if (end == DRAFT_RELEASED) {
 		reply_error(req, 0);
-	close_commit(fs, end == DRAFT_RELEASED ? NULL : req, file, end == DRAFT_RELEASED);
+		close_commit(fs, NULL, file, true);
+	} else {
+		close_commit(fs, req, file, false);
+	}
 }
 
 void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)

@@ -17,9 +17,15 @@ static const uint32_t way_moves[KEY_WAYS] = {
 	[KEY_APPENDS_IF] = STATE(KEY_REPLACES_IF),
 };
 
+#define FROM_DIRTY                                                                                                     \
+	(STATE(KEY_CLEAN) | STATE(KEY_DIRTY) | STATE(KEY_PROMISED) | STATE(KEY_REFUSED) | STATE(KEY_FAILED) |          \
+	 STATE(KEY_UNLINKED_DIRTY))
+
 static const uint32_t life_moves[KEY_LIVES] = {
 	[KEY_CLEAN] = STATE(KEY_DIRTY) | STATE(KEY_FAILED) | STATE(KEY_UNLINKED_CLEAN),
-	[KEY_DIRTY] = STATE(KEY_CLEAN) | STATE(KEY_FAILED) | STATE(KEY_UNLINKED_DIRTY),
+	[KEY_DIRTY] = FROM_DIRTY,
+	[KEY_PROMISED] = FROM_DIRTY,
+	[KEY_REFUSED] = FROM_DIRTY,
 	[KEY_FAILED] = STATE(KEY_UNLINKED_FAILED),
 	[KEY_UNLINKED_CLEAN] = STATE(KEY_UNLINKED_DIRTY) | STATE(KEY_UNLINKED_FAILED) | STATE(KEY_CLEAN),
 	[KEY_UNLINKED_DIRTY] = STATE(KEY_UNLINKED_CLEAN) | STATE(KEY_UNLINKED_FAILED) | STATE(KEY_DIRTY),
@@ -29,7 +35,8 @@ static const uint32_t life_moves[KEY_LIVES] = {
 
 static bool is_consistent(const struct key_file *file)
 {
-	return (file->error != 0) == key_file_has_failed(file) && (key_file_writes(file) || !key_file_is_dirty(file)) &&
+	return (file->error != 0) == (key_file_has_failed(file) || file->life == KEY_REFUSED) &&
+	       (key_file_writes(file) || !key_file_is_dirty(file)) &&
 	       file->committed <= (key_file_appends(file) ? file->content.size : 0) &&
 	       (!key_file_shares(file) || file->content.size == 0) &&
 	       (file->node != NULL ? file->life != KEY_LOST : file->life == KEY_LOST || file->life == KEY_CLEAN);
@@ -44,7 +51,7 @@ static void move_way(struct key_file *file, enum key_way way)
 	assert(is_consistent(file));
 }
 
-/* life: one of the first three. */
+/* With `unlinked`, life is clean, dirty or failed. */
 static void move_life(struct key_file *file, enum key_life life, bool unlinked)
 {
 	static const enum key_life of_unlinked[] = {
@@ -52,6 +59,8 @@ static void move_life(struct key_file *file, enum key_life life, bool unlinked)
 	const enum key_life next = unlinked ? of_unlinked[life] : life;
 	if (next != file->life)
 		STATE_MOVE(life_moves, file->life, next);
+	if (life != KEY_FAILED && life != KEY_REFUSED)
+		file->error = 0;
 	file->handle.kept->dirty = key_file_is_dirty(file); /* for the process after a crash */
 	assert(is_consistent(file));
 }
@@ -137,6 +146,14 @@ void key_file_clean(struct key_file *file)
 		move_life(file, KEY_CLEAN, key_file_is_unlinked(file));
 }
 
+void key_file_note_trial(struct key_file *file, int status)
+{
+	if (!key_file_is_dirty(file) || key_file_is_unlinked(file))
+		return;
+	file->error = status;
+	move_life(file, status == 0 ? KEY_PROMISED : KEY_REFUSED, false);
+}
+
 void key_file_fail(struct key_file *file, int error, const char *reason)
 {
 	struct key_node *const node = file->node;
@@ -196,18 +213,20 @@ void key_file_rename(struct key_file *file, uint64_t expected)
 
 /* ---- From one process to the next ---- */
 
-/* The content follows it. */
+/* The content follows it. A file that was refused has failed in the next process. */
 struct saved {
 	struct key_stamp stamp;
 	uint64_t expected, committed, command;
 	int32_t opener, writer, error;
-	bool writes, appends, exclusive, blind, shares, written, unlinked, lost;
+	bool writes, appends, exclusive, blind, shares, written, unlinked;
+	bool is_overdue; /* 0.5.0 ignores it, and sets it only for a file without a node */
 };
 _Static_assert(sizeof(struct saved) == 72 && offsetof(struct saved, writes) == 60, "other versions read this");
 
 static void finish(struct handle *handle)
 {
 	struct key_file *const file = (struct key_file *)handle;
+	overdue_forget(file);
 	nodes_empty(handle->fs, &file->content, &file->charge);
 	if (file->node == NULL)
 		return;
@@ -231,7 +250,9 @@ static int save(struct handle *handle)
 	                            .blind = file->blind,
 	                            .shares = key_file_shares(file),
 	                            .written = file->writers.has_written,
-	                            .unlinked = key_file_is_unlinked(file)};
+	                            .unlinked = key_file_is_unlinked(file),
+	                            .is_overdue = overdue_has(file)};
+	handle->kept->dirty = handle->kept->dirty && file->life != KEY_REFUSED;
 	const int rc = handle_add(handle, &saved, sizeof saved);
 	return rc != 0 ? rc : handle_add(handle, file->content.data, file->content.size);
 }
@@ -269,7 +290,13 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	attach(file, node);
 	const int rc = nodes_restore(handle->fs, &file->content, &file->charge, bytes + sizeof saved,
 	                             size - sizeof saved);
-	return rc == 0 && !is_consistent(file) ? -EPROTO : rc;
+	if (rc != 0 || !is_consistent(file))
+		return rc != 0 ? rc : -EPROTO;
+	if (saved.is_overdue && file->life == KEY_DIRTY) {
+		file->openings = 0;
+		overdue_add(file);
+	}
+	return 0;
 }
 
 const struct handle_type handle_key = {

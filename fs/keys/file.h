@@ -43,8 +43,10 @@ enum key_way {
 enum key_life {
 	KEY_CLEAN,
 	KEY_DIRTY,
-	KEY_FAILED, /* a write was refused or a commit has failed: it commits nothing any more */
-	/* The same after an unlink, when commits do nothing. */
+	KEY_PROMISED, /* dirty, and a close that may have been the last has succeeded */
+	KEY_REFUSED, /* dirty, and such a close has failed. Unless the program goes on, the release drops the changes */
+	KEY_FAILED,  /* a write was refused or a commit has failed: it commits nothing any more */
+	/* Clean, dirty or failed after an unlink, when commits do nothing. */
 	KEY_UNLINKED_CLEAN,
 	KEY_UNLINKED_DIRTY,
 	KEY_UNLINKED_FAILED,
@@ -68,6 +70,8 @@ struct key_file {
 	struct quota_charge charge;
 	struct writers writers;
 	LIST_ENTRY(key_file) link;
+	TAILQ_ENTRY(key_file) in_overdue; /* see overdue.c */
+	uint64_t retry_ms;                /* likewise; 0: it has never been overdue */
 };
 
 static inline bool key_file_writes(const struct key_file *file)
@@ -93,7 +97,8 @@ static inline bool key_file_is_exclusive(const struct key_file *file)
 
 static inline bool key_file_is_dirty(const struct key_file *file)
 {
-	return STATE_IN(file->life, STATE(KEY_DIRTY) | STATE(KEY_UNLINKED_DIRTY));
+	return STATE_IN(file->life,
+	                STATE(KEY_DIRTY) | STATE(KEY_PROMISED) | STATE(KEY_REFUSED) | STATE(KEY_UNLINKED_DIRTY));
 }
 
 static inline bool key_file_has_failed(const struct key_file *file)
@@ -122,6 +127,8 @@ bool key_file_release(struct key_file *file);
 void key_file_change(struct key_file *file);
 /* It has nothing to commit any more: a commit has taken its changes, or they are dropped. */
 void key_file_clean(struct key_file *file);
+/* A close has tried its commit, with this outcome. Does nothing unless it is dirty and has its name. */
+void key_file_note_trial(struct key_file *file, int status);
 /* Raises an event, unless it has failed before. reason may be NULL for that of the error. */
 void key_file_fail(struct key_file *file, int error, const char *reason);
 /* An unlink that the cluster refuses is taken back. */

@@ -17,6 +17,7 @@
  *     write.c        writes, truncates and renews
  *     lock.c         flock(2)
  *     close.c        commits drafts
+ *     overdue.c      keeps jobs that were refused after their close had succeeded
  *     move.c         unlink and rename
  *     temporary.c    recognises temporary files, and expires them
  *     watched.c      what inotify/ needs from the table of nodes

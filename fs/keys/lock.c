@@ -11,7 +11,7 @@
 
 static bool reloads(const struct key_file *file)
 {
-	if (file->blind || key_file_shares(file) || (file->life != KEY_CLEAN && file->life != KEY_DIRTY) ||
+	if (file->blind || key_file_shares(file) || key_file_has_failed(file) || key_file_is_unlinked(file) ||
 	    file->commit != NULL || file->node->state.condition != SERVICE_VERSION_ANY)
 		return false;
 	/* O_CREAT has found no key, and an earlier holder may have made one since. */

@@ -213,6 +213,7 @@ int keys_table_create(struct fs *fs)
 	for (int list = 0; list < KEY_LIST_COUNT; list++)
 		TAILQ_INIT(&fs->keys->lists[list]);
 	TAILQ_INIT(&fs->keys->changes);
+	TAILQ_INIT(&fs->keys->overdue);
 	const int rc = visits_create(fs);
 	if (rc != 0)
 		free(fs->keys);

@@ -88,6 +88,7 @@ struct keys {
 		bool more;
 	} last_pages[KEYS_LAST_PAGES]; /* the first page of a log's last listing, by its id */
 	struct visits *visits;
+	TAILQ_HEAD(key_files, key_file) overdue;     /* oldest first */
 	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
 	uint64_t change_count;                       /* that have ended */
 	struct key_caller callers[KEYS_CALLERS];     /* by the process's id */
@@ -169,6 +170,7 @@ struct key_change {
 	uint64_t node;              /* for answered() */
 	uint64_t replaced;          /* likewise */
 	bool late;                  /* its caller's close(2) has returned, so reads on this mount wait for it */
+	bool is_promised;           /* its file was KEY_PROMISED */
 	struct late order;          /* of a late change that has no handle */
 	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
 	/* Private. */
@@ -187,6 +189,12 @@ static inline bool keys_is_blind(int status)
 static inline bool keys_is_outage(int status)
 {
 	return status == -EHOSTUNREACH || status == -ETIMEDOUT;
+}
+
+/* Whether a change was refused for a reason that may go away. */
+static inline bool keys_may_pass(int status)
+{
+	return status == -EHOSTUNREACH || status == -ENOSPC || status == -EDQUOT || status == -ENOMEM;
 }
 
 /* Reads, with a copy of the question. answered() is called now or later, unless the caller dies. */
@@ -298,6 +306,20 @@ bool close_asks(const struct key_file *file, struct probe_question *question);
 void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end);
 /* Commits a draft that has changes and no commit under way. req may be NULL. late: as in struct key_change. */
 void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late);
+
+/* ---- overdue.c ---- */
+
+/* Takes over a file whose late commit was refused, if it can be tried again. Returns whether it has. */
+bool overdue_takes(struct key_file *file, const struct key_change *change, int status);
+/* Takes over one use of a dirty file that the kernel has released. */
+void overdue_add(struct key_file *file);
+bool overdue_has(const struct key_file *file);
+/* Before the file is freed. */
+void overdue_forget(struct key_file *file);
+/* Commits those that are due; with UINT64_MAX all of them, for the last time. Returns whether some are left. */
+bool overdue_retry(struct fs *fs, uint64_t now_ms);
+/* Commits those of the log now, ahead of a newer job. */
+void overdue_hurry(struct fs *fs, uint32_t log);
 
 /* ---- move.c ---- */
 

@@ -129,7 +129,7 @@ static void appended(struct fs *fs, fuse_req_t req, struct key_change *change, i
 	if (status != 0)
 		report(fs, node, status, NULL);
 	/* After a refusal that may pass, it gets another turn. */
-	if (status == -EHOSTUNREACH || status == -ENOSPC || status == -EDQUOT || status == -ENOMEM)
+	if (keys_may_pass(status))
 		node->state.used_ms = uv_now(fs->poll.loop);
 	else
 		temporary_remove(fs, node);
@@ -173,6 +173,7 @@ bool keys_expire(struct fs *fs, uint64_t now_ms)
 {
 	const bool ends_now = now_ms == UINT64_MAX;
 	move_settle(fs, now_ms);
+	const bool has_overdue = overdue_retry(fs, now_ms);
 	for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]), *next; node != NULL; node = next) {
 		next = TAILQ_NEXT(node, link);
 		const uint64_t limit_ms = node->state.of_editor && !node->state.blind ? EDITORS_MS : KEYS_TEMPORARY_MS;
@@ -181,5 +182,5 @@ bool keys_expire(struct fs *fs, uint64_t now_ms)
 		if (!node->is_sent && (ends_now ? !temporary_is_incomplete(node) : abandoned))
 			settle_one(fs, node);
 	}
-	return fs->keys->counts[KEY_TEMPORARY] > 0;
+	return has_overdue || fs->keys->counts[KEY_TEMPORARY] > 0;
 }
