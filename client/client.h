@@ -116,6 +116,8 @@ void client_state(const struct client *client, struct service_state *state);
 bool client_probe(struct client *client);
 /* Its server's warning of an incomplete backup by an old client, or empty. Borrowed until the loop goes on. */
 const char *client_backup_warning(const struct client *client);
+/* What differs for its server's mount, in lines of "NAME: SENTENCE", or empty. Borrowed likewise. */
+const char *client_mount_caveats(const struct client *client);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */

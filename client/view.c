@@ -160,6 +160,7 @@ static void take(struct view *view, const Clog__V1__State *told)
 	snprintf(view->queue_fault, sizeof view->queue_fault, "%s", told->queue_fault);
 	state->queue_fault = view->queue_fault[0] != '\0' ? view->queue_fault : NULL;
 	(void)snprintf(view->backup_warning, sizeof view->backup_warning, "%s", told->backup_warning);
+	(void)snprintf(view->mount_caveats, sizeof view->mount_caveats, "%s", told->mount_caveats);
 	state->full = told->full;
 	state->level = told->level > state->level ? told->level : state->level;
 	state->condition = service_condition_of(told->condition);
@@ -340,6 +341,11 @@ void view_end(struct client *client)
 	if (client->view.exchange.client != NULL)
 		exchange_cancel(&client->view.exchange);
 	exchange_finish(&client->view.exchange);
+}
+
+const char *client_mount_caveats(const struct client *client)
+{
+	return client->view.mount_caveats;
 }
 
 const char *client_backup_warning(const struct client *client)

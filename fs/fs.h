@@ -88,6 +88,10 @@ int fs_check(const char *folder, bool served, struct clog_error *err);
  * answering until done. */
 void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg);
 
+/* What differs for this process's mounts from the manual's usual case, because of the kernel, the process's rights or the
+ * callers that it has met: a line for each, "NAME: SENTENCE". Empty without a mount. Valid until the next call. */
+const char *fs_caveats(void);
+
 /* The descriptors by which another process could go on with the mount if this one crashed: for who keeps copies of them (on Linux
  * 6.9 and newer; before that the next process makes a new mount). Borrowed while it is mounted. */
 struct fs_left fs_descriptors(const struct fs *fs);

@@ -4,6 +4,7 @@
  * Nothing here is left out for the default to answer that would say ENOSYS, where the kernel takes that as said for all
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no POSIX locks (the kernel's own, of this machine). */
+#include "fs/caveats.h"
 #include "fs/file.h"
 #include "fs/files/mapped.h"
 #include "fs/files/stream_inode.h"
@@ -172,6 +173,7 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_
 {
 	const uint64_t node = owner_of(req, folder, name);
 	const struct file_ops *const ops = node_ops(node);
+	caveats_note_open(fs_of(req), req);
 	if (has(req, ops->create != NULL) && (skips(node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
 	    caller_may_change(req, node))
 		ops->create(fs_of(req), req, node, name, mode, file);
@@ -308,6 +310,13 @@ static void on_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file
 		settle_open(fs_of(req), req, node, file);
 }
 
+/* A kubelet lists the folders of a sidecar's mount from outside, which does no harm. */
+static void on_open_file(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
+{
+	caveats_note_open(fs_of(req), req);
+	on_open(req, node, file);
+}
+
 static void on_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t position, struct fuse_file_info *file)
 {
 	const bool acknowledges = node_kind(node) == NODE_READER_FOLLOW;
@@ -416,7 +425,7 @@ const struct fuse_lowlevel_ops operations = {
 	.releasedir = on_release,
 	.fsyncdir = on_fsyncdir,
 	.statfs = on_statfs,
-	.open = on_open,
+	.open = on_open_file,
 	.read = on_read,
 	.write = on_write,
 	.poll = on_poll,

@@ -35,6 +35,9 @@
 /* Bytes of a path in the mount as events give it, its NUL included. */
 #define FS_PATH_SIZE (2 * SERVICE_LOG_NAME_SIZE + 32u)
 
+/* Users whom status/errors tells that they are foreign callers. */
+#define FS_TOLD_USERS_MAX 64U
+
 /* A process that opens takes (jobs/job_callers.c). */
 struct job_opener {
 	pid_t pid;
@@ -65,6 +68,8 @@ struct fs {
 	const char *config;
 	struct folder folder;
 	struct callers callers;
+	uid_t told_foreign[FS_TOLD_USERS_MAX]; /* users that have the line of caveats_note_open */
+	uint32_t told_foreign_count;
 	bool owes_wakeup;                                        /* see write_look */
 	LIST_HEAD(, mover) movers;                               /* of caller/movers.c */
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */

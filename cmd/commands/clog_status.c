@@ -65,6 +65,24 @@ static int print_compaction(const struct service_log *log, struct clog_error *er
 		log->kept_count, log->kept_count == 1 ? "" : "s", log->kept_size, service_log_start(log));
 }
 
+static json_t *caveats_json(const char *lines)
+{
+	json_t *const rows = json_array();
+	for (size_t size; (size = strcspn(lines, "\n")) > 0; lines += size + (lines[size] != '\0'))
+		json_array_append_new(rows, json_line_text(lines, size));
+	return rows;
+}
+
+/* Scripts count the lines in a pipe. */
+static int print_caveats(const char *lines, struct clog_error *err)
+{
+	int status = CLOG_OK;
+	for (size_t size; status == CLOG_OK && output_is_for_people() && (size = strcspn(lines, "\n")) > 0;
+	     lines += size + (lines[size] != '\0'))
+		status = output_print(err, "mount    %.*s\n", (int)size, lines);
+	return status;
+}
+
 static int print_ends(const struct service_log *log, bool withheld, struct clog_error *err)
 {
 	if (withheld)
@@ -96,6 +114,7 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 		                        members_text_json(remote), "level",
 		                        state.level != 0 ? json_integer(state.level) : json_null(), "level_text",
 		                        outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
+		json_object_set_new(all, "mount_caveats", caveats_json(client_mount_caveats(remote->clients[0])));
 		for (const char *const *key = log_keys; withheld && *key != NULL; key++)
 			all = json_line_withhold(all, *key);
 		return json_line_write(add_compaction(all, &log), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
@@ -109,6 +128,8 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 		                      state.commit, health.text);
 	if (status == CLOG_OK)
 		status = print_compaction(&log, err);
+	if (status == CLOG_OK)
+		status = print_caveats(client_mount_caveats(remote->clients[0]), err);
 	if (status == CLOG_OK)
 		status = print_level(state.level, outlook, err);
 	if (status == CLOG_OK)
@@ -140,6 +161,13 @@ static void await_founding(struct remote *remote)
 	}
 }
 
+/* These two rows come first. Unlike the others, they cost a safeguard and have a remedy. */
+static void warn_of_callers(const char *lines, struct clog_error *err)
+{
+	if (strncmp(lines, "foreign:", strlen("foreign:")) == 0 || strncmp(lines, "hidepid:", strlen("hidepid:")) == 0)
+		clog_error_set(err, 0, "%.*s", (int)strcspn(lines, "\n"), lines);
+}
+
 int clog_status(const struct target *target, int argc, char *argv[], struct clog_error *err)
 {
 	bool json = false;
@@ -168,6 +196,8 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		               "are running and reachable");
 	else if (status == CLOG_OK && client_backup_warning(remote.clients[0])[0] != '\0')
 		clog_error_set(err, 0, "%s", client_backup_warning(remote.clients[0]));
+	else if (status == CLOG_OK && !json && !output_is_for_people())
+		warn_of_callers(client_mount_caveats(remote.clients[0]), err);
 	remote_close(&remote);
 	return status;
 }

@@ -1,6 +1,7 @@
 /* caller: the facts about a process that the loop can read without a wait. */
 #include "base/observe/observe.h"
 #include "fs/caller/process.h"
+#include "fs/caveats.h"
 #include "fs/private.h"
 
 #include <dirent.h>
@@ -37,7 +38,10 @@ struct exit_info {
 bool caller_is_hidden(pid_t caller)
 {
 	char text[2];
-	return caller != 0 && process_read(caller, "comm", text, sizeof text) == 0;
+	const bool hidden = caller != 0 && process_read(caller, "comm", text, sizeof text) == 0;
+	if (hidden && caller_is_running(caller))
+		caveats_note_hidden();
+	return hidden;
 }
 
 static bool has_thread(pid_t process, pid_t thread)
@@ -112,6 +116,7 @@ bool caller_is_limited_to(struct callers *callers, pid_t caller, uint64_t end, u
 		return false;
 	if (!find_limit(caller, &limit) && !callers->told_hidden && caller_is_running(caller)) {
 		callers->told_hidden = true;
+		caveats_note_hidden();
 		observe_event(OBSERVE_WARNING, "process_hidden", OBSERVE_NUMBER("pid", (uint64_t)caller),
 		              OBSERVE_TEXT("effect", "cannot read the writer's file size limit (ulimit -f), so "
 		                                     "clogd cannot detect records that were cut short by it"));

@@ -386,6 +386,7 @@ void draft_write(struct fs *fs, const struct write *write)
 	struct draft *const draft = draft_of(fs, &write->file);
 	fs->draft_writer = caller(write->req);
 	fs->has_draft_writer = true;
+	draft->lost = draft->lost && draft->refusal == 0;
 	const bool is_list = node_kind(write->node) == NODE_ACL;
 	if ((is_list || draft_settings_line_goes_on(write)) && refuses_hidden(fs, write->req, write->node, write->size))
 		draft->spoiled = true;
@@ -463,8 +464,9 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 {
 	struct draft *const draft = draft_of(fs, file);
 	if (draft != NULL && draft->lost) {
-		draft->lost = false;
-		draft_refuse(draft, 0, "clogd crashed while the file was being written");
+		if (draft->refusal == 0)
+			draft_refuse(draft, 0, "clogd crashed while the file was being written");
+		draft->refusal = -EIO; /* also for the next close: this one may be a child's */
 		reply_error(req, -EIO);
 		return;
 	}

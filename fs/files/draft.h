@@ -22,7 +22,7 @@ struct draft {
 	struct buffer text; /* what was written since */
 	struct writers writers;
 	bool spoiled;         /* a write was refused: what is there is not the whole text */
-	bool lost;            /* likewise, and nobody was told: the text went with the process that had it */
+	bool lost;            /* likewise: the text went with the process that had it, and closes fail */
 	bool is_applied;      /* a list of its own has gone to the cluster */
 	int refusal;          /* the error that has spoiled gathered lines, if this process has given it; else 0 */
 	uint32_t quiet_looks; /* calls of draft_settings_look since the last write was answered */

@@ -3,6 +3,7 @@
  * The end: fs_unmount lets nothing new begin (operations that need the service are refused), the kernel is served
  * until the service has answered what is under way, and only then is the mount taken off. So a writer at that time
  * gets its answer, or learns that its record was refused; only what comes in the last moment is cut off. */
+#include "fs/caveats.h"
 #include "fs/mount/connection.h"
 #include "fs/parked.h"
 
@@ -262,6 +263,25 @@ static bool go_on(struct fs *fs, const struct fs_options *options)
 	return false;
 }
 
+static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
+{
+	uv_timer_init(fs->poll.loop, &fs->timer);
+	uv_timer_init(fs->poll.loop, &fs->soon);
+	caveats_note_mount(options->allow_other);
+	answers_open(fs);
+	stream_inode_start(fs);
+	mapped_start(fs);
+	inotify_start(fs, options->inotify && !options->read_only);
+	submit_set_timeout(fs, options->append_timeout_ms);
+	fs->split_long_lines = options->split_long_lines;
+	fs->stale_keys = options->stale_keys;
+	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
+	if (goes_on) {
+		connection_resume(fs);
+		session_look(fs); /* for temporary files and locks */
+	}
+}
+
 int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service, const struct fs_options *options,
              void (*ended)(void *arg), void *arg, struct clog_error *err)
 {
@@ -308,20 +328,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 		release(fs);
 		return rc;
 	}
-	uv_timer_init(loop, &fs->timer);
-	uv_timer_init(loop, &fs->soon);
-	answers_open(fs);
-	stream_inode_start(fs);
-	mapped_start(fs);
-	inotify_start(fs, options->inotify && !options->read_only);
-	submit_set_timeout(fs, options->append_timeout_ms);
-	fs->split_long_lines = options->split_long_lines;
-	fs->stale_keys = options->stale_keys;
-	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
-	if (goes_on) {
-		connection_resume(fs);
-		session_look(fs); /* for temporary files and locks */
-	}
+	begin(fs, options, goes_on);
 	*fs_out = fs;
 	return 0;
 }

@@ -119,6 +119,7 @@ int rpc_start(struct rpc **made, uv_loop_t *loop, const struct rpc_options *opti
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	rpc->loop = loop;
 	rpc->service = options->service;
+	rpc->mount_caveats = options->mount_caveats;
 	rpc->auth = options->acceptor.auth;
 	if (http2_init(rpc) != 0 || arena_init(&rpc->arena) != 0) {
 		on_finished(rpc);

@@ -105,6 +105,7 @@ struct rpc {
 	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
 	uint64_t backup_quiet_until_ms, backup_warning_until_ms;
+	const char *(*mount_caveats)(void);
 	char backup_warning[SERVICE_HEALTH_SIZE];
 	bool awaits_room;  /* the service was asked to tell */
 	bool closed;       /* all handles are being closed */

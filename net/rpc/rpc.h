@@ -13,6 +13,7 @@ struct uv_loop_s;
 struct rpc_options {
 	struct acceptor_options acceptor;
 	struct service *service; /* outlives the door */
+	const char *(*mount_caveats)(void); /* for State.mount_caveats; may be NULL */
 };
 
 /* Listens. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES without certificates where others could

@@ -346,6 +346,11 @@ const char *client_dead_letter(const struct client *client, uint32_t reader)
 	return "";
 }
 
+const char *client_mount_caveats(const struct client *client)
+{
+	return "";
+}
+
 const char *client_backup_warning(const struct client *client)
 {
 	return "";

@@ -7,7 +7,7 @@ fs_test_lib = static_library('fs_test', 'dead_mount.c', 'fake_service.c', 'mount
 # In the test of access, another policy stands for the one of auth/. That of acl moves the clock.
 fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize'], 'acl': ['-Wl,--wrap=uv_now']}
 
-foreach place : ['access', 'listing', 'logs', 'node', 'operations', 'programs', 'quota', 'refusals', 'reply', 'submit', 'tree',
+foreach place : ['access', 'caveats', 'listing', 'logs', 'node', 'operations', 'programs', 'quota', 'refusals', 'reply', 'submit', 'tree',
     'caller/guess', 'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/line_ends', 'files/records', 'files/retention',
     'files/stream', 'files/text', 'mount/folder', 'mount/keep', 'mount/mounts', 'mount/session']
   name = paths.name(place)

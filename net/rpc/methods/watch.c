@@ -201,6 +201,8 @@ static void tell(struct call *call)
 	put_state(&state, &log, &told);
 	if (rpc_now(call->rpc) < call->rpc->backup_warning_until_ms)
 		told.backup_warning = call->rpc->backup_warning;
+	if (call->rpc->mount_caveats != NULL && !(told.withheld & SERVICE_WITHHELD_MEMBERS))
+		told.mount_caveats = (char *)call->rpc->mount_caveats();
 	if (new_members)
 		put_members(call, &told, members, places, addresses);
 	watch->told = state;
