@@ -21,7 +21,7 @@ BIG = TEXT * 20  # more than one request to the mount
 SHELLS = ("dash", "bash", "busybox ash", "zsh", "ksh", "mksh")
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/programs.md"
 ASPECTS = ("status", "output", "names", "contents", "records")
-CONDITIONS = {"always": None, "clogd is not root": "unit", "the program has another name": "renamed"}
+CONDITIONS = {"always": "always", "clogd is not root": "unit", "the program has another name": "renamed"}
 
 CASES = []
 
@@ -75,12 +75,12 @@ class Difference:
     """A row of the page's table."""
 
     example: str  # a case's script
-    variant: str  # None: in all
+    condition: str  # a value of CONDITIONS
     aspects: frozenset  # exactly these differ
     quotes: tuple  # the example's output has these
 
-    def covers(self, one, variant):
-        return self.example in (one.script, one.like) and self.variant in (None, variant)
+    def covers(self, one, conditions):
+        return self.example in (one.script, one.like) and self.condition in conditions
 
 
 def differences():

@@ -32,8 +32,10 @@ import shells  # noqa: E402,F401
 import tools  # noqa: E402,F401
 import unit_user  # noqa: E402
 import watching  # noqa: E402,F401
+from caller_setting import ROOT, UNSEEN  # noqa: E402
 from cases import ASPECTS, CASES, OLD, differences  # noqa: E402
 from keys_folder import Keys  # noqa: E402
+from remote_mount import RemoteMount  # noqa: E402
 from run import Run  # noqa: E402
 from wait import until  # noqa: E402
 
@@ -103,8 +105,12 @@ class Comparison:
     certificates = False
     election_ms = 5000
     limit_s = 200
-    variant = "unit" if unit_user.WANTED else "plain"
     renamed = ()
+
+    def conditions(self):
+        """Those of the page's conditions that hold here."""
+        holds = {"always": True, "unit": not ROOT, "unseen": UNSEEN, "renamed": self.renamed}
+        return {condition for condition in holds if holds[condition]}
 
     def mounts(self):
         return self.members[1].mount, self.members[0].mount
@@ -170,7 +176,7 @@ class Comparison:
         if not has_records(case, expected["records"], found["records"]):
             aspects.add("records")
         for row in listed:
-            if row.covers(case, self.variant) and row.aspects == aspects and found["status"] != "it hangs":
+            if row.covers(case, self.conditions()) and row.aspects == aspects and found["status"] != "it hangs":
                 if case.script != row.example or all(quote in found["output"] for quote in row.quotes):
                     return row
         return "".join(contrast(aspect, found[aspect], expected[aspect]) for aspect in sorted(aspects)) or None
@@ -191,20 +197,19 @@ class Comparison:
         failures = [f"{', '.join(names)}: {text}" for text, names in failed.items()]
         for row in listed:
             own = [verdict for case, verdict in zip(cases, verdicts) if case.script == row.example]
-            if own and row.variant in (None, self.variant) and row not in own:
+            if own and row.condition in self.conditions() and row not in own:
                 failures.append(f"programs.md lists a difference that does not occur so: {row.example}")
         if failures:
             self.fail(f"{len(failures)} failures in {len(cases)} cases\n" + "\n".join(failures))
 
 
 class Plain(Comparison, cluster.ClusterTest):
-    """With CLOG_TEST_UNIT=1 clogd may not look at its callers' descriptors."""
+    """All cases, with nothing but the setting (caller_setting.py) in their way."""
 
 
 class Renamed(Comparison, cluster.ClusterTest):
     """The programs have other names, and `keys` is at the leader."""
 
-    variant = "renamed"
     renamed = RENAMED
 
     def mounts(self):
@@ -236,11 +241,7 @@ class Remote(Comparison, cluster.ClusterTest):
         return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", *more)
 
     def mounts(self):
-        far = self.member.folder + "/far"
-        with open(self.member.said_path, "ab") as said:
-            self.spawn([cluster.clog(), "--server", f"{self.net}.1:8400", "mount", far], stderr=said)
-        until(lambda: os.path.exists(far + "/log"), what="clog mount has mounted")
-        return far, self.members[1].mount
+        return RemoteMount(self, "--server", f"{self.net}.1:8400").mount, self.members[1].mount
 
 
 class CutOff(Comparison, apart.ApartTest):
@@ -277,6 +278,6 @@ class Stale(CutOff):
 
 
 if __name__ == "__main__":
-    if not unit_user.WANTED:  # or main does it
+    if ROOT:  # or main does it
         unit_user.open_device()  # for its mount namespace, which frees the loop device however the test ends
     member.main()

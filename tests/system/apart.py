@@ -4,6 +4,7 @@ for that member alone."""
 import os
 import subprocess
 
+import unit_user
 from cluster import PORT, ClusterTest
 from member import Member
 from wait import until
@@ -22,7 +23,10 @@ class Apart(Member):
     holder = None
 
     def command(self):
-        return [*self.inside(), *super().command()]
+        return super().command() if unit_user.WANTED else [*self.inside(), *super().command()]
+
+    def as_unit(self, command):
+        return [*self.inside(), *super().as_unit(command)]  # only root can enter it
 
     def inside(self):
         """What runs a program in its network."""

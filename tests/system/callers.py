@@ -1,4 +1,4 @@
-"""Guards that look at the calling process hold for all users, also when clogd is not root (CLOG_TEST_UNIT)."""
+"""Guards that look at the calling process hold for all users, also when clogd is not root."""
 
 import errno
 import os

@@ -14,7 +14,7 @@ import tempfile
 from clog_client import ADDRESS
 from clog_logs import LogsTest
 from cluster import clog
-from member import main, read, root_only
+from member import main, read
 from unit_user import open_device
 from wait import until
 
@@ -92,7 +92,6 @@ class ExecTest(LogsTest):
 
 
 class Exec(ExecTest):
-    @root_only
     def test_stdin_is_a_file_with_exactly_the_record(self):
         records = [RECORD, b"x" * 1044480]
         write(self.member.folder + "/inspect.py", INSPECT.encode())
@@ -104,7 +103,6 @@ class Exec(ExecTest):
         printed = self.work("setpriv --reuid=65534 sh -c 'cat /dev/stdin - && echo hi > /dev/stderr'")
         self.assertEqual((printed, self.said), (2 * RECORD, b"hi\n"))
 
-    @root_only
     def test_words_do_not_change_stdin(self):
         command = ("echo working >&0; head -c 3; echo working >> /dev/stdin; echo working > /dev/stdin;"
                    "echo working >&0; busybox cat; cat /dev/stdin; stat -L -c %s /dev/stdin; echo $CLOG_ATTEMPT")
@@ -123,7 +121,6 @@ class Exec(ExecTest):
                 self.assertRegex(self.said,
                                  b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
 
-    @root_only
     def test_a_run_whose_plain_stdin_may_be_spoiled_is_never_acknowledged(self):
         self.queue(RECORD)
         for command in ("echo working >&0; cat", "echo working >> /dev/stdin; cat", "head -c 3; echo working >&0; cat",
@@ -228,7 +225,6 @@ class Exec(ExecTest):
 class FirstLevel(ExecTest):
     level = 1
 
-    @root_only
     def test_the_first_word_decides_and_a_held_reader_keeps_the_level(self):
         command = """cat > /dev/null; printf "$CLOG_ATTEMPT "; echo >> runs; case $(wc -l < runs) in
             1) echo hello >&0; echo release > $CLOG_WORDS; exit 1;;

@@ -9,11 +9,11 @@ import urllib.parse
 
 import member
 import mount_queue
-from cluster import clog
 from http_calls import HttpTest
 from http_client import Door, Events, WebSocket, encode
 from keeper import KeptMember
 from member import read
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -170,9 +170,7 @@ class Mount(KeysTest):
         self.assertEqual(os.listxattr(idle), ["user.clog.offset", "user.clog.attempt"])
 
     def test_a_mount_over_the_network_shows_the_same(self):
-        far = self.member.folder + "/far"
-        self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
-        until(lambda: member.mounts(far))
+        far = RemoteMount(self).mount
         paths = [f"{far}/log/records/{offset}" for offset in range(4)]
         self.assertEqual([(read(path), os.stat(path).st_size, xattrs(path, 4)) for path in paths],
                          list(zip(VALUES, map(len, VALUES), XATTRS)))

@@ -7,7 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 import cluster
 import member
 from keys_folder import Keys
-from member import read, root_only
+from member import read
+from remote_mount import RemoteMount
 from users import outcome
 from wait import until
 
@@ -40,11 +41,7 @@ class Outages(cluster.ClusterTest):
         self.assertEqual(self.lenient.get("b"), b"longer")
 
     def far(self, name, *options):
-        folder = f"{self.member.folder}/{name}"
-        with open(folder + ".said", "wb") as said:
-            self.spawn([cluster.clog(), "--server", ADDRESS, "mount", folder, *options], stderr=said)
-        until(lambda: b"event=mounted" in read(folder + ".said"), what="clog mount has mounted")
-        return Keys(folder, "cfg")
+        return Keys(RemoteMount(self, "--server", ADDRESS, *options, name=name).mount, "cfg")
 
     def assert_lists(self, keys):
         self.assertEqual({name: os.stat(keys.path(name)).st_size for name in keys.names()}, {"a": 3, "b": 6})
@@ -68,7 +65,6 @@ class Outages(cluster.ClusterTest):
         self.assertEqual(outcomes((keys.put, "a", b"new"), (keys.put, "a", b"new", "r+b"), (keys.put, "c", b"new")),
                          [errno.EHOSTUNREACH] * 3)
 
-    @root_only
     def test_a_clog_mount_without_a_leader_and_without_a_server(self):
         strict, lenient = self.far("strict"), self.far("lenient", "--stale-keys")
         self.assertEqual((strict.names(), lenient.names()), (["a", "b"], ["a", "b"]))

@@ -4,17 +4,18 @@ import ctypes
 import errno
 import os
 import shutil
-import subprocess
 
 from grpc import StatusCode
 from kafka.admin import ConfigResource, KafkaAdminClient
 
+import unit_user
 from backup import AllInterfacesTest
 from client_keys import Bytes, ask, open_library
 from clog_logs import U64, Record
 from cluster import clog
 from http_client import Door
 from member import main, read
+from remote_mount import RemoteMount
 from stubs import Client
 from wait import until
 
@@ -120,6 +121,7 @@ class Tags(KeysTest):
         self.assertEqual(self.member.stop(), 0)
         shutil.rmtree(self.member.data)
         make()
+        unit_user.give_all(self.member.data)
         self.member.start()
         return self.complaint
 
@@ -132,11 +134,10 @@ class Tags(KeysTest):
         self.assertEqual(self.cfg("key", "get", "steady"), b"b\ncd")
 
     def test_a_remote_mount_has_the_same_tags(self):
-        keys = self.member.folder + "/remote/cfg/keys/"
-        self.shell("mkdir remote")
-        mount = self.spawn([clog(), "--server", self.net + ".1:8400", "mount", "remote"], stderr=subprocess.DEVNULL)
-        self.addCleanup(lambda: (mount.terminate(), mount.wait(30)))
-        until(lambda: os.path.exists(keys), what="it is mounted")
+        far = RemoteMount(self, "--server", self.net + ".1:8400")
+        self.addCleanup(far.stop)
+        keys = far.mount + "/cfg/keys/"
+        until(lambda: os.path.exists(keys), what="the mount shows the log")
         for _ in range(2):
             tag = int(os.getxattr(keys + "steady", "user.clog.tag"))
             self.assertEqual(tag, self.tag("steady"))

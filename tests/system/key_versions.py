@@ -15,7 +15,7 @@ import cluster
 import member
 from keeper import KeptMember
 from keys_folder import Keys
-from member import read, root_only
+from member import read
 from users import outcome, write
 
 HTTP = "127.0.0.1:8080"
@@ -243,7 +243,6 @@ class Versions(member.MemberTest):
         finally:
             subprocess.run(["umount", "--lazy", target], check=True, timeout=60)
 
-    @root_only
     def test_a_bind_mount_follows_its_key_beside_readers_and_writers_by_path(self):
         with self.bound() as bound:
             self.assertEqual(os.stat(bound).st_size, 3)
@@ -262,7 +261,6 @@ class AtAFollower(cluster.ClusterTest):
     count = 2
     certificates = False
 
-    @root_only
     def test_keys_that_are_written_in_many_logs_at_once_can_be_bound_at_once(self):
         """If the mount took one for another member's, its events would drop the name from the kernel's cache."""
         def refusals(keys):

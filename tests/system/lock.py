@@ -19,9 +19,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import member
+import unit_user
 from apart import NET, ApartTest
-from cluster import clog
 from member import read
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -62,41 +63,18 @@ def waits_in_mount(pid):
     return b"request_wait_answer" in read(f"/proc/{pid}/wchan")
 
 
-class Far:
+class Far(RemoteMount):
     """A `clog mount`, with as much of a Member's interface as the faults need."""
 
     name = "far"
 
     def __init__(self, test):
-        self.test, self.process = test, None
-        self.folder = test.member.folder + "/far"
-        self.tls = test.authority.name + "/far"
+        self.folder, tls = test.member.folder + "/far", test.authority.name + "/far"
         os.mkdir(self.folder)
-        test.cert("client", test.authority.name + "/ca", "far", "--out", self.tls)
-        self.launch()
-
-    def events(self, name):
-        return read(self.folder + "/said").count(b"event=" + name)
-
-    def launch(self):
+        test.cert("client", test.authority.name + "/ca", "far", "--out", tls)
+        unit_user.give_all(tls)
         servers = ",".join(f"{NET}.{number}:8400" for number in (1, 2, 3))
-        with open(self.folder + "/said", "wb") as said:
-            self.process = self.test.spawn([clog(), "--server", servers, "--tls", self.tls, "mount", "mnt"],
-                                           cwd=self.folder, stderr=said)
-        until(lambda: self.events(b"mounted"), DEADLINE_S, "clog mounts")
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait(20)
-
-    def stop(self):
-        self.process.terminate()
-        self.process.wait(DEADLINE_S)
-
-    def hand_over(self):
-        times = self.events(b"mount_continued")
-        self.process.send_signal(signal.SIGUSR2)
-        until(lambda: self.events(b"mount_continued") > times, DEADLINE_S, "the next program has the mount")
+        super().__init__(test, "--server", servers, "--tls", tls, name="far/mnt")
 
 
 class LockTest(ApartTest):

@@ -5,7 +5,7 @@ clogd said is printed. A call into the mount cannot be interrupted while clogd o
 its time has its clogd killed: then the kernel answers, and the test fails.
 
 With CLOG_TEST_LOG=NAME a log of that name is created and its folder bound over log/, so that a test of the mount runs on it.
-With CLOG_TEST_UNIT=1 clogd has the user and the capabilities of its systemd unit, and its mount belongs to root.
+The setting (caller_setting.py) decides which user clogd is, and what it sees of its callers.
 A test that must see no election or lost member but those that it causes sets election_ms.
 One that is about raising the level, or about a low one, sets level.
 
@@ -26,13 +26,17 @@ import tempfile
 import threading
 import unittest
 
+import other_names
+import pid_namespace
 import unit_user
+from caller_setting import RENAMED, UNSEEN
 from wait import STRETCH_MAX, Deadline, stretched, until
 
 SEGMENT_VARIABLE, SMALL_SEGMENT_MIB = "CLOG_TEST_SEGMENT_MIB", 8
 LOG = os.environ.get("CLOG_TEST_LOG", "log")
 default_only = unittest.skipIf(LOG != "log", "it would notice the bind mount of CLOG_TEST_LOG")
-root_only = unittest.skipIf(unit_user.WANTED, "it would notice the user or the options of CLOG_TEST_UNIT")
+# Only for scripts that dev/test runs as root, too.
+root_only = unittest.skipIf(unit_user.WANTED, "it would notice the user or the options of the unit")
 
 
 def soak():
@@ -74,6 +78,12 @@ def holds(path, text):
         return False
 
 
+def launching(command, unseen):
+    """A context that gives the command to start: with `unseen`, in a PID namespace of its own."""
+    assert unit_user.WANTED or not unseen, "in the setting root, a test has no mount namespace of its own"
+    return pid_namespace.around(command) if unseen else contextlib.nullcontext(command)
+
+
 class Member:
     """One clogd. Its data folder lives as long as the Member, its process from start to kill or stop."""
 
@@ -85,6 +95,7 @@ class Member:
         self.mount = self.folder + "/mnt"
         self.election_ms = None  # clogd's own
         self.level = None  # likewise
+        self.unseen = UNSEEN  # it runs in a PID namespace of its own
         self.process = None
         self.said_path = self.folder + "/said"
         self.said = ""
@@ -121,13 +132,16 @@ class Member:
                 *self.options]
 
     def as_unit(self, command):
-        """Makes the command run as the unit's user, and gives that user the member's files."""
-        unit_user.give(self.folder, *(path for option, path in zip(command, command[1:]) if option == "--mount"))
+        """Makes the command run as the unit's user, and gives that user the member's files. The mount belongs to root,
+        unless the member serves gRPC: a `clog mount` has the same user, and needs the owner's rights."""
+        owner = unit_user.UID if "--grpc" in command else 0
+        unit_user.give(self.folder, *mounts_below(self.folder),
+                       *(path for option, path in zip(command, command[1:]) if option == "--mount"))
         if "--tls" in command and os.path.isdir(certificates := command[command.index("--tls") + 1]):
             os.chmod(os.path.dirname(certificates), 0o755)
             unit_user.give(certificates)
         return [*unit_user.command(), *command, *([] if "--allow-other" in command else ["--allow-other"]),
-                *([] if "--owner" in command else ["--owner", "0:0"])]
+                *([] if "--owner" in command else ["--owner", f"{owner}:0"])]
 
     def inherited(self):
         """Descriptors that the process gets besides the usual ones."""
@@ -144,7 +158,7 @@ class Member:
         if SEGMENT_VARIABLE in os.environ and not os.path.ismount(self.data):
             environment[SEGMENT_VARIABLE] = os.environ[SEGMENT_VARIABLE]
         command = self.as_unit(self.command()) if unit_user.WANTED else self.command()
-        with open(self.said_path, "ab") as said:
+        with open(self.said_path, "ab") as said, launching(command, self.unseen) as command:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=said, stderr=said,
                                             env=environment, pass_fds=self.inherited())
 
@@ -383,4 +397,6 @@ def main(real_segments=False):
         enter_own_network()
     if unit_user.WANTED:
         unit_user.open_device()
+    if RENAMED:
+        other_names.put_on_path()
     unittest.main(verbosity=2)

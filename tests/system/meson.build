@@ -181,40 +181,55 @@ slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard
   'grpc_cpp', 'compaction_disks']
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first
+# Keys, locks and jobs. clogd is the unit's user in these (caller_setting.py), and root in the others.
+callers = ['callers', 'replacing',
+  'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
+  'clog_mount_locks', 'grpc_locks', 'mount_locks',
+  'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
+  'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
 foreach name, timeout_s : timeouts
   test(name, python, args: ['-B', files(name + '.py'), clogd],
     depends: [clog, expired, client_drive, libclog, page_size, kafka_tables],
-    suite: ['system'] + (name in quick ? [] : ['long']) + (name in slow ? ['slow'] : []),
+    suite: ['system'] + (name in quick ? [] : ['long']) + (name in slow ? ['slow'] : [])
+      + (name in callers ? ['callers'] : []),
     timeout: 2 * timeout_s, priority: name in longest ? 1 : 0)
 endforeach
 foreach name : ['first_use', 'mount_parts', 'odd_calls', 'undecided']
   test(name + '_other_log', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_LOG': 'orders'},
     suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
 endforeach
-foreach name : ['callers', 'first_use', 'handles', 'interrupts', 'keys_closes', 'permissions', 'replacing']
-  test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd], env: {'CLOG_TEST_UNIT': '1'},
-    suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
-endforeach
-test('compression_unit_user', python, args: ['-B', files('compression.py'), clogd, '-k', 'every_view'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['compression'])
-test('watchers_unit_user', python, args: ['-B', files('watchers.py'), clogd, 'Unprivileged', 'Restarts.test_watchers_outlast_kills'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['watchers'])
-foreach name, tests : {'watched_keys': 'AtAMember', 'watched_logs': 'AtAMember'}
-  test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd, tests], env: {'CLOG_TEST_UNIT': '1'},
-    suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
-endforeach
-test('mount_service_unit_user', python, args: ['-B', files('mount_service.py'), clogd, 'Service'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_service'])
-test('mount_locks_unit_user', python, args: ['-B', files('mount_locks.py'), clogd, 'AtAMember', 'BelowLevel5'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_locks'])
-test('mount_jobs_unit_user', python, args: ['-B', files('mount_jobs.py'), clogd, 'Waiting'],
-  env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts['mount_jobs'])
-foreach name : ['mount_later', 'mount_settings']
-  test(name + '_unit_user', python, args: ['-B', files(name + '.py'), clogd, 'AtAMember', 'Continuing'],
-    env: {'CLOG_TEST_UNIT': '1'}, suite: ['system', 'long', 'variants'], depends: clog, timeout: 2 * timeouts[name])
+# What runs in a further setting: of each script these tests, or all.
+settings = {
+  # Root sees its callers' descriptors and exit statuses.
+  'root': {
+    'callers': ['Guards'],
+    'keys_closes': [],
+    'mount_jobs': ['Words', 'Waiting'],
+    'mount_keys': ['-k', 'all_uses_and_the_events', '-k', 'leaves_the_file_its_writers'],
+    'mount_queue': ['Take'],
+    'mount_settings': ['AtAMember', 'Continuing'],
+    'replacing': [],
+  },
+  'unit': {
+    'compression': ['-k', 'every_view'],
+    'first_use': [],
+    'handles': [],
+    'interrupts': [],
+    'mount_service': ['Service'],
+    'permissions': [],
+    'watched_logs': ['AtAMember'],
+    'watchers': ['Unprivileged', 'Restarts.test_watchers_outlast_kills'],
+  },
+}
+foreach setting, scripts : settings
+  foreach name, tests : scripts
+    test(name + '_' + (setting == 'unit' ? 'unit_user' : setting), python, args: ['-B', files(name + '.py'), clogd, tests],
+      env: {'CLOG_TEST_SETTING': setting}, suite: ['system', 'long', 'variants'] + (name in callers ? ['callers'] : []),
+      depends: clog, timeout: 2 * timeouts[name])
+  endforeach
 endforeach
 # The faults wait for many leases to run out.
 foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_safer_forms': 'SaferForms'}
   test(name, python, args: ['-B', files('lock.py'), clogd, tests], depends: clog,
-    suite: ['system'] + [name == 'lock' ? 'long' : 'slow'], timeout: 900, priority: 1)
+    suite: ['system'] + (name == 'lock' ? ['long', 'callers'] : ['slow']), timeout: 900, priority: 1)
 endforeach

@@ -10,10 +10,10 @@ import unittest
 
 import member
 import unit_user
-from cluster import clog
 from member import read
 from mount_queue import PENDING, SHELLS, TAKE, QueueTest, waits
 from mount_readers import READER
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -160,8 +160,7 @@ class Remote(JobsTest):
         return super().new_member(name, "--grpc", "127.0.0.1:8400")
 
     def test_a_mount_over_the_network_has_the_words_and_files(self):
-        self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
-        until(lambda: member.mounts(self.member.folder + "/far"))
+        RemoteMount(self)
         script = """seq 2 >> far/log/lines; cd far/log/readers/billing
             { cat; echo release >&0; } <> take; { cat; echo retry 1h busy >&0; ! echo ok 2> /dev/null >&0; } <> take
             cut -d ' ' -f 1,2,4 failing; echo 0 > skip; echo 1 > paused; cat failing offset skipped paused"""

@@ -13,6 +13,7 @@ from handover import RESENDS
 from keeper import KeptMember
 from keys_folder import Keys
 from member import read, root_only, soak
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 from watcher import Watcher
@@ -170,13 +171,6 @@ class AtAMember(member.MemberTest, Uses):
     def clog(self, log, *words, **options):
         return self.run_program([cluster.clog(), "--server", ADDRESS, "--log", log, *words], **options)
 
-    def far(self):
-        folder = self.member.folder + "/far"
-        with open(folder + ".said", "wb") as said:
-            self.spawn([cluster.clog(), "--server", ADDRESS, "mount", folder], stderr=said)
-        until(lambda: b"event=mounted" in read(folder + ".said"), what="clog mount has mounted")
-        return folder
-
     def test_all_uses_and_the_events_of_failures(self):
         self.try_all(self.mount, self.mount)
         self.assert_told(self.member, "was killed before it closed the file")
@@ -194,12 +188,11 @@ class AtAMember(member.MemberTest, Uses):
             self.assertEqual((LIBC.ftruncate(file.fileno(), ctypes.c_long(0)), ctypes.get_errno()), (-1, errno.EIO))
         self.assertEqual(read(path), b"old\n")
 
-    @root_only
     def test_all_uses_at_a_clog_mount(self):
-        far = self.far()
-        self.try_all(far, self.mount)
-        self.assertEqual(outcome(write, far + "/values/append"), errno.ENODATA)
-        until(lambda: b"event=append_keyless" in read(far + ".said"))
+        far = RemoteMount(self, "--server", ADDRESS)
+        self.try_all(far.mount, self.mount)
+        self.assertEqual(outcome(write, far.mount + "/values/append"), errno.ENODATA)
+        self.assert_told(far, "event=append_keyless")
 
     def test_a_listing_has_each_key_once_and_leaves_out_long_names(self):
         keys = Keys(self.mount, "cfg").create()
@@ -252,7 +245,6 @@ class AtAMember(member.MemberTest, Uses):
         self.member.start()
         self.assertEqual((int(read(jobs.log + "/next")), jobs.names()), (TEMPORARY_MAX, []))
 
-    @root_only
     def test_rights_are_the_logs(self):
         keys = Keys(self.mount, "cfg").create()
         keys.put("a", b"secret")
@@ -269,13 +261,19 @@ class AtAMember(member.MemberTest, Uses):
         self.assertEqual(producer.outcomes(calls), [errno.ENOENT, no, no, no, 0, 0, no])
         self.assertEqual(both.outcomes([*calls, (jobs.get, "a.tmp")]), [0, 0, 0, errno.EEXIST, 0, 0, 0, errno.ENOENT])
         self.assertEqual([value for _, value in keys.news()], [b"secret", b"3", b"31", b"3", None])
-        # The event for a write looks the file up, too, and must leave it its writer's, as cp -p needs it.
-        self.assertEqual(set(producer.outcomes((calls[4:5] + calls[5:6] * 20) * 200)), {0})
 
         def version():
             with open(keys.path("a"), "wb") as file:
                 os.getxattr(file.fileno(), "user.clog.offset")
         self.assertEqual(producer.outcomes([(version,)]), [no])
+
+    @root_only  # any other clogd has to show itself as the owner for a moment
+    def test_the_event_for_a_write_leaves_the_file_its_writers(self):
+        """The event looks the file up, too. cp -p needs to own the file."""
+        keys = Keys(self.mount, "cfg").create()
+        write(self.member.path("acl"), b"p, user:61011, *, produce\n")
+        calls = [(keys.put, "a", b"3")] + [(os.utime, keys.path("a"), (1, 1))] * 20
+        self.assertEqual(set(users.User(61011, 61011).outcomes(calls * 200)), {0})
 
 
 class SeveralUsers(member.MemberTest):

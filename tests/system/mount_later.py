@@ -9,6 +9,7 @@ import users
 from cluster import clog
 from member import read
 from mount_queue import SHELLS, QueueTest
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -24,10 +25,7 @@ class Mounts(QueueTest):
         if self.top == "far":
             self.top = "mnt"
             super().setUp()
-            self.top, self.events = "far", self.member.folder + "/events"
-            with open(self.events, "wb") as events:
-                self.spawn([clog(), "mount", "far"], stderr=events)
-            until(lambda: member.mounts(self.member.folder + "/far"))
+            self.top, self.far = "far", RemoteMount(self)
         else:
             super().setUp()
 
@@ -44,7 +42,7 @@ class Mounts(QueueTest):
         return self.run_program(self.command(script, shell), **options).decode()
 
     def told(self):
-        return read(self.events).decode() if self.top == "far" else self.member.told()
+        return self.far.told() if self.top == "far" else self.member.told()
 
     def assert_says(self, text):
         until(lambda: text in self.told(), what=f"the mount says {text!r}")

@@ -15,7 +15,8 @@ from handover import RESENDS
 from keeper import KeptMember
 from keys_folder import Keys
 from locker import EX, NB, SH, UN, Locker
-from member import read, root_only, soak
+from member import read, soak
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -279,29 +280,20 @@ class AtAMember(TwoMounts):
         self.assert_listed(self.mount)
         self.assertNotIn("event=lock_", self.member.told())
 
-    @root_only
     def test_a_clog_mount_shares_the_locks_and_keeps_them_over_a_hand_over(self):
-        path, far = self.create(), self.member.folder + "/far"
-        with open(far + ".said", "wb") as said:
-            client = self.spawn([cluster.clog(), "--server", ADDRESS, "mount", far], stderr=said)
-        until(lambda: b"event=mounted" in read(far + ".said"), what="clog mount has mounted")
-
-        def hand_over():
-            times = read(far + ".said").count(b"event=mount_continued")
-            client.send_signal(signal.SIGUSR2)
-            until(lambda: read(far + ".said").count(b"event=mount_continued") > times, 60, "the mount goes on")
-
+        path, client = self.create(), RemoteMount(self, "--server", ADDRESS)
+        far = client.mount
         self.try_keys(far + "/cfg/keys/k")
-        self.try_restart(far + "/cfg/keys/k", hand_over)
+        self.try_restart(far + "/cfg/keys/k", client.hand_over)
         there, here = Locker(self, far + "/cfg/keys/k", os.O_RDWR), Locker(self, path, os.O_RDONLY)
         self.assertEqual(there.flock(EX), 0)
         here.wait(EX)
-        for restart in hand_over, self.member.hand_over:
+        for restart in client.hand_over, self.member.hand_over:
             restart()
             self.assertEqual((there.put(b"new"), here.answered()), (0, False))
         self.assert_listed(far, ("k", "exclusive", "held", there.pid), ("k", "exclusive", "waiting", here.pid))
         self.assertEqual((there.close(), here.outcome()), (0, 0))
-        self.assertNotIn(b"event=lock_", read(far + ".said"))
+        self.assertNotIn("event=lock_", client.told())
 
 
 class InACluster(Locking, cluster.ClusterTest):

@@ -3,15 +3,14 @@
 import errno
 import os
 import re
-import signal
 import unittest
 
 import handover
 import member
-from cluster import clog
 from keeper import KeptMember
 from member import read
 from mount_queue import PENDING, SHELLS, QueueTest
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -45,16 +44,8 @@ class Counted(QueueTest):
         self.members.append(KeptMember(name, "--grpc", "127.0.0.1:8400", "--http", "127.0.0.1:7480"))
         return self.members[-1]
 
-    def far(self):
-        """The process of a `clog mount` on far, and the file that has its events."""
-        said = self.member.folder + "/far.said"
-        with open(said, "wb") as file:
-            process = self.spawn([clog(), "mount", "far"], stderr=file)
-        until(lambda: member.mounts(self.member.folder + "/far"))
-        return process, said
-
     def test_the_manuals_loops_lose_and_repeat_nothing_when_they_fail(self):
-        self.far()
+        RemoteMount(self)
         for mount in "mnt", "far":
             for loop in loops():
                 with self.subTest(loop[0], mount=mount):
@@ -74,14 +65,14 @@ class Counted(QueueTest):
         self.assertNotIn(WARNING, self.member.told())
 
     def test_a_bare_ok_after_each_buffered_line_is_warned_of_once(self):
-        _, far_said = self.far()
+        far = RemoteMount(self)
         loop = ("python3 -c 'import os, sys\nfor line in sys.stdin: os.write(0, b\"ok\")'"
                 " <> %s/log/readers/billing/pending")
         self.append(b"a\n", b"b\n", b"c\nd\n")
         self.shell(f"while read -r line; do echo ok >&0; done <> {PENDING}; seq 9 >> mnt/log/lines;"
                    f"{{ cat && echo ok >&0; }} <> {PENDING}; seq 9 >> mnt/log/lines;"
                    f"{{ cat && echo ok 9 >&0 && echo ok >&0; }} <> {PENDING}")
-        for mount, told in ("mnt", self.member.told), ("far", lambda: read(far_said).decode()):
+        for mount, told in ("mnt", self.member.told), ("far", far.told):
             self.shell("seq 9 >> mnt/log/lines;" + loop % mount)
             until(lambda told=told: WARNING in told())
             self.assertRegex(told(), WARNING + " file=log/readers/billing/pending pid=[1-9].*'ok 1'")
@@ -156,13 +147,7 @@ class Counted(QueueTest):
 
     def test_the_count_survives_hand_overs(self):
         self.count_across(self.member.hand_over)
-        process, said = self.far()
-
-        def hand_over():
-            times = read(said).count(b"event=mount_continued")
-            process.send_signal(signal.SIGUSR2)
-            until(lambda: read(said).count(b"event=mount_continued") > times, 60, "the next program has the mount")
-        self.count_across(hand_over, "far")
+        self.count_across(RemoteMount(self).hand_over, "far")
 
     @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_the_count_survives_a_crash_under_systemd(self):

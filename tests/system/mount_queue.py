@@ -13,10 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 import handover
 import member
 import users
-from cluster import clog
 from keeper import KeptMember
 from member import read
 from mount_readers import READER, RECORD_MAX, ReaderTest
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -312,8 +312,7 @@ class Remote(QueueTest):
             self.assertEqual(self.place(), 5 if record else place)
 
     def test_a_mount_over_the_network_has_all_these_files(self):
-        self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
-        until(lambda: member.mounts(self.member.folder + "/far"))
+        RemoteMount(self)
         script = """mkdir far/failed; seq 4 >> far/log/lines; cd far/log/readers/billing
             echo attempts=1 dead_letter=failed > delivery; cat delivery
             { cat; cut -d ' ' -f 1-3 holders; echo ok >&0; } <> take; cat take

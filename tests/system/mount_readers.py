@@ -17,9 +17,10 @@ from concurrent.futures import ThreadPoolExecutor
 import handover
 import member
 import users
-from cluster import ClusterTest, clog
+from cluster import ClusterTest
 from keeper import KeptMember
 from member import read
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -229,8 +230,7 @@ class Remote(ReaderTest):
         return super().new_member(name, "--grpc", "127.0.0.1:8400")
 
     def test_a_mount_over_the_network_has_readers_parts_and_since(self):
-        self.spawn([clog(), "mount", "far"], stderr=subprocess.DEVNULL)
-        until(lambda: member.mounts(self.member.folder + "/far"))
+        RemoteMount(self)
         self.shell("seq 3 >> far/log/lines; mkdir far/log/readers/other && echo 1 > far/log/whole_parts")
         self.assertEqual(self.shell("cd far/log; ls readers; cat whole_parts since/1h"),
                          b"billing\nother\n1\n1\n2\n3\n")

@@ -43,7 +43,7 @@ class Served(MemberTest):
 
     def setUp(self):
         super().setUp()
-        self.member.options = ("--grpc", ADDRESS, *(("--owner", f"{unit_user.UID}:0") if unit_user.WANTED else ()))
+        self.member.options = ("--grpc", ADDRESS)
         self.member.start()
         self.far = self.member.folder + "/far"
 

@@ -1,4 +1,4 @@
-"""The user and the capabilities that the systemd unit gives clogd. CLOG_TEST_UNIT=1 runs every member with them."""
+"""The user and the capabilities that the systemd unit gives clogd. Members have them in every setting but root."""
 
 import ctypes
 import os
@@ -8,7 +8,9 @@ import secrets
 import stat
 import subprocess
 
-WANTED = os.environ.get("CLOG_TEST_UNIT") == "1"
+from caller_setting import ROOT
+
+WANTED = not ROOT
 UID = 61000  # stands for the user clog, whom the machine need not have
 UNIT = pathlib.Path(__file__).resolve().parents[2] / "deploy/systemd/clogd.service.in"
 
@@ -35,12 +37,20 @@ def give(folder, *spared):
         os.chown(path, UID, UID, follow_symlinks=False)
 
 
+def give_all(folder):
+    """Makes a folder the user's, with all that is below it, unless the setting is root."""
+    if WANTED:
+        subprocess.run(["chown", "-R", f"{UID}:{UID}", folder], check=True, timeout=60)
+
+
 def open_device():
     """Moves this process to a mount namespace in which all users may open /dev/fuse, as Debian sets it up."""
     clone_newns = 0x20000
     if ctypes.CDLL(None, use_errno=True).unshare(clone_newns) != 0:
         raise OSError(ctypes.get_errno(), "a test needs a mount namespace of its own, and cannot have it")
     subprocess.run(["mount", "--make-rprivate", "/"], check=True, timeout=20)
+    if os.stat("/dev/fuse").st_mode & 0o666 == 0o666:
+        return
     device, here = os.stat("/dev/fuse"), f"/tmp/clog-fuse.{secrets.token_hex(8)}"  # pids repeat across namespaces
     os.mknod(here, stat.S_IFCHR | 0o600, device.st_rdev)
     try:

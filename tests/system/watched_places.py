@@ -8,7 +8,7 @@ import cluster
 import member
 from keeper import KeptMember
 from member import read
-from wait import until
+from remote_mount import RemoteMount
 from watcher import ALL_KINDS, Watcher
 
 ADDRESS = "127.0.0.1:8404"
@@ -82,10 +82,8 @@ class AtAClient(Place, member.MemberTest):
 
     def setUp(self):
         super().setUp()
-        self.here = self.member.folder + "/far"
-        with open(self.here + ".said", "wb") as said:
-            self.client = self.spawn([cluster.clog(), "--server", ADDRESS, "mount", self.here], stderr=said)
-        until(lambda: b"event=mounted" in read(self.here + ".said"), what="clog mount has mounted")
+        far = RemoteMount(self, "--server", ADDRESS)
+        self.here, self.client = far.mount, far.process
 
     @contextlib.contextmanager
     def away(self):

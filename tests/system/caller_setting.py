@@ -1,0 +1,34 @@
+"""The setting in which a script runs. It decides how much a mount can learn about its callers.
+
+    root      clogd and `clog mount` are root, and see their callers' descriptors and exit statuses
+    unit      they have the user and the capabilities of the systemd unit (unit_user.py)
+    unseen    as unit, and each is process 1 of a PID namespace, so every caller has pid 0 (pid_namespace.py)
+    renamed   as unit, and the programs that the mount knows by name have other names (other_names.py)
+
+CLOG_TEST_SETTING names it. Without that, the scripts below run as users run clog, and all others as root.
+"""
+
+import os
+import pathlib
+import sys
+
+# The tests of keys, locks and jobs. meson.build has them in the suite `callers`.
+DEFAULTS = dict.fromkeys("""
+    callers replacing shell_habits ext4
+    client_keys http_keys key_outages key_requests key_safety key_versions keys_closes mount_keys watched_keys
+    clog_mount_locks grpc_locks lock mount_locks
+    clog_exec due_times exec_input exec_later jobs_network jobs_outage mount_jobs mount_later mount_pending
+    mount_queue mount_readers mount_settings mount_workers open_jobs redrive waiting_network
+    """.split(), "unit") | {"unseen_callers": "unseen"}
+NAMES = ("root", "unit", "unseen", "renamed")
+
+NAME = os.environ.get("CLOG_TEST_SETTING") or DEFAULTS.get(pathlib.Path(sys.argv[0]).stem, "root")
+if NAME not in NAMES:
+    sys.exit(f"invalid CLOG_TEST_SETTING '{NAME}': expected one of {', '.join(NAMES)}")
+ROOT, UNSEEN, RENAMED = NAME == "root", NAME == "unseen", NAME == "renamed"
+
+
+def by_setting(usual, **others):
+    """What a test expects here: `usual`, unless a keyword names this setting."""
+    assert set(others) <= set(NAMES), others
+    return others.get(NAME, usual)
