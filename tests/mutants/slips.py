@@ -46,10 +46,10 @@ SLIPS = {
         "cluster/append/propose.c", "tail.next_offset + gathering->count", "tail.next_offset",
         "tests/cluster/cluster_test_conditional", "offset == batch->expected"),
     "key_is_committed_from_its_last_sync": Slip(
-        "fs/keys/close.c", "state->appends ? content->size : 0", "content->size",
-        "cmd/clogd", "keys_is_consistent", ("mount_keys.py", "all_uses_and_the_events_of_failures")),
+        "fs/keys/close.c", "key_file_appends(file) ? file->content.size : 0", "file->content.size",
+        "cmd/clogd", "is_consistent(file)", ("mount_keys.py", "all_uses_and_the_events_of_failures")),
     "spoiled_list_is_applied": Slip(
-        "fs/files/draft.c", "!draft->handle.kept->dirty || draft->spoiled", "!draft->handle.kept->dirty",
+        "fs/files/draft.c", "kept->dirty && !draft->spoiled ? GUESS_ENDS", "kept->dirty ? GUESS_ENDS",
         "cmd/clogd", "!draft->spoiled && !draft->lost", ("callers.py", "a_killed_writer_leaves_the_old_list")),
 }
 

@@ -114,12 +114,31 @@ class Shells(Closes):
         self.assertEqual(run("file = open('keys/a', 'r+b', 0); file.write(b'x')"), 0)
         self.keys.put("a", b"other")
         self.assertEqual(run("file.close()"), errno.EEXIST)
-        if unit_user.WANTED and os.stat("/proc/self/fd").st_size == 0:
-            return  # before Linux 6.2 the following are committed after their close
         self.shell("timeout 600 sh -c 'echo 1; echo 2 > keys/a' > keys/a@1", status=125)
         self.assertEqual(run("file = open('jobs/a', 'wb', 0); file.write(b'x')"), 0)
         os.rmdir(self.jobs.log)
         self.assertEqual(run("file.close()"), errno.EIDRM)
+
+    def test_so_does_one_whose_descriptors_tell_nothing(self):
+        """Before Linux 6.2 they never do."""
+        write(self.jobs.log + "/retention", b"cap=1KiB\n")
+        fill = "head -c 2000 /dev/zero >> mnt/jobs/append"
+        perl = (f'$SIG{{CHLD}} = sub {{}}; open F, ">jobs/b"; open G, "<", "/dev/null"; syswrite F, "job";'
+                f'system "{fill}"; close F or exit 3')
+        for script, status in ((f"exec timeout 600 sh -c 'echo job; {fill}' > jobs/a 5< /dev/null", 125),
+                               (f"perl -e '{perl}'", 3)):
+            self.shell(script, status=status)
+            self.jobs.seen += 1
+            write(self.jobs.log + "/first", b"%d" % self.jobs.seen)
+            self.assertEqual(self.jobs.news(), [])
+
+    def test_a_script_outlasts_a_refusal_at_an_inner_redirection(self):
+        write(self.jobs.log + "/retention", b"cap=1KiB\n")
+        write(self.folder + "/script", b"echo 1; head -c 2000 /dev/zero | tee mnt/jobs/append > /dev/null;"
+              b"echo 1 > mnt/jobs/first; echo 2", os.O_CREAT)
+        self.shell("exec dash script > jobs/a")
+        self.jobs.seen += 1
+        self.assertEqual(self.jobs.news(), [("a", b"1\n2\n")])
 
     def test_an_execve_that_closes_the_file_commits_it_without_a_wait(self):
         program = ("import os, signal; signal.signal(signal.SIGCHLD, print);"

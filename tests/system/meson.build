@@ -24,6 +24,7 @@ timeouts = {
   'mount_settings': 120,
   'mount_keys': 180,
   'keys_closes': 180,
+  'unseen_callers': 180,
   'key_requests': 120,
   'mount_mapped': 120,
   'key_versions': 180,
@@ -182,7 +183,7 @@ slow = ['refusals', 'kafka_failover', 'dashboard', 'dashboard_views', 'dashboard
 longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mount_readers', 'clog_readers', 'dashboard',
   'backup_gaps', 'hostile_peers'] # they begin first
 # Keys, locks and jobs. clogd is the unit's user in these (caller_setting.py), and root in the others.
-callers = ['callers', 'replacing',
+callers = ['callers', 'replacing', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
   'clog_mount_locks', 'grpc_locks', 'mount_locks',
   'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
@@ -217,6 +218,7 @@ settings = {
     'interrupts': [],
     'mount_service': ['Service'],
     'permissions': [],
+    'unseen_callers': ['RemoteOrder', 'Telling'],
     'watched_logs': ['AtAMember'],
     'watchers': ['Unprivileged', 'Restarts.test_watchers_outlast_kills'],
   },

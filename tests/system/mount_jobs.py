@@ -6,7 +6,6 @@ import re
 import signal
 import subprocess
 import sys
-import unittest
 
 import member
 import unit_user
@@ -21,7 +20,7 @@ from wait import until
 LINGER = "/usr/bin/setsid -f sh -c 'read never <&9'"
 # Since Linux 6.15 any process can learn another one's exit status.
 SHOWS_STATUS = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 15)
-needs_status = unittest.skipIf(unit_user.WANTED and not SHOWS_STATUS, "this kernel hides exit statuses")
+SEES_STATUS = SHOWS_STATUS or not unit_user.WANTED  # of a handler that still has its input when it exits
 BLOCKING_LOOPS = """const fs = require('fs');
 async function work() { for (;;) {
   const take = await fs.promises.open(process.argv[1], 'r+');
@@ -229,9 +228,10 @@ class Waiting(JobsTest):
         self.assertEqual(self.place(), 0)
         self.assert_told(self.member, "nothing to acknowledge; read from this file before writing 'ok'")
 
-    @needs_status
     def test_a_failed_handlers_child_does_not_keep_the_record(self):
-        handlers = ['sh -c "cat; $0; exit 1"', 'read x; echo $x; sh -c "$0; kill -9 \\$\\$"']
+        handlers = ['read x; echo $x; sh -c "$0; kill -9 \\$\\$"']
+        if SEES_STATUS:
+            handlers.insert(0, 'sh -c "cat; $0; exit 1"')
         if SHOWS_STATUS:
             handlers.append('(cat; eval "$0"; exit 3)')  # this closes its input before it exits
         for turn, (shell, handler) in enumerate(zip(SHELLS, handlers)):
@@ -243,7 +243,6 @@ class Waiting(JobsTest):
             self.assertEqual((worker.wait(20), worker.stdout.read(5), self.place()), (0, b"a\na\n2", turn + 1), shell)
         self.assert_told(self.member, "event=handler_left_child", len(handlers))
 
-    @needs_status
     def test_nor_does_the_child_of_a_handler_that_python_starts(self):
         self.append(b"a", b"b")
         held, hold = os.pipe()
@@ -252,9 +251,13 @@ class Waiting(JobsTest):
         for handler in ("cat && echo ok >&0", "cat; setsid -f sh -c 'read never <&2'; exit 1"):
             with self.open() as take:
                 subprocess.run(["sh", "-c", handler], stdin=take, stdout=subprocess.DEVNULL, stderr=held, check=False)
-        self.assertEqual(self.numbers(self.open()), [1, 2])
+        take = self.open()
+        if not SEES_STATUS:  # the child keeps the job, and status/errors says so
+            until(lambda: b"take: offset 1: cannot get the handler's exit" in read(self.member.path("status/errors")))
+            self.assertEqual(self.failing(), {})
+            os.write(hold, b"\n")
+        self.assertEqual(self.numbers(take), [1, 2])
 
-    @needs_status
     def test_a_job_that_is_passed_on_stays_with_its_new_handler(self):
         self.deliver("in_flight=9")
         late = "read go <&9; echo ok >&0 && echo done"
@@ -272,7 +275,7 @@ class Waiting(JobsTest):
             worker.wait(20)
         # Once the mount has handed this one back, it has looked at the others, too.
         self.append(b"b\n")
-        self.script(["bash"], f"{{ cat; sh -c \"{LINGER}; exit 1\"; }} <> {TAKE}")
+        self.script(["bash"], f"{{ cat; sh -c \"{LINGER}; kill -9 \\$\\$\"; }} <> {TAKE} 2> /dev/null")
         self.assertEqual(list(until(self.failing)), [4])
         self.assertEqual([worker.communicate(b"\n\n")[0] for worker in workers], [b"done\n"] * 4)
 
