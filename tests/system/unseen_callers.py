@@ -4,9 +4,12 @@ import errno
 import fcntl
 import json
 import os
+import signal
 import socket
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
+import kernel
 import member
 import unit_user
 from caller_setting import UNSEEN
@@ -291,6 +294,20 @@ class RemoteRefusals(Refusals):
 
 class RemoteOrder(Order):
     remote = True
+
+    def test_more_writes_than_can_wait_for_it_all_succeed(self):
+        files = [os.open(self.here + "/append", os.O_WRONLY) for _ in range(40)]
+        key = os.open(self.keys.path("a"), os.O_WRONLY | os.O_TRUNC)
+        self.member.process.send_signal(signal.SIGSTOP)
+        os.close(key)
+        with ThreadPoolExecutor(len(files)) as pool:
+            sizes = pool.map(lambda file: os.write(file, bytes(1000000)), files)
+            until(lambda: all(kernel.sleeps_in(thread.native_id) == b"request_wait_answer" for thread in pool._threads))
+            self.member.process.send_signal(signal.SIGCONT)
+            self.assertEqual(list(sizes), [1000000] * len(files))
+        for file in files:
+            os.close(file)
+        self.assertEqual((self.next(), self.keys.news()), (len(files), [("a", b"")]))
 
 
 if __name__ == "__main__":
