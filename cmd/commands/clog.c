@@ -5,6 +5,7 @@
 #include "cmd/commands/fstab.h"
 #include "cmd/commands/help.h"
 #include "cmd/lifecycle/background.h"
+#include "cmd/options/init.h"
 #include "cmd/options/process.h"
 #include "cmd/tool/report.h"
 #include "cmd/tool/suggest.h"
@@ -90,7 +91,7 @@ static int run(int argc, char *argv[], struct clog_error *err)
 	return status == CLOG_USAGE ? refuse_verb(command->name, argc - 2, argv + 2, err) : status;
 }
 
-int main(int argc, char *argv[])
+static int run_and_report(int argc, char *argv[])
 {
 	struct clog_error err = {0};
 	process_occupy();
@@ -100,4 +101,9 @@ int main(int argc, char *argv[])
 	if (err.text[0] != '\0')
 		clog_say(&err);
 	return status;
+}
+
+int main(int argc, char *argv[])
+{
+	return init_run(run_and_report, argc, argv);
 }

@@ -5,6 +5,7 @@
 #include "client/client.h"
 #include "cmd/consume/handler.h"
 #include "cmd/consume/jobs.h"
+#include "cmd/options/init.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
@@ -31,10 +32,8 @@ static void note_signal(int number)
 	stop_signal = number;
 	if (first_ms[number] == 0)
 		first_ms[number] = now_ms;
-	if (now_ms - first_ms[number] >= ECHO_MS) {
-		signal(number, SIG_DFL);
-		raise(number);
-	}
+	if (now_ms - first_ms[number] >= ECHO_MS)
+		init_die(number);
 }
 
 static void catch_signals(void)
@@ -218,9 +217,7 @@ int consume_run(const struct target *target, const struct consume_options *optio
 	source.dead_letter.log = options->dead_letter;
 	const int status = options->command != NULL ? consume_with_handlers(&source) : consume(&source);
 	const int ending = status == CLOG_OK ? stop_signal : err->code == -EPIPE && pipe_ends ? SIGPIPE : 0;
-	if (ending != 0) {
-		signal(ending, SIG_DFL);
-		raise(ending);
-	}
+	if (ending != 0)
+		init_die(ending);
 	return status;
 }

@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -45,10 +46,19 @@ static int read_options_of(pid_t pid, struct options *options, struct clog_error
 	return status;
 }
 
+static int print(const char *text)
+{
+	return fputs(text, stdout) >= 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
 int check_run(struct options *options, struct places *places, char **arguments)
 {
 	struct clog_error err = {0};
 	const pid_t replaced = options->reload;
+	if (options->action == OPTIONS_HELP)
+		return print(options_help);
+	if (options->action == OPTIONS_VERSION)
+		return print("clogd " CLOG_VERSION "\n");
 	signal(SIGALRM, give_up);
 	alarm(CHECK_LIMIT_S);
 	int status = replaced == 0 ? 0 : read_options_of(replaced, options, &err);

@@ -1,4 +1,5 @@
-/* check: clogd --check, and clogd --reload, which checks with the options of the running clogd first. */
+/* check: the actions of clogd that run no member: --help, --version, --check, and --reload, which checks with the
+ * options of the running clogd first. */
 #ifndef CLOG_CMD_DAEMON_CHECK_H
 #define CLOG_CMD_DAEMON_CHECK_H
 

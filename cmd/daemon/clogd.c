@@ -26,6 +26,7 @@
 #include "cmd/lifecycle/background.h"
 #include "cmd/lifecycle/notify.h"
 #include "cmd/lifecycle/signals.h"
+#include "cmd/options/init.h"
 #include "cmd/options/options.h"
 #include "cmd/options/process.h"
 #include "net/http/http.h"
@@ -447,11 +448,6 @@ static int run(struct clogd *clogd)
 	return clogd->status;
 }
 
-static int print(const char *text)
-{
-	return fputs(text, stdout) >= 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
 static int detach(const struct clogd *clogd, struct clog_error *err)
 {
 	if (clogd->places.handover.applied >= 0) /* after a hand-over it is in the background already */
@@ -461,7 +457,7 @@ static int detach(const struct clogd *clogd, struct clog_error *err)
 	return background_begin_member(err);
 }
 
-int main(int argc, char *argv[])
+static int run_action(int argc, char *argv[])
 {
 	static struct clogd clogd;
 	struct clog_error err = {0};
@@ -472,10 +468,6 @@ int main(int argc, char *argv[])
 	if (status == 0 && clogd.options.action == OPTIONS_RUN && clogd.options.background)
 		status = detach(&clogd, &err);
 	observe_start();
-	if (status == 0 && clogd.options.action == OPTIONS_HELP)
-		return print(options_help);
-	if (status == 0 && clogd.options.action == OPTIONS_VERSION)
-		return print("clogd " CLOG_VERSION "\n");
 	if (status == 0 && clogd.options.action != OPTIONS_RUN)
 		return check_run(&clogd.options, &clogd.places, argv);
 	if (status == 0)
@@ -483,8 +475,6 @@ int main(int argc, char *argv[])
 	if (status < 0)
 		observe_say("clogd", err.text);
 	umask(077); /* what the member keeps is its owner's alone */
-	/* The pool's threads load indexes of megabytes. With an arena each, what they free stays with them. */
-	mallopt(M_ARENA_MAX, 1);
 	status = status < 0 ? EXIT_OPTIONS : run(&clogd);
 	observe_finish();
 	if (clogd.restarting && status == EXIT_SUCCESS)
@@ -496,4 +486,11 @@ int main(int argc, char *argv[])
 	}
 	handover_end(&clogd.places.handover);
 	return status;
+}
+
+int main(int argc, char *argv[])
+{
+	/* The pool's threads load indexes of megabytes. With an arena each, what they free stays with them. */
+	mallopt(M_ARENA_MAX, 1);
+	return init_run(run_action, argc, argv);
 }

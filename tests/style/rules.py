@@ -71,7 +71,7 @@ LAYERS = {
     "cmd/lifecycle": {"cmd/options"},
     "cmd/daemon": {"cmd/options", "cmd/lifecycle"},
     "cmd/backup": {"cmd/tool"},
-    "cmd/consume": {"cmd/tool"},
+    "cmd/consume": {"cmd/tool", "cmd/options"},
     "cmd/commands": {"cmd/backup", "cmd/consume", "cmd/tool", "cmd/options", "cmd/lifecycle"},
 }
 # The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of

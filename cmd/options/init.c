@@ -1,0 +1,64 @@
+#include "cmd/options/init.h"
+
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define STACK_SIZE (8u << 20) /* as a first thread has; without a limit on stacks, other threads get only 2 MiB */
+#define LOOK_MS 100           /* for orphans, while there is none to wait for; SIGCHLD belongs to the program */
+
+struct call {
+	int (*program)(int argc, char *argv[]);
+	int argc;
+	char **argv;
+};
+
+void init_die(int number)
+{
+	signal(number, SIG_DFL);
+	raise(number);
+	if (getpid() == 1)
+		_exit(128 + number);
+}
+
+static void catch_signals(void)
+{
+	static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+	struct sigaction before;
+	for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+		if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler == SIG_DFL)
+			sigaction(numbers[i], &(struct sigaction){.sa_handler = init_die}, NULL);
+}
+
+static void *run(void *arg)
+{
+	const struct call *const call = arg;
+	exit(call->program(call->argc, call->argv));
+}
+
+int init_run(int (*program)(int argc, char *argv[]), int argc, char *argv[])
+{
+	struct call call = {program, argc, argv};
+	pthread_attr_t attributes;
+	pthread_t thread;
+	sigset_t all, before;
+	if (getpid() != 1)
+		return program(argc, argv);
+	catch_signals();
+	/* Only the program's thread takes signals. */
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, &before);
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_SIZE);
+	pthread_attr_setsigmask_np(&attributes, &before);
+	const int error = pthread_create(&thread, &attributes, run, &call);
+	pthread_attr_destroy(&attributes);
+	while (error == 0)
+		if (waitpid(-1, NULL, __WNOTHREAD) < 0)
+			(void)poll(NULL, 0, LOOK_MS);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return program(argc, argv);
+}
