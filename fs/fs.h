@@ -47,6 +47,8 @@ bool fs_left_reader_log(const struct fs_left *left, uint64_t from, uint32_t *log
 /* Takes the mount off, and closes the descriptors. */
 void fs_left_drop(struct fs_left *left);
 
+#define FS_LINGER_MS 1000u /* the usual linger_ms: a kubelet may send SIGKILL 2 s after SIGTERM */
+
 struct fs_options {
 	const char *folder;             /* where to mount; made when it is not there, but not its parent; copied */
 	const char *source;             /* what the table of mounts shows as mounted; NULL: "clog" */
@@ -59,6 +61,8 @@ struct fs_options {
 	/* How long a write waits for room in the queue, and then for its commit; 0: the usual 10 s. May be SERVICE_NEVER. From
 	 * fs_unmount or fs_leave on, writes have at most the usual time left. */
 	uint64_t append_timeout_ms;
+	/* How long after fs_unmount the mount may stay at its folder; 0: until all is answered. See fs_unmount. */
+	uint64_t linger_ms;
 	bool split_long_lines; /* a line that is too long for a record becomes several */
 	bool stale_keys;       /* without a leader, keys can be opened to read their last known values */
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
@@ -85,7 +89,8 @@ int fs_check(const char *folder, bool served, struct clog_error *err);
 /* Unmounts: from now on what needs the service is refused (EHOSTUNREACH); when all that the service has under way is
  * answered, the mount is taken off, and done(arg) called, on the loop, later; fs is freed by then. The folder is
  * removed if fs_mount made it, also in a process that was killed; else it stays guarded. Once; ended() is not called after it. The service must go on
- * answering until done. */
+ * answering until done. If the answers take longer than linger_ms, a process with CAP_SYS_ADMIN detaches the mount
+ * first, so that SIGKILL leaves no dead mount. Open files still get their answers. */
 void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg);
 
 /* What differs for this process's mounts from the manual's usual case, because of the kernel, the process's rights or the

@@ -99,6 +99,8 @@ struct fs {
 	uv_timer_t soon;      /* of session_resume_soon */
 	uint64_t mounted_ms;  /* when this process began to serve it */
 	uint64_t patience_ms; /* that a request may wait before the kernel cuts the mount off; 0: it never does */
+	uint64_t linger_ms;   /* of fs_options */
+	uint64_t detach_ms;   /* when a draining mount is detached; 0: it is not to be */
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
 	bool leaving;         /* fs_leave was called: nothing is taken from the kernel */
 	bool over;            /* the kernel has ended the session */

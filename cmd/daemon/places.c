@@ -53,6 +53,7 @@ static int mount_at(struct places *places, size_t number, struct uv_loop_s *loop
 		.guard = told->guard ? FS_GUARD_YES : FS_GUARD_NO,
 		.allow_other = told->allow_other,
 		.append_timeout_ms = told->append_timeout_ms,
+		.linger_ms = FS_LINGER_MS,
 		.split_long_lines = told->split_long_lines,
 		.inotify = !told->without_inotify,
 		.stale_keys = told->stale_keys,

@@ -182,6 +182,13 @@ int connection_make(struct fs *fs, const struct fs_options *options, struct clog
 void connection_end(struct fs *fs)
 {
 	struct pollfd device = {.fd = fuse_session_fd(fs->session)};
+	/* libfuse unmounts by path, where another process may have mounted by now. It leaves the path alone if its device
+	 * has no connection, so it gets such a one. */
+	const int blank = fs->folder.detached ? open("/dev/fuse", O_RDWR | O_CLOEXEC) : -1;
+	if (blank >= 0) {
+		dup3(blank, device.fd, O_CLOEXEC);
+		close(blank);
+	}
 	/* libfuse takes off what it has mounted, and the kernel tells of a mount that is gone. */
 	const bool taken = fs->taken && poll(&device, 1, 0) == 0;
 	if (taken && geteuid() == 0)

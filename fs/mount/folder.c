@@ -287,10 +287,20 @@ void folder_end(struct folder *folder)
 {
 	pthread_t thread;
 	bool changed;
+	if (folder->detached)
+		return;
 	if (!folder->made && folder->guard == FS_GUARD_YES)
 		set_immutable(folder->fd, true, &changed);
 	if (folder->made && pthread_create(&thread, NULL, remove_mounted, folder) == 0)
 		pthread_join(thread, NULL);
+}
+
+void folder_detach(struct folder *folder)
+{
+	const bool made = folder->made;
+	folder_end(folder);
+	/* Not by fusermount3, which would ask the mount and so wait for this thread. */
+	folder->detached = made != folder->made || umount2(folder->path, MNT_DETACH | UMOUNT_NOFOLLOW) == 0;
 }
 
 int folder_take(struct folder *folder, const char *path, int fd, enum fs_guard guard)
@@ -334,6 +344,7 @@ bool folder_is_dead(const struct folder *folder)
 
 void folder_finish(struct folder *folder)
 {
-	clear(folder->path, NULL);
+	if (!folder->detached)
+		clear(folder->path, NULL);
 	forget(folder);
 }

@@ -15,6 +15,7 @@ struct folder {
 	bool made;           /* by this process or a killed one: it goes at the end */
 	bool guarded;        /* it was made immutable now, not before */
 	bool placed;         /* it got placeholders in the place of that */
+	bool detached;       /* by folder_detach: whatever is mounted at the path now is another's */
 };
 
 /* Prepares the folder at a path for a mount: takes dead mounts of ours off it, makes it when it is not there, checks
@@ -34,6 +35,9 @@ void folder_abandon(struct folder *folder);
 /* Before the mount is taken off: removes a folder that was made, with the mount, where that is possible. One that was there is
  * made immutable again, in case somebody has undone that meanwhile. */
 void folder_end(struct folder *folder);
+/* Does folder_end early, and takes the mount off while its open files are still served. Without CAP_SYS_ADMIN the
+ * mount stays. */
+void folder_detach(struct folder *folder);
 /* True when the mount is still there, but dead: its connection was cut. */
 bool folder_is_dead(const struct folder *folder);
 /* After the end of the mount: takes it off, if it is still there and dead; removes the folder if it was made; frees.

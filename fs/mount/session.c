@@ -2,7 +2,8 @@
  *
  * The end: fs_unmount lets nothing new begin (operations that need the service are refused), the kernel is served
  * until the service has answered what is under way, and only then is the mount taken off. So a writer at that time
- * gets its answer, or learns that its record was refused; only what comes in the last moment is cut off. */
+ * gets its answer, or learns that its record was refused; only what comes in the last moment is cut off. If that
+ * takes long, the mount is detached from its folder first, and only open files are served. */
 #include "fs/caveats.h"
 #include "fs/mount/connection.h"
 #include "fs/parked.h"
@@ -115,6 +116,17 @@ void session_resume(struct fs *fs)
 		uv_poll_start(&fs->poll, UV_READABLE, polled);
 }
 
+/* Detaches a draining mount when its time has come. Returns whether that is still ahead. */
+static bool linger(struct fs *fs, uint64_t now_ms)
+{
+	if (fs->detach_ms == 0 || now_ms < fs->detach_ms)
+		return fs->detach_ms != 0;
+	fs->detach_ms = 0;
+	if (!fs->over || folder_is_dead(&fs->folder))
+		folder_detach(&fs->folder);
+	return false;
+}
+
 static void look(uv_timer_t *timer)
 {
 	struct fs *fs = timer->data;
@@ -135,9 +147,11 @@ static void look(uv_timer_t *timer)
 	const bool has_movers = movers_look(fs);
 	const bool has_removal = acl_look(fs);
 	const bool owes_wakeup = write_look(fs);
+	const bool lingers = linger(fs, uv_now(timer->loop));
 	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches && !has_locks &&
 	    !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && !has_settings &&
-	    !has_removal && !has_parked && fs->deferred == NULL && (fs->patience_ms == 0 || fs->follows == NULL))
+	    !has_removal && !has_parked && !lingers && fs->deferred == NULL &&
+	    (fs->patience_ms == 0 || fs->follows == NULL))
 		uv_timer_stop(timer);
 }
 
@@ -241,6 +255,8 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	follow_drain(fs);
 	locks_drain(fs);
 	job_expire(fs, uv_now(fs->timer.loop));
+	fs->detach_ms = fs->linger_ms != 0 ? uv_now(fs->timer.loop) + fs->linger_ms : 0;
+	session_look(fs);
 	close_if_idle(fs);
 }
 
@@ -274,6 +290,7 @@ static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 	inotify_start(fs, options->inotify && !options->read_only);
 	submit_set_timeout(fs, options->append_timeout_ms);
 	fs->split_long_lines = options->split_long_lines;
+	fs->linger_ms = options->linger_ms;
 	fs->stale_keys = options->stale_keys;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
 	if (goes_on) {
