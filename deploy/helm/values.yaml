@@ -22,4 +22,4 @@ tolerations: []
 monitoringNamespace: monitoring # the namespace that may scrape metrics
 certManager: true     # if false, create the secrets yourself with 'clog cert'
 serviceMonitor: false # create a ServiceMonitor for the Prometheus operator; needs certManager
-hostMount: false      # mount the logs at /run/clog/log on each member's node; needs a privileged container
+hostMount: false      # mount the logs at /run/clog/log on each member's node; needs a privileged container, hostPID and a node for each member

@@ -13,7 +13,11 @@ spec:
     matchLabels: {{ include "clog.labels" . }}
   template:
     metadata:
+      {{- if .Values.hostMount }}
+      labels: {{ include "clog.labels" . | trimSuffix "}" }}, clog-host-mount: "true"}
+      {{- else }}
       labels: {{ include "clog.labels" . }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # clogd would read the CLOG_... variables as options
@@ -34,6 +38,19 @@ spec:
         fsGroup: 7400
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      {{- if .Values.hostMount }}
+      hostPID: true # the mount must see its users
+      affinity:
+        podAntiAffinity: # a node has only one /run/clog/log
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname # members of any cluster
+              namespaceSelector: {}
+              labelSelector:
+                matchLabels: {clog-host-mount: "true"}
+            - topologyKey: kubernetes.io/hostname # this cluster's members that an update has not reached yet
+              labelSelector:
+                matchLabels: {{ include "clog.labels" . }}
+      {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

@@ -6,12 +6,24 @@ metadata:
   labels: {clog-client: "true"} # the NetworkPolicy lets it in
 spec:
   enableServiceLinks: false
+  # The mount must see its users, or a writer that is killed would replace a key with half a value.
+  shareProcessNamespace: true
   initContainers:
+    # Kubernetes cannot delete a pod whose volume has a dead mount, which the sidecar leaves if it is killed.
+    # This container stops last, and removes it.
+    - name: unmount
+      image: clog:0.6.0
+      restartPolicy: Always
+      command: [sh, -c, "trap 'umount --lazy --no-canonicalize --quiet /shared/log; exit 0' TERM; sleep infinity & wait"]
+      securityContext: {runAsUser: 0, privileged: true}
+      volumeMounts:
+        - {name: shared, mountPath: /shared, mountPropagation: Bidirectional}
     - name: clog
       image: clog:0.6.0
       restartPolicy: Always
       # With mode 666 the application may append and read under any user id. Only this pod sees the mount.
-      command: [clog, mount, /shared/log, --allow-other, --mode=666, --server=clog:8400, --tls=/etc/clog/tls]
+      # The guard would make the folder immutable, so that Kubernetes could not remove the volume.
+      command: [clog, mount, /shared/log, --allow-other, --mode=666, --guard=no, --server=clog:8400, --tls=/etc/clog/tls]
       startupProbe: # the application starts once the logs are mounted
         exec: {command: [mountpoint, -q, /shared/log]}
         periodSeconds: 1
@@ -26,7 +38,8 @@ spec:
       command: [sh, -c, "while sleep 10; do date >> /shared/log/append; done"]
       securityContext: {runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000}
       volumeMounts:
-        - {name: shared, mountPath: /shared, mountPropagation: HostToContainer}
+        # readOnly replaces the guard: writes fail while nothing is mounted. The mount itself stays writable.
+        - {name: shared, mountPath: /shared, mountPropagation: HostToContainer, readOnly: true}
   volumes:
     - name: shared
       emptyDir: {}

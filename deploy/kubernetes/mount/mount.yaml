@@ -5,7 +5,20 @@ metadata:
   name: clog
 spec:
   template:
+    metadata:
+      labels: {clog-host-mount: "true"}
     spec:
+      hostPID: true # the mount must see its users
+      affinity:
+        podAntiAffinity: # a node has only one /run/clog/log
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname # members of any cluster
+              namespaceSelector: {}
+              labelSelector:
+                matchLabels: {clog-host-mount: "true"}
+            - topologyKey: kubernetes.io/hostname # this cluster's members that an update has not reached yet
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: clog, app.kubernetes.io/instance: clog}
       securityContext: {runAsNonRoot: false, runAsUser: 0}
       containers:
         - name: clogd
