@@ -79,7 +79,7 @@ def apply(one):
     must(f"kubectl -n clog apply -f - <<'END'\n{json.dumps(one)}\nEND")
 
 
-def start_control_plane():
+def start_control_plane(*more_controllers):
     """etcd, the API server and the controllers, on loopback."""
     token, key = secrets.token_hex(16), SPACE + "/accounts.key"
     run("openssl", "genrsa", "-out", key, "2048")
@@ -103,7 +103,7 @@ def start_control_plane():
     soon(lambda: shell("kubectl get --raw /readyz").returncode == 0, "the API server is ready")
     start("kube-controller-manager", "--kubeconfig=" + os.environ["KUBECONFIG"], "--leader-elect=false",
           "--secure-port=0", "--controllers=statefulset,job,serviceaccount,garbagecollector,pvc-protection,"
-          "ephemeral-volume")
+          + ",".join(("ephemeral-volume", *more_controllers)))
 
 
 def setUpModule():  # pylint: disable=invalid-name
