@@ -120,6 +120,32 @@ class Manifests(unittest.TestCase):
             self.assertEqual(job["containers"][0]["securityContext"], member["containers"][0]["securityContext"])
         self.assertEqual(example_pod("restore-check")["containers"], example_pod("restore")["containers"])
 
+    def test_a_member_that_mounts_sees_its_node_and_has_it_alone(self):
+        plain = self.chart()["StatefulSet", "clog"]["spec"]["template"]
+        pod = self.chart("--set", "hostMount=true")["StatefulSet", "clog"]["spec"]["template"]
+        other = objects(run(f"{self.tools}/helm", "template", "other", DEPLOY + "/helm", "--set", "hostMount=true"))
+        self.assertEqual((plain["spec"].get("hostPID"), pod["spec"]["hostPID"]), (None, True))
+        terms = pod["spec"]["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual({term["topologyKey"] for term in terms}, {"kubernetes.io/hostname"})
+
+        def avoids(neighbour, terms):
+            labels = neighbour["metadata"]["labels"].items()
+            return any(term["labelSelector"]["matchLabels"].items() <= labels for term in terms)
+
+        everywhere = [term for term in terms if term.get("namespaceSelector") == {}]
+        self.assertTrue(avoids(plain, terms))
+        self.assertTrue(avoids(other["StatefulSet", "other"]["spec"]["template"], everywhere))
+        self.assertFalse(avoids(plain, everywhere))
+
+    def test_the_sidecar_sees_its_users_and_leaves_a_volume_that_can_be_removed(self):
+        pod = example_pod("sidecar")
+        (last, sidecar), (app,) = pod["initContainers"], pod["containers"]  # they stop in reverse order
+        self.assertTrue(pod["shareProcessNamespace"])
+        self.assertIn("--guard=no", sidecar["command"])
+        self.assertTrue(app["volumeMounts"][0]["readOnly"])
+        self.assertEqual((last["restartPolicy"], last["securityContext"], last["volumeMounts"]),
+                         ("Always", sidecar["securityContext"], sidecar["volumeMounts"][:1]))
+
     def test_the_chart_names_everything_after_the_release(self):
         text = run(f"{self.tools}/helm", "template", "audit", DEPLOY + "/helm", "--namespace", "logs", "--set",
                    "replicas=5,cluster=prod,serviceMonitor=true,args={--tls-min=1.2},"

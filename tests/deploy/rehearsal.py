@@ -201,9 +201,10 @@ class Rehearsal(unittest.TestCase):
         self.assert_written()
 
     def use_the_sidecar(self):
-        """The sidecar's command mounts the log, and the application's user appends."""
+        """The sidecar's command mounts the log, and the application's user appends. After a kill, the first
+        container's command leaves a volume that can be removed."""
         spec, pod = manifests.example_pod("sidecar"), self.cluster.running(0)
-        words = " ".join(spec["initContainers"][0]["command"][1:])
+        words = " ".join(spec["initContainers"][1]["command"][1:])
         for shown, here in (("/shared", SPACE + "/shared"), ("clog:8400", pod.address + ":8400"),
                             ("/etc/clog/tls", SPACE + "/secrets/clog-ops-tls")):
             words = words.replace(shown, here)
@@ -216,7 +217,17 @@ class Rehearsal(unittest.TestCase):
                 run("setpriv", f"--reuid={user['runAsUser']}", f"--regid={user['runAsGroup']}", "--clear-groups",
                     "sh", "-ec", f"cd {SPACE}/shared/log; echo app >> append; head -c 1 log/stream")
             finally:
-                sidecar.terminate()
+                sidecar.kill()
+        words = [word.replace("/shared", SPACE + "/shared") for word in spec["initContainers"][0]["command"]]
+        with subprocess.Popen(words, start_new_session=True) as last:
+            try:
+                until(lambda: subprocess.run(["pgrep", "--parent", str(last.pid)], capture_output=True,
+                                             check=False).stdout, 60, "it waits")
+                last.terminate()
+                self.assertEqual(last.wait(60), 0)
+            finally:
+                os.killpg(last.pid, signal.SIGKILL)
+        shutil.rmtree(SPACE + "/shared")
 
     def use_a_token(self):
         """The job without a certificate is refused until the access list names its service account."""

@@ -235,3 +235,4 @@ foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_s
   test(name, python, args: ['-B', files('lock.py'), clogd, tests], depends: clog,
     suite: ['system'] + (name == 'lock' ? ['long', 'callers'] : ['slow']), timeout: 900, priority: 1)
 endforeach
+test('containers', python, args: ['-B', files('containers.py'), clogd], depends: clog, suite: ['system', 'long'], timeout: 240)
