@@ -39,6 +39,13 @@ static void *run(void *arg)
 	exit(call->program(call->argc, call->argv));
 }
 
+static void reap_for_ever(void)
+{
+	for (;;)
+		if (waitpid(-1, NULL, __WNOTHREAD) < 0)
+			(void)poll(NULL, 0, LOOK_MS);
+}
+
 int init_run(int (*program)(int argc, char *argv[]), int argc, char *argv[])
 {
 	struct call call = {program, argc, argv};
@@ -56,9 +63,8 @@ int init_run(int (*program)(int argc, char *argv[]), int argc, char *argv[])
 	pthread_attr_setsigmask_np(&attributes, &before);
 	const int error = pthread_create(&thread, &attributes, run, &call);
 	pthread_attr_destroy(&attributes);
-	while (error == 0)
-		if (waitpid(-1, NULL, __WNOTHREAD) < 0)
-			(void)poll(NULL, 0, LOOK_MS);
+	if (error == 0)
+		reap_for_ever();
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return program(argc, argv);
 }
