@@ -239,7 +239,8 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 {
 	const struct file_ops *const ops = node_ops(node);
 	const bool unchecked = skips(node, FILE_SKIPS_CHECKS_AT_ATTR);
-	if (!passes(req, node_kind(node) == NODE_NONE ? -ESTALE : 0) || inotify_attr(req, node))
+	if (!passes(req, node_kind(node) == NODE_NONE ? -ESTALE : 0) || inotify_attr(req, node) ||
+	    late_holds_read(fs_of(req), req, node))
 		return;
 	if (file != NULL && ops->file_attr != NULL) {
 		if (unchecked || opener_allowed(req, node, file))

@@ -17,12 +17,21 @@ static enum guess_end shell_closes(const struct guess_close *close)
 	/* A script that was started with this file as its output closes it by exiting. */
 	if (!close->has_same_command)
 		return GUESS_MAY_END;
-	if (!close->is_job)
+	if (close->file != GUESS_JOB)
 		return GUESS_ENDS;
 	/* A job must not come twice. A shell that redirects has closed a descriptor before, or has saved one. */
 	if (close->has_closed)
 		return GUESS_GOES_ON;
 	return close->descriptors != 0 && close->descriptors < close->descriptors_at_open ? GUESS_ENDS : GUESS_MAY_END;
+}
+
+/* Any process may be closing a file that was written. */
+static enum guess_end foreigner_closes(const struct guess_close *close)
+{
+	/* Only the commit itself decides a race, so a file with a condition cannot wait for the release. */
+	if (close->has_all_writes || close->is_exclusive || close->is_in_place)
+		return GUESS_ENDS;
+	return close->file == GUESS_SETTING && close->came_first ? GUESS_ENDS : GUESS_MAY_END;
 }
 
 enum guess_end guess_close(const struct guess_close *close)
@@ -35,9 +44,8 @@ enum guess_end guess_close(const struct guess_close *close)
 		const bool races = close->is_exclusive && !close->is_shell && close->has_file != GUESS_YES;
 		return races || (close->has_file == GUESS_NO && !close->has_children) ? GUESS_ENDS : GUESS_GOES_ON;
 	}
-	/* Only the commit itself decides a race, so a file with a condition cannot wait for the release. */
 	if (close->is_foreign)
-		return close->has_all_writes || close->is_exclusive || close->is_in_place ? GUESS_ENDS : GUESS_MAY_END;
+		return foreigner_closes(close);
 	return close->is_shell ? shell_closes(close) : GUESS_ENDS;
 }
 

@@ -14,19 +14,27 @@ enum guess_answer { GUESS_NO, GUESS_YES, GUESS_UNKNOWN };
 
 /* ---- Does this close(2) complete the file? ---- */
 
+enum guess_file {
+	GUESS_KEY,
+	GUESS_JOB,     /* each commit is a record of its own, so an extra one does harm */
+	GUESS_LIST,    /* acl */
+	GUESS_SETTING, /* a shell may keep it open, and expects each text to apply */
+};
+
 struct guess_close {
 	/* The file. */
+	enum guess_file file;
 	bool is_reopened;  /* it is open more than once, as through /dev/stdout */
 	bool is_written;   /* since it was opened */
 	bool is_exclusive; /* its program has asked for a condition */
 	bool is_in_place;  /* it has the condition that nobody else has written the key */
-	bool is_job;       /* each commit is a record of its own, so an extra one does harm */
 	/* The caller. */
 	bool is_opener;
 	bool writer_runs;    /* the last writer is another process, and it or one of its starters is still running */
-	bool is_foreign;     /* it is outside the mount's PID namespace, so only the next fact is known */
+	bool is_foreign;     /* it is outside the mount's PID namespace, so only the next two facts are known */
 	bool has_all_writes; /* its table of descriptors has made all writes, and the first came before any close */
-	bool is_shell;
+	bool came_first;     /* that table made the first write or close, so it is probably the opener's */
+	bool is_shell;       /* needed only for keys and jobs */
 	bool has_closed;              /* a descriptor of this file, earlier */
 	bool has_same_command;        /* as at the open */
 	bool has_children;            /* needed only before the first write */

@@ -64,8 +64,9 @@ struct writers writers_resume(pid_t opener, pid_t writer, uint64_t command, bool
 void writers_wrote(struct writers *writers, struct starters *starters, pid_t caller, uint64_t table)
 {
 	const pid_t process = caller_process(caller), killed = starters->killed;
-	writers->is_shared = writers->is_shared || (writers->has_written && table != writers->table);
-	writers->table = table;
+	if (writers->first_table == 0)
+		writers->first_table = table;
+	writers->is_shared = writers->is_shared || table != writers->first_table;
 	writers->has_written = true;
 	if (process == writers->writer && process != writers->opener)
 		return;
@@ -146,22 +147,26 @@ static void examine(const struct writers *writers, pid_t caller, struct guess_cl
 enum guess_end writers_end(const struct writers *writers, const struct starters *starters, pid_t caller, uint64_t table,
                            const struct guess_close *close)
 {
-	struct guess_close facts = close != NULL ? *close : (struct guess_close){0};
-	facts.is_written = writers->has_written || close == NULL;
+	struct guess_close facts = *close;
+	const bool is_key = facts.file == GUESS_KEY || facts.file == GUESS_JOB;
+	facts.is_written = writers->has_written || !is_key;
 	facts.is_opener = caller_process(caller) == writers->opener;
 	facts.writer_runs = facts.is_opener && writer_runs(writers, starters);
 	facts.is_foreign = caller == 0;
-	facts.has_all_writes = !writers->is_shared && table == writers->table;
+	facts.came_first = table == writers->first_table;
+	facts.has_all_writes = facts.came_first && !writers->is_shared;
 	facts.has_closed = writers->opener_closed;
 	facts.has_file = GUESS_UNKNOWN;
 	facts.descriptors_at_open = writers->descriptors;
-	if (close != NULL && caller != 0 && facts.is_opener && !facts.writer_runs && !facts.is_reopened)
+	if (is_key && caller != 0 && facts.is_opener && !facts.writer_runs && !facts.is_reopened)
 		examine(writers, caller, &facts);
 	return guess_close(&facts);
 }
 
-void writers_note_close(struct writers *writers, pid_t caller)
+void writers_note_close(struct writers *writers, pid_t caller, uint64_t table)
 {
+	if (writers->first_table == 0)
+		writers->first_table = table;
 	writers->opener_closed = writers->opener_closed || caller_process(caller) == writers->opener;
 	writers->is_shared = writers->is_shared || !writers->has_written;
 }

@@ -23,7 +23,8 @@ struct writers {
 	pid_t writer;         /* the last one, likewise */
 	uint64_t command;     /* the opener's at the open (process_command) */
 	uint32_t descriptors; /* that the opener had at the open; 0: unknown */
-	uint64_t table;       /* of descriptors, by which the last write came: the kernel's lock owner */
+	uint64_t
+		first_table; /* of descriptors, which made the first write or close: the kernel's lock owner. 0: none */
 	bool has_written;     /* somebody has, since the open */
 	bool opener_closed;   /* the opener has closed one of its descriptors */
 	bool is_shared;       /* another table has written too, or a close came before the first write */
@@ -50,12 +51,12 @@ bool writers_close_asks(const struct writers *writers, pid_t caller);
 /* The caller closes the file. Returns true if it was killed, and the file can never be whole. With `trusts`, a kill that
  * may be a thread's exit(3) counts as none. */
 bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller, bool trusts);
-/* Then guesses whether that close completes a key. `close` has the facts about the file. With NULL it is a text, which
- * its opener's close completes even if that is a shell. */
+/* Then guesses whether that close completes the file. `close` has the facts about the file. A list or a setting is
+ * completed by its opener's close even if that is a shell. */
 enum guess_end writers_end(const struct writers *writers, const struct starters *starters, pid_t caller, uint64_t table,
                            const struct guess_close *close);
 /* Last of all, and for a file without changes, too. */
-void writers_note_close(struct writers *writers, pid_t caller);
+void writers_note_close(struct writers *writers, pid_t caller, uint64_t table);
 
 /* Adds the starters of all handles to what the next process gets; and takes them up, once the handles are there. */
 int writers_save(struct fs *fs);

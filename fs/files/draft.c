@@ -409,15 +409,17 @@ static void spoil_killed(struct draft *draft)
 static enum guess_end judge(struct draft *draft, pid_t pid, uint64_t table, enum draft_end end)
 {
 	struct starters *const starters = &draft->handle.starters;
+	const struct guess_close close = {.file = node_kind(draft->handle.kept->node) == NODE_ACL ? GUESS_LIST
+	                                                                                          : GUESS_SETTING};
 	/* Gathered lines must not be dropped for a doubt: their program may have ended well. */
 	const bool gathers = draft->handle.kept->value & DRAFT_GATHERS;
 	if (end == DRAFT_CLOSED && !draft->spoiled && writers_closed(&draft->writers, starters, pid, gathers))
 		spoil_killed(draft);
 	enum guess_end verdict = draft->handle.kept->dirty && !draft->spoiled ? GUESS_ENDS : GUESS_GOES_ON;
 	if (end == DRAFT_CLOSED && verdict == GUESS_ENDS)
-		verdict = writers_end(&draft->writers, starters, pid, table, NULL);
+		verdict = writers_end(&draft->writers, starters, pid, table, &close);
 	if (end == DRAFT_CLOSED)
-		writers_note_close(&draft->writers, pid);
+		writers_note_close(&draft->writers, pid, table);
 	if (verdict == GUESS_GOES_ON || !starters->interrupted)
 		return verdict;
 	spoil_killed(draft);

@@ -35,13 +35,13 @@ static enum guess_end judge(struct key_file *file, pid_t caller, uint64_t table,
 	const struct guess_close close = {.is_reopened = file->openings > 1,
 	                                  .is_exclusive = key_file_is_exclusive(file),
 	                                  .is_in_place = file->way == KEY_IN_PLACE,
-	                                  .is_job = file->blind};
+	                                  .file = file->blind ? GUESS_JOB : GUESS_KEY};
 	enum guess_end verdict = key_file_is_dirty(file) ? GUESS_ENDS : GUESS_GOES_ON;
 	if (end != DRAFT_CLOSED)
 		return verdict;
 	if (verdict == GUESS_ENDS)
 		verdict = writers_end(&file->writers, &file->handle.starters, caller, table, &close);
-	writers_note_close(&file->writers, caller);
+	writers_note_close(&file->writers, caller, table);
 	return verdict;
 }
 

@@ -43,17 +43,19 @@ static void a_shell_whose_files_are_hidden_is_judged_by_its_command_and_their_nu
 	static const struct close_row rows[] = {
 		{"echo > key", GUESS_ENDS, {VEILED, .has_same_command = true, .has_closed = true, .descriptors = 4}},
 		{"echo > key, Linux 6.1", GUESS_ENDS, {VEILED, .has_same_command = true, .has_closed = true}},
-		{"echo > job", GUESS_GOES_ON, {VEILED, .is_job = true, .has_same_command = true, .has_closed = true}},
+		{"echo > job",
+	         GUESS_GOES_ON,
+	         {VEILED, .file = GUESS_JOB, .has_same_command = true, .has_closed = true}},
 		{"timeout", GUESS_ENDS, {VEILED, .has_closed = true, .descriptors = 2}},
 		{"timeout, Linux 6.1", GUESS_MAY_END, {VEILED, .has_closed = true}},
 		{"a script redirects", GUESS_MAY_END, {VEILED, .has_closed = true, .descriptors = 5}},
 		{"Perl closes a job",
 	         GUESS_ENDS,
-	         {VEILED, .is_job = true, .has_same_command = true, .descriptors = 3, .descriptors_at_open = 4}},
+	         {VEILED, .file = GUESS_JOB, .has_same_command = true, .descriptors = 3, .descriptors_at_open = 4}},
 		{"Perl has opened another file",
 	         GUESS_MAY_END,
-	         {VEILED, .is_job = true, .has_same_command = true, .descriptors = 4, .descriptors_at_open = 4}},
-		{"Perl, Linux 6.1", GUESS_MAY_END, {VEILED, .is_job = true, .has_same_command = true}},
+	         {VEILED, .file = GUESS_JOB, .has_same_command = true, .descriptors = 4, .descriptors_at_open = 4}},
+		{"Perl, Linux 6.1", GUESS_MAY_END, {VEILED, .file = GUESS_JOB, .has_same_command = true}},
 	};
 	(void)state;
 	CHECK(rows, guess_close);
@@ -81,6 +83,9 @@ static void a_foreign_close_commits_only_for_a_sole_writer_or_a_condition(void *
 	static const struct close_row rows[] = {
 		{"cp", GUESS_ENDS, {FOREIGN, .has_all_writes = true}},
 		{"a shell, dd, or a child", GUESS_MAY_END, {FOREIGN}},
+		{"echo > retention", GUESS_ENDS, {FOREIGN, .file = GUESS_SETTING, .came_first = true}},
+		{"its child", GUESS_MAY_END, {FOREIGN, .file = GUESS_SETTING}},
+		{"echo > acl", GUESS_MAY_END, {FOREIGN, .file = GUESS_LIST, .came_first = true}},
 		{"dd of=key@1", GUESS_ENDS, {FOREIGN, .is_exclusive = true}},
 		{"dd conv=notrunc", GUESS_ENDS, {FOREIGN, .is_in_place = true}},
 		{"a visible process has opened it", GUESS_GOES_ON, {.is_written = true, .is_foreign = true}},
