@@ -154,15 +154,23 @@ static bool takes_reader(const struct key_node *node, uint64_t version)
 	return true;
 }
 
+/* The open of a foreign caller cannot be sent elsewhere. So its lookup needs a node that no other open can come to. */
+static bool is_vacant(const struct fs *fs, const struct key_node *node)
+{
+	return LIST_EMPTY(&node->files) && now_of(fs) >= node->visits.visitor_until_ms &&
+	       now_of(fs) >= node->visits.crowded_until_ms;
+}
+
 /* The oldest node that fits, which is the one with watchers if any has some. */
-static struct key_node *shared_node(const struct fs *fs, uint32_t log, const struct service_key_name *name,
-                                    uint64_t version, uint32_t generation)
+static struct key_node *shared_node(const struct fs *fs, fuse_req_t req, uint32_t log,
+                                    const struct service_key_name *name, uint64_t version, uint32_t generation)
 {
 	struct key_node *found = NULL;
 	for (struct key_node *node = NULL; (node = nodes_next(fs, log, keys_key(name), node)) != NULL;)
 		if (node->state.condition == name->version && node->state.list != KEY_TEMPORARY &&
 		    !node->visits.reserved && (LIST_EMPTY(&node->files) || node->visits.generation == generation) &&
-		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, version))
+		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, version) &&
+		    (keys_pid(req) != 0 || is_vacant(fs, node)))
 			found = node;
 	return found;
 }
@@ -182,7 +190,7 @@ struct key_node *visits_choose(struct fs *fs, fuse_req_t req, uint32_t log, cons
 	const uint32_t wanted = retries ? wanted_by(fs, req, hash) : 0;
 	const uint32_t generation = wanted != 0 ? wanted - 1 : generation_for(fs, log, keys_key(name), stamp->version);
 	struct key_node *node = retries ? reserved_node(fs, req, hash)
-	                                : shared_node(fs, log, name, stamp->version, generation);
+	                                : shared_node(fs, req, log, name, stamp->version, generation);
 	if (node == NULL || node->state.condition != name->version)
 		node = nodes_add(fs, log, name);
 	if (node == NULL)
