@@ -21,7 +21,6 @@ BIG = TEXT * 20  # more than one request to the mount
 SHELLS = ("dash", "bash", "busybox ash", "zsh", "ksh", "mksh")
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/programs.md"
 ASPECTS = ("status", "output", "names", "contents", "records")
-CONDITIONS = {"always": "always", "clogd is not root": "unit", "the program has another name": "renamed"}
 
 CASES = []
 
@@ -37,6 +36,8 @@ class Case:
     like: str = None  # the example under which the page lists its difference, if that is not its own script
     # The member of `keys` has these options, and is cut off from the first pause to the second.
     cut: tuple = None
+    two_mounts: bool = False  # it gives another result if `other` is the same mount as `keys`
+    needs_pids: bool = False  # without them, fstat(2) and getxattr(2) may describe another open file of the key
 
     def pauses(self):
         return re.search(r"pause|threads-go|\$PROGRAMS", self.script) is not None
@@ -75,17 +76,17 @@ class Difference:
     """A row of the page's table."""
 
     example: str  # a case's script
-    condition: str  # a value of CONDITIONS
+    condition: str  # a key of Comparison.conditions
     aspects: frozenset  # exactly these differ
     quotes: tuple  # the example's output has these
 
     def covers(self, one, conditions):
-        return self.example in (one.script, one.like) and self.condition in conditions
+        return self.example in (one.script, one.like) and conditions[self.condition]
 
 
 def differences():
     section = PAGE.read_text(encoding="utf-8").split("### Differences from ext4\n")[1].split("\n#")[0]
     rows = [re.split(r"(?<!\\)\|", line)[1:-1] for line in section.splitlines() if line.startswith("|")][2:]
-    return [Difference(example.strip().strip("`").replace("\\|", "|"), CONDITIONS[when.strip()],
+    return [Difference(example.strip().strip("`").replace("\\|", "|"), when.strip(),
                        frozenset(aspects.strip().split(", ")), tuple(re.findall('"(.*?)"', what)))
             for example, when, aspects, what in rows]

@@ -1,6 +1,6 @@
 """keys/ behaves like a folder of ext4, except as docs/reference/programs.md says.
 
-    ext4.py CLOGD [Plain | Renamed | HandOver | Remote | CutOff | Stale]
+    ext4.py CLOGD [Plain | OneMount | Renamed | HandOver | Remote | CutOff | Stale]
 
 Each case (cases.py) runs in a folder of ext4, and in keys/ of a compacted log of its own. Status, output, names and
 contents must be the same, and the log must have exactly the records that the case expects. A difference fails unless
@@ -32,7 +32,7 @@ import shells  # noqa: E402,F401
 import tools  # noqa: E402,F401
 import unit_user  # noqa: E402
 import watching  # noqa: E402,F401
-from caller_setting import ROOT, UNSEEN  # noqa: E402
+from caller_setting import KNOWS_NAMES, ROOT, UNSEEN  # noqa: E402
 from cases import ASPECTS, CASES, OLD, differences  # noqa: E402
 from keys_folder import Keys  # noqa: E402
 from remote_mount import RemoteMount  # noqa: E402
@@ -108,9 +108,11 @@ class Comparison:
     renamed = ()
 
     def conditions(self):
-        """Those of the page's conditions that hold here."""
-        holds = {"always": True, "unit": not ROOT, "unseen": UNSEEN, "renamed": self.renamed}
-        return {condition for condition in holds if holds[condition]}
+        """Whether each condition of the page holds here."""
+        return {"always": True, "clogd is not root": not ROOT,
+                "the mount sees the caller": not UNSEEN,
+                "clogd is not root, but sees the caller": not ROOT and not UNSEEN,
+                "the mount does not recognize the program": bool(self.renamed) or not KNOWS_NAMES}
 
     def mounts(self):
         return self.members[1].mount, self.members[0].mount
@@ -197,7 +199,7 @@ class Comparison:
         failures = [f"{', '.join(names)}: {text}" for text, names in failed.items()]
         for row in listed:
             own = [verdict for case, verdict in zip(cases, verdicts) if case.script == row.example]
-            if own and row.condition in self.conditions() and row not in own:
+            if own and self.conditions()[row.condition] and row not in own:
                 failures.append(f"programs.md lists a difference that does not occur so: {row.example}")
         if failures:
             self.fail(f"{len(failures)} failures in {len(cases)} cases\n" + "\n".join(failures))
@@ -205,6 +207,17 @@ class Comparison:
 
 class Plain(Comparison, cluster.ClusterTest):
     """All cases, with nothing but the setting (caller_setting.py) in their way."""
+
+
+class OneMount(Comparison, cluster.ClusterTest):
+    """`other` is the same mount as `keys`. This is for the setting unseen: there most closes return before their
+    commit, and only their own mount waits for it."""
+
+    def mounts(self):
+        return self.members[1].mount, self.members[1].mount
+
+    def takes(self, case):
+        return super().takes(case) and not case.two_mounts and not (UNSEEN and case.needs_pids)
 
 
 class Renamed(Comparison, cluster.ClusterTest):

@@ -1,6 +1,7 @@
 """Killed writers, lost locks and outages. ext4 has nothing to compare most of these with."""
 
-from cases import NEW, case, in_shells
+from caller_setting import UNSEEN, by_setting
+from cases import BIG, NEW, case, in_shells
 
 # Makes the timeout above the shell expire, once it waits for that.
 EXPIRE = "until grep -q ^State:.S /proc/$PPID/status; do :; done; kill -ALRM $PPID; while :; do :; done"
@@ -12,9 +13,20 @@ NGINX = """echo "pid pid; events {} include $PWD/keys/*.conf;" > conf; echo '# s
 try() { nginx -p . -e errors -c conf -qT 2> /dev/null | grep site || echo refused; }; try; pause; try; pause; try"""
 
 
+def dropped(output):
+    """What a case with a killed writer expects. Where the mount cannot see the kill, all is as on ext4."""
+    return {} if UNSEEN else {"records": [], "output": output}
+
+
 def killed(command, **more):
-    in_shells(f"exec 2> /dev/null; {command} || echo failed; head -qn 1 keys/* other/*", [],
-              output="failed\nold\nold\n", **more)
+    in_shells(f"exec 2> /dev/null; {command} || echo failed; head -qn 1 keys/* other/*",
+              **dropped("failed\nold\nold\n"), **more)
+
+
+def ends_a_killed_creation(records):
+    """Where the mount cannot see the kill, as much of `big` as cp has written comes first."""
+    parts = [key for key, value in records[:-2] if BIG.startswith(value)]
+    return parts == by_setting([], unseen=["b"]) and records[len(parts):] == [("b", NEW), ("b", None)]
 
 
 def cut(script, output, records=(), options=()):
@@ -36,8 +48,9 @@ killed(TIMEOUT, without="mksh")
 case(TIMEOUT + "; echo $?", shell="mksh")
 in_shells("$SH -c 'trap \"exit 1\" TERM; echo half; kill $$; echo more' > keys/a; echo $?")
 case("mkfifo in; tee keys/a keys/b < in > seen & exec 3> in; echo half >&3; await grep -qs half seen; echo more >&3; "
-     "await grep -q more seen; pause; kill $!; wait; ls keys", [], output="a\n")
-case(f"exec 2> /dev/null; {CREATING}; pause; kill $!; wait; {CREATE}", [("b", NEW)], output="")
+     "await grep -q more seen; pause; kill $!; wait; ls keys", **dropped("a\n"))
+case(f"exec 2> /dev/null; {CREATING}; pause; kill $!; wait; {CREATE}; rm keys/b",
+     ends_a_killed_creation, output="")
 
 # An outage does not look like an empty folder, and nothing succeeds without effect.
 cut("cat keys/a; pause; ls keys; stat -c %s keys/a; pause", "old\na\n4\n")

@@ -4,7 +4,7 @@ foreach name, variant : {'ext4': 'Plain', 'ext4_renamed': 'Renamed', 'ext4_hand_
   test(name, python, args: ['-B', files('ext4.py'), clogd, variant], depends: clog, timeout: 600,
     suite: ['ext4', 'callers', 'system', 'long'] + (name == 'ext4_renamed' ? ['variants'] : []))
 endforeach
-foreach setting : ['root']
-  test('ext4_' + setting, python, args: ['-B', files('ext4.py'), clogd, 'Plain'], depends: clog, timeout: 600,
+foreach setting, variant : {'root': 'Plain', 'unseen': 'OneMount'}
+  test('ext4_' + setting, python, args: ['-B', files('ext4.py'), clogd, variant], depends: clog, timeout: 600,
     env: {'CLOG_TEST_SETTING': setting}, suite: ['ext4', 'callers', 'system', 'long', 'variants'])
 endforeach

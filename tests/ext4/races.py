@@ -34,7 +34,7 @@ case(TRY + "exec 9< keys/a; flock -s 9; pause; try -s; try -x; flock -x 9; try -
 case("flock keys/a flock -n keys/a true || echo held; flock keys/a flock -w 0.05 other/a true || echo held")
 case("flock keys/b sh -c 'cat pause; flock -n other/b true || echo held'; flock other/b echo free")
 case("exec 9> keys/b; flock 9; pause; flock -n other/b true || echo held; exec 9>&-; flock other/b echo free",
-     lambda records: set(records) == {("b", b"")})
+     lambda records: set(records) == {("b", b"")}, two_mounts=True)  # at its own, flock(1) finds the draft
 case("exec 9< keys/a; flock 9; flock other/a cat other/a 9<&- & pause; echo new > keys/a; exec 9<&-; wait")
 case(TRY + "exec 9< keys/a; flock 9; cat stuck & exec 9<&-; pause; try -x; kill $!; flock other/a echo free")
 case("exec 9>> keys/a; flock 9; echo more >&9; pause; flock -u 9; cat other/a")
@@ -63,10 +63,10 @@ for program in PROGRAMS:
 for program in GO, PYTHON:  # Node has neither flock(2) nor extended attributes
     case(f"echo 0 > keys/n; {program} locked", counts_to(20))
     case(f"echo 0 > keys/n; {program} compare; cat other/n; rm keys/n",
-         lambda records: counts_to(20)(records[:-1]), output="20\n")
-case(PYTHON + " read-renamed", are_whole)
-case(PYTHON + " read-rewritten", are_whole, output="")
-case(PYTHON + " copy cp", are_whole, output="")
+         lambda records: counts_to(20)(records[:-1]), output="20\n", needs_pids=True)
+case(PYTHON + " read-renamed", are_whole, needs_pids=True)
+case(PYTHON + " read-rewritten", are_whole, output="", needs_pids=True)
+case(PYTHON + " copy cp", are_whole, output="", needs_pids=True)
 
 # Odd orders of calls. The records of calls.py are left open: a close of a duplicate may commit, or not.
 for seed in SEEDS:

@@ -1,8 +1,10 @@
 """Redirections, in each shell."""
 
+from caller_setting import by_setting
 from cases import NEW, OLD, TEXT, by_rename, case, in_shells
 
 INNER = "{ echo one; echo note >&2; echo two; } > keys/a"
+KEPT = "exec 3> keys/a; echo one >&3; echo two >&3"
 
 
 def seen(script, records=None, **more):
@@ -32,7 +34,7 @@ seen("{ echo one; echo two | cat; pause; cat text | cat; echo three; } > keys/a"
 seen("{ cat text & wait; echo two; } > keys/a")
 seen("$SH -c 'echo one; cat pause; echo two' > keys/a")
 in_shells("mkfifo go; { (read -r x < go; echo late) & echo early; } > keys/a; pause; echo > go; wait",
-          [("a", b"early\n"), ("a", b"early\nlate\n")])
+          [*by_setting([("a", b"early\n")], unseen=[]), ("a", b"early\nlate\n")])
 
 # A program that a signal ends is not always a writer that was killed.
 seen("{ echo one; yes 2> /dev/null | head -n 2; } > keys/a", like=INNER)
@@ -47,10 +49,11 @@ seen("$SH -c 'echo one; echo note >&2; cat pause; echo two' > keys/a", like=INNE
 seen("{ echo note >&2; pause; echo one; } > keys/a")
 
 # Descriptors that stay open
+case(KEPT)
 for opening in ("exec 3> keys/a; echo one >&3; pause; echo two >&3",
                 "exec 3>> keys/a; cat text >&3; pause; cat text >&3", "exec 3<> keys/a; pause; printf N >&3"):
-    seen(opening + "; exec 3>&-", like=INNER, without="mksh")
-    case(opening + "; exec 3>&-", like=INNER, shell="mksh")  # it keeps a duplicate until it exits
+    seen(opening + "; exec 3>&-", like=KEPT, without="mksh")
+    case(opening + "; exec 3>&-", like=KEPT, shell="mksh")  # it keeps a duplicate until it exits
 in_shells("exec 3> keys/a; exec 4>&3 3>&-; pause; echo one >&4")
 in_shells("exec > keys/a; echo one; cat text; pause; echo two")
 in_shells("exec 3< keys/a; echo new > other/b; mv other/b other/a; pause; cat - keys/a <&3", by_rename("b", NEW))

@@ -6,6 +6,8 @@
     renamed   as unit, and the programs that the mount knows by name have other names (other_names.py)
 
 CLOG_TEST_SETTING names it. Without that, the scripts below run as users run clog, and all others as root.
+
+A test asserts what holds in its setting. shell_habits.py has a table of the differences that users notice most.
 """
 
 import os
@@ -26,9 +28,15 @@ NAME = os.environ.get("CLOG_TEST_SETTING") or DEFAULTS.get(pathlib.Path(sys.argv
 if NAME not in NAMES:
     sys.exit(f"invalid CLOG_TEST_SETTING '{NAME}': expected one of {', '.join(NAMES)}")
 ROOT, UNSEEN, RENAMED = NAME == "root", NAME == "unseen", NAME == "renamed"
+KNOWS_NAMES = not (UNSEEN or RENAMED)  # the mount recognizes mv, rm, vim and so on
 
 
 def by_setting(usual, **others):
     """What a test expects here: `usual`, unless a keyword names this setting."""
     assert set(others) <= set(NAMES), others
     return others.get(NAME, usual)
+
+
+def seen_pid(pid):
+    """The pid that the mount reports for a process of the test."""
+    return 0 if UNSEEN else pid

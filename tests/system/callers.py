@@ -2,13 +2,14 @@
 
 import errno
 import os
+import re
 import signal
 import subprocess
 import sys
 import unittest
 
 import member
-import unit_user
+from caller_setting import KNOWS_NAMES, ROOT, UNSEEN, by_setting
 from member import read
 from users import STRANGER, outcome, write
 
@@ -53,13 +54,13 @@ class Guards(CallersTest):
         for script in scripts:
             for number in (signal.SIGKILL, signal.SIGTERM):
                 self.writer(f"{script}; os.kill(os.getpid(), {number:d}); signal.pause()", -number)
-                self.assert_list(OLD)
-        self.assert_told(self.member, "was killed before it closed the file", 2 * len(scripts))
+                self.assert_list(by_setting(OLD, unseen=NEW))
+        self.assert_told(self.member, "was killed before it closed the file", by_setting(2 * len(scripts), unseen=0))
 
     def test_a_killed_writer_leaves_the_old_retention(self):
         self.writer("begin(); os.kill(os.getpid(), 9)", -9, "log/retention", b"age=1d")
-        self.assert_told(self.member, "was killed before it closed the file", 1)
-        self.assertEqual(read(self.member.path("log/retention")), b"all\n")
+        self.assert_told(self.member, "was killed before it closed the file", by_setting(1, unseen=0))
+        self.assertEqual(read(self.member.path("log/retention")), by_setting(b"all\n", unseen=b"age=1d\n"))
 
     def test_a_writer_that_leaves_the_close_to_the_kernel_sets_the_list(self):
         for script in ("begin(); os._exit(0)", "more_threads(); begin(); os._exit(0)",
@@ -72,9 +73,16 @@ class Guards(CallersTest):
         write(self.member.path("acl"), OLD)
         self.shell(f"printf '{NEW.decode()}' > policy; mv policy mnt/acl")
         self.assert_list(NEW)
-        self.assert_told(self.member, "event=access_changed list=yes", 2)
-        self.assertNotIn("list=no", self.member.told())
+        changes = ["yes", "yes"] if KNOWS_NAMES else ["yes", "no", "yes", "yes"]  # the old list is put back first
+        self.assert_told(self.member, "event=access_changed", len(changes))
+        self.assertEqual(re.findall(r"event=access_changed list=(\w+)", self.member.told()), changes)
 
+    @unittest.skipUnless(UNSEEN, "the next test has the other settings")
+    def test_a_write_that_ulimit_has_cut_is_stored_if_the_limit_cannot_be_seen(self):
+        self.shell("ulimit -f 1; printf %3000s >> mnt/append", status=-signal.SIGXFSZ)
+        self.assert_log([b" " * 1024])
+
+    @unittest.skipIf(UNSEEN, "the test before has this setting")
     def test_a_write_that_ulimit_has_cut_is_refused(self):
         for user in ([], AS_STRANGER):
             for name in ("append", "log/lines"):
@@ -86,7 +94,7 @@ class Guards(CallersTest):
         self.assert_log([b" " * 1023, b" " * 1024] * 2)
 
 
-@unittest.skipUnless(unit_user.WANTED, "/proc hides nothing from root")
+@unittest.skipIf(ROOT or UNSEEN, "/proc hides nothing from root, and a container has its own")
 class Hidden(CallersTest):
     """/proc is mounted with hidepid, in this test's namespace."""
 

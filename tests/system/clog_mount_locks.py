@@ -7,6 +7,7 @@ import signal
 import subprocess
 
 import unit_user
+from caller_setting import seen_pid
 from cluster import clog
 from grpc_locks import Lockers, listed, prepare
 from member import Member, main, mounts, read
@@ -109,7 +110,7 @@ class Locks(Lockers, ServedTest):
     def test_locks_exclude_each_other_and_are_listed(self):
         shared = [self.hold(one, fcntl.LOCK_SH) for one in (self.a, self.b)]
         self.assertEqual(outcome(self.hold, self.members[1]), "EAGAIN")
-        line = rf"mode=shared state=held member=n\d user=cert:app pid={os.getpid()} since=\S+ key=k\n"
+        line = rf"mode=shared state=held member=n\d user=cert:app pid={seen_pid(os.getpid())} since=\S+ key=k\n"
         self.assertRegex(read(self.b.mount + "/cfg/locks").decode(), f"^{line}{line}$")
         for file in shared:
             fcntl.flock(file, fcntl.LOCK_UN)

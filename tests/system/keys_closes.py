@@ -8,10 +8,11 @@ import shutil
 import signal
 import subprocess
 import sys
+import unittest
 
 import member
-import unit_user
 import users
+from caller_setting import KNOWS_NAMES, UNSEEN, by_setting
 from keeper import KeptMember
 from keys_folder import Keys
 from loop_trace import LoopTrace
@@ -58,7 +59,7 @@ class Closes(member.MemberTest):
         """The command of a copy of the shell under a name that says nothing."""
         copy = f"{self.folder}/copy{SHELLS.index(shell)}"
         if not os.path.exists(copy):
-            shutil.copy(shutil.which(shell), copy)
+            shutil.copy(shutil.which(shell, path=os.defpath), copy)
         # busybox needs the applet's name, as its own or as the first argument.
         return ["bash", "-c", f'exec -a ash {copy} "$@"', "-"] if shell == "busybox" else [copy]
 
@@ -97,14 +98,18 @@ class Shells(Closes):
                   f"{{ {inner}; }} > jobs/inner; exec 3> jobs/open; echo 1 >&3; echo 2 >&3; exec 3>&-;"
                   f"(exec > jobs/all; {inner}); (exec >&-; exec > jobs/only; {inner}); cat keys/plain; rm keys/child")
         both = b"1\n2\n"
-        halves = [("inner", b"1\n")] if unit_user.WANTED else []
+        halves = by_setting([("inner", b"1\n")], root=[], unseen=[])
+        created = by_setting([], unseen=[("child", b"")])  # a condition cannot wait for what a child may write
+        # A shell that gets the descriptor that it wants closes nothing before it writes, and so looks like tee.
+        early = by_setting([], unseen=[("open", b"1\n"), ("only", b"1\n")])
         for command in self.each_shell():
             with self.subTest(command=command):
                 self.assertEqual(self.run_program([*command, "-c", script], quiet=False), b"1\n")
-                self.assertEqual(self.keys.news(), [("plain", b"1\n"), ("empty", b""), ("child", b"1\n"), *halves,
-                                                    ("inner", both), ("child", None)])
+                self.assertEqual(self.keys.news(), [("plain", b"1\n"), ("empty", b""), *created, ("child", b"1\n"),
+                                                    *halves, ("inner", both), ("child", None)])
                 # mksh keeps a duplicate after `exec 3>&-`, so that file comes last.
-                self.assertCountEqual(self.jobs.news(), [(name, both) for name in ("inner", "open", "all", "only")])
+                jobs = [job for job in self.jobs.news() if job not in early]
+                self.assertCountEqual(jobs, [(name, both) for name in ("inner", "open", "all", "only")])
                 self.run_program(["sh", "-c", 'exec "$@" > keys/script', "-", *command, "inner"], quiet=False)
                 self.assertEqual(self.keys.news(), [("script", both)])
 
@@ -114,7 +119,8 @@ class Shells(Closes):
         self.assertEqual(run("file = open('keys/a', 'r+b', 0); file.write(b'x')"), 0)
         self.keys.put("a", b"other")
         self.assertEqual(run("file.close()"), errno.EEXIST)
-        self.shell("timeout 600 sh -c 'echo 1; echo 2 > keys/a' > keys/a@1", status=125)
+        self.shell("timeout 600 sh -c 'echo 1; echo 2 > keys/a' > keys/a@1", status=by_setting(125, unseen=0))
+        self.assertEqual(self.keys.get("a"), b"2\n")
         self.assertEqual(run("file = open('jobs/a', 'wb', 0); file.write(b'x')"), 0)
         os.rmdir(self.jobs.log)
         self.assertEqual(run("file.close()"), errno.EIDRM)
@@ -136,9 +142,9 @@ class Shells(Closes):
         write(self.jobs.log + "/retention", b"cap=1KiB\n")
         write(self.folder + "/script", b"echo 1; head -c 2000 /dev/zero | tee mnt/jobs/append > /dev/null;"
               b"echo 1 > mnt/jobs/first; echo 2", os.O_CREAT)
-        self.shell("exec dash script > jobs/a")
+        self.shell("exec dash script > jobs/a", status=by_setting(0, unseen=1))
         self.jobs.seen += 1
-        self.assertEqual(self.jobs.news(), [("a", b"1\n2\n")])
+        self.assertEqual(self.jobs.news(), by_setting([("a", b"1\n2\n")], unseen=[]))
 
     def test_an_execve_that_closes_the_file_commits_it_without_a_wait(self):
         program = ("import os, signal; signal.signal(signal.SIGCHLD, print);"
@@ -152,7 +158,7 @@ class Shells(Closes):
         with LoopTrace(self, self.member.process.pid) as trace:
             self.shell("for i in {1..50}; do echo $i > keys/a; done")
         probes = sum(line.startswith("sendmsg") for line in trace.lines)
-        self.assertEqual((len(self.keys.news()), probes // 50), (50, 2 if unit_user.WANTED else 1))
+        self.assertEqual((len(self.keys.news()), probes // 50), (50, by_setting(2, root=1, unseen=0)))
 
 
 class Kills(Closes):
@@ -176,7 +182,11 @@ class Kills(Closes):
         os.kill(pid, signal.SIGALRM)
         return child.wait(stretched(30))
 
-    def assert_dropped(self, count):
+    def assert_dropped(self, count, unseen=b"head\n"):
+        """Nothing is stored. A mount that cannot see the kill stores the value `unseen`, once all writers are gone."""
+        if UNSEEN:
+            self.assertEqual(until(lambda: self.keys.news() + self.jobs.news()), [("a", unseen)])
+            return
         self.assert_told(self.member, KILLED, count)
         self.assertEqual((self.keys.news(), self.jobs.news()), ([], []))
 
@@ -191,10 +201,12 @@ class Kills(Closes):
             for use in uses[:-1]:
                 with self.subTest(shell=shell, use=use):
                     self.assertEqual(self.interrupt(use + "; exit $?", shell), 137 if "KILL" in use else 124)
-                    self.assert_dropped(count := count + 1)
+                    before = b"head\n" if ">>" in use else b"first\n" if "first" in use else b""
+                    self.assert_dropped(count := count + 1, unseen=before + b"head\n")
         for shell in "bash", "dash":  # cat may have written nothing yet, or end late: its event cannot be counted
             self.interrupt(uses[-1], shell)
-            self.assertEqual(self.keys.news(), [])
+            self.assertIn(until(self.keys.news) if UNSEEN else self.keys.news(),
+                          by_setting([[]], unseen=[[("a", b"")], [("a", b"head\n")]]))
 
     def test_whatever_the_killed_shell_is(self):
         for count, command in enumerate(self.each_shell(), 1):
@@ -218,13 +230,14 @@ class Kills(Closes):
             for redirection, left in (">", 1), (">>", 0):
                 self.interrupt(f"limit --foreground 600 sh -c '({orphan}); echo 3' {redirection} keys/a")
                 write(self.folder + "/go", b"\n")
-                self.assert_dropped(2 * count - left)
+                self.assert_dropped(2 * count - left, unseen=(b"1\n2\n" if count == 1 else b"2\n") * (2 - left))
                 until(lambda: outcome(write, self.folder + "/go", b"", os.O_NONBLOCK) == errno.ENXIO,
                       what="the orphan has closed the FIFO, and cannot take the next one's line")
 
     def test_a_temporary_file_of_a_killed_script_cannot_be_renamed(self):
         self.interrupt("limit 600 sh render > jobs/a.tmp")
-        self.assertEqual(outcome(os.rename, self.jobs.path("a.tmp"), self.jobs.path("a")), errno.EIO)
+        self.assertEqual(outcome(os.rename, self.jobs.path("a.tmp"), self.jobs.path("a")),
+                         by_setting(errno.EIO, unseen=0))
         self.assert_dropped(1)
 
     def test_a_hand_over_does_not_hide_the_kill(self):
@@ -238,31 +251,33 @@ class Kills(Closes):
             os.close(os.dup(file.fileno()))
             os.killpg(script.pid, signal.SIGKILL)
             script.wait()
-            self.assertEqual(outcome(os.fsync, file.fileno()), errno.EIO)
+            self.assertEqual(outcome(os.fsync, file.fileno()), by_setting(errno.EIO, unseen=0))
         self.assert_dropped(1)
 
     def test_a_threaded_parent_counts_as_killed_only_if_it_was(self):
         parent = ("import os, signal, subprocess, threading;"
                   "threading.Thread(target=lambda: (subprocess.run(['echo', 'new']), {})).start(); signal.pause()")
-        for end in ["os._exit(0)"] * 5 + ["os.kill(os.getpid(), 15)"]:
-            self.run_program(["dash", "-c", '"$@" > keys/a; true', "-", sys.executable, "-c", parent.format(end)],
-                             quiet=False)
+        command = ["dash", "-c", '"$@" > keys/a; true', "-", sys.executable, "-c"]
+        for _ in range(5):
+            self.run_program([*command, parent.format("os._exit(0)")], quiet=False)
         self.assertEqual(self.keys.news(), [("a", b"new\n")] * 5)
-        self.assert_dropped(1)
+        self.run_program([*command, parent.format("os.kill(os.getpid(), 15)")], quiet=False)
+        self.assert_dropped(1, unseen=b"new\n")
 
     def test_half_a_list_does_not_come_into_force(self):
         write(self.member.path("acl"), OLD_LIST)
         write(self.folder + "/render", RENDER.replace("head", NEW_LIST.decode().strip()).encode())
         self.interrupt("limit 600 sh render > mnt/acl")
-        self.assert_told(self.member, KILLED)
-        self.assertEqual(read(self.member.path("acl")), OLD_LIST)
+        self.assert_told(self.member, *by_setting([KILLED], unseen=["event=access_changed", 2]))
+        self.assertEqual(read(self.member.path("acl")), by_setting(OLD_LIST, unseen=NEW_LIST))
 
 
 class Removals(Closes):
     def test_replacing_a_key_makes_one_record(self):
         self.shell("echo 1 > a; tar -cf a.tar a a; tar -xf a.tar -C keys/; install a keys/; tar -xf a.tar -C jobs/;"
                    "cp --remove-destination a keys/; cp a b; busybox mv b keys/a; mv a keys/")
-        self.assertEqual(self.keys.news()[-4:], [("a", b"1\n")] * 4)
+        each = [("a", b"1\n")] if KNOWS_NAMES else [("a", None), ("a", b"1\n")]
+        self.assertEqual(self.keys.news()[-4 * len(each):], each * 4)
 
     def test_tar_removes_an_empty_key_which_it_never_opens(self):
         self.keys.put("empty", b"")
@@ -309,6 +324,7 @@ class Removals(Closes):
         self.end_of(tar)
         self.assertEqual(self.keys.names(), ["a"])
 
+    @unittest.skipIf(UNSEEN, "it has no names; callers.py shows what mv does to the list then")
     def test_a_list_is_removed_by_its_reader_and_replaced_by_others(self):
         acl = self.member.path("acl")
         write(acl, OLD_LIST)
@@ -383,8 +399,10 @@ class Rights(Closes):
         for uid, right in rights.items():
             for script in ("rm -f keys/a", "rm -rf keys/a", "busybox rm -f keys/a", "unlink keys/a", "rm -f keys/a@0",
                            "mv -f keys/a keys/b", "mv -f keys/a keys/b@none"):
+                # Only an rm that the mount recognizes gets another error than ENOENT, which -f hides.
+                is_hidden = "@0" in script or right in ("produce", "observe")
                 with self.subTest(right=right, script=script):
-                    self.as_user(uid, script, 1)
+                    self.as_user(uid, script, 0 if "rm -" in script and is_hidden and not KNOWS_NAMES else 1)
         self.as_user(61011, "echo 1 > keys/b.tmp; mv keys/b.tmp keys/b; rm -f keys/b.tmp jobs/a", 0)
         self.assertEqual(self.keys.news(), [("b", b"1\n")])
 
@@ -399,39 +417,52 @@ class Rights(Closes):
         self.assertEqual(self.keys.news(), [("a", b"1"), ("a", b"12"), ("b", b"kept")])
 
     def test_a_name_with_a_condition_is_removed_only_if_nothing_was_stored(self):
-        self.shell("rm -f keys/a@0", status=1)
+        self.shell("rm -f keys/a@0", status=1 if KNOWS_NAMES else 0)
         self.keys.put("a@0", b"1")
         self.assertEqual(outcome(os.unlink, self.keys.path("a@0")), errno.EPERM)
         loser = open(self.keys.path("a@1"), "wb")
         loser.write(b"lost")
         self.shell("echo 2 > keys/a")
         self.assertEqual([outcome(loser.close), outcome(os.unlink, self.keys.path("a@1"))], [errno.EEXIST, 0])
-        with open(self.keys.path("a@2"), "wb") as file:
+        current = self.keys.path(f"a@{self.keys.version('a')}")
+        with open(current, "wb") as file:
             file.write(b"regretted")
-            os.unlink(self.keys.path("a@2"))
-        self.assertEqual(self.keys.news(), [("a", b"1"), ("a", b"2\n")])
+            os.unlink(current)
+        emptied = by_setting([], unseen=[("a", b"")])  # the shell's execve closes `loser`, as its opener might
+        self.assertEqual(self.keys.news(), [("a", b"1"), *emptied, ("a", b"2\n")])
 
 
 class Editors(Closes):
     def vim(self, path, *commands):
         self.run_program(["vim", "-Nes", "-u", "NONE", "-i", "NONE", *(f"+{line}" for line in commands), path])
 
+    def assert_saves(self, keys, name, value, backup=None):
+        """Unless the mount recognizes vim, its own files are keys for a while."""
+        news = keys.news()
+        if KNOWS_NAMES or keys is self.jobs:
+            self.assertEqual(news, [(name, value)])
+            return
+        self.assertEqual([found for key, found in news if key == name and found is not None], [value])
+        self.assertEqual({key: found for key, found in dict(news).items() if found is not None},
+                         {name: value} | (backup or {}))
+
     def test_vim_saves_files_that_are_named_like_its_own(self):
         names = ["notes~", ".swagger.json", ".a.swp", "4913"]
         for name in names:
             for keys in self.keys, self.jobs:
                 self.vim(keys.path(name), "normal ix", "wq")
-                self.assertEqual(keys.news(), [(name, b"x\n")])
+                self.assert_saves(keys, name, b"x\n")
 
     def test_files_that_vim_leaves_behind_become_keys_but_no_jobs(self):
         self.vim("keys/a", "set backup backupskip=", "normal ix", "wq")
-        self.assertEqual(self.keys.news(), [("a", b"xold\n")])
+        self.assert_saves(self.keys, "a", b"xold\n", backup={"a~": b"old"})
         _, run = self.puppet("vim")
         for folder in "keys", "jobs":
             self.assertEqual(run(f"os.close(os.open('{folder}/.a.swp', os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600))"), 0)
         self.assertEqual(self.member.stop(), 0)
         self.member.start()
-        self.assertEqual((sorted(self.keys.news()), self.jobs.news()), ([(".a.swp", b""), ("a~", b"old")], []))
+        swap, backup = [(".a.swp", b"")], [("a~", b"old")] if KNOWS_NAMES else []
+        self.assertEqual((sorted(self.keys.news()), self.jobs.news()), (swap + backup, []))
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import select
 import subprocess
 import sys
 
+from caller_setting import seen_pid
 from member import read
 from wait import until
 
@@ -37,14 +38,14 @@ for line in sys.stdin:
 
 
 class Locker:
-    """Its calls give 0 or an errno. With `uid` it is that user."""
+    """Its calls give 0 or an errno. With `uid` it is that user. `pid` is the one that the mount sees."""
 
     def __init__(self, test, path, flags, uid=None):
         self.child = test.spawn([sys.executable, "-S", "-c", PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 bufsize=0, user=uid, cwd="/")
         test.addCleanup(self.child.stdin.close)
         test.addCleanup(self.child.stdout.close)
-        self.pid = self.child.pid
+        self.pid = seen_pid(self.child.pid)
         test.assertEqual(self.call(f"open_file({path!r}, {flags})"), 0)
 
     def send(self, expression):
@@ -72,7 +73,7 @@ class Locker:
         return self.call("os.close(fd)")
 
     def waits_in(self, operation):
-        return read(f"/proc/{self.pid}/syscall").split()[1:3] == [b"%#x" % DESCRIPTOR, b"%#x" % operation]
+        return read(f"/proc/{self.child.pid}/syscall").split()[1:3] == [b"%#x" % DESCRIPTOR, b"%#x" % operation]
 
     def wait(self, operation):
         """Begins a flock, and returns once the kernel has it."""

@@ -6,9 +6,11 @@ import re
 import signal
 import subprocess
 import sys
+import unittest
 
 import member
 import unit_user
+from caller_setting import KNOWS_NAMES, UNSEEN, by_setting
 from member import read
 from mount_queue import PENDING, SHELLS, TAKE, QueueTest, waits
 from mount_readers import READER
@@ -167,6 +169,16 @@ class Remote(JobsTest):
 
 
 class Waiting(JobsTest):
+    @unittest.skipIf(KNOWS_NAMES, "the next test has the other settings")
+    def test_an_onlooker_that_is_not_recognized_waits_and_leaves_the_record_to_the_worker(self):
+        idle = self.script(["dash"], f"exec 3<> {TAKE}; echo open; read go <&9; cat <&3 && echo ok >&3")
+        self.assertEqual(idle.stdout.readline(), b"open\n")
+        onlooker = self.script(["dash"], f"exec stat -Lc %s /proc/{idle.pid}/fd/3")
+        until(lambda: b"request_wait_answer" in read(f"/proc/{onlooker.pid}/wchan"))
+        self.append(b"abc")
+        self.assertEqual((onlooker.stdout.read(), idle.communicate(b"\n")[0], self.place()), (b"3\n", b"abc", 1))
+
+    @unittest.skipUnless(KNOWS_NAMES, "the test before has this setting")
     def test_onlookers_neither_wait_nor_take_a_record(self):
         # With -b lsof leaves the mounts of other tests alone, which may hang.
         looks = "lsof -bnPw -p %(pid)d; ls -lL /proc/%(pid)d/fd; find -L /proc/%(pid)d/fd -size +0"
@@ -199,7 +211,8 @@ class Waiting(JobsTest):
             until(lambda: waits(stopped))
             stopped.terminate()
             self.assertEqual((stopped.wait(20), stopped.stdout.read()), (-signal.SIGTERM, b""))
-        idle = [self.script(shell, worker % "! sh -c 'echo ok' 2> /dev/null >&0 && wc -c && echo ok >&0")
+        count = by_setting("wc -c", unseen="cat | wc -c")  # see the next test
+        idle = [self.script(shell, worker % f"! sh -c 'echo ok' 2> /dev/null >&0 && {count} && echo ok >&0")
                 for shell in SHELLS]
         until(lambda: all(map(waits, idle)))
         self.member.hand_over()
@@ -207,6 +220,18 @@ class Waiting(JobsTest):
         self.assertEqual([(one.stdout.read(), one.wait(20)) for one in idle], [(b"started\n3\n", 0)] * 3)
         self.assertEqual(self.place(), 3)
 
+    @unittest.skipUnless(UNSEEN, "the next test has the other settings")
+    def test_an_unseen_handler_must_read_its_job(self):
+        self.deliver("retry=1ms")
+        self.append(b"a\n")
+        for shell in SHELLS:
+            for handler in "/bin/true", "stat -L /dev/stdin":
+                self.run_program([*shell, "-c", f"{{ [ -f /dev/stdin ] && {handler} && echo ok >&0; }} <> {TAKE}"],
+                                 status=1)
+        self.assertEqual(self.place(), 0)
+        self.assert_told(self.member, "nothing to acknowledge; read from this file before writing 'ok'")
+
+    @unittest.skipIf(UNSEEN, "the test before has this setting")
     def test_a_handler_that_runs_for_a_job_need_not_read_it(self):
         self.dead_letters()
         for shell in SHELLS:
@@ -240,8 +265,12 @@ class Waiting(JobsTest):
                 {{ cat; getfattr --only-values -n user.clog.attempt /dev/stdin; echo ok >&0; }} <> {TAKE}"""
             worker = self.spawn([*shell, "-c", script, LINGER], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
             self.addCleanup(worker.communicate)
-            self.assertEqual((worker.wait(20), worker.stdout.read(5), self.place()), (0, b"a\na\n2", turn + 1), shell)
-        self.assert_told(self.member, "event=handler_left_child", len(handlers))
+            self.assertEqual(worker.stdout.read(2), b"a\n")
+            if UNSEEN:  # the child keeps the job until it ends
+                self.assertEqual(self.failing(), {})
+                os.write(worker.stdin.fileno(), b"\n")
+            self.assertEqual((worker.wait(20), worker.stdout.read(3), self.place()), (0, b"a\n2", turn + 1), shell)
+        self.assert_told(self.member, "event=handler_left_child", by_setting(len(handlers), unseen=0))
 
     def test_nor_does_the_child_of_a_handler_that_python_starts(self):
         self.append(b"a", b"b")
@@ -251,12 +280,14 @@ class Waiting(JobsTest):
         for handler in ("cat && echo ok >&0", "cat; setsid -f sh -c 'read never <&2'; exit 1"):
             with self.open() as take:
                 subprocess.run(["sh", "-c", handler], stdin=take, stdout=subprocess.DEVNULL, stderr=held, check=False)
-        take = self.open()
-        if not SEES_STATUS:  # the child keeps the job, and status/errors says so
-            until(lambda: b"take: offset 1: cannot get the handler's exit" in read(self.member.path("status/errors")))
+        take = os.open(self.path("take"), os.O_RDWR)  # open() would wait for the size
+        self.addCleanup(os.close, take)
+        if UNSEEN or not SEES_STATUS:  # the child keeps the job, and status/errors says why
+            why = b"cannot see callers" if UNSEEN else b"take: offset 1: cannot get the handler's exit"
+            until(lambda: why in read(self.member.path("status/errors")))
             self.assertEqual(self.failing(), {})
             os.write(hold, b"\n")
-        self.assertEqual(self.numbers(take), [1, 2])
+        self.assertEqual(self.numbers(open(take, "rb", buffering=0, closefd=False)), [1, 2])
 
     def test_a_job_that_is_passed_on_stays_with_its_new_handler(self):
         self.deliver("in_flight=9")
@@ -275,7 +306,9 @@ class Waiting(JobsTest):
             worker.wait(20)
         # Once the mount has handed this one back, it has looked at the others, too.
         self.append(b"b\n")
-        self.script(["bash"], f"{{ cat; sh -c \"{LINGER}; kill -9 \\$\\$\"; }} <> {TAKE} 2> /dev/null")
+        failed = self.script(["bash"], f"{{ cat; sh -c \"{LINGER}; kill -9 \\$\\$\"; }} <> {TAKE} 2> /dev/null")
+        if UNSEEN:
+            failed.stdin.close()  # its child keeps the job until then
         self.assertEqual(list(until(self.failing)), [4])
         self.assertEqual([worker.communicate(b"\n\n")[0] for worker in workers], [b"done\n"] * 4)
 
@@ -287,8 +320,9 @@ class Waiting(JobsTest):
         self.append(b"job\n")
         self.wait_for_offset(1)
         node.kill()
-        self.assertEqual((node.stdout.read(), read(self.member.path("dead/next"))), (b"job\n", b"0\n"))
-        self.assert_told(self.member, "event=worker_starved", 1)
+        self.assertEqual((node.stdout.read(), read(self.member.path("dead/stream"))),
+                         by_setting((b"job\n", b""), unseen=(b"", b"job\n")))
+        self.assert_told(self.member, "event=worker_starved", by_setting(1, unseen=0))
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ import unittest
 import cluster
 import member
 import users
+from caller_setting import UNSEEN, by_setting
 from handover import RESENDS
 from keeper import KeptMember
 from keys_folder import Keys
@@ -129,10 +130,12 @@ class Uses:
                 for _ in range(2):  # it writes to its output first
                     os.write(killed.stdin.fileno(), b"half")
                     os.read(killed.stdout.fileno(), 4)
-                self.assertEqual(outcome(os.stat, here.path("new")), errno.ENOENT)
+                is_shown = UNSEEN and name == "new"  # a new file is there for its writer, who could be anybody
+                self.assertEqual(outcome(os.stat, here.path("new")), 0 if is_shown else errno.ENOENT)
                 killed.kill()
                 killed.wait()
-        self.assertEqual((here.news(), here.get("group")), ([], b"a\nb\n"))
+        halves = by_setting([], unseen=[("group", b"halfhalf"), ("new", b"halfhalf")])
+        self.assertEqual((here.news(), here.get("group")), (halves, by_setting(b"a\nb\n", unseen=b"halfhalf")))
 
     def watching(self, here, there):
         with Watcher(here.folder) as folder:
@@ -173,9 +176,9 @@ class AtAMember(member.MemberTest, Uses):
 
     def test_all_uses_and_the_events_of_failures(self):
         self.try_all(self.mount, self.mount)
-        self.assert_told(self.member, "was killed before it closed the file")
+        self.assert_told(self.member, "event=callers_foreign" if UNSEEN else "was killed before it closed the file")
         self.assert_told(self.member, "the key does not have the expected version")
-        self.assertGreaterEqual(metric(self.mount, b'clog_events_total{event="key_failed"}'), 6)
+        self.assertGreaterEqual(metric(self.mount, b'clog_events_total{event="key_failed"}'), by_setting(6, unseen=4))
         self.assertNotIn("inotify_failed", self.member.told())
 
     def test_writes_after_a_killed_writer_fail_for_good(self):
@@ -184,9 +187,9 @@ class AtAMember(member.MemberTest, Uses):
         path = self.mount + "/cfg/keys/a"
         with open(path, "wb", buffering=0) as file:
             subprocess.run(["sh", "-c", "echo half; kill -9 $$"], stdout=file, timeout=60, check=False)
-            self.assertEqual((LIBC.write(file.fileno(), b"more", 4), ctypes.get_errno()), (-1, errno.EIO))
-            self.assertEqual((LIBC.ftruncate(file.fileno(), ctypes.c_long(0)), ctypes.get_errno()), (-1, errno.EIO))
-        self.assertEqual(read(path), b"old\n")
+            calls = (LIBC.write, b"more", 4), (LIBC.ftruncate, ctypes.c_long(7))
+            errors = [ctypes.get_errno() if call(file.fileno(), *more) < 0 else 0 for call, *more in calls]
+        self.assertEqual((errors, read(path)), by_setting(([errno.EIO] * 2, b"old\n"), unseen=([0, 0], b"half\nmo")))
 
     def test_all_uses_at_a_clog_mount(self):
         far = RemoteMount(self, "--server", ADDRESS)
@@ -246,6 +249,9 @@ class AtAMember(member.MemberTest, Uses):
         self.assertEqual((int(read(jobs.log + "/next")), jobs.names()), (TEMPORARY_MAX, []))
 
     def test_rights_are_the_logs(self):
+        self.assertEqual(self.member.stop(), 0)
+        self.member.options += ("--inotify", "no")  # see the next test
+        self.member.start()
         keys = Keys(self.mount, "cfg").create()
         keys.put("a", b"secret")
         jobs = Keys(self.mount, "jobs").create(compact=False)
@@ -411,7 +417,7 @@ class Restarts(member.MemberTest):
         self.folder.wait_for("modify c")
         self.assertEqual((self.reader.read(), keys.get("a"), jobs.news()), (b"old", b"half and half", [("b", b"kept")]))
 
-    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
+    @unittest.skipUnless(RESENDS and not UNSEEN, "the mount does not outlive a crash")
     def test_a_crash_fails_open_files_and_leaves_the_old_value(self):
         # Not this process: the next clogd would inherit the draft, and wait for itself to answer the close.
         writer = self.spawn(["tee", self.keys.path("a")], stdin=subprocess.PIPE, stdout=subprocess.PIPE,

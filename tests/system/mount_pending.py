@@ -7,6 +7,7 @@ import unittest
 
 import handover
 import member
+from caller_setting import UNSEEN
 from keeper import KeptMember
 from member import read
 from mount_queue import PENDING, SHELLS, QueueTest
@@ -75,7 +76,8 @@ class Counted(QueueTest):
         for mount, told in ("mnt", self.member.told), ("far", far.told):
             self.shell("seq 9 >> mnt/log/lines;" + loop % mount)
             until(lambda told=told: WARNING in told())
-            self.assertRegex(told(), WARNING + " file=log/readers/billing/pending pid=[1-9].*'ok 1'")
+            pid = "0" if UNSEEN else "[1-9]"
+            self.assertRegex(told(), f"{WARNING} file=log/readers/billing/pending pid={pid}.*'ok 1'")
             self.assertEqual(told().count(WARNING), 1)
 
     def test_only_lines_that_were_read_to_their_end_count(self):

@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import handover
 import member
 import users
+from caller_setting import KNOWS_NAMES, UNSEEN, seen_pid
 from keeper import KeptMember
 from member import read
 from mount_readers import READER, RECORD_MAX, ReaderTest
@@ -80,7 +81,9 @@ class Take(QueueTest):
                     """node -e 'console.log(require("fs").readFileSync(0).length)'""": b"%d\n" % len(record)}
         for handler, output in handlers.items():
             self.append(record)
-            self.assert_same(self.shell(f"{{ {handler} && echo ok >&0; }} <> {TAKE}"), output, handler)
+            # An unseen handler that only asks for the size cannot be told from the shell's echo.
+            reads = "cat > /dev/null && " if UNSEEN and handler == "wc -c" else ""
+            self.assert_same(self.shell(f"{{ {handler} && {reads}echo ok >&0; }} <> {TAKE}"), output, handler)
         self.assertEqual(self.place(), len(handlers))
 
     def test_each_opening_has_its_own_record_and_a_failed_one_comes_again(self):
@@ -91,7 +94,7 @@ class Take(QueueTest):
         self.assertEqual([file.read() + file.read() for file in files], [b"a", b"bb", b"ccc"])
         self.assertEqual(os.listxattr(files[1].fileno()), ["user.clog.offset", "user.clog.attempt"])
         self.assertRegex(read(self.path("holders")).decode(), "".join(
-            rf"offset={offset} attempt=1 member=one pid={os.getpid()} since=[-\dT:]+Z worker=user:0\n"
+            rf"offset={offset} attempt=1 member=one pid={seen_pid(os.getpid())} since=[-\dT:]+Z worker=user:0\n"
             for offset in range(3)))
         files[2].write(b"ok")
         files[0].write(b"ok\n")
@@ -217,7 +220,8 @@ class Pending(QueueTest):
         self.append(b"late\n")
         with mmap.mmap(pending.fileno(), 0, mmap.MAP_PRIVATE, mmap.PROT_READ) as mapping:
             self.assert_same(mapping[:], b"".join(records), "the mapping")
-        self.assertRegex(read(self.path("holders")).decode(), f"^reader=0 attempt=0 member=one pid={os.getpid()} ")
+        self.assertRegex(read(self.path("holders")).decode(),
+                         f"^reader=0 attempt=0 member=one pid={seen_pid(os.getpid())} ")
         pending.close()
         self.assertEqual(self.shell(f"wc -c < {PENDING}; busybox cat {PENDING} | wc -c; tail -n 1 < {PENDING}"),
                          b"3000005\n3000005\nlate\n")
@@ -281,9 +285,12 @@ class Delivery(QueueTest):
         for command, shown in (("echo 'dead_letter = failed ATTEMPTS=5 timeout=1m 30s' >",
                                 b"in_flight=1 timeout=90s attempts=5 dead_letter=failed\n"),
                                ("printf in_flight=1024 >", b"in_flight=1024\n"),
-                               (r"printf 'in_flight=2\ntimeout=1h\n' >", b"in_flight=2 timeout=1h\n"),
-                               ("echo default > new; mv new", b"in_flight=1\n")):
+                               (r"printf 'in_flight=2\ntimeout=1h\n' >", b"in_flight=2 timeout=1h\n")):
             self.assertEqual(self.shell(f"{command} {READER}/delivery && cat {READER}/delivery"), shown, command)
+        # mv removes the file first, which the mount allows only for programs that it knows.
+        self.assertEqual(self.shell(f"echo default > new; mv new {READER}/delivery 2> /dev/null; echo $?"),
+                         b"0\n" if KNOWS_NAMES else b"1\n")
+        self.assertEqual(read(self.path("delivery")), b"in_flight=1\n" if KNOWS_NAMES else shown)
 
     def test_bad_settings_are_refused_with_a_reason(self):
         self.deliver("in_flight=2")

@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 import handover
 import member
 import users
+from caller_setting import KNOWS_NAMES
 from cluster import ClusterTest
 from keeper import KeptMember
 from member import read
@@ -144,7 +145,7 @@ class Reading(ReaderTest):
     def test_bash_knows_whether_there_is_another_line(self):
         self.append(b"a\n", b"b\nc\n")
         script = "read line; while echo $line; read -t 0; do read line; done"
-        self.assertEqual(self.shell(f"{{ {script}; }} < {READER}/follow"), b"a\nb\nc\n")
+        self.assertEqual(self.shell(f"{{ {script}; }} < {READER}/follow"), b"a\nb\nc\n" if KNOWS_NAMES else b"a\n")
 
     def test_a_read_that_the_kernel_cuts_acknowledges_nothing(self):
         self.append(b"a" * RECORD_MAX, b"b" * 4096, b"c")

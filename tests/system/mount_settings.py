@@ -10,6 +10,7 @@ import unittest
 import handover
 import member
 import users
+from caller_setting import KNOWS_NAMES, UNSEEN, by_setting
 from cluster import ClusterTest
 from keeper import KeptMember
 from member import read
@@ -20,6 +21,7 @@ from wait import until
 
 OLD = "in_flight=16 delay=1h\n"
 LINES, NEW = r"'in_flight=32\ntimeout=5m\n\n# why\ndelay=1h\n'", "in_flight=32 timeout=5m delay=1h\n"
+FIRST_ERROR = by_setting("", unseen=r"\S+ \.: the mount cannot see callers .*\n")  # of each user
 
 
 class Settings(Mounts):
@@ -53,13 +55,15 @@ class AtAMember(Settings):
         pieces = "for line in in_flight=32 timeout=5m delay=1h; do %s $line; done"
         scripts = [f"printf {LINES} > $R/delivery", f"printf {LINES} >> $R/delivery", f"{python} > $R/delivery",
                    f"exec 3> $R/delivery; printf {LINES} >&3", pieces % "echo" + " > $R/delivery",
-                   pieces % "/bin/echo" + " > $R/delivery", pieces % "/bin/echo" + " | tee $R/delivery > /dev/null",
-                   pieces % "/bin/echo" + " | cat > $R/delivery"]
+                   pieces % "/bin/echo" + " > $R/delivery", pieces % "/bin/echo" + " | cat > $R/delivery"]
+        relayed = pieces % "/bin/echo" + " | tee $R/delivery > /dev/null"
+        scripts += [relayed] if KNOWS_NAMES else []
         for shell in SHELLS:
             for script in scripts:
                 self.assertEqual(self.sh(script + "; cat $R/delivery", shell), NEW, (shell, script))
                 self.deliver(OLD)
         self.assertEqual(len(self.applied("delivery")), 1 + 2 * len(SHELLS) * len(scripts))
+        self.assertEqual(self.sh(relayed + "; cat $R/delivery"), NEW)  # an unknown tee may take several steps
 
     def test_a_retention_applies_in_one_step(self):
         self.assertEqual(self.sh(r"printf 'bytes=1GiB\nage=7d\ncap=2GiB\n' > $L/retention; cat $L/retention"),
@@ -85,9 +89,12 @@ class AtAMember(Settings):
         self.assert_says("but the reader 'billing' delays them by 1h;")
 
     def test_a_shell_that_keeps_the_file_open_goes_on_after_a_refusal(self):
-        for shell in SHELLS:
-            self.assertEqual(self.sh("""exec 5> $R/delivery; echo in_flight=2 >&5; cat $R/delivery
-                ! echo in_flight=0 2> /dev/null >&5 && echo in_flight=3 >&5; cat $R/delivery""", shell),
+        # An unseen shell's line applies only once it has fallen silent.
+        show = by_setting("cat $R/delivery", unseen="until grep -x $1 $R/delivery; do :; done")
+        for shell in by_setting(SHELLS, unseen=SHELLS[:1]):
+            self.assertEqual(self.sh("show() { %s; }" % show + """
+                exec 5> $R/delivery; echo in_flight=2 >&5; show in_flight=2
+                ! echo in_flight=0 2> /dev/null >&5 && echo in_flight=3 >&5; show in_flight=3""", shell),
                              "in_flight=2\nin_flight=3\n", shell)
 
     def test_a_line_that_repeats_a_setting_begins_a_new_text(self):
@@ -101,8 +108,8 @@ class AtAMember(Settings):
 
     def test_a_killed_writer_changes_nothing(self):
         self.sh("{ echo in_flight=2; kill -9 $$; } > $R/delivery", status=-9)
-        self.assert_says("was killed before it closed the file")
-        self.assertEqual(self.delivery(), OLD)
+        self.assert_says("event=callers_foreign" if UNSEEN else "was killed before it closed the file")
+        self.assertEqual(self.delivery(), by_setting(OLD, unseen="in_flight=2\n"))
 
     def test_each_write_of_a_program_that_has_opened_the_file_applies_at_once(self):
         with open(self.path("delivery"), "wb", buffering=0) as file:
@@ -111,7 +118,7 @@ class AtAMember(Settings):
                 self.assertEqual((outcome(file.write, text), self.delivery()), (error, result))
 
     def test_the_reason_of_each_refusal_can_be_read_in_the_mount(self):
-        self.assertEqual(read(self.at("status/errors")), b"")
+        self.assertRegex(read(self.at("status/errors")).decode(), rf"\A{FIRST_ERROR}\Z")
         cases = {"echo age=7x > $L/retention": "log/retention: invalid value for 'age': unknown unit 'x'",
                  "echo maybe > $R/keep": "log/readers/billing/keep: invalid value 'maybe': expected yes or no",
                  "echo attempts=3 > $R/delivery": "log/readers/billing/delivery: 'attempts' and 'dead_letter' must",
@@ -195,9 +202,11 @@ class Refusals(Settings):
         mate, stranger = (["setpriv", "--reuid", str(uid), "--regid", str(users.GROUP), "--clear-groups", "bash"]
                           for uid in (users.MATE, users.STRANGER))
         self.sh("echo x > mnt/mine/due/soon", mate, status=1)
-        self.assertRegex(self.sh("cat mnt/status/errors", mate), r"\A\S+ mine/due: invalid due time 'soon'.*\n\Z")
+        self.assertRegex(self.sh("cat mnt/status/errors", mate),
+                         rf"\A{FIRST_ERROR}\S+ mine/due: invalid due time 'soon'.*\n\Z")
         self.assertIn("append", self.sh("cat mnt/mine/help", mate))
-        self.assertRegex(self.sh("cat mnt/status/errors"), r"\A\S+ mine/compact: invalid value 'secret'.*\n\Z")
+        self.assertRegex(self.sh("cat mnt/status/errors"),
+                         rf"\A{FIRST_ERROR}\S+ mine/compact: invalid value 'secret'.*\n\Z")
         for shell, name in (mate, "health"), (mate, "config"), (stranger, "errors"):
             self.sh("cat mnt/status/" + name, shell, status=1)
             self.assertIn("Permission denied", self.complaint)

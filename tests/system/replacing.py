@@ -8,6 +8,7 @@ import tempfile
 
 import member
 import users
+from caller_setting import KNOWS_NAMES
 from users import OTHER, STRANGER
 
 OLD = b"# nobody\n"
@@ -125,7 +126,7 @@ class Replacing(member.MemberTest):
                             "/usr/bin/python3", "-c", writer], stdout=subprocess.PIPE)
         self.assertEqual(child.stdout.readline(), b"begun\n")
         for _ in range(2):
-            for way in WAYS[:8]:
+            for way in WAYS[:8 if KNOWS_NAMES else 3]:  # the other five remove the list first
                 self.replace(way)
         child.kill()
         self.assertEqual(child.stdout.read(), b"", "nobody got in")
@@ -154,8 +155,10 @@ class Replacing(member.MemberTest):
                     "node -e 'fs.copyFileSync(\"new\", \"{}\")'"):
             with self.subTest(way):
                 users.write(self.member.path("log/retention"), b"all\n")
-                self.shell(way.format("mnt/log/retention"))
-                self.assertEqual(member.read(self.member.path("log/retention")), b"bytes=10GiB age=7d\n")
+                fails = not KNOWS_NAMES and ("mv new" in way or "install" in way)  # to remove the file first
+                self.shell(way.format("mnt/log/retention"), status=int(fails))
+                self.assertEqual(member.read(self.member.path("log/retention")),
+                                 b"all\n" if fails else b"bytes=10GiB age=7d\n")
 
 
 if __name__ == "__main__":
