@@ -37,7 +37,7 @@ class Case:
     # The member of `keys` has these options, and is cut off from the first pause to the second.
     cut: tuple = None
     two_mounts: bool = False  # it gives another result if `other` is the same mount as `keys`
-    needs_pids: bool = False  # without them, fstat(2) and getxattr(2) may describe another open file of the key
+    needs_pids: bool = False  # it fails now and then if the mount cannot see its callers
 
     def pauses(self):
         return re.search(r"pause|threads-go|\$PROGRAMS", self.script) is not None

@@ -63,9 +63,9 @@ for program in PROGRAMS:
 for program in GO, PYTHON:  # Node has neither flock(2) nor extended attributes
     case(f"echo 0 > keys/n; {program} locked", counts_to(20))
     case(f"echo 0 > keys/n; {program} compare; cat other/n; rm keys/n",
-         lambda records: counts_to(20)(records[:-1]), output="20\n", needs_pids=True)
-case(PYTHON + " read-renamed", are_whole, needs_pids=True)
-case(PYTHON + " read-rewritten", are_whole, output="", needs_pids=True)
+         lambda records: counts_to(20)(records[:-1]), output="20\n")
+case(PYTHON + " read-renamed", are_whole)
+case(PYTHON + " read-rewritten", are_whole, output="")
 case(PYTHON + " copy cp", are_whole, output="", needs_pids=True)
 
 # Odd orders of calls. The records of calls.py are left open: a close of a duplicate may commit, or not.

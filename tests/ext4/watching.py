@@ -14,8 +14,8 @@ WATCH = "inotifywait -m --format '%e %f' {} > seen 2> said & await grep -qs esta
 APART = "unshare -m bash"
 
 
-def bound(script, records=None, **more):
-    case("touch bound; mount --bind keys/a bound; " + script, records, shell=APART, **more)
+def bound(script, records=None):
+    case("touch bound; mount --bind keys/a bound; " + script, records, shell=APART)
 
 
 case(TAIL + "pause; echo new > other/b; mv other/b other/a; await grep -q new seen; cat seen", by_rename("b", NEW))
@@ -35,6 +35,6 @@ for folder in "keys", "other":
 case(WATCH.format("keys/a") + "exec 3< keys/a; for v in 1 2; do : > seen; echo $v > other/a; "
      "await grep -qa MODIFY seen; cat keys/a; done", [("a", b"1\n"), ("a", b"2\n")])
 bound("echo new > bound; pause; echo more >> bound; cat other/a bound", [("a", NEW), ("a", NEW + b"more\n")])
-bound("exec 3< bound; pause; echo newer > other/a; cat bound", needs_pids=True)
+bound("exec 3< bound; pause; echo newer > other/a; cat bound")
 case("mkdir bound; mount --bind keys/ bound; pause; echo new > other/b; sed -i s/old/new/ bound/a; grep new bound/*",
      [("b", NEW), *by_rename("sed*", NEW)], shell=APART)

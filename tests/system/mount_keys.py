@@ -134,8 +134,9 @@ class Uses:
                 self.assertEqual(outcome(os.stat, here.path("new")), 0 if is_shown else errno.ENOENT)
                 killed.kill()
                 killed.wait()
-        halves = by_setting([], unseen=[("group", b"halfhalf"), ("new", b"halfhalf")])
-        self.assertEqual((here.news(), here.get("group")), (halves, by_setting(b"a\nb\n", unseen=b"halfhalf")))
+        halves = [(name, value[:4]) for name, value in here.news()]  # the second write may have come, or not
+        self.assertEqual((halves, here.get("group")[:4]),
+                         by_setting(([], b"a\nb\n"), unseen=([("group", b"half"), ("new", b"half")], b"half")))
 
     def watching(self, here, there):
         with Watcher(here.folder) as folder:

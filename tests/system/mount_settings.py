@@ -10,7 +10,7 @@ import unittest
 import handover
 import member
 import users
-from caller_setting import KNOWS_NAMES, UNSEEN, by_setting
+from caller_setting import UNSEEN, by_setting
 from cluster import ClusterTest
 from keeper import KeptMember
 from member import read
@@ -54,16 +54,20 @@ class AtAMember(Settings):
         python = f"{sys.executable} -uc 'print(\"in_flight=32\"); print(\"timeout=5m\"); print(\"delay=1h\")'"
         pieces = "for line in in_flight=32 timeout=5m delay=1h; do %s $line; done"
         scripts = [f"printf {LINES} > $R/delivery", f"printf {LINES} >> $R/delivery", f"{python} > $R/delivery",
-                   f"exec 3> $R/delivery; printf {LINES} >&3", pieces % "echo" + " > $R/delivery",
+                   pieces % "echo" + " > $R/delivery",
                    pieces % "/bin/echo" + " > $R/delivery", pieces % "/bin/echo" + " | cat > $R/delivery"]
+        kept = f"exec 3> $R/delivery; printf {LINES} >&3"
         relayed = pieces % "/bin/echo" + " | tee $R/delivery > /dev/null"
-        scripts += [relayed] if KNOWS_NAMES else []
+        stepwise = by_setting([], renamed=[relayed], unseen=[kept, relayed])  # these look like any other program there
+        scripts += [script for script in (kept, relayed) if script not in stepwise]
         for shell in SHELLS:
             for script in scripts:
                 self.assertEqual(self.sh(script + "; cat $R/delivery", shell), NEW, (shell, script))
                 self.deliver(OLD)
         self.assertEqual(len(self.applied("delivery")), 1 + 2 * len(SHELLS) * len(scripts))
-        self.assertEqual(self.sh(relayed + "; cat $R/delivery"), NEW)  # an unknown tee may take several steps
+        for script in stepwise:
+            self.assertEqual(self.sh(script + "; cat $R/delivery"), NEW, script)
+            self.deliver(OLD)
 
     def test_a_retention_applies_in_one_step(self):
         self.assertEqual(self.sh(r"printf 'bytes=1GiB\nage=7d\ncap=2GiB\n' > $L/retention; cat $L/retention"),
@@ -89,12 +93,9 @@ class AtAMember(Settings):
         self.assert_says("but the reader 'billing' delays them by 1h;")
 
     def test_a_shell_that_keeps_the_file_open_goes_on_after_a_refusal(self):
-        # An unseen shell's line applies only once it has fallen silent.
-        show = by_setting("cat $R/delivery", unseen="until grep -x $1 $R/delivery; do :; done")
-        for shell in by_setting(SHELLS, unseen=SHELLS[:1]):
-            self.assertEqual(self.sh("show() { %s; }" % show + """
-                exec 5> $R/delivery; echo in_flight=2 >&5; show in_flight=2
-                ! echo in_flight=0 2> /dev/null >&5 && echo in_flight=3 >&5; show in_flight=3""", shell),
+        for shell in SHELLS:
+            self.assertEqual(self.sh("""exec 5> $R/delivery; echo in_flight=2 >&5; cat $R/delivery
+                ! echo in_flight=0 2> /dev/null >&5 && echo in_flight=3 >&5; cat $R/delivery""", shell),
                              "in_flight=2\nin_flight=3\n", shell)
 
     def test_a_line_that_repeats_a_setting_begins_a_new_text(self):
