@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 import unit_user
-from caller_setting import seen_pid
+from caller_setting import UNSEEN, seen_pid
 from cluster import clog
 from grpc_locks import Lockers, listed, prepare
 from member import Member, main, mounts, read
@@ -130,6 +130,8 @@ class Locks(Lockers, ServedTest):
         script = 'for i in $(seq 20); do flock "$0" sh -c \'n=$(cat "$0"); echo $((n + 1)) > "$0"\' "$0" || exit; done'
         counters = [self.spawn(["bash", "-c", script, one.key]) for one in (self.a, self.b, self.a, self.members[1])]
         self.assertEqual([counter.wait(stretched(100)) for counter in counters], [0] * 4)
+        if UNSEEN:  # the last commit is late, and at another mount only a lock waits for it
+            self.run_program(["flock", self.b.key, "true"])
         self.assertEqual(read(self.b.key), b"80\n")
 
     def test_they_outlast_a_transfer_and_a_hand_over_of_the_leader(self):

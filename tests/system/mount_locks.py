@@ -11,6 +11,7 @@ import unittest
 import cluster
 import member
 import users
+from caller_setting import UNSEEN
 from handover import RESENDS
 from keeper import KeptMember
 from keys_folder import Keys
@@ -332,7 +333,10 @@ class InACluster(Locking, cluster.ClusterTest):
         script = "for i in $(seq 10); do flock k sh -c 'n=$(cat k) && echo $((n + 1)) > k' || exit; done"
         self.keys.put("k", b"0\n")
         adders = [self.spawn(["sh", "-c", script], cwd=os.path.dirname(path)) for path in self.paths * 2]
-        self.assertEqual(([adder.wait(150) for adder in adders], self.keys.get("k")), ([0] * 6, b"60\n"))
+        self.assertEqual([adder.wait(150) for adder in adders], [0] * 6)
+        if UNSEEN:  # the last commit is late, and at another mount only a lock waits for it
+            self.run_program(["flock", self.keys.path("k"), "true"])
+        self.assertEqual([value for _, value in self.keys.news()[1:]], [b"%d\n" % number for number in range(61)])
 
     def test_a_waiter_elsewhere_comes_before_the_next_one_here(self):
         holder, far = self.contend(1, 2)
