@@ -28,6 +28,8 @@ static enum guess_end shell_closes(const struct guess_close *close)
 /* Any process may be closing a file that was written. */
 static enum guess_end foreigner_closes(const struct guess_close *close)
 {
+	if (close->is_reopened)
+		return GUESS_MAY_END;
 	/* Only the commit itself decides a race, so a file with a condition cannot wait for the release. */
 	if (close->has_all_writes || close->is_exclusive || close->is_in_place)
 		return GUESS_ENDS;
@@ -37,7 +39,8 @@ static enum guess_end foreigner_closes(const struct guess_close *close)
 enum guess_end guess_close(const struct guess_close *close)
 {
 	/* A shell's child closes what the shell goes on writing to, and a parent what its child does. */
-	if (close->is_reopened || !close->is_opener || close->writer_runs)
+	if ((close->is_reopened && !(close->is_foreign && close->is_written)) || !close->is_opener ||
+	    close->writer_runs)
 		return GUESS_GOES_ON;
 	if (!close->is_written) {
 		/* The loser of a race for a lock file must hear of it. Otherwise a child may be about to write. */

@@ -153,6 +153,8 @@ static struct key_file *reopened_draft(struct fs *fs, fuse_req_t req, const stru
 	if (node->visits.bound || LIST_NEXT(file, link) != NULL || file->openings == 0 ||
 	    file->handle.opener.uid != fuse_req_ctx(req)->uid)
 		file = names_own_file(node, req);
+	if (file != NULL && keys_pid(req) == 0 && file->handle.opener.uid != fuse_req_ctx(req)->uid)
+		return NULL;
 	return file != NULL && key_file_writes(file) && (open_writes(flags) || key_file_is_dirty(file)) ? file : NULL;
 }
 

@@ -154,11 +154,10 @@ static bool takes_reader(const struct key_node *node, uint64_t version)
 	return true;
 }
 
-/* The open of a foreign caller cannot be sent elsewhere. So its lookup needs a node that no other open can come to. */
-static bool is_vacant(const struct fs *fs, const struct key_node *node)
+/* Whether no open is still to come to the node by a path or by a bind mount, as far as is known. */
+static bool is_unvisited(const struct key_node *node)
 {
-	return LIST_EMPTY(&node->files) && now_of(fs) >= node->visits.visitor_until_ms &&
-	       now_of(fs) >= node->visits.crowded_until_ms;
+	return node->visits.visitor_until_ms == 0 && node->visits.crowded_until_ms == 0 && !node->visits.bound;
 }
 
 /* The oldest node that fits, which is the one with watchers if any has some. */
@@ -170,7 +169,7 @@ static struct key_node *shared_node(const struct fs *fs, fuse_req_t req, uint32_
 		if (node->state.condition == name->version && node->state.list != KEY_TEMPORARY &&
 		    !node->visits.reserved && (LIST_EMPTY(&node->files) || node->visits.generation == generation) &&
 		    (found == NULL || node->state.id < found->state.id) && takes_reader(node, version) &&
-		    (keys_pid(req) != 0 || is_vacant(fs, node)))
+		    (keys_pid(req) != 0 || (LIST_EMPTY(&node->files) && is_unvisited(node))))
 			found = node;
 	return found;
 }
@@ -226,6 +225,8 @@ void visits_look_up(struct fs *fs, fuse_req_t req, struct key_node *node)
 	                            .wanted = wanted_by(fs, req, node->hash)};
 	*place_of(fs, req, node->hash) = visit;
 	note_visitor(fs, req, &node->visits);
+	if (keys_pid(req) == 0 && !LIST_EMPTY(&node->files))
+		node->visits.crowded_until_ms = now_of(fs) + CALL_MS;
 }
 
 bool visits_ask(struct fs *fs, fuse_req_t req, struct key_node *node)
@@ -245,8 +246,10 @@ bool visits_ask(struct fs *fs, fuse_req_t req, struct key_node *node)
 bool visits_is_direct(struct fs *fs, fuse_req_t req, const struct key_node *node)
 {
 	const struct visit *const visit = visit_of(fs, req, node->hash);
+	if (keys_pid(req) == 0)
+		return is_unvisited(node);
 	if (visit == NULL || visit->node != node->state.id)
-		return keys_pid(req) != 0;
+		return true;
 	return visits_is_retry(fs, req) && !node->visits.reserved; /* the visit was an earlier call's */
 }
 
@@ -266,6 +269,8 @@ static bool fits(const struct fs *fs, fuse_req_t req, const struct key_node *nod
 
 bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool writes, uint64_t version)
 {
+	if (keys_pid(req) == 0 && LIST_EMPTY(&node->files) && now_of(fs) >= node->visits.visitor_until_ms)
+		node->visits.bound = true;
 	if (keys_pid(req) == 0 || visits_is_retry(fs, req) || visits_is_direct(fs, req, node) ||
 	    fits(fs, req, node, writes, version))
 		return true;

@@ -8,7 +8,7 @@
  * A *visit* is what a thread does with a name: a lookup, a question for the attributes, and perhaps an open. A request
  * without a lookup is *direct*: it comes by a bind mount or by /proc/PID/fd. A direct open cannot be sent to another
  * node. Only that and flock(2) can mix a node's files. Foreign callers have no thread ids for a retry, so each of their
- * lookups gets an idle node that no other has got in the last second.
+ * lookups gets an idle node that no earlier lookup is still to open. A further open of that node is then direct.
  *
  * A key's st_ino depends on its node's *generation*. That changes only while a reader has an older version open, so
  * that tail -F and nginx notice. A thread that opens a name just after stat(2) gets the generation that it has seen,

@@ -83,6 +83,21 @@ class Closes(Unseen):
         self.assertEqual(read(self.mount + "/acl").decode().splitlines(), rules)
         self.assertEqual(read(self.here + "/log/retention").split(), [b"bytes=1GiB", b"age=1d"])
 
+    def test_a_write_through_dev_stdout_goes_to_the_same_file(self):
+        self.shell("stat keys/a; { echo 1; echo 2 >> /dev/stdout; echo 3; } >> keys/a;"
+                   "{ echo 1; echo 2 > /dev/stdout; } > keys/b; { echo 1; echo 2 >> /dev/stdout; } > jobs/c")
+        self.assertEqual(self.keys.news(), [("a", b"old1\n2\n3\n"), ("b", b"2\n")])
+        self.assertEqual(self.jobs.news(), [("c", b"1\n2\n")])
+
+    def test_writers_by_path_or_through_a_bind_mount_keep_their_own_files(self):
+        self.shell("touch bound; mount --bind keys/a bound; cat bound bound")
+        self.addCleanup(self.shell, "umount bound")
+        for path in self.keys.path("a"), self.keys.path("new"), self.member.folder + "/bound":
+            files = [self.redirected(path, value) for value in (b"first", b"2nd")]
+            for file in files:
+                os.close(file)
+            self.assertEqual([value for _, value in self.keys.news()], [b"first", b"2nd"])
+
     def test_a_sole_writer_commits_at_its_close(self):
         file = os.open(self.keys.path("a"), os.O_WRONLY | os.O_TRUNC)
         os.write(file, b"new")

@@ -1,6 +1,7 @@
 """Mounts with watchers, which a test can keep from raising events while it changes things by gRPC."""
 
 import contextlib
+import glob
 import os
 import signal
 
@@ -16,7 +17,7 @@ ADDRESS = "127.0.0.1:8404"
 
 def toucher_of(process):
     """The pid of its child clog-inotify, or None."""
-    for pid in read(f"/proc/{process.pid}/task/{process.pid}/children").split():
+    for pid in b" ".join(map(read, glob.glob(f"/proc/{process.pid}/task/*/children"))).split():
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             if read(f"/proc/{int(pid)}/comm") == b"clog-inotify\n":
                 return int(pid)

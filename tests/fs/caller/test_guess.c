@@ -86,6 +86,7 @@ static void a_foreign_close_commits_only_for_a_sole_writer_or_a_condition(void *
 		{"echo > retention", GUESS_ENDS, {FOREIGN, .file = GUESS_SETTING, .came_first = true}},
 		{"its child", GUESS_MAY_END, {FOREIGN, .file = GUESS_SETTING}},
 		{"echo > acl", GUESS_MAY_END, {FOREIGN, .file = GUESS_LIST, .came_first = true}},
+		{"cp to /dev/stdout", GUESS_MAY_END, {FOREIGN, .is_reopened = true, .has_all_writes = true}},
 		{"dd of=key@1", GUESS_ENDS, {FOREIGN, .is_exclusive = true}},
 		{"dd conv=notrunc", GUESS_ENDS, {FOREIGN, .is_in_place = true}},
 		{"a visible process has opened it", GUESS_GOES_ON, {.is_written = true, .is_foreign = true}},
