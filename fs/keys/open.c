@@ -133,11 +133,23 @@ static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
 		open_reply(fs, req, file, false);
 }
 
+/* Whether the node is a new lock file that a shell has opened by `9>`. The lookup has found it, so the kernel has
+ * dropped the O_CREAT of flock(1). */
+static bool is_new_lock_file(const struct key_node *node)
+{
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (file->life == KEY_DIRTY && !file->writers.has_written && locks_is_user(&file->handle))
+			return true;
+	return false;
+}
+
 static void opened(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct opening opening = open_of(query, status, false);
 	opening.node = nodes_find(fs, query->node);
-	const int rc = opening.node == NULL ? -ESTALE : open_check(query, &opening, status);
+	int rc = opening.node == NULL ? -ESTALE : open_check(query, &opening, status);
+	if (rc == -ENOENT && status == -ENOENT && is_new_lock_file(opening.node))
+		rc = 0;
 	if (rc == 0)
 		enter(fs, req, &opening);
 	else

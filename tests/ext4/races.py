@@ -34,7 +34,7 @@ case(TRY + "exec 9< keys/a; flock -s 9; pause; try -s; try -x; flock -x 9; try -
 case("flock keys/a flock -n keys/a true || echo held; flock keys/a flock -w 0.05 other/a true || echo held")
 case("flock keys/b sh -c 'cat pause; flock -n other/b true || echo held'; flock other/b echo free")
 case("exec 9> keys/b; flock 9; pause; flock -n other/b true || echo held; exec 9>&-; flock other/b echo free",
-     lambda records: set(records) == {("b", b"")}, two_mounts=True)  # at its own, flock(1) finds the draft
+     lambda records: set(records) == {("b", b"")})
 case("exec 9< keys/a; flock 9; flock other/a cat other/a 9<&- & pause; echo new > keys/a; exec 9<&-; wait")
 case(TRY + "exec 9< keys/a; flock 9; cat stuck & exec 9<&-; pause; try -x; kill $!; flock other/a echo free")
 case("exec 9>> keys/a; flock 9; echo more >&9; pause; flock -u 9; cat other/a")
