@@ -133,13 +133,15 @@ static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
 		open_reply(fs, req, file, false);
 }
 
-/* Whether the node is a new lock file that a shell has opened by `9>`. The lookup has found it, so the kernel has
+/* Whether the key is a new lock file that a shell has opened by `9>`. The lookup has found it, so the kernel has
  * dropped the O_CREAT of flock(1). */
-static bool is_new_lock_file(const struct key_node *node)
+static bool is_new_lock_file(const struct fs *fs, const struct key_query *query)
 {
-	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
-		if (file->life == KEY_DIRTY && !file->writers.has_written && locks_is_user(&file->handle))
-			return true;
+	const struct service_bytes key = keys_key(&query->name);
+	for (const struct key_node *node = NULL; (node = nodes_next(fs, query->read.log, key, node)) != NULL;)
+		for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+			if (file->life == KEY_DIRTY && !file->writers.has_written && locks_is_user(&file->handle))
+				return true;
 	return false;
 }
 
@@ -148,7 +150,7 @@ static void opened(struct fs *fs, fuse_req_t req, struct key_query *query, int s
 	struct opening opening = open_of(query, status, false);
 	opening.node = nodes_find(fs, query->node);
 	int rc = opening.node == NULL ? -ESTALE : open_check(query, &opening, status);
-	if (rc == -ENOENT && status == -ENOENT && is_new_lock_file(opening.node))
+	if (rc == -ENOENT && status == -ENOENT && is_new_lock_file(fs, query))
 		rc = 0;
 	if (rc == 0)
 		enter(fs, req, &opening);

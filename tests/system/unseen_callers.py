@@ -223,6 +223,9 @@ class Order(Unseen):
                     fcntl.flock(lock, fcntl.LOCK_UN)
             self.assertEqual(waiter.communicate()[0], b"")
 
+    def test_flock_opens_a_lock_file_that_a_shell_has_just_created(self):
+        self.assertEqual(self.shell("exec 9> keys/new; flock 9; flock -n keys/new true || echo $?"), b"1\n")
+
     def test_a_later_change_of_a_key_follows_it(self):
         for _ in self.rounds():
             with open(self.keys.path("b"), "wb", buffering=0) as later:
