@@ -109,6 +109,7 @@ timeouts = {
   'recovery': 120,
   'stray': 180,
   'random_calls': 240,
+  'random_keys': 360,
   'receipts': 120,
   'slow_links': 180,
   'backup': 180,
@@ -186,6 +187,7 @@ longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mou
 # Keys, locks and jobs. clogd is the unit's user in these (caller_setting.py), and root in the others.
 callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
+  'random_keys',
   'clog_mount_locks', 'grpc_locks', 'mount_locks',
   'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
   'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
@@ -210,6 +212,7 @@ settings = {
     'mount_keys': ['-k', 'all_uses_and_the_events', '-k', 'leaves_the_file_its_writers'],
     'mount_queue': ['Take'],
     'mount_settings': ['AtAMember', 'Continuing'],
+    'random_keys': [],
     'replacing': [],
     'shell_habits': [],
   },
