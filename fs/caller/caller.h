@@ -82,6 +82,7 @@ struct probe_question {
 	bool start;                  /* asks for caller_start_ticks */
 	bool call;                   /* asks for caller_only_looks */
 	uint64_t inode;              /* asks whether it has this file open for writing; 0: does not */
+	uint64_t former_inodes[2];   /* other numbers that this file may have; 0: none */
 	char name[CALLER_NAME_SIZE]; /* asks whether it has a file of this name open, in any folder; empty: does not */
 };
 

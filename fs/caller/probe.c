@@ -84,7 +84,10 @@ static enum guess_answer writes_to(const struct probe_question *question, const 
 	if (flags == NULL || number == NULL)
 		return GUESS_UNKNOWN;
 	const bool writes = (strtoul(flags + strlen("\nflags:"), NULL, 8) & O_ACCMODE) != O_RDONLY;
-	return writes && strtoull(number + strlen("\nino:"), NULL, 10) == question->inode ? GUESS_YES : GUESS_NO;
+	const uint64_t inode = strtoull(number + strlen("\nino:"), NULL, 10);
+	const uint64_t *const former = question->former_inodes;
+	const bool is_former = inode != 0 && (inode == former[0] || inode == former[1]);
+	return writes && (inode == question->inode || is_former) ? GUESS_YES : GUESS_NO;
 }
 
 static enum guess_answer is_wanted(const struct probe_question *question, const char *descriptor)

@@ -16,6 +16,8 @@ bool close_asks(const struct key_file *file, struct probe_question *question)
 	if (file->node == NULL || !key_file_writes(file) || key_file_has_failed(file))
 		return false;
 	question->inode = names_ino(file->node->hash, file->node->visits.generation);
+	question->former_inodes[0] = file->handle.kept->shown_inos[0];
+	question->former_inodes[1] = file->handle.kept->shown_inos[1];
 	return caller_is_exiting(question->caller) || ((key_file_is_dirty(file) || file->commit != NULL) &&
 	                                               writers_close_asks(&file->writers, question->caller));
 }

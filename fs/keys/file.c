@@ -116,6 +116,8 @@ void key_file_open(struct key_file *file, const struct opening *opening)
 	if (LIST_EMPTY(&opening->node->files))
 		opening->node->state.stamp = file->stamp;
 	attach(file, opening->node);
+	if (key_file_writes(file))
+		names_note_ino(file->node);
 }
 
 void key_file_reopen(struct key_file *file)

@@ -102,6 +102,18 @@ uint64_t names_ino(uint64_t hash, uint32_t generation)
 	return ((hash + generation) << NODE_KIND_BITS | NODE_KEY) & ((UINT64_C(1) << INO_BITS) - 1);
 }
 
+void names_note_ino(const struct key_node *node)
+{
+	const uint64_t ino = names_ino(node->hash, node->visits.generation);
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
+		uint64_t *const shown = file->handle.kept->shown_inos;
+		if (!key_file_writes(file) || shown[0] == ino)
+			continue;
+		shown[1] = shown[0];
+		shown[0] = ino;
+	}
+}
+
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr)
 {
 	const struct key_stamp *const stamp = file != NULL ? &file->stamp : &node->state.stamp;
@@ -110,6 +122,7 @@ void names_attr(const struct fs *fs, const struct key_node *node, struct key_fil
 		size = key_file_content(file)->size;
 	tree_attr_begin(fs, node->state.id, stamp->time_ns, attr);
 	attr->st_ino = names_ino(node->hash, node->visits.generation);
+	names_note_ino(node);
 	/* Otherwise an fstat(2) would cancel the IN_DELETE_SELF that the kernel raises at the last close. */
 	attr->st_nlink = LIST_EMPTY(&node->files) || stamp->version >= node->removed_end;
 	attr->st_size = (off_t)size;

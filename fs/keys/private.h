@@ -229,6 +229,9 @@ bool names_may_consume(const struct fs *fs, struct auth_principal principal, uin
 struct key_stamp names_stamp(const struct service_read *read, int status);
 /* The st_ino of a key with that keys_hash, in a generation (visits.h). */
 uint64_t names_ino(uint64_t hash, uint32_t generation);
+/* The kernel is given the node's st_ino. A rename changes that number, but /proc shows the old one until the kernel has
+ * taken further attributes. So each draft keeps the last two: the newer may still be on its way. */
+void names_note_ino(const struct key_node *node);
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 /* Gives the attributes of a node, as seen through an open file, which may be NULL. */
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr);

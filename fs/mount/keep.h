@@ -147,6 +147,7 @@ struct keep_file {
 		struct keep_shift shift;
 		struct keep_stream stream;
 		struct keep_lock lock;
+		uint64_t shown_inos[2]; /* a key: see names_note_ino */
 		char lock_key[sizeof(struct acknowledgement)];
 	};
 };

@@ -255,7 +255,7 @@ def shown(records):
     return [(key, None if value is None else digest(value or b"")) for key, value in records]
 
 
-class RandomKeys(member.MemberTest):
+class ModelTest(member.MemberTest):
     starts = False
     limit_s = 180
 
@@ -283,6 +283,8 @@ class RandomKeys(member.MemberTest):
         finally:
             world.end()
 
+
+class RandomKeys(ModelTest):
     def shrink(self, drop, steps, report):
         """Leaves out ever smaller pieces, as long as the rest still fails."""
         size, tries = len(steps), 0
@@ -306,6 +308,19 @@ class RandomKeys(member.MemberTest):
                 print(f"{place}:\n{failure[1]}", flush=True)
                 self.fail(f"{place}, shrunk:\n{self.shrink(drop, *failure)}")
         print(f"{number} rounds of {STEPS} steps:", ", ".join(f"{happened[one]} {one}" for one in MUST_HAPPEN))
+
+
+class Sequences(ModelTest):
+    """Steps that a seed meets only now and then."""
+
+    def agree(self, *steps, drop=False):
+        if failure := self.play(drop, steps):
+            self.fail(failure[1])
+
+    def test_a_renamed_file_is_still_open_after_the_close_of_a_duplicate(self):
+        for between in [], [("hand_over",)], [("size", 0)], [("rename", 0, "b", "c", True)]:
+            self.agree(("open", 0, "a", "w"), ("dup", 0, 1), ("rename", 0, "a", "b", True), *between, ("close", 1),
+                       ("write", 0, 0, "x", 3), ("close", 0), drop=True)
 
 
 if __name__ == "__main__":
