@@ -177,13 +177,15 @@ static void try_commit(struct fs *fs, fuse_req_t req, struct key_file *file)
 
 /* ---- Closing ---- */
 
-static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file)
+/* Every close fails, since the first may be that of a child, whose result nobody sees. */
+static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_end end)
 {
 	const bool lost = file->life == KEY_LOST;
-	if (lost)
+	if (lost && end != DRAFT_CLOSED) {
 		calls_report(fs, node_log(&fs->keep, file->handle.kept->node), (struct service_bytes){"?", 1},
 		             file->handle.opener.uid, -EIO, "clogd crashed while the file was being written");
-	key_file_clean(file);
+		key_file_clean(file);
+	}
 	reply_error(req, lost ? -EIO : 0);
 }
 
@@ -233,7 +235,7 @@ void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info,
 {
 	struct key_file *const file = handle_of(fs, info);
 	if (file->node == NULL) {
-		close_lost(fs, req, file);
+		close_lost(fs, req, file, end);
 		return;
 	}
 	if (end == DRAFT_CLOSED && key_file_writes(file) && !key_file_has_failed(file))

@@ -50,7 +50,7 @@ enum key_life {
 	KEY_UNLINKED_CLEAN,
 	KEY_UNLINKED_DIRTY,
 	KEY_UNLINKED_FAILED,
-	KEY_LOST, /* its changes went with a process that crashed, and no close has reported that yet */
+	KEY_LOST, /* its changes went with a process that crashed, and no fsync has reported that yet */
 	KEY_LIVES
 };
 

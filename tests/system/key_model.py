@@ -244,7 +244,8 @@ class Model:
     def child(self, slot, letter, size, dies):
         """A child inherits the descriptor, writes at its start unless size is 0, and exits or is killed."""
         file = self._file(slot)
-        need(file.writes and not any(other.lost for other in self._files() if other.owner == file.owner))
+        need(file.writes)
+        dies = dies and not file.lost
         try:
             if size:
                 self.write(slot, 0, letter, size)
@@ -282,14 +283,11 @@ class Model:
             if failure.number != errno.EEXIST or not only_opened:
                 self._fail(file, failure.number)
 
-    def _report_loss(self, file):
-        was_dirty, file.dirty = file.dirty, False
-        refuse(was_dirty, errno.EIO)
-
     def fsync(self, slot):
         file = self._file(slot)
         if file.lost:
-            return self._report_loss(file)
+            was_dirty, file.dirty = file.dirty, False
+            return refuse(was_dirty, errno.EIO)
         if file.dirty:
             self._commit(file)
         return self._check(file)
@@ -303,7 +301,7 @@ class Model:
         """Any close by the opener commits a file that was written. Others wait for the last one."""
         is_last, certain = file not in self.slots.values(), True
         if file.lost:
-            return self._report_loss(file)
+            return refuse(file.dirty, errno.EIO)
         if file.dirty and (file.written or (file.asked and not self.sees_files)):
             self._commit(file)
         elif file.dirty and is_last:

@@ -322,6 +322,10 @@ class Sequences(ModelTest):
             self.agree(("open", 0, "a", "w"), ("dup", 0, 1), ("rename", 0, "a", "b", True), *between, ("close", 1),
                        ("write", 0, 0, "x", 3), ("close", 0), drop=True)
 
+    def test_the_close_of_a_child_does_not_use_up_the_error_of_a_crash(self):
+        self.agree(("open", 0, "a", "w"), ("write", 0, 0, "x", 3), ("crash",), ("child", 0, "y", 0, False),
+                   ("close", 0))
+
 
 if __name__ == "__main__":
     member.main()
