@@ -164,6 +164,7 @@ static int take_lookup(struct service_key_change *change, int status)
 		change->at_target = false;
 		return AGAIN;
 	}
+	change->source = change->offset;
 	int rc = status != 0 && change->action == SERVICE_KEY_RENAME
 	                 ? status
 	                 : service_key_judge(change->version, change->offset, read->record.time_ns);

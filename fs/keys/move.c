@@ -301,6 +301,19 @@ static void displace(struct fs *fs, fuse_req_t req, const struct key_node *sourc
 		drop_draft(draft);
 }
 
+/* The condition of a draft's next commit, once its key or temporary file is stored under the new name. */
+static uint64_t condition_after(const struct key_node *node, const struct service_key_change *change)
+{
+	if (change->action != SERVICE_KEY_RENAME)
+		return node->state.blind ? SERVICE_VERSION_ANY : change->offset;
+	/* One that has stopped holding must still fail, or the draft would replace a value that it has never seen. */
+	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
+		if (key_file_writes(file) && !key_file_appends(file) && file->expected != SERVICE_VERSION_ANY &&
+		    file->expected != change->source)
+			return file->expected;
+	return change->offset;
+}
+
 static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	const bool of_key = change->change.action == SERVICE_KEY_RENAME;
@@ -313,7 +326,7 @@ static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	if (status == 0)
 		displace(fs, req, node, change->change.log, of_key ? change->to : change->name, change->replaced);
 	if (node != NULL && status == 0) {
-		const uint64_t expected = !of_key && node->state.blind ? SERVICE_VERSION_ANY : change->change.offset;
+		const uint64_t expected = condition_after(node, &change->change);
 		/* Without memory for the new name, later writes must not go to the old one. */
 		if (retarget(fs, req, node, of_key ? &change->to : &change->name, expected) != 0)
 			temporary_remove(fs, node);

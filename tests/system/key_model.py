@@ -411,7 +411,9 @@ class Model:
             self.temporary.pop(key, None)
         else:
             refuse(self.drop, errno.EPERM)
+            outdated = draft and draft.base is None and draft.expected not in (ANY, self.version(key))
             expected = self._move(key, to, expected)
+            expected = draft.expected if outdated else expected
         if displaced:
             displaced.unlinked, displaced.claim = True, None
         if inode:

@@ -326,6 +326,11 @@ class Sequences(ModelTest):
         self.agree(("open", 0, "a", "w"), ("write", 0, 0, "x", 3), ("crash",), ("child", 0, "y", 0, False),
                    ("close", 0))
 
+    def test_a_rename_does_not_let_an_outdated_edit_replace_a_later_value(self):
+        for mode in "r+", "a+", "w+":
+            self.agree(("put", "a", "o", 3), ("open", 0, "a", mode), ("put", "a", "n", 7), ("write", 0, 0, "x", 1),
+                       ("rename", 0, "a", "b", True), ("close", 0))
+
 
 if __name__ == "__main__":
     member.main()
