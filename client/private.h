@@ -395,11 +395,10 @@ struct view {
 	uint64_t again_ms, wait_ms;
 	uint64_t asked; /* the serial of the server that tells */
 	struct service_state state;
-	char duplicate[SERVICE_ADDRESS_SIZE]; /* what the state's points to */
-	char certificate_refusal[SERVICE_HEALTH_SIZE], kafka_fault[SERVICE_HEALTH_SIZE]; /* likewise */
+	char duplicate[SERVICE_ADDRESS_SIZE], certificate_refusal[SERVICE_HEALTH_SIZE]; /* what the state points to */
 	struct service_member members[SERVICE_MEMBERS_MAX];
-	char queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE],
-		mount_caveats[2 * SERVICE_HEALTH_SIZE];
+	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE];
+	char mount_caveats[2 * SERVICE_HEALTH_SIZE];
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t member_count;
 	bool unmarked;                /* the server is too old to say what it withholds, and withholds something */

@@ -88,7 +88,7 @@ struct service_key_change {
 	/* After status 0: the version of the key, or of `to`, or the tombstone's offset. After -EEXIST: the version
 	 * that was found instead, or SERVICE_VERSION_NONE. */
 	uint64_t offset;
-	uint64_t source; /* after a RENAME with status 0: the version that the key had */
+	uint64_t source; /* after a RENAME or an APPEND with status 0: the version that the key had */
 	bool at_target;  /* after -EEXIST: that was the version of `to` */
 	/* Private. */
 	service_key_cb cb;

@@ -105,7 +105,7 @@ enum guess_answer caller_was_killed_since(pid_t caller, uint64_t since_ms);
 bool caller_has_habit(pid_t caller, enum program_habit habit);
 /* See guess_is_shell. Shells ignore the errors of close(2). */
 bool caller_is_shell(pid_t caller);
-/* The same, or it is a shell's child that has executed no program yet: bash restores its signals before it redirects. */
+/* The same, or it is a shell's child that has executed nothing yet: bash resets its signals before it redirects. */
 bool caller_acts_as_shell(pid_t caller);
 /* Whether it writes a text line by line, without choosing the pieces. */
 bool caller_relays(pid_t caller);

@@ -16,8 +16,8 @@ bool close_asks(const struct key_file *file, struct probe_question *question)
 	if (file->node == NULL || !key_file_writes(file) || key_file_has_failed(file))
 		return false;
 	question->inode = names_ino(file->node->hash, file->node->visits.generation);
-	question->former_inodes[0] = file->handle.kept->shown_inos[0];
-	question->former_inodes[1] = file->handle.kept->shown_inos[1];
+	question->former_inodes[0] = file->handle.kept->key.shown_inos[0];
+	question->former_inodes[1] = file->handle.kept->key.shown_inos[1];
 	return caller_is_exiting(question->caller) || ((key_file_is_dirty(file) || file->commit != NULL) &&
 	                                               writers_close_asks(&file->writers, question->caller));
 }
@@ -88,6 +88,8 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 		reply_error(req, status);
 		return;
 	}
+	if (file->way == KEY_APPENDS && !file->blind && change->change.source != file->stamp.version)
+		file->handle.kept->key.is_outdated = true;
 	file->stamp.version = change->change.offset;
 	if (file->expected != SERVICE_VERSION_ANY)
 		file->expected = change->change.offset;

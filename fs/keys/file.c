@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <string.h>
 
+#define NO_SUCH_VERSION (SERVICE_TAG_BASE - 1) /* neither an offset nor a tag */
+
 static const uint32_t way_moves[KEY_WAYS] = {
 	[KEY_REPLACES] = STATE(KEY_READS) | STATE(KEY_REPLACES_IF),
 	[KEY_IN_PLACE] = STATE(KEY_READS) | STATE(KEY_REPLACES_IF),
@@ -197,7 +199,9 @@ int key_file_resize(struct key_file *file, uint64_t size)
 	}
 	/* Cutting the value that it appends to makes it a write in place. */
 	if (size < file->committed) {
-		if (!file->blind && file->expected == SERVICE_VERSION_ANY)
+		if (file->handle.kept->key.is_outdated)
+			file->expected = NO_SUCH_VERSION;
+		else if (!file->blind && file->expected == SERVICE_VERSION_ANY)
 			file->expected = file->stamp.version;
 		move_way(file, way_of(true, false, false, key_file_is_exclusive(file), file->expected));
 	}

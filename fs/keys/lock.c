@@ -27,6 +27,7 @@ static int reload(struct fs *fs, struct key_file *file, const struct service_rea
 	if (rc != 0)
 		return rc;
 	file->stamp = names_stamp(read, 0);
+	file->handle.kept->key.is_outdated = false;
 	file->committed = key_file_appends(file) ? file->stamp.size : 0;
 	if (file->expected != SERVICE_VERSION_ANY)
 		file->expected = file->stamp.version;

@@ -106,7 +106,7 @@ void names_note_ino(const struct key_node *node)
 {
 	const uint64_t ino = names_ino(node->hash, node->visits.generation);
 	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link)) {
-		uint64_t *const shown = file->handle.kept->shown_inos;
+		uint64_t *const shown = file->handle.kept->key.shown_inos;
 		if (!key_file_writes(file) || shown[0] == ino)
 			continue;
 		shown[1] = shown[0];

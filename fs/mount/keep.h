@@ -119,6 +119,12 @@ struct keep_lock {
 };
 _Static_assert(sizeof(struct keep_lock) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
 
+/* An open key. 0.5.0 leaves it 0. */
+struct keep_key {
+	uint64_t shown_inos[2]; /* see names_note_ino */
+	bool is_outdated;       /* it has appended to another writer's value, which its own content lacks */
+};
+
 /* An open file. Its place among the others is the number that the kernel knows it by. */
 struct keep_file {
 	uint32_t type;  /* enum handle_kind; 0: the number is free */
@@ -147,7 +153,7 @@ struct keep_file {
 		struct keep_shift shift;
 		struct keep_stream stream;
 		struct keep_lock lock;
-		uint64_t shown_inos[2]; /* a key: see names_note_ino */
+		struct keep_key key;
 		char lock_key[sizeof(struct acknowledgement)];
 	};
 };

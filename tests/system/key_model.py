@@ -68,6 +68,7 @@ class File:
         self.expected = ANY  # the condition of its next commit
         self.asked = False  # its program has asked for that condition
         self.dirty = self.written = self.unlinked = self.lost = False
+        self.outdated = False  # it has appended to another writer's value
         self.error = 0
         self.lock = None  # a key and a mode
         self.claim = None  # the key that its O_EXCL holds
@@ -230,7 +231,9 @@ class Model:
         file.dirty = True
         if file.base is not None and size < file.base:  # from now on it writes in place
             file.base = None
-            if file.expected == ANY and not self.drop:
+            if file.outdated:
+                file.expected = 0
+            elif file.expected == ANY and not self.drop:
                 file.expected = file.version
 
     def write(self, slot, position, letter, size):
@@ -275,6 +278,7 @@ class Model:
         only_truncates = not (file.written or new or appends or file.asked or self.drop) and file.expected == ANY
         condition = file.version if only_truncates else file.expected
         file.claim = None
+        file.outdated |= appends and not file.asked and file.version != self.version(key)
         try:
             file.version = self._store(key, self.value(key) + new if appends else new, condition)
             file.expected = ANY if file.expected == ANY else file.version
@@ -360,7 +364,7 @@ class Model:
         if only_creates or not file.dirty:
             self.met += ["reload"] * (len(file.inode.content) != len(self.value(key)))
             file.inode.content[:], file.version, file.dirty = self.value(key), self.version(key), False
-            file.base = None if file.base is None else len(file.inode.content)
+            file.base, file.outdated = None if file.base is None else len(file.inode.content), False
             file.expected = ANY if file.expected == ANY else file.version
 
     # Removing and renaming

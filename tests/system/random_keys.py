@@ -331,6 +331,10 @@ class Sequences(ModelTest):
             self.agree(("put", "a", "o", 3), ("open", 0, "a", mode), ("put", "a", "n", 7), ("write", 0, 0, "x", 1),
                        ("rename", 0, "a", "b", True), ("close", 0))
 
+    def test_a_truncation_does_not_bring_back_a_value_that_another_writer_has_replaced(self):
+        self.agree(("put", "a", "o", 3), ("open", 0, "a", "a+"), ("put", "a", "n", 7), ("write", 0, 0, "x", 1),
+                   ("fsync", 0), ("hand_over",), ("ftruncate", 0, 1), ("close", 0))
+
 
 if __name__ == "__main__":
     member.main()
