@@ -124,8 +124,8 @@ void channel_ends(const struct channel *channel, struct sockaddr_storage *there,
 /* Its socket, to ask the kernel about; -1 when there is none. */
 int channel_socket(const struct channel *channel);
 /* Gives the user whose socket a connected TCP socket on a loopback address is connected to, as the kernel tells it.
- * -ENOENT when it has been closed meanwhile, or is not on this machine; -EACCES where the kernel does not tell. Does not
- * block. */
+ * -ENOENT when it has been closed meanwhile, or is not on this machine; -ENOTSUP if the kernel lacks the
+ * module tcp_diag; -EACCES where it does not tell for another reason. Does not block. */
 int channel_peer_uid(int socket, uid_t *uid);
 
 /* ---- Slow links ---- */

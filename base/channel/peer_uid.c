@@ -77,23 +77,41 @@ static int judge(const void *answer, ssize_t size, uid_t *uid)
 	return 0;
 }
 
-int channel_peer_uid(int socket_of, uid_t *uid)
+static int ask(int netlink, const struct question *question, uid_t *uid)
 {
-	struct question question;
 	union {
 		struct nlmsghdr aligned;
 		char bytes[4096];
 	} answer;
+	/* The kernel answers within the sending. */
+	if (send(netlink, question, sizeof *question, 0) != (ssize_t)sizeof *question)
+		return -EACCES;
+	return judge(&answer, recv(netlink, &answer, sizeof answer, MSG_DONTWAIT), uid);
+}
+
+/* Without its module the kernel finds no socket at all, not even our end of the connection. */
+static bool lacks_module(int netlink, struct question question)
+{
+	struct inet_diag_sockid *const id = &question.request.id, theirs = *id;
+	id->idiag_sport = theirs.idiag_dport;
+	id->idiag_dport = theirs.idiag_sport;
+	memcpy(id->idiag_src, theirs.idiag_dst, sizeof id->idiag_src);
+	memcpy(id->idiag_dst, theirs.idiag_src, sizeof id->idiag_dst);
+	return ask(netlink, &question, &(uid_t){0}) == -ENOENT;
+}
+
+int channel_peer_uid(int socket_of, uid_t *uid)
+{
+	struct question question;
 	int rc = pose(socket_of, &question);
 	if (rc != 0)
 		return rc;
 	int netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
 	if (netlink < 0)
 		return -EACCES;
-	rc = -EACCES;
-	/* The kernel answers within the sending. */
-	if (send(netlink, &question, sizeof question, 0) == (ssize_t)sizeof question)
-		rc = judge(&answer, recv(netlink, &answer, sizeof answer, MSG_DONTWAIT), uid);
+	rc = ask(netlink, &question, uid);
+	if (rc == -ENOENT && lacks_module(netlink, question))
+		rc = -ENOTSUP;
 	close(netlink);
 	return rc;
 }

@@ -70,6 +70,11 @@ static const char *identify(struct acceptor_client *client, const struct channel
 		break;
 	case ACCEPTOR_LOOPBACK: {
 		const int rc = channel_peer_uid(channel_socket(channel), &user.uid);
+		if (rc == -ENOTSUP) {
+			client->outsider = "a token is required: clogd cannot identify local TCP clients without the "
+					   "kernel module tcp_diag";
+			break;
+		}
 		if (rc != 0)
 			return rc == -ENOENT ? "cannot identify the local user: the client has disconnected or is not "
 			                       "on this machine"

@@ -2,12 +2,15 @@
 #include "base/channel/channel.h"
 
 #include <errno.h>
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -110,11 +113,42 @@ static void a_listener_at_the_callers_port_is_not_the_caller(void **state)
 	close(listener);
 }
 
+static bool module_is_missing;
+
+/* Takes the place of libc's. The kernel has no module for the protocol that is reserved for tests. */
+ssize_t send(int socket, const void *bytes, size_t size, int flags)
+{
+	struct {
+		struct nlmsghdr header;
+		struct inet_diag_req_v2 request;
+	} question;
+	assert_int_equal(size, sizeof question);
+	memcpy(&question, bytes, size);
+	if (module_is_missing)
+		question.request.sdiag_protocol = 253;
+	return sendto(socket, &question, size, flags, NULL, 0);
+}
+
+static void a_kernel_without_the_module_differs_from_a_caller_that_has_gone(void **state)
+{
+	(void)state;
+	uid_t uid = 1;
+	const int listener = listen_here(), there = connect_there(), here = accept(listener, NULL, NULL);
+	module_is_missing = true;
+	const int rc = channel_peer_uid(here, &uid);
+	module_is_missing = false;
+	assert_int_equal(rc, -ENOTSUP);
+	close(there);
+	close(here);
+	close(listener);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_kernel_tells_the_user_of_the_other_end),
 		cmocka_unit_test(it_tells_of_other_users_too),
+		cmocka_unit_test(a_kernel_without_the_module_differs_from_a_caller_that_has_gone),
 		cmocka_unit_test(who_has_gone_is_nobody),
 		cmocka_unit_test(a_listener_at_the_callers_port_is_not_the_caller),
 	};
