@@ -110,6 +110,8 @@ static void take_events(struct handler_inputs *inputs)
 				input->read_after |= (input->written && (mask & IN_ACCESS)) ||
 				                     (events[i].mask & IN_Q_OVERFLOW);
 				input->written |= (mask & IN_MODIFY) != 0;
+				input->read |= (mask & IN_ACCESS) != 0;
+				input->reopened |= (mask & IN_OPEN) != 0;
 			}
 }
 
@@ -143,13 +145,16 @@ static bool find_writes(struct handler_input *input, uint64_t *end)
 }
 
 /* The words are read only at the end, as inotify would report clog's own reads. `working` has done no harm if the
- * handler had come to the record's end, and has read nothing since. */
+ * handler had come to the record's end, and has read nothing since. Before Linux 6.5 inotify does not report splice(2),
+ * which may have passed over words that came by /dev/stdin. */
 static void judge_plain(struct handler_input *input, uint64_t end)
 {
 	struct handler_words *words = &input->words;
 	const struct handler_words piped = *words;
 	const bool intact = find_writes(input, &end);
-	const bool finished = intact && input->watch >= 0 && lseek(input->memory, 0, SEEK_CUR) >= (off_t)input->size;
+	const off_t position = lseek(input->memory, 0, SEEK_CUR);
+	const bool finished = intact && input->watch >= 0 && position >= (off_t)input->size;
+	input->read_after |= input->reopened && !input->read && input->size > 0 && position > (off_t)input->size;
 	*words = (struct handler_words){.stray = piped.stray};
 	take_file(input, end, true);
 	words->garbled = (words->working && !finished) || ((words->working || words->decided) && input->read_after);
@@ -185,7 +190,7 @@ static int open_plain(struct handler_input *input)
 		input->inputs->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	const int again = open(path, O_RDWR | O_CLOEXEC);
 	if (again >= 0) {
-		input->watch = inotify_add_watch(input->inputs->inotify, path, IN_ACCESS | IN_MODIFY);
+		input->watch = inotify_add_watch(input->inputs->inotify, path, IN_ACCESS | IN_MODIFY | IN_OPEN);
 		close(input->memory);
 		input->memory = again;
 	}

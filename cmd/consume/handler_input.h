@@ -51,7 +51,7 @@ struct handler_input {
 	size_t size;
 	int watch;                /* -1: there is none */
 	struct timespec modified; /* 0: never */
-	bool written, read_after;
+	bool written, read, read_after, reopened;
 };
 
 /* As sidecar_start and sidecar_stop. */

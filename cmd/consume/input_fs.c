@@ -26,7 +26,7 @@
 struct message {
 	enum {
 		MESSAGE_MEMORY, /* with the memory file, before clog creates the file */
-		MESSAGE_STDIN,  /* with the file, after that */
+		MESSAGE_STDIN,  /* after that; with the file if it may be cached */
 		MESSAGE_END,    /* its handler has ended */
 	} kind;
 	int name; /* clog's descriptor of the memory file */
@@ -128,7 +128,7 @@ static void create(const struct server *server)
 	struct {
 		struct fuse_entry_out entry;
 		struct fuse_open_out opened;
-	} made = {.entry.nodeid = (uintptr_t)file};
+	} made = {.entry = {.nodeid = (uintptr_t)file, .entry_valid = TRUSTED_S}};
 	if (file != NULL) {
 		made.entry.attr = attributes(made.entry.nodeid);
 		made.opened = handle_of(&file->first, file->cacheable);
@@ -177,7 +177,12 @@ static void serve(struct server *server)
 	const uint64_t node = server->request.head.nodeid;
 	switch (server->request.head.opcode) {
 	case FUSE_TMPFILE:
+	case FUSE_CREATE:
 		create(server);
+		break;
+	case FUSE_LOOKUP:
+	case FUSE_UNLINK:
+		reply(server, server->request.head.opcode == FUSE_LOOKUP ? -ENOENT : 0, NULL, 0);
 		break;
 	case FUSE_OPEN:
 		open_again(server, address(node));
@@ -315,7 +320,7 @@ static void run(int socket)
 	bool as_good;
 	server.socket = socket;
 	const int root = mount_nowhere(&server, &as_good);
-	if (root < 0 || !receive(&server) || !(offer->flags & FUSE_INIT_EXT))
+	if (root < 0 || !receive(&server))
 		return;
 	const struct fuse_init_out choice = {.major = FUSE_KERNEL_VERSION,
 	                                     .minor = FUSE_KERNEL_MINOR_VERSION,
@@ -339,6 +344,7 @@ void input_fs_start(struct input_fs *fs)
 	*fs = (struct input_fs){.root = -1};
 	if (sidecar_start(&fs->sidecar, "exec-stdin", run, false) == 0)
 		sidecar_receive(fs->sidecar.socket, &fs->used, sizeof fs->used, &fs->root, true);
+	fs->caches = fs->used;
 	/* Until it has asked, the kernel takes the folder for root's, whom a user namespace does not know. */
 	if (fs->root < 0 || fstat(fs->root, &(struct stat){0}) != 0)
 		input_fs_stop(fs);
@@ -363,18 +369,27 @@ static int tell(const struct input_fs *fs, struct message message, int fd)
 	return sidecar_send(fs->sidecar.socket, &message, sizeof message, fd);
 }
 
-/* Without O_DIRECT, sendfile(2) would read the page cache, where positions are not shifted. */
+/* Without O_DIRECT, sendfile(2) would read the page cache, where positions are not shifted. O_TMPFILE takes Linux 6.1. */
+static int create_unnamed(int root)
+{
+	const int flags = O_RDWR | O_DIRECT | O_CLOEXEC;
+	int fd = openat(root, ".", O_TMPFILE | flags, 0600);
+	if (fd < 0 && errno == EOPNOTSUPP && (fd = openat(root, "record", O_CREAT | O_EXCL | flags, 0600)) >= 0)
+		unlinkat(root, "record", 0); /* if that fails, so does the next open */
+	return fd < 0 ? -errno : fd;
+}
+
 int input_fs_open(struct input_fs *fs, int memory, uint64_t size)
 {
 	if (fs->root < 0 || !fs->used)
 		return -ENODEV;
 	int rc = tell(fs, (struct message){MESSAGE_MEMORY, memory, size}, memory);
-	if (rc == 0 && (rc = openat(fs->root, ".", O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600)) < 0)
-		rc = -errno;
+	if (rc == 0)
+		rc = create_unnamed(fs->root);
 	if (rc < 0)
 		input_fs_stop(fs); /* the next file must not get a memory file that is left in the socket */
 	else
-		tell(fs, (struct message){MESSAGE_STDIN, memory, size}, rc);
+		tell(fs, (struct message){MESSAGE_STDIN, memory, size}, fs->caches ? rc : -1);
 	return rc;
 }
 

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 
+import kernel
 from clog_client import ADDRESS
 from clog_logs import LogsTest
 from cluster import clog
@@ -20,7 +21,7 @@ from wait import until
 
 RECORD = b"0123456789abcdef\n"
 # The kernel that lets a FUSE file take words and be mapped, too.
-HAS_INPUT_FS = tuple(map(int, os.uname().release.split("-")[0].split(".")[:2])) >= (6, 6)
+HAS_INPUT_FS = kernel.RELEASE >= (6, 6)
 # A root that cannot mount, as in a container.
 PLAIN = ("setpriv", "--bounding-set=-sys_admin,-setfcap")
 USER = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
@@ -34,6 +35,21 @@ assert len(value) == status.st_size and open("/dev/stdin", "rb").read() == value
 for sharing in (mmap.MAP_SHARED, mmap.MAP_PRIVATE) if value else ():
     assert mmap.mmap(0, 0, sharing, mmap.PROT_READ)[:] == value
 open(1, "wb").write(value)
+"""
+# Copies its input by each kind of call.
+WAYS = """
+import errno, mmap, os
+os.write(1, os.read(0, 5))
+os.splice(0, 1, 5)
+os.sendfile(1, 0, None, 99)
+os.write(1, os.pread(0, 99, 0))
+os.splice(os.open("/dev/stdin", os.O_RDONLY), 1, 99)
+os.write(1, open("/dev/stdin", "rb").read())
+for sharing in mmap.MAP_PRIVATE, mmap.MAP_SHARED:
+    try:
+        os.write(1, mmap.mmap(0, 0, sharing, mmap.PROT_READ)[:])
+    except OSError as error:
+        os.write(1, errno.errorcode[error.errno].encode() + b"\\n")
 """
 
 
@@ -121,11 +137,25 @@ class Exec(ExecTest):
                 self.assertRegex(self.said,
                                  b"^$" if at_once else b"^clog: record 0: running the command again[^\n]*\n$")
 
+    def test_the_run_that_counts_has_the_whole_record_after_any_word(self):
+        """One worker for each word, since its first run differs from the later ones."""
+        write(self.member.folder + "/ways.py", WAYS.encode())
+        for word in "working >&0", "working >> /dev/stdin", "ok >&0", "ok > /dev/stdin":
+            self.queue(RECORD)
+            printed = self.work(f"echo ==; echo {word}; {sys.executable} -IS ways.py 2> /dev/null; true")
+            shared = RECORD if HAS_INPUT_FS else b"ENODEV\n"
+            self.assertEqual((printed.rpartition(b"==\n")[2], self.lag()), (5 * RECORD + shared, 0), word)
+        for word in "release", "retry 1ms", "fail":
+            self.queue(RECORD, RECORD)
+            command = f"if mkdir {self.log} 2> /dev/null; then echo {word} >&0; cat > /dev/null; else busybox cat; fi"
+            self.assertEqual((self.work(command), self.lag()), (2 * RECORD, 0), word)
+
     def test_a_run_whose_plain_stdin_may_be_spoiled_is_never_acknowledged(self):
         self.queue(RECORD)
         for command in ("echo working >&0; cat", "echo working >> /dev/stdin; cat", "head -c 3; echo working >&0; cat",
                         "echo working > /dev/stdin; cat; echo ok > /dev/stdin",
                         "cat; echo working >&0; cat /dev/stdin; echo ok >&0",
+                        f"echo working >> /dev/stdin; {sys.executable} -ISc 'import os; os.splice(0, 1, 99)'",
                         "echo working >> /dev/stdin; stat -L /dev/stdin; echo ok > $CLOG_WORDS"):
             self.work(command, prefix=PLAIN, status=1)
             self.assertIn(b'write replies to "$CLOG_WORDS"', self.said)

@@ -4,7 +4,6 @@ import os
 import re
 import signal
 import sys
-import unittest
 
 from clog_exec import HAS_INPUT_FS, ExecTest, write
 from loop_trace import LoopTrace
@@ -16,6 +15,7 @@ THREADS = f"{sys.executable} -IS {os.path.dirname(os.path.abspath(__file__))}/ex
 ALL = "maps,maps,polls,stats,reopens,forks,writes,appends"
 COPY = "while read -r line; do echo $line; done"
 WORD = "echo working >&0"
+MAP = "mmap.mmap(0, 0)" if HAS_INPUT_FS else "mmap.mmap(0, 0, mmap.MAP_PRIVATE)"
 
 
 def sidecar(worker):
@@ -39,12 +39,7 @@ def python(code):
     return f"{sys.executable} -ISc 'import mmap, os; {code}'"
 
 
-@unittest.skipUnless(HAS_INPUT_FS, "workers begin with a plain file on this kernel")
-class Input(ExecTest):
-    def setUp(self):
-        super().setUp()
-        write(self.member.folder + "/record", LINES)
-
+class Speed(ExecTest):
     def test_small_reads_are_not_requests(self):
         for command in (f"dash -c '{COPY}'", f"bash -c '{COPY}'", f"{COPY} < /dev/stdin", f"{COPY}; echo ok >&0",
                         f"echo working > $CLOG_WORDS; {COPY}"):
@@ -61,11 +56,30 @@ class Input(ExecTest):
         small = LINES[:290]
         self.queue(small)
         code = 'os.read(0, 289); os.write(0, b"working"); print(os.lseek(0, 0, 2))'
-        self.assertEqual(self.work(python(code)), b"290\n")
+        self.assertEqual(self.work(python(code)), b"290\n" if HAS_INPUT_FS else b"296\n290\n")
         self.queue(*[small] * 10)
         worker = self.start(f"dash -c '{COPY}'", "-f")
         self.assertEqual(worker.stdout.read(10 * len(small)), 10 * small)
         self.assertLess(replies(sidecar(worker)), 3 * len(small))
+
+
+class Input(ExecTest):
+    """Before Linux 6.6 a worker begins with a plain file. There these tests begin with a run that spoils it."""
+
+    def setUp(self):
+        super().setUp()
+        write(self.member.folder + "/record", LINES)
+
+    def start(self, command, *options, **more):
+        spoil = f"[ -e spoiled{self.readers} ] || {{ : > spoiled{self.readers}; {WORD}; exit; }}; "
+        return super().start(command if HAS_INPUT_FS else "true; " + spoil + command, *options, **more)
+
+    def work(self, *arguments, **more):
+        printed = super().work(*arguments, **more)
+        if not HAS_INPUT_FS:
+            first, _, self.said = self.said.partition(b"\n")
+            self.assertIn(b"running the command again", first)
+        return printed
 
     def test_a_word_is_hidden_wherever_it_comes(self):
         for before in 0, 100, len(LINES) - 9, len(LINES) - 3, len(LINES):
@@ -79,7 +93,7 @@ class Input(ExecTest):
 
     def test_a_handler_can_rewind_and_map_after_words(self):
         again = python("size = os.lseek(0, 0, 2); os.lseek(0, 0, 0); value = os.read(0, 99999);"
-                       "assert len(value) == size and value == mmap.mmap(0, 0)[:]; os.write(1, value)")
+                       f"assert len(value) == size and value == {MAP}[:]; os.write(1, value)")
         for first in WORD, f"{WORD}; cat", f"cat; {WORD}", f"{COPY}; {WORD}", "cat; echo working >> /dev/stdin":
             self.queue(LINES)
             self.assert_same(self.work(f"({first}) > /dev/null; {again}"), LINES, first)
@@ -95,7 +109,7 @@ class Input(ExecTest):
     def test_a_run_that_may_have_seen_a_word_is_repeated_without_the_cache(self):
         small = "[os.read(0, 1) for _ in range(100)]"
         for code in (f'os.read(0, {len(LINES) - 1}); os.write(0, b"working"); print(os.lseek(0, 0, 2) == {len(LINES)})',
-                     f'{small}; view = mmap.mmap(0, 0); os.write(0, b"working"); print(b"work" not in view[:])'):
+                     f'{small}; view = {MAP}; os.write(0, b"working"); print(b"work" not in view[:])'):
             self.queue(LINES)
             self.assertEqual(self.work(python(code) + "; echo $CLOG_ATTEMPT").split()[-2:], [b"True", b"1"], code)
 
@@ -142,12 +156,13 @@ class Input(ExecTest):
             self.assertTrue(any(b"killing the command" in line for line in worker.stderr))
             until(lambda: len(read(f"/proc/{worker.pid}/task/{worker.pid}/children").split()) == 2)
         self.assertEqual([offset for offset, *_ in self.letters()], [3])
-        stdin = r"\d+<(//|/#\d+)>\(deleted\)"  # closing it sends no request that anybody waits for
+        stdin = r"\d+<(//|/#\d+|/record)>\(deleted\)"  # closing it sends no request that anybody waits for
         self.assertEqual(files.breaches([
             r"poll\(", r"close\(", r"fcntl\(\w+, 0x[34],", r"fchmod\(\d+</memfd:",
             rf"(openat|read)\(.*</proc/{files.pid}/fdinfo/\d+>"]), [])
         self.assertEqual(leases.breaches([
             r"openat\(\d+</>, \"\.\", .*O_TMPFILE",  # the sidecar answers, which waits for nobody
+            r"(openat|unlinkat)\(\d+</>, \"record\"",  # the same before Linux 6.1
             r"clone3?\(.*CLONE_VFORK",  # until the execve of /bin/sh
             rf"close\({stdin}\)", r"fchmod\(\d+<pipe:", r"(openat|newfstatat|fstat|getdents64|close)\(.*</proc>"]), [])
 

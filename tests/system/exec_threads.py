@@ -7,6 +7,7 @@ prints whether all that it has read was the record."""
 
 import mmap
 import os
+import re
 import select
 import subprocess
 import sys
@@ -14,12 +15,14 @@ import threading
 
 with open(sys.argv[1], "rb") as source:
     RECORD = source.read()
+RELEASE = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
+SHARINGS = (mmap.MAP_PRIVATE, mmap.MAP_SHARED) if RELEASE >= (6, 6) else (mmap.MAP_PRIVATE,)
 wrong = []
 threading.excepthook = wrong.append
 
 
 def maps():
-    for sharing in mmap.MAP_PRIVATE, mmap.MAP_SHARED:
+    for sharing in SHARINGS:
         with mmap.mmap(0, 0, sharing, mmap.PROT_READ) as view, open(os.memfd_create("copy"), "r+b", 0) as copy:
             os.pwrite(copy.fileno(), view, 0)  # takes the faults without the interpreter's lock
             assert copy.read() == RECORD

@@ -5,11 +5,14 @@ import errno
 import mmap
 import os
 import platform
+import re
 import struct
 
 libc = ctypes.CDLL(None, use_errno=True)
 libc.syscall.restype = ctypes.c_long
 libc.mmap.restype = ctypes.c_void_p
+
+RELEASE = tuple(map(int, re.findall(r"\d+", platform.release())[:2]))  # such as (6, 1)
 
 RENAME_NOREPLACE, RENAME_EXCHANGE, RENAME_WHITEOUT = 1, 2, 4
 AT_EMPTY_PATH = 0x1000
