@@ -1,6 +1,7 @@
 /* file: the operations of each kind of file, except those of keys/. */
 #include "fs/file.h"
 
+#include "fs/caller/splicing.h"
 #include "fs/files/acl.h"
 #include "fs/files/parts.h"
 #include "fs/files/readers.h"
@@ -63,7 +64,8 @@ static void release_stream(struct fs *fs, fuse_req_t req, uint64_t node, const s
 
 static bool follow_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
-	(void)fs;
+	if (head->opcode == FUSE_READ)
+		return splicing_asks(fs, (const void *)(head + 1), question);
 	return head->opcode == FUSE_POLL && node_is_of_reader(head->nodeid) && caller_lacks_program(question->caller);
 }
 
@@ -206,6 +208,8 @@ const struct file_ops ops_draft = {.skips = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKI
 
 static bool job_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
+	if (head->opcode == FUSE_READ)
+		return splicing_asks(fs, (const void *)(head + 1), question);
 	if (head->opcode == FUSE_GETATTR || head->opcode == FUSE_GETXATTR || head->opcode == FUSE_LISTXATTR)
 		return job_look_asks(fs, head->nodeid, question);
 	return head->opcode == FUSE_FLUSH && node_kind(head->nodeid) == NODE_TAKE_JOB &&

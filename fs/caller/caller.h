@@ -11,6 +11,7 @@
  *     programs.c   the names of programs (programs.h)
  *     writers.c    follows those who write a file that takes effect as a whole (writers.h)
  *     movers.c     remembers those who delete a file in order to create it again (movers.h)
+ *     splicing.c   tells splice(2) from read(2) where the kernel does not (splicing.h)
  *     inquiry.c    holds a request back until a probe has found its facts (inquiry.h)
  *     probe.c      reads what may have to wait, in another process
  *     process.c    reads /proc, and keeps the facts of probes */
@@ -80,7 +81,7 @@ enum guess_answer caller_watched_status(int fd, int *status);
 struct probe_question {
 	pid_t caller;
 	bool start;                  /* asks for caller_start_ticks */
-	bool call;                   /* asks for caller_only_looks */
+	bool call;                   /* asks for caller_only_looks and splicing_is_call */
 	uint64_t inode;              /* asks whether it has this file open for writing; 0: does not */
 	uint64_t former_inodes[2];   /* other numbers that this file may have; 0: none */
 	char name[CALLER_NAME_SIZE]; /* asks whether it has a file of this name open, in any folder; empty: does not */

@@ -135,8 +135,7 @@ static void count_descriptors(struct process_facts *facts)
 		facts->descriptors = (uint32_t)attr.st_size;
 }
 
-/* The file has the call's number and its arguments. Reading it takes the right to trace the caller. */
-static bool only_looks(pid_t caller)
+static bool only_looks(long number, const unsigned long arguments[static 3])
 {
 	static const long looking[] = {
 		SYS_newfstatat, SYS_statx,    SYS_faccessat, SYS_faccessat2, SYS_unlinkat,
@@ -145,15 +144,6 @@ static bool only_looks(pid_t caller)
 		SYS_stat,       SYS_lstat,    SYS_access,    SYS_unlink,     SYS_chmod,
 #endif
 	};
-	char text[256], *at;
-	/* It has sent its request, but may not have gone to sleep yet. */
-	for (unsigned tries = 0; process_read(caller, "syscall", text, sizeof text) > 0 && text[0] == 'r'; tries++)
-		if (tries == AWAKE_TRIES || usleep(AWAKE_PAUSE_US) != 0)
-			return false;
-	const long number = strtol(text, &at, 10);
-	unsigned long arguments[3];
-	for (size_t i = 0; i < 3; i++)
-		arguments[i] = strtoul(at, &at, 16);
 	for (size_t i = 0; i < sizeof looking / sizeof looking[0]; i++)
 		if (number == looking[i])
 			return true;
@@ -162,6 +152,25 @@ static bool only_looks(pid_t caller)
 		return (arguments[1] & O_EXCL) == 0;
 #endif
 	return number == SYS_openat && (arguments[2] & O_EXCL) == 0;
+}
+
+/* The file has the call's number and its arguments. Reading it takes the right to trace the caller. */
+static void find_call(struct process_facts *facts)
+{
+	const pid_t caller = facts->caller;
+	char text[256], *at;
+	facts->has_call = true;
+	/* It has sent its request, but may not have gone to sleep yet. */
+	for (unsigned tries = 0; process_read(caller, "syscall", text, sizeof text) > 0 && text[0] == 'r'; tries++)
+		if (tries == AWAKE_TRIES || usleep(AWAKE_PAUSE_US) != 0)
+			return;
+	const long number = strtol(text, &at, 10);
+	unsigned long arguments[3];
+	for (size_t i = 0; i < 3; i++)
+		arguments[i] = strtoul(at, &at, 16);
+	facts->only_looks = only_looks(number, arguments);
+	if (text[0] != '\0')
+		facts->splices = number == SYS_splice || number == SYS_sendfile ? GUESS_YES : GUESS_NO;
 }
 
 static int run(const void *data, size_t size, struct buffer *answer)
@@ -179,7 +188,8 @@ static int run(const void *data, size_t size, struct buffer *answer)
 	}
 	if (question->name[0] == '\0')
 		facts.is_fork = (read_stat(facts.caller, STAT_FLAGS) & FLAG_FORKED) != 0;
-	facts.only_looks = question->call && only_looks(facts.caller);
+	if (question->call)
+		find_call(&facts);
 	if (question->start)
 		facts.start_ticks = read_stat(caller_process(facts.caller), STAT_START_TIME);
 	if (question->inode != 0 || question->name[0] != '\0')

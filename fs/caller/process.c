@@ -91,8 +91,11 @@ void process_name(pid_t caller, char name[static CALLER_NAME_SIZE])
 
 struct process_facts process_no_facts(pid_t caller)
 {
-	return (struct process_facts){
-		.caller = caller, .has_file = GUESS_UNKNOWN, .shows_files = GUESS_UNKNOWN, .exit_status = -1};
+	return (struct process_facts){.caller = caller,
+	                              .has_file = GUESS_UNKNOWN,
+	                              .shows_files = GUESS_UNKNOWN,
+	                              .splices = GUESS_UNKNOWN,
+	                              .exit_status = -1};
 }
 
 void process_guess(pid_t caller, struct process_facts *facts)

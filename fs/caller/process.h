@@ -42,6 +42,8 @@ struct process_facts {
 	uint32_t descriptors;            /* how many are open; 0: unknown, as before Linux 6.2 */
 	bool is_fork;                    /* it has executed nothing since it was created */
 	bool only_looks;                 /* its system call is known to need no free name, unlike O_EXCL */
+	bool has_call;                   /* the question was for its system call */
+	enum guess_answer splices;       /* whether that is splice(2) or sendfile(2) */
 	bool duplicates;                 /* see process_note_duplicate */
 	bool has_executed;               /* it is exiting, and its process has executed a program since its creation */
 	bool killed;                     /* it is exiting because a signal has ended its process */

@@ -99,6 +99,21 @@ static void acknowledge(struct cursor *cursor)
 	report_handled(cursor);
 }
 
+/* Acknowledges an earlier place, once more bytes have followed it than the pipe holds. */
+static void acknowledge_drained(struct cursor *cursor, uint64_t position, size_t pipe_size)
+{
+	struct keep_reader *place = place_of(cursor);
+	if (cursor->piped.grant == place->grant) {
+		if (position < cursor->piped.position + pipe_size)
+			return;
+		place->handled = MAX(place->handled, MIN(cursor->piped.offset, place->offset));
+		report_handled(cursor);
+	}
+	cursor->piped.grant = place->grant;
+	cursor->piped.position = position;
+	cursor->piped.offset = place->offset;
+}
+
 static void retract(struct cursor *cursor, uint64_t request)
 {
 	struct keep_file *kept = cursor->handle->kept;
@@ -108,7 +123,7 @@ static void retract(struct cursor *cursor, uint64_t request)
 	drop_range(cursor);
 }
 
-int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position)
+int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position, size_t pipe_size)
 {
 	struct keep_file *kept = cursor->handle->kept;
 	struct keep_reader *place = place_of(cursor);
@@ -116,7 +131,9 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position)
 	if (cursor->handle->type != &handle_seekable_reader)
 		position = kept->value;
 	report_busy(cursor, false);
-	if (position == kept->value) {
+	if (position == kept->value && pipe_size > 0) {
+		acknowledge_drained(cursor, position, pipe_size);
+	} else if (position == kept->value) {
 		acknowledge(cursor);
 	} else if (position < kept->answer_position || position - kept->answer_position > SEEK_SIZE_MAX) {
 		return -ESPIPE;

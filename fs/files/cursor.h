@@ -22,14 +22,18 @@ struct cursor {
 	uint32_t range_size, range_position;
 	uint32_t range_before; /* range_position before the last answer */
 	bool several_lines;    /* the last answer had them */
+	struct {
+		uint64_t grant, position, offset;
+	} piped; /* an earlier place, whose records may still be in a pipe */
 };
 
 /* changed(handle) is called when cursor_ready may have become true. */
 void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(void *handle));
 /* Gives up the reader, until the next cursor_ready. */
 void cursor_finish(struct cursor *cursor);
-/* Goes to the position of the read whose turn it is; may be called again for it. -ESPIPE if that is out of reach. */
-int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position);
+/* Goes to the position of the read whose turn it is; may be called again for it. -ESPIPE if that is out of reach.
+ * The read does not acknowledge the records in the last pipe_size bytes. */
+int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position, size_t pipe_size);
 /* A process polls. Returns whether it is a shell that has sought back in the last answer. */
 bool cursor_poll(struct cursor *cursor, pid_t caller);
 /* Asks for the reader if need be, and catches up with the hold and the log. Returns whether there are records or an

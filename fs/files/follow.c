@@ -8,6 +8,7 @@
 #include "fs/files/cursor.h"
 
 #include "base/chain/chain.h"
+#include "fs/caller/splicing.h"
 #include "fs/mount/connection.h"
 
 #include <assert.h>
@@ -17,6 +18,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static_assert(FOLLOW_REQUEST_SIZE == sizeof(struct fuse_in_header) + sizeof(struct fuse_read_in), "a read is as large");
 
@@ -27,6 +29,8 @@ struct follow_handle {
 	struct follow_read *reads;           /* that wait, the first one first */
 	struct follow_read *asked;           /* the one that the service is reading for; NULL for none */
 	struct follow_handle *next, **place; /* in fs->follows */
+	struct splicing splicing;
+	bool warned; /* of a pipe that may be locked */
 };
 
 struct follow_read {
@@ -36,6 +40,7 @@ struct follow_read {
 	struct follow_read *next;
 	uint64_t since_ms, number, position;
 	uint32_t size;
+	size_t pipe_size; /* of a pipe that it may lock with earlier answers inside; else 0 */
 	bool nonblocking;
 	char request[FOLLOW_REQUEST_SIZE]; /* as the kernel has sent it */
 };
@@ -205,7 +210,8 @@ static void serve(struct follow_handle *handle)
 	struct fs *fs = handle->handle.fs;
 	while (handle->asked == NULL && handle->reads != NULL && !fs->draining) {
 		struct follow_read *read = handle->reads;
-		int rc = is_named(handle) ? cursor_seek(&handle->cursor, read->number, read->position) : 0;
+		int rc = is_named(handle) ? cursor_seek(&handle->cursor, read->number, read->position, read->pipe_size)
+		                          : 0;
 		if (rc == 0 && !has_more(handle))
 			break;
 		/* It may have waited for long: whether it may still read is asked now. */
@@ -237,11 +243,28 @@ static void serve(struct follow_handle *handle)
 	}
 }
 
+/* See splicing_guess_pipe. */
+static size_t guess_pipe(struct follow_handle *handle, size_t size, uint64_t position)
+{
+	struct fs *fs = handle->handle.fs;
+	char path[FS_PATH_SIZE];
+	const size_t pipe_size = splicing_guess_pipe(&handle->splicing, (size_t)getpagesize(), size, position);
+	if (pipe_size > 0 && !handle->warned) {
+		handle->warned = true;
+		logs_path(fs, handle->handle.kept->node, path);
+		refusals_note(&fs->refusals, handle->handle.opener.uid, path,
+		              "a program seems to use splice(2) or sendfile(2), which can hold records back in its "
+		              "pipe until more arrive; use one that calls read(2), such as dd");
+	}
+	return pipe_size;
+}
+
 void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file)
 {
 	struct follow_handle *handle = handle_of(fs, file);
+	const enum guess_answer splices = splicing_is_call(fs, req, file);
 	/* A read for the page cache, as by sendfile(2), is no acknowledgement. After EINVAL programs use read(2). */
-	if (is_named(handle) && file->lock_owner == 0) {
+	if ((is_named(handle) && file->lock_owner == 0) || splices == GUESS_YES) {
 		reply_error(req, -EINVAL);
 		return;
 	}
@@ -264,6 +287,7 @@ void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, con
 	read->handle = handle;
 	read->number = connection_request(fs);
 	read->position = (uint64_t)position;
+	read->pipe_size = splices == GUESS_UNKNOWN ? guess_pipe(handle, size, read->position) : 0;
 	read->nonblocking = file->flags & O_NONBLOCK;
 	memcpy(read->request, fs->at_hand, sizeof read->request);
 	read->size = size < SERVICE_READ_SIZE_MAX ? (uint32_t)size : SERVICE_READ_SIZE_MAX;

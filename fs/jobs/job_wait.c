@@ -1,6 +1,7 @@
 #include "fs/jobs/job_source.h"
 
 #include "base/observe/observe.h"
+#include "fs/caller/splicing.h"
 #include "fs/files/xattr.h"
 #include "fs/mount/connection.h"
 
@@ -339,7 +340,8 @@ void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t p
 	const bool paged = file->lock_owner == 0;
 	/* A read for the page cache cannot be interrupted, holds up every close in the mount while it waits, and knows
 	 * of no shift. After EINVAL, programs that try sendfile(2) or splice(2) use read(2). */
-	if (paged && (!(kept->flags & JOB_SHOWN) || (shift->size > 0 && shift->end - shift->size < kept->size))) {
+	if ((!(kept->flags & JOB_SHOWN) && (paged || splicing_is_call(fs, req, file) == GUESS_YES)) ||
+	    (paged && shift->size > 0 && shift->end - shift->size < kept->size)) {
 		reply_error(req, -EINVAL);
 		return;
 	}

@@ -94,6 +94,13 @@ int handshake_repeat(struct fs *fs)
 	return size == head->answer_size && memcmp(answer, head->answer, size) == 0 ? 0 : -EPROTO;
 }
 
+uint32_t handshake_minor(const struct fs *fs)
+{
+	struct fuse_init_in offer;
+	memcpy(&offer, fs->keep.head->init + sizeof(struct fuse_in_header), sizeof offer);
+	return offer.minor;
+}
+
 void handshake_note_flock(struct fs *fs)
 {
 	add_flags(fs->keep.head->answer, FUSE_FLOCK_LOCKS);

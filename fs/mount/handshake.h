@@ -9,6 +9,8 @@
 int handshake_begin(struct fs *fs, struct clog_error *err);
 /* Gives the kept request to libfuse. -EPROTO if the kept answer differs from this program's, as with fewer pages. */
 int handshake_repeat(struct fs *fs);
+/* The minor version of the kernel's protocol. */
+uint32_t handshake_minor(const struct fs *fs);
 /* A program uses flock(2). 0.4.0 would forget its lock and fail every further call, so from now on the kept answer
  * differs from that version's, which then makes a new mount. */
 void handshake_note_flock(struct fs *fs);

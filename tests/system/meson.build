@@ -265,3 +265,4 @@ foreach name, tests : {'lock': 'WithoutFaults', 'lock_faults': 'Faults', 'lock_s
     suite: ['system'] + (name == 'lock' ? ['long', 'callers'] : ['slow']), timeout: 900, priority: 1)
 endforeach
 test('containers', python, args: ['-B', files('containers.py'), clogd], depends: clog, suite: ['system', 'long'], timeout: 240)
+test('splicing', python, args: ['-B', files('splicing.py'), clogd], suite: ['system', 'long'], depends: clog, timeout: 240)

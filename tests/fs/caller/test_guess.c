@@ -1,5 +1,6 @@
 /* Each guess about a caller, for the programs that it was made for. */
 #include "fs/caller/guess.h"
+#include "fs/caller/splicing.h"
 #include "tests/fs/mounted.h"
 
 #include <errno.h>
@@ -200,6 +201,33 @@ static void a_shell_has_one_thread_and_catches_sigchld(void **state)
 	assert_false(guess_is_shell(1, ~child));
 }
 
+static void reads_that_shrink_by_the_pages_of_their_answers_may_fill_a_pipe(void **state)
+{
+	static const struct {
+		const char *name;
+		size_t pipe_size, sizes[3];
+		uint64_t answer_size;
+	} rows[] = {
+		{"a splice", 65536, {65536, 61440, 57344}, 10},
+		{"a splice of large records", 65536, {65536, 4096, 8192}, 60000},
+		{"a splice into a large pipe", 131072, {131072, 126976, 126976}, 10},
+		{"a splice whose pipe was drained", 0, {65536, 61440, 65536}, 10},
+		{"cat", 0, {131072, 131072, 131072}, 10},
+		{"grep", 0, {98304, 94208, 94208}, 10},
+		{"a loop that fills its buffer", 0, {65536, 65526, 65516}, 10},
+		{"a shell after dd", 0, {65536, 4096, 4096}, 10},
+	};
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct splicing reads = {0};
+		size_t guessed = 0;
+		for (size_t turn = 0; turn < COUNT(rows[i].sizes); turn++)
+			guessed = splicing_guess_pipe(&reads, 4096, rows[i].sizes[turn], turn * rows[i].answer_size);
+		if (guessed != rows[i].pipe_size)
+			fail_msg("%s: %zu", rows[i].name, guessed);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,6 +240,7 @@ int main(void)
 		cmocka_unit_test(an_exit_tells_whether_a_handler_has_run_or_failed),
 		cmocka_unit_test(a_wait_ends_when_its_caller_is_gone_or_may_be),
 		cmocka_unit_test(a_shell_has_one_thread_and_catches_sigchld),
+		cmocka_unit_test(reads_that_shrink_by_the_pages_of_their_answers_may_fill_a_pipe),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

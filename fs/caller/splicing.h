@@ -1,0 +1,30 @@
+/* splicing: tells splice(2) and sendfile(2) from read(2), for the files whose reads can wait for records.
+ *
+ * A splice into a pipe locks the pipe until its read is answered, so the consumer cannot take what is there already.
+ * Such a read must not wait. Usually it is one for the page cache, and easy to refuse. But before Linux 6.5, and with
+ * O_DIRECT, it looks like any other. Then only a probe can tell, if it has the right to trace the caller. Without that
+ * right the sizes of the reads give a hint, which is too weak for an error: fread(3) asks for the same sizes. */
+#ifndef CLOG_FS_CALLER_SPLICING_H
+#define CLOG_FS_CALLER_SPLICING_H
+
+#include "fs/caller/caller.h"
+#include "fs/private.h"
+
+struct fuse_read_in;
+
+/* The reads of one open file. All zero: there were none. */
+struct splicing {
+	size_t pipe_size; /* the read that may have met an empty pipe; 0: none has */
+	size_t last_size;
+	uint64_t last_position;
+};
+
+/* For file_ops.asks: whether splicing_is_call needs a probe. Completes the question. */
+bool splicing_asks(const struct fs *fs, const struct fuse_read_in *read, struct probe_question *question);
+/* Whether a read that looks like read(2), and may wait, comes from a splice. */
+enum guess_answer splicing_is_call(const struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
+/* Notes a read. If it asks for just the room that earlier answers would have left in a pipe, returns that pipe's size;
+ * else 0. */
+size_t splicing_guess_pipe(struct splicing *reads, size_t page_size, size_t size, uint64_t position);
+
+#endif
