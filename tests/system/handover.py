@@ -4,15 +4,14 @@ import collections
 import contextlib
 import errno
 import os
-import platform
 import select
 import shutil
 import signal
 import subprocess
 import sys
 import threading
-import unittest
 
+import kernel
 import member
 from keeper import KeptMember
 from wait import until
@@ -20,7 +19,7 @@ from writing import WritingTest
 
 TIMES = 100 if member.soak() else 20  # that the program is replaced
 CRASHES = 50 if member.soak() else 10
-RESENDS = tuple(map(int, platform.release().split(".")[:2])) >= (6, 9)  # it sends again what was not answered
+RESENDS = kernel.RELEASE >= (6, 9)  # it sends again what was not answered, so the mount outlives a crash
 
 NGINX = """
 daemon off;
@@ -296,14 +295,14 @@ class Crash(member.MemberTest):
             self.assertEqual(self.member.told().count("event=mount_not_continued"), CRASHES)
         print(f"{CRASHES} crashes, {len(written)} records acknowledged, {len(unknown)} unknown", flush=True)
 
-    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
     def test_waiters_in_poll_and_epoll_wake_for_the_next_record(self):
         os.mkdir(self.member.path("log/readers/billing"))
         waiters = [self.spawn([sys.executable, "-u", "-c", WAITER, path, kind], stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE)
                    for path, kind in (("mnt/log/follow", "poll"), ("mnt/log/follow", "epoll"),
                                       ("mnt/log/readers/billing/follow", "epoll"))]
-        for record, restarts in ((b"a\n", [self.crash]), (b"b\n", [self.crash, self.member.hand_over, self.crash])):
+        crash = [self.crash] * RESENDS
+        for record, restarts in ((b"a\n", crash), (b"b\n", [*crash, self.member.hand_over, *crash])):
             for waiter in waiters:
                 self.assertEqual(waiter.stdout.readline(), b"waits\n")
                 until(lambda w=waiter: b"poll" in member.read(f"/proc/{w.pid}/wchan"), what="it sleeps in poll")
@@ -313,6 +312,10 @@ class Crash(member.MemberTest):
             for waiter in waiters:
                 self.assertTrue(select.select([waiter.stderr], [], [], 20)[0], f"{waiter.args[-2:]} wakes")
                 self.assertEqual(waiter.stderr.read1(), record)
+        if not RESENDS:
+            self.crash()
+            for waiter in waiters:
+                self.assertRegex(waiter.communicate()[1], b"not connected|connection abort")
 
     def test_a_failed_start_leaves_no_dead_mount_to_the_next(self):
         until(lambda: len(self.member.keeper.kept) == 4, what="the mount is stored")

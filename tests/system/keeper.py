@@ -3,9 +3,11 @@
 import contextlib
 import os
 import socket
+import subprocess
 import threading
 
 from member import Member
+from wait import until
 
 FIRST = 3  # where a process looks for them
 
@@ -33,6 +35,8 @@ class Keeper:
             if said.get("FDSTOREREMOVE") and said["FDNAME"] in self.kept:
                 os.close(self.kept.pop(said["FDNAME"]))
             for descriptor in descriptors:
+                if said["FDNAME"] in self.kept:
+                    os.close(self.kept[said["FDNAME"]])
                 self.kept[said["FDNAME"]] = descriptor
 
     def send(self, message):
@@ -64,19 +68,35 @@ class KeptMember(Member):
         self.keeper = Keeper(self.folder)
 
     def command(self):
-        """Bash puts the descriptors in their places, but out of one another's way first."""
+        """Bash puts the descriptors in their places, but out of one another's way first. A copy that stayed open would keep
+        alive a mount that the process gives up."""
         self.keeper.settle()
         kept = self.keeper.kept
         moves = [(200 + place, descriptor) for place, descriptor in enumerate(kept.values())]
         moves += [(FIRST + place, 200 + place) for place in range(len(kept))]
         script = f"export NOTIFY_SOCKET={self.keeper.path}; "
-        script += "".join(f"exec {place}<&{descriptor}; " for place, descriptor in moves)
+        script += "".join(f"exec {place}<&{descriptor}-; " for place, descriptor in moves)
         if kept:
             script += f"export LISTEN_PID=$$ LISTEN_FDS={len(kept)} LISTEN_FDNAMES={':'.join(kept)}; "
         return ["bash", "-c", script + 'exec "$@"', "bash", *super().command()]
 
     def inherited(self):
         return tuple(self.keeper.kept.values())
+
+    def crash_and_mount_anew(self, test, path=None, first=b""):
+        """A crash under a kernel before 6.9. A program has opened a file, and read its first bytes; it can read no more."""
+        script = f'exec 3< "$0"; dd bs=1 count={len(first)} status=none <&3; echo; read go; dd status=none <&3'
+        holder = test.spawn(["sh", "-c", script, path or self.path("log/stream")], stdin=subprocess.PIPE,
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        test.assertEqual(holder.stdout.readline(), first + b"\n")
+        times = self.told().count("event=mount_not_continued")
+        until(lambda: "applied" in self.keeper.kept, what="its descriptors are stored")
+        started = self.told().count("event=started")
+        self.kill()
+        self.launch()
+        test.assert_told(self, "event=started", started + 1)
+        test.assertEqual(self.told().count("event=mount_not_continued"), times + 1)
+        test.assertIn(b"not connected", holder.communicate(b"\n")[1])
 
     def close(self):
         self.keeper.close()

@@ -418,7 +418,7 @@ class Restarts(member.MemberTest):
         self.folder.wait_for("modify c")
         self.assertEqual((self.reader.read(), keys.get("a"), jobs.news()), (b"old", b"half and half", [("b", b"kept")]))
 
-    @unittest.skipUnless(RESENDS and not UNSEEN, "the mount does not outlive a crash")
+    @unittest.skipIf(UNSEEN, "the mount does not outlive a crash")
     def test_a_crash_fails_open_files_and_leaves_the_old_value(self):
         # Not this process: the next clogd would inherit the draft, and wait for itself to answer the close.
         writer = self.spawn(["tee", self.keys.path("a")], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -426,14 +426,19 @@ class Restarts(member.MemberTest):
         for _ in range(2):  # it writes to its output first
             os.write(writer.stdin.fileno(), b"half")
             os.read(writer.stdout.fileno(), 4)
-        self.member.kill()
-        self.member.start()
-        self.assertEqual(outcome(self.reader.read, 1), errno.EIO)
-        self.assertIn(b"Input/output error", writer.communicate()[1])
+        if RESENDS:
+            self.member.kill()
+            self.member.start()
+            self.assertEqual(outcome(self.reader.read, 1), errno.EIO)
+            self.assertIn(b"Input/output error", writer.communicate()[1])
+            self.assert_told(self.member, "clogd crashed while the file was being written")
+            self.keys.put("b", b"")
+            self.folder.wait_for("modify b")
+        else:
+            self.reader.close()  # as for the draft: before Linux 5.16 every close waits for an answer
+            self.member.crash_and_mount_anew(self, self.keys.path("a"), b"o")
+            self.assertIn(b"not connected", writer.communicate()[1])
         self.assertEqual(self.keys.get("a"), b"old")
-        self.assert_told(self.member, "clogd crashed while the file was being written")
-        self.keys.put("b", b"")
-        self.folder.wait_for("modify b")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,6 @@ import os
 import random
 import resource
 import signal
-import unittest
 
 import cluster
 import member
@@ -157,9 +156,14 @@ class OtherFiles(Locking, member.MemberTest):
         self.try_restart(self.paths[1], self.member.hand_over)
         self.assertNotIn("mount_without_flock", self.member.told())
 
-    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
     def test_they_outlast_a_crash(self):
-        self.try_restart(self.paths[0], lambda: self.crash(self.member))
+        if RESENDS:
+            self.try_restart(self.paths[0], lambda: self.crash(self.member))
+        else:
+            holder, = self.lockers(self.paths[0], 1)
+            self.assertEqual(holder.flock(EX), 0)
+            self.member.crash_and_mount_anew(self)
+            self.assertEqual((holder.flock(EX), Locker(self, self.paths[0], os.O_RDONLY).flock(EX | NB)), (errno.ENOTCONN, 0))
 
     def test_a_lock_is_free_when_its_close_returns(self):
         """Also behind many other closes, which the kernel reports later."""
@@ -360,12 +364,15 @@ class InACluster(Locking, cluster.ClusterTest):
             self.assert_contend(holder, waiter)
         self.assert_passes_on(holder, waiter)
 
-    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
     def test_a_lock_outlasts_a_crash_of_its_member(self):
         holder, waiter = self.contend(1, 2)
-        self.crash(self.members[1])
-        self.assert_contend(holder, waiter)
-        holder.kill()
+        if RESENDS:
+            self.crash(self.members[1])
+            self.assert_contend(holder, waiter)
+            holder.kill()
+        else:
+            self.members[1].crash_and_mount_anew(self)
+            self.assertEqual(holder.flock(EX), errno.ENOTCONN)
         self.assertEqual(waiter.outcome(), 0)
         self.assertNotIn("event=lock_lost", self.members[1].told())
 

@@ -6,7 +6,6 @@ import mmap
 import os
 import signal
 import subprocess
-import unittest
 
 import handover
 import member
@@ -208,16 +207,20 @@ class Mapped(member.MemberTest):
         self.assertTrue(cold.reads(page_after(100 * SIZE)))
         self.assertFalse(cold.reads(100 * SIZE - 1, 100 * SIZE), "trimmed bytes are never made up")
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_after_a_crash_it_has_the_pages_that_are_kept(self):
         self.grow(600)
         mappings = self.touched(279, 559), self.touched(0, 279)
-        self.member.kill()
-        self.member.start()
-        self.assertTrue(mappings[1].reads())  # and is copied again
-        self.trim(300, 279)
-        self.assertTrue(mappings[0].reads(page_after(21 * SIZE)))
-        self.assertTrue(mappings[1].reads())
+        if handover.RESENDS:
+            self.member.kill()
+            self.member.start()
+            self.assertTrue(mappings[1].reads())  # and is copied again
+            self.trim(300, 279)
+            self.assertTrue(mappings[0].reads(page_after(21 * SIZE)))
+            self.assertTrue(mappings[1].reads())
+        else:
+            self.member.crash_and_mount_anew(self)
+            self.assertFalse(mappings[0].reads())
+            self.assertTrue(self.map(279, 559).reads())
 
     def test_a_record_outlasts_any_trim(self):
         values = [os.urandom(1_000_000) for _ in range(3)]

@@ -3,7 +3,6 @@
 import errno
 import os
 import re
-import unittest
 
 import handover
 import member
@@ -151,9 +150,13 @@ class Counted(QueueTest):
         self.count_across(self.member.hand_over)
         self.count_across(RemoteMount(self).hand_over, "far")
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_the_count_survives_a_crash_under_systemd(self):
-        self.count_across(lambda: (self.member.kill(), self.member.start()))
+        if handover.RESENDS:
+            self.count_across(lambda: (self.member.kill(), self.member.start()))
+        else:
+            self.append(b"a\n", b"b\n")
+            self.member.crash_and_mount_anew(self, self.path("pending"), b"a")
+            self.assertEqual(self.open("pending").read(), b"a\nb\n")
 
 
 if __name__ == "__main__":

@@ -7,7 +7,6 @@ import re
 import select
 import signal
 import subprocess
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import handover
@@ -389,9 +388,13 @@ class Continuing(QueueTest):
     def test_a_handover_keeps_the_records_in_hand_and_who_waits(self):
         self.go_on_after(self.member.hand_over)
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_so_does_a_crash_under_systemd(self):
-        self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+        if handover.RESENDS:
+            self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+        else:
+            self.append(b"aa")
+            self.member.crash_and_mount_anew(self, self.path("take"), b"a")
+            self.assertEqual(self.open().read(), b"aa")
 
 
 if __name__ == "__main__":

@@ -11,7 +11,6 @@ import select
 import signal
 import subprocess
 import time
-import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import handover
@@ -297,13 +296,23 @@ class Continuing(ReaderTest):
     def test_a_handover_keeps_the_holder_its_byte_and_who_waits(self):
         self.go_on_after(self.member.hand_over)
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_so_does_a_crash_under_systemd(self):
-        self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+        if handover.RESENDS:
+            self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+        else:
+            self.append(b"aa")
+            self.member.crash_and_mount_anew(self, self.path("follow"), b"a")
+            self.assertEqual(self.follow().read(9), b"aa")
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_a_crash_just_before_or_after_an_answer_neither_skips_nor_repeats_a_byte(self):
         self.append(b"123\n", *[b"x"] * 122)
+        if handover.RESENDS:
+            self.crash_at_answers()
+        else:
+            self.member.crash_and_mount_anew(self, self.path("follow"), b"123")
+            self.assertEqual(self.follow().read(4), b"123\n")
+
+    def crash_at_answers(self):
         trace = os.path.join(self.member.folder, "trace")
         with open(self.member.path("log/follow"), "rb", buffering=0) as plain, ThreadPoolExecutor() as pool:
             append = self.enterContext(open(self.member.path("log/append"), "r+b", buffering=0))

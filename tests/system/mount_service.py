@@ -16,6 +16,7 @@ import unittest
 
 import cluster
 import unit_user
+from handover import RESENDS
 from keeper import KeptMember
 from member import MemberTest, main, mounts, read, root_only, soak
 from wait import until
@@ -306,8 +307,11 @@ class Service(Served):
 
     def test_after_a_crash_the_mount_waits_for_a_server_and_goes_on(self):
         far = self.mounter()
-        with open(far.path("append"), "wb", buffering=0) as file:
-            file.write(b"one\n")
+        # Not this process: the next one would inherit the file, and before Linux 5.16 wait for itself to close it.
+        script = 'exec 3> "$0"; echo one >&3; echo; read go; echo two >&3'
+        with self.spawn(["bash", "-c", script, far.path("append")], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                        stderr=subprocess.PIPE) as writer:
+            writer.stdout.readline()
             reader = self.spawn(["cat", far.path("log/follow")])
             until(lambda: os.path.exists(f"/proc/{reader.pid}/fd/3"), what="the reader has opened follow")
             read(far.path("status/health"))  # the mount has taken its read, if that has begun
@@ -316,16 +320,14 @@ class Service(Served):
             far.launch()
             until(lambda: b"poll" in read(f"/proc/{far.process.pid}/wchan"), what="it waits for a server")
             reader.kill()
-            if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 9):
+            if RESENDS:
                 reader.wait(20)
             if soak():
                 until(lambda: "event=server_lost" in far.told(), 40, "the first attempt has failed")
             self.member.start()
-            until(lambda: re.search("event=mount_(not_)?continued", far.told()), what="it reaches the server")
-            if "event=mount_not_continued" in far.told():
-                raise unittest.SkipTest("a kernel before 6.9 cannot go on after a crash")
-            file.write(b"two\n")
-        self.assert_log([b"one\n", b"two\n"])
+            self.assert_told(far, "event=mount_continued" if RESENDS else "event=mount_not_continued")
+            self.assertRegex(writer.communicate(b"\n")[1], b"^$" if RESENDS else b"not connected")
+        self.assert_log([b"one\n"] + [b"two\n"] * RESENDS)
 
     def test_a_wait_with_a_kept_mount_ends_cleanly_at_a_stop(self):
         far = self.mounter()

@@ -5,9 +5,7 @@ import os
 import re
 import subprocess
 import sys
-import unittest
 
-import handover
 import member
 import users
 from caller_setting import UNSEEN, by_setting
@@ -171,7 +169,6 @@ class Crashing(Settings):
         self.members.append(KeptMember(name, *options))
         return self.members[-1]
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_the_rest_of_a_text_does_not_apply_after_a_crash(self):
         writer = self.start("""{ echo in_flight=32; /bin/echo open >&8
             until read -t 0.5; do echo '#'; done; echo timeout=5m; } > $R/delivery 2> /dev/null""")

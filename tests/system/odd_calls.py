@@ -269,6 +269,11 @@ def reopen(access):
 
 
 READ_ONLY = "record stream follow next status " + FOLDERS
+# What older kernels answer without asking clogd, or pass on as a read of a follow that is open with O_NONBLOCK.
+ZEROING = E.EPERM if kernel.RELEASE >= (5, 14) else E.EOPNOTSUPP
+FLAGS_OF_CLAIM = E.ESTALE if kernel.RELEASE >= (5, 13) else E.ENOTTY
+SENDING_FOLLOW = E.EINVAL if kernel.RELEASE >= (6, 0) else E.EAGAIN
+SPLICING_FOLLOW = None if kernel.RELEASE >= (6, 5) else E.EAGAIN
 
 # Calls by an open file: of each kind, for reading and writing where it can be written; "claim" is one of a record's
 # name that has been created, "path" one that O_PATH gave. follow does not wait.
@@ -326,7 +331,7 @@ BY_HANDLE = (
      lambda handle: kernel.fallocate(handle, kernel.FALLOC_KEEP_SIZE, 0, 4096)),
     ("fallocate(FALLOC_FL_PUNCH_HOLE)", E.EPERM, {READ_ONLY + " path": E.EBADF},
      lambda handle: kernel.fallocate(handle, kernel.FALLOC_PUNCH_HOLE | kernel.FALLOC_KEEP_SIZE, 0, 4096)),
-    ("fallocate(FALLOC_FL_ZERO_RANGE)", E.EPERM, {READ_ONLY + " path": E.EBADF},
+    ("fallocate(FALLOC_FL_ZERO_RANGE)", ZEROING, {READ_ONLY + " path": E.EBADF},
      lambda handle: kernel.fallocate(handle, kernel.FALLOC_ZERO_RANGE, 0, 4096)),
     ("fallocate(FALLOC_FL_COLLAPSE_RANGE)", E.EOPNOTSUPP, {READ_ONLY + " path": E.EBADF},
      lambda handle: kernel.fallocate(handle, kernel.FALLOC_COLLAPSE_RANGE, 0, 4096)),
@@ -343,9 +348,9 @@ BY_HANDLE = (
      lambda handle: kernel.map_file(handle, 0, mmap.PROT_READ, mmap.MAP_PRIVATE)),
     ("ioctl(TIOCGWINSZ)", E.ENOTTY, {"path": E.EBADF}, ioctl(termios.TIOCGWINSZ)),
     ("ioctl(TCGETS)", E.ENOTTY, {"path": E.EBADF}, ioctl(termios.TCGETS)),
-    ("ioctl(FS_IOC_GETFLAGS)", E.ENOTTY, {"claim": E.ESTALE, "path": E.EBADF}, ioctl(0x80086601)),
-    ("ioctl(FS_IOC_SETFLAGS)", E.ENOTTY, {"claim": E.ESTALE, "path": E.EBADF}, ioctl(0x40086602)),
-    ("ioctl(FS_IOC_FSGETXATTR)", E.ENOTTY, {"claim": E.ESTALE, "path": E.EBADF}, ioctl(0x801C581F)),
+    ("ioctl(FS_IOC_GETFLAGS)", E.ENOTTY, {"claim": FLAGS_OF_CLAIM, "path": E.EBADF}, ioctl(0x80086601)),
+    ("ioctl(FS_IOC_SETFLAGS)", E.ENOTTY, {"claim": FLAGS_OF_CLAIM, "path": E.EBADF}, ioctl(0x40086602)),
+    ("ioctl(FS_IOC_FSGETXATTR)", E.ENOTTY, {"claim": FLAGS_OF_CLAIM, "path": E.EBADF}, ioctl(0x801C581F)),
     ("ioctl(FS_IOC_FIEMAP)", E.EOPNOTSUPP, {"path": E.EBADF}, ioctl(0xC020660B)),
     ("ioctl(FITRIM)", E.ENOTTY, {"path": E.EBADF}, ioctl(0xC0185879)),
     ("ioctl, unknown", E.ENOTTY, {"path": E.EBADF}, ioctl(0x80046399)),
@@ -370,8 +375,8 @@ BY_HANDLE = (
     ("copy_file_range, to itself", E.EINVAL,
      {"append lines claim": None, FOLDERS: E.EISDIR, READ_ONLY + " path": E.EBADF},
      lambda handle: os.copy_file_range(handle, handle, 100, 0, 4096)),
-    ("sendfile, from it", None, {"follow": E.EINVAL, FOLDERS: E.EINVAL, "path": E.EBADF}, send_file),
-    ("splice, from it", None, {FOLDERS: E.EINVAL, "path": E.EBADF},
+    ("sendfile, from it", None, {"follow": SENDING_FOLLOW, FOLDERS: E.EINVAL, "path": E.EBADF}, send_file),
+    ("splice, from it", None, {"follow": SPLICING_FOLLOW, FOLDERS: E.EINVAL, "path": E.EBADF},
      to_pipe(lambda handle, into: os.splice(handle, into, 100))),
     ("splice, to it, of nothing", E.EAGAIN, {READ_ONLY + " path": E.EBADF},
      from_pipe(lambda out, handle: os.splice(out, handle, 100))),

@@ -120,7 +120,7 @@ class Reads(OddCalls):
                     os.close(handle)
                     self.assertIsNotNone(os.stat(path))
             except OSError as error:
-                failures.append(error)
+                failures.append(str(error))
 
         threads = [threading.Thread(target=storm, args=(number,)) for number in range(16)]
         for thread in threads:

@@ -9,7 +9,9 @@ import subprocess
 import termios
 
 import member
+from kernel import RELEASE
 from odd import OddCalls
+from users import outcome
 from wait import until
 
 MAX = 1_044_480  # bytes in a record
@@ -21,9 +23,9 @@ class Writes(OddCalls):
     limit_s = 90
 
     def open(self, flags=os.O_RDWR, path=None):
-        """A handle on append, closed with the test."""
+        """A handle on append, closed after clogd has stopped. Only from Linux 5.16 on can such a close do without it."""
         handle = os.open(path or self.append, flags)
-        self.addCleanup(os.close, handle)
+        self.addCleanup(lambda: self.assertEqual(outcome(os.close, handle), 0 if RELEASE >= (5, 16) else errno.ENOTCONN))
         return handle
 
     def test_a_write_of_nothing_appends_nothing(self):

@@ -6,7 +6,6 @@ import itertools
 import os
 import resource
 import subprocess
-import unittest
 
 import handover
 import member
@@ -194,9 +193,13 @@ class StreamInode(member.MemberTest):
     def test_a_hand_over_keeps_the_numbers(self):
         self.go_on_after(self.member.hand_over)
 
-    @unittest.skipUnless(handover.RESENDS, "this kernel does not send requests again")
     def test_so_does_a_crash_under_systemd(self):
-        self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+        if handover.RESENDS:
+            self.go_on_after(lambda: (self.member.kill(), self.member.start()))
+        else:
+            self.trim()
+            self.member.crash_and_mount_anew(self)
+            self.assertEqual(self.mine(), self.others())
 
 
 if __name__ == "__main__":

@@ -224,7 +224,6 @@ class AtAMember(Cases, watched_places.AtAMember):
             self.put("a")
             file.wait_for_all(["modify"])
 
-    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
     def test_after_a_crash_removals_may_have_no_name(self):
         self.begin("changed", "removed", "load")
         with self.away():
@@ -233,7 +232,11 @@ class AtAMember(Cases, watched_places.AtAMember):
             self.flood()
             self.member.kill()
         self.member.start()
-        self.folder.wait_for_all(["modify changed", "modify"])
+        if not RESENDS:  # the mount is a new one, and needs a new watch
+            self.assert_told(self.member, "event=mount_not_continued")
+            self.folder = self.watch("cfg/keys")
+            self.put("changed")
+        self.folder.wait_for_all(["modify changed"] + ["modify"] * RESENDS)
 
 
 class Limits(Keys, watched_places.AtAMember):

@@ -4,7 +4,6 @@ import errno
 import os
 import subprocess
 import threading
-import unittest
 
 import member
 import users
@@ -94,14 +93,20 @@ class AtAMember(Cases, watched_places.AtAMember):
             self.assertIn("Operation not permitted", self.complaint)
         self.assertEqual(self.logs(), ["app"])
 
-    @unittest.skipUnless(RESENDS, "the mount does not outlive a crash")
     def test_after_a_crash_the_stand_in_reports_changes(self):
         self.news()
         with self.away():
             self.clog("log", "create", "app")
             self.member.kill()
         self.member.start()
-        self.top.wait_for_all(["mkdir .logs", "rmdir .logs"])
+        if RESENDS:
+            self.top.wait_for_all(["mkdir .logs", "rmdir .logs"])
+        else:  # the mount is a new one, and needs a new watch
+            self.assert_told(self.member, "event=mount_not_continued")
+            top = self.watch("")
+            self.assertIn("app", os.listdir(self.here))
+            self.clog("log", "create", "later")
+            top.wait_for("mkdir later")
 
     def test_a_mount_whose_logs_change_only_through_it_needs_no_process(self):
         os.mkdir(self.here + "/app")

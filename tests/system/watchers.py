@@ -315,13 +315,13 @@ class Restarts(Watching):
         self.assert_ends_cleanly()
 
     def test_watchers_outlast_kills(self):
-        if not RESENDS:
-            self.skipTest("this kernel cannot keep a mount over a crash")
         for _ in range(TIMES):
             with self.load() as toucher:
                 self.member.kill()
                 self.member.start()
             until(lambda toucher=toucher: state(toucher) in (None, "Z"), what="the toucher has ended")
+            if not RESENDS:  # the mount is a new one, and needs a new watch
+                self.watchers = [self.watch("stream")]
             self.assert_woken(*self.watchers)
         self.assert_ends_cleanly()
 
