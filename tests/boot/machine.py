@@ -7,7 +7,6 @@ A Container is booted by systemd-nspawn. systemd has no automounts in a containe
 machine, which QEMU boots with Debian's kernel."""
 
 import ctypes
-import glob
 import os
 import pathlib
 import shutil
@@ -170,9 +169,6 @@ class Container(Machine):
 
 class Emulated(Machine):
     seconds = 900
-    # In the order of their dependencies. Some kernels have some of them built in.
-    MODULES = ("virtio_ring", "virtio", "virtio_pci_legacy_dev", "virtio_pci_modern_dev", "virtio_pci", "netfs",
-               "fscache", "9pnet", "9pnet_virtio", "9p", "fuse", "autofs4", "inet_diag", "tcp_diag")
     INIT = """#!/busybox sh
 for module in /*.ko*; do /busybox insmod $module; done
 /busybox mkdir /new
@@ -180,35 +176,17 @@ for module in /*.ko*; do /busybox insmod $module; done
 exec /busybox switch_root /new /lib/systemd/systemd
 """
 
-    @classmethod
-    def fetch_kernel(cls, kept):
-        """Keeps Debian's kernel, and a first filesystem that mounts the root folder, without installing them."""
-        with tempfile.TemporaryDirectory() as folder:
-            package = run("apt-cache", "depends", "linux-image-amd64").partition("Depends:")[2].split()[0]
-            run("apt-get", "download", "-qq", package, cwd=folder, stderr=subprocess.DEVNULL)
-            run("sh", "-c", "dpkg-deb --fsys-tarfile *.deb | tar -x --wildcards './boot/vmlinuz*' '*/kernel/fs/*' "
-                "'*/kernel/net/*' '*/drivers/virtio/*'", cwd=folder)
-            first = pathlib.Path(folder, "first")
-            first.mkdir()
-            for number, name in enumerate(cls.MODULES):
-                for path in glob.glob(f"{folder}/**/kernel/**/{name}.ko*", recursive=True):
-                    shutil.copy(path, first / f"{number:02}-{os.path.basename(path)}")
-            shutil.copy("/bin/busybox", first)
-            (first / "init").write_text(cls.INIT)
-            (first / "init").chmod(0o755)
-            kept.mkdir(exist_ok=True)
-            run("sh", "-c", 'ls | ./busybox cpio -o -H newc > "$0"', kept / "initrd", cwd=first)
-            shutil.copy(glob.glob(f"{folder}/boot/vmlinuz*")[0], kept / "kernel")
-
     def power_on(self, **streams):
         if os.uname().machine != "x86_64":
             self.skipTest("only x86-64 is emulated")
-        kept = BUILD / "boot-kernel"
-        if not (kept / "kernel").exists():
-            self.fetch_kernel(kept)
+        kept = pathlib.Path(run(ROOT / "dev/kernel", "--fetch", "6.1").strip())
+        first = shutil.copytree(kept / "first", self.root / "first", dirs_exist_ok=True)
+        (first / "init").write_text(self.INIT)
+        (first / "init").chmod(0o755)
+        run("sh", "-c", "ls | ./busybox cpio -o -H newc > ../initrd", cwd=first)
         return subprocess.Popen(
             ["qemu-system-x86_64", "-accel", "tcg", "-cpu", "max", "-m", "1024", "-nodefaults", "-no-reboot",
-             "-display", "none", "-serial", "stdio", "-kernel", kept / "kernel", "-initrd", kept / "initrd",
+             "-display", "none", "-serial", "stdio", "-kernel", kept / "vmlinuz", "-initrd", self.root / "initrd",
              "-append", "console=ttyS0 quiet rw panic=-1 mitigations=off systemd.unit=multi-user.target "
              "systemd.getty_auto=no",
              "-virtfs", f"local,path={self.root},mount_tag=root,security_model=passthrough,multidevs=remap"], **streams)
