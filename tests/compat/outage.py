@@ -13,6 +13,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "system"))
 
 import cluster  # noqa: E402
+import kernel  # noqa: E402
 import member  # noqa: E402
 from member import read  # noqa: E402
 from users import outcome, write  # noqa: E402
@@ -23,7 +24,7 @@ OUTAGE = "45s" if member.soak() else "12s"  # more than the usual timeout
 
 
 def waits(child):
-    return b"request_wait" in read(f"/proc/{child.pid}/wchan")
+    return b"request_wait" in kernel.sleeps_in(child.pid)
 
 
 class Outage(cluster.ClusterTest):

@@ -305,7 +305,7 @@ class Crash(member.MemberTest):
         for record, restarts in ((b"a\n", crash), (b"b\n", [*crash, self.member.hand_over, *crash])):
             for waiter in waiters:
                 self.assertEqual(waiter.stdout.readline(), b"waits\n")
-                until(lambda w=waiter: b"poll" in member.read(f"/proc/{w.pid}/wchan"), what="it sleeps in poll")
+                until(lambda w=waiter: b"poll" in kernel.sleeps_in(w.pid), what="it sleeps in poll")
             for restart in restarts:
                 restart()
             self.shell("cat >> mnt/append", feed=record)

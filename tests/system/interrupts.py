@@ -70,13 +70,12 @@ class Interrupts(ClusterTest):
 
     def waits(self, child):
         """It waits for an answer of clogd, or a thread does that the kernel has made for it."""
-        def read_or_none(path):
+        def sleeps_in(task):
             try:
-                return read(path)
+                return kernel.sleeps_in(task)
             except FileNotFoundError:  # a thread that has ended
                 return b""
-        tasks = f"/proc/{child.pid}/task"
-        return any(b"request_wait" in read_or_none(f"{tasks}/{task}/wchan") for task in os.listdir(tasks))
+        return any(b"request_wait" in sleeps_in(task) for task in os.listdir(f"/proc/{child.pid}/task"))
 
     def pause(self, member):
         """Stops the members but this one, which then gets no quorum."""

@@ -27,6 +27,12 @@ URING_WRITEV, URING_POLL, URING_READ, URING_WRITE, URING_SPLICE = 2, 6, 22, 23, 
 NOWHERE = 0xFFFFFFFFFFFFFFFF
 
 
+def sleeps_in(pid):
+    """The function of the kernel in which a thread sleeps. Before Linux 5.16, wchan says 0 without frame pointers."""
+    with open(f"/proc/{pid}/{'wchan' if RELEASE >= (5, 16) else 'stack'}", "rb") as file:
+        return re.match(rb"(\[<\w+>\] )?([\w.]*)", file.readline())[2]
+
+
 def checked(found):
     """What a call gave, or its error."""
     if found < 0:

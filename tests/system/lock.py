@@ -18,6 +18,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import kernel
 import member
 import unit_user
 from apart import NET, ApartTest
@@ -60,7 +61,7 @@ def overlaps(names):
 
 
 def waits_in_mount(pid):
-    return b"request_wait_answer" in read(f"/proc/{pid}/wchan")
+    return b"request_wait_answer" in kernel.sleeps_in(pid)
 
 
 class Far(RemoteMount):

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import jwt
+import kernel
 from cluster import clog
 from member import MemberTest, holds, main, read
 from users import STRANGER, write
@@ -59,7 +60,7 @@ def errands(pid):
 
 def waits_for_fuse(pid):
     with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-        return read(f"/proc/{pid}/wchan") == b"request_wait_answer"
+        return kernel.sleeps_in(pid) == b"request_wait_answer"
     return False
 
 

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+import kernel
 import member
 import unit_user
 from caller_setting import KNOWS_NAMES, UNSEEN, by_setting
@@ -174,7 +175,7 @@ class Waiting(JobsTest):
         idle = self.script(["dash"], f"exec 3<> {TAKE}; echo open; read go <&9; cat <&3 && echo ok >&3")
         self.assertEqual(idle.stdout.readline(), b"open\n")
         onlooker = self.script(["dash"], f"exec stat -Lc %s /proc/{idle.pid}/fd/3")
-        until(lambda: b"request_wait_answer" in read(f"/proc/{onlooker.pid}/wchan"))
+        until(lambda: b"request_wait_answer" in kernel.sleeps_in(onlooker.pid))
         self.append(b"abc")
         self.assertEqual((onlooker.stdout.read(), idle.communicate(b"\n")[0], self.place()), (b"3\n", b"abc", 1))
 

@@ -10,6 +10,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import handover
+import kernel
 import member
 import users
 from caller_setting import KNOWS_NAMES, UNSEEN, seen_pid
@@ -31,7 +32,7 @@ def waits(process):
     except FileNotFoundError:
         return False
     return (any(re.search(r"/\.(take|pending)\.", file) for file in files)
-            and b"request_wait_answer" in read(f"/proc/{process.pid}/wchan"))
+            and b"request_wait_answer" in kernel.sleeps_in(process.pid))
 
 
 class QueueTest(ReaderTest):

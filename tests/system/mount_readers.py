@@ -14,6 +14,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import handover
+import kernel
 import member
 import users
 from caller_setting import KNOWS_NAMES
@@ -30,7 +31,7 @@ RECORD_MAX = 1_044_480
 
 def waits_in_follow(process):
     """Whether a process sleeps in a read of the mount."""
-    return handover.has_open(process, "follow") and b"request_wait_answer" in read(f"/proc/{process.pid}/wchan")
+    return handover.has_open(process, "follow") and b"request_wait_answer" in kernel.sleeps_in(process.pid)
 
 
 class ReaderTest(member.MemberTest):

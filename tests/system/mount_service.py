@@ -15,6 +15,7 @@ import threading
 import unittest
 
 import cluster
+import kernel
 import unit_user
 from handover import RESENDS
 from keeper import KeptMember
@@ -318,7 +319,7 @@ class Service(Served):
             far.kill()
             self.member.stop()
             far.launch()
-            until(lambda: b"poll" in read(f"/proc/{far.process.pid}/wchan"), what="it waits for a server")
+            until(lambda: b"poll" in kernel.sleeps_in(far.process.pid), what="it waits for a server")
             reader.kill()
             if RESENDS:
                 reader.wait(20)
@@ -334,7 +335,7 @@ class Service(Served):
         far.kill()
         self.member.stop()
         far.launch()
-        until(lambda: b"poll" in read(f"/proc/{far.process.pid}/wchan"), what="it waits for a server")
+        until(lambda: b"poll" in kernel.sleeps_in(far.process.pid), what="it waits for a server")
         self.assertEqual(far.stop(), 0)
         self.assertNotIn("event=server_lost", far.told())
         self.assertEqual(mounts(far.mount), [])

@@ -6,7 +6,7 @@ import os
 import pwd
 import signal
 import stat
-import threading
+import subprocess
 import time
 
 import cluster
@@ -285,19 +285,11 @@ class Restarts(Watching):
     @contextlib.contextmanager
     def load(self):
         """Gives the toucher's pid. Appends go on until the block ends, whether they succeed or not."""
-        done = threading.Event()
-
-        def append():
-            while not done.is_set():
-                outcome(self.append, 1, b"load\n")
-        thread = threading.Thread(target=append)
-        thread.start()
-        try:
+        # Not a thread: the next clogd would inherit its file, and before Linux 5.16 wait for itself to close it.
+        loop = f"until read -t 0; do echo load >> {self.mount}/{self.log}/append; done 2> /dev/null"
+        with self.spawn(["bash", "-c", loop], stdin=subprocess.PIPE):
             self.watchers[0].wait_for("modify")
             yield until(lambda: children(self.member.process))[0]
-        finally:
-            done.set()
-            thread.join()
 
     def assert_ends_cleanly(self):
         """Nothing keeps the mount busy, although the toucher has just worked."""
