@@ -369,7 +369,8 @@ static int tell(const struct input_fs *fs, struct message message, int fd)
 	return sidecar_send(fs->sidecar.socket, &message, sizeof message, fd);
 }
 
-/* Without O_DIRECT, sendfile(2) would read the page cache, where positions are not shifted. O_TMPFILE takes Linux 6.1. */
+/* Without O_DIRECT, sendfile(2) would read the page cache, where positions are not shifted. O_TMPFILE takes
+ * Linux 6.1. */
 static int create_unnamed(int root)
 {
 	const int flags = O_RDWR | O_DIRECT | O_CLOEXEC;

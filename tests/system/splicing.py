@@ -1,4 +1,4 @@
-"""splice(2) and sendfile(2) from files whose reads wait. Such a call locks its pipe, so it must not wait for records."""
+"""splice(2) and sendfile(2) from files whose reads wait. Such a call locks its pipe, so it must not wait."""
 
 import os
 import subprocess
@@ -82,13 +82,16 @@ class Hidden(Splicing):
             one.command = lambda: ["setpriv", "--bounding-set=-sys_ptrace", *command()]
         return one
 
+    def notes(self):
+        return read(self.member.path("status/errors")).count(b"billing/follow: a program seems to use splice")
+
     def test_records_in_a_locked_pipe_are_not_acknowledged_and_the_user_is_told(self):
         for flags in DISGUISES:
             self.shell(f"cat mnt/log/next > {self.path('offset')}")
-            first, notes = self.next(), read(self.member.path("status/errors")).count(b"billing/follow: a program seems")
+            first, notes = self.next(), self.notes()
             copier = self.copier(self.path("follow"), flags, "splice")
             self.append(b"one\n")
-            until(lambda: read(self.member.path("status/errors")).count(b"billing/follow: a program seems") > notes)
+            until(lambda: self.notes() > notes)
             copier.kill()
             copier.wait()
             self.assertEqual(self.settled_place(), first)
