@@ -13,7 +13,7 @@ import threading
 
 import kernel
 import member
-from keeper import KeptMember
+from keeper import ENDED, KeptMember
 from wait import until
 from writing import WritingTest
 
@@ -315,7 +315,7 @@ class Crash(member.MemberTest):
         if not RESENDS:
             self.crash()
             for waiter in waiters:
-                self.assertRegex(waiter.communicate()[1], b"not connected|connection abort")
+                self.assertRegex(waiter.communicate()[1], ENDED)
 
     def test_a_failed_start_leaves_no_dead_mount_to_the_next(self):
         until(lambda: len(self.member.keeper.kept) == 4, what="the mount is stored")
@@ -335,7 +335,7 @@ class Crash(member.MemberTest):
         until(lambda: os.path.exists(f"/proc/{writer.pid}/fd/5"), 60, "it has begun the second line")
         self.crash()
         _, said = writer.communicate(b"\n", 60)
-        self.assertIn(b"Input/output error" if RESENDS else b"not connected", said)
+        self.assertRegex(said, b"Input/output error" if RESENDS else ENDED)
         self.assert_log([b"whole\n"] + [b"another\n"] * RESENDS)
 
 

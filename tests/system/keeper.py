@@ -10,6 +10,7 @@ from member import Member
 from wait import until
 
 FIRST = 3  # where a process looks for them
+ENDED = b"not connected|connection abort"  # a call after the end of its mount, or during it
 
 
 class Keeper:
@@ -96,7 +97,7 @@ class KeptMember(Member):
         self.launch()
         test.assert_told(self, "event=started", started + 1)
         test.assertEqual(self.told().count("event=mount_not_continued"), times + 1)
-        test.assertIn(b"not connected", holder.communicate(b"\n")[1])
+        test.assertRegex(holder.communicate(b"\n")[1], ENDED)
 
     def close(self):
         self.keeper.close()

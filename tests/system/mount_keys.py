@@ -11,7 +11,7 @@ import member
 import users
 from caller_setting import UNSEEN, by_setting
 from handover import RESENDS
-from keeper import KeptMember
+from keeper import ENDED, KeptMember
 from keys_folder import Keys
 from member import read, root_only, soak
 from remote_mount import RemoteMount
@@ -437,7 +437,7 @@ class Restarts(member.MemberTest):
         else:
             self.reader.close()  # as for the draft: before Linux 5.16 every close waits for an answer
             self.member.crash_and_mount_anew(self, self.keys.path("a"), b"o")
-            self.assertIn(b"not connected", writer.communicate()[1])
+            self.assertRegex(writer.communicate()[1], ENDED)
         self.assertEqual(self.keys.get("a"), b"old")
 
 

@@ -18,7 +18,7 @@ import cluster
 import kernel
 import unit_user
 from handover import RESENDS
-from keeper import KeptMember
+from keeper import ENDED, KeptMember
 from member import MemberTest, main, mounts, read, root_only, soak
 from wait import until
 
@@ -327,7 +327,7 @@ class Service(Served):
                 until(lambda: "event=server_lost" in far.told(), 40, "the first attempt has failed")
             self.member.start()
             self.assert_told(far, "event=mount_continued" if RESENDS else "event=mount_not_continued")
-            self.assertRegex(writer.communicate(b"\n")[1], b"^$" if RESENDS else b"not connected")
+            self.assertRegex(writer.communicate(b"\n")[1], b"^$" if RESENDS else ENDED)
         self.assert_log([b"one\n"] + [b"two\n"] * RESENDS)
 
     def test_a_wait_with_a_kept_mount_ends_cleanly_at_a_stop(self):
