@@ -24,7 +24,7 @@ struct input_fs {
 	struct sidecar sidecar; /* is not running if the file system cannot be had */
 	int root;
 	bool used;
-	bool caches; /* the sidecar gets a copy of each file. Before Linux 5.16 it would wait for itself to close that */
+	bool caches; /* the sidecar gets a copy of stdin. Before Linux 5.16 it would wait for itself to close that */
 };
 
 /* As sidecar_start and sidecar_stop. A failure shows at input_fs_open. */

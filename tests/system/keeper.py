@@ -69,8 +69,8 @@ class KeptMember(Member):
         self.keeper = Keeper(self.folder)
 
     def command(self):
-        """Bash puts the descriptors in their places, but out of one another's way first. A copy that stayed open would keep
-        alive a mount that the process gives up."""
+        """Bash puts the descriptors in their places, but out of one another's way first. A copy that stayed open would
+        keep alive a mount that the process gives up."""
         self.keeper.settle()
         kept = self.keeper.kept
         moves = [(200 + place, descriptor) for place, descriptor in enumerate(kept.values())]
@@ -85,7 +85,7 @@ class KeptMember(Member):
         return tuple(self.keeper.kept.values())
 
     def crash_and_mount_anew(self, test, path=None, first=b""):
-        """A crash under a kernel before 6.9. A program has opened a file, and read its first bytes; it can read no more."""
+        """A crash under a kernel before 6.9. A program that has read the first bytes of a file can read no more."""
         script = f'exec 3< "$0"; dd bs=1 count={len(first)} status=none <&3; echo; read go; dd status=none <&3'
         holder = test.spawn(["sh", "-c", script, path or self.path("log/stream")], stdin=subprocess.PIPE,
                             stdout=subprocess.PIPE, stderr=subprocess.PIPE)

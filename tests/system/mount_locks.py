@@ -163,7 +163,8 @@ class OtherFiles(Locking, member.MemberTest):
             holder, = self.lockers(self.paths[0], 1)
             self.assertEqual(holder.flock(EX), 0)
             self.member.crash_and_mount_anew(self)
-            self.assertEqual((holder.flock(EX), Locker(self, self.paths[0], os.O_RDONLY).flock(EX | NB)), (errno.ENOTCONN, 0))
+            other, = self.lockers(self.paths[0], 1)
+            self.assertEqual((holder.flock(EX), other.flock(EX | NB)), (errno.ENOTCONN, 0))
 
     def test_a_lock_is_free_when_its_close_returns(self):
         """Also behind many other closes, which the kernel reports later."""
