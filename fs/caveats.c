@@ -24,12 +24,13 @@ void caveats_print(const struct caveats *caveats, char text[static CAVEATS_SIZE]
 		const char *line;
 	} rows[] = {
 		{caveats->met_foreign, "foreign: " FOREIGN "; " FOREIGN_REMEDY},
-		{caveats->met_hidden, "hidepid: /proc hides callers, so they cannot write keys; add clogd to its group"},
-		{untraced, "untraced: clogd may not trace other users, so some of their closes return before the commit"},
+		{caveats->met_hidden, "hidepid: /proc hides callers, so they cannot write keys; give clogd its group"},
+		{untraced, "untraced: clogd may not trace other users, so some closes return before their commit"},
 		{kernel < 615 && untraced, "linux-6.14: a failed handler's child keeps its job"},
 		{kernel < 609, "linux-6.8: a crash of clogd ends the mount's open files"},
-		{kernel < 606 && (untraced || caveats->met_foreign), "linux-6.5: splice(2) from a reader can stall its pipe"},
-		{kernel < 602 && untraced, "linux-6.1: the closes of timeout and similar programs return before the commit"},
+		{kernel < 606 && (untraced || caveats->met_foreign), "linux-6.5: splice(2) can stall its pipe"},
+		{kernel < 602 && untraced, "linux-6.1: the close of timeout(1) and the like returns before its commit"},
+		{kernel < 516, "linux-5.15: every close waits for clogd, and fails once clogd has stopped"},
 		{kernel < 514, "linux-5.13: even root cannot see which close is the last, as in 'untraced'"},
 		{kernel < 510, "linux-5.9: this kernel is not supported"},
 	};

@@ -24,7 +24,7 @@ void caveats_print(const struct caveats *caveats, char text[static CAVEATS_SIZE]
 
 void caveats_note_mount(bool allows_others);
 void caveats_note_hidden(void);
-/* A file is opened. The first foreign caller of a mount gets an event, and each foreign user a line in status/errors. */
+/* A file is opened. A mount's first foreign caller raises an event. Each foreign user gets a line in status/errors. */
 void caveats_note_open(struct fs *fs, struct fuse_req *req);
 
 #endif

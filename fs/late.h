@@ -6,8 +6,8 @@
  *
  * 1. reads of that key wait, whoever makes them (keys/calls.c);
  * 2. no lock on a key ends in the cluster (locks/);
- * 3. the same user's requests wait if they change or acknowledge something, or look at a file of that log. The user stands
- *    for the writer, since a script is many processes, and foreign callers have no ids. */
+ * 3. the same user's requests wait if they change or acknowledge something, or look at a file of that log. The user
+ *    stands for the writer, since a script is many processes, and foreign callers have no ids. */
 #ifndef CLOG_FS_LATE_H
 #define CLOG_FS_LATE_H
 

@@ -48,8 +48,8 @@ void writers_wrote(struct writers *writers, struct starters *starters, pid_t cal
 
 /* Whether the two calls below need a probe, for a file that has changes. */
 bool writers_close_asks(const struct writers *writers, pid_t caller);
-/* The caller closes the file. Returns true if it was killed, and the file can never be whole. With `trusts`, a kill that
- * may be a thread's exit(3) counts as none. */
+/* The caller closes the file. Returns true if it was killed, and the file can never be whole. With `trusts`, a kill
+ * that may be a thread's exit(3) counts as none. */
 bool writers_closed(const struct writers *writers, struct starters *starters, pid_t caller, bool trusts);
 /* Then guesses whether that close completes the file. `close` has the facts about the file. A list or a setting is
  * completed by its opener's close even if that is a shell. */

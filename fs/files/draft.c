@@ -325,8 +325,8 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	return rc;
 }
 
-/* A list's first write, or a close that tries it. It is answered when a trim to 0 has been committed, which changes nothing, and
- * which needs the same rights and the same majority. */
+/* A list's first write, or a close that tries it. It is answered when a trim to 0 has been committed, which changes
+ * nothing, and which needs the same rights and the same majority. */
 struct writing {
 	struct command command;
 	struct draft *draft;
@@ -383,7 +383,7 @@ static void write_list(struct fs *fs, const struct write *write, int status)
 
 void draft_write(struct fs *fs, const struct write *write)
 {
-	struct draft *const draft = draft_of(fs, &write->file);
+	struct draft *const draft = handle_of(fs, &write->file);
 	fs->draft_writer = caller(write->req);
 	fs->has_draft_writer = true;
 	draft->lost = draft->lost && draft->refusal == 0;

@@ -182,8 +182,8 @@ int connection_make(struct fs *fs, const struct fs_options *options, struct clog
 void connection_end(struct fs *fs)
 {
 	struct pollfd device = {.fd = fuse_session_fd(fs->session)};
-	/* libfuse unmounts by path, where another process may have mounted by now. It leaves the path alone if its device
-	 * has no connection, so it gets such a one. */
+	/* libfuse unmounts by path, where another process may have mounted by now. It leaves the path alone if its
+	 * device has no connection, so it gets such a device. */
 	const int blank = fs->folder.detached ? open("/dev/fuse", O_RDWR | O_CLOEXEC) : -1;
 	if (blank >= 0) {
 		dup3(blank, device.fd, O_CLOEXEC);

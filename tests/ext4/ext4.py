@@ -32,7 +32,7 @@ import shells  # noqa: E402,F401
 import tools  # noqa: E402,F401
 import unit_user  # noqa: E402
 import watching  # noqa: E402,F401
-from caller_setting import KNOWS_NAMES, ROOT, UNSEEN  # noqa: E402
+from caller_setting import KNOWS_NAMES, ROOT, SEES_FILES, UNSEEN  # noqa: E402
 from cases import ASPECTS, CASES, OLD, differences  # noqa: E402
 from keys_folder import Keys  # noqa: E402
 from remote_mount import RemoteMount  # noqa: E402
@@ -109,9 +109,9 @@ class Comparison:
 
     def conditions(self):
         """Whether each condition of the page holds here."""
-        return {"always": True, "clogd is not root": not ROOT,
+        return {"always": True, "clogd is not root": not SEES_FILES,
                 "the mount sees the caller": not UNSEEN,
-                "clogd is not root, but sees the caller": not ROOT and not UNSEEN,
+                "clogd is not root, but sees the caller": not SEES_FILES and not UNSEEN,
                 "the mount does not recognize the program": bool(self.renamed) or not KNOWS_NAMES}
 
     def mounts(self):

@@ -28,10 +28,10 @@ static void each_setting_has_its_rows(void **state)
 		{{.has_mount = true, .kernel = 601}, "linux-6.8 "},
 		{{.has_mount = true, .kernel = 601, .is_untraced = true},
 	         "untraced linux-6.14 linux-6.8 linux-6.5 linux-6.1 "},
-		{{.has_mount = true, .kernel = 510, .met_hidden = true}, "hidepid linux-6.8 linux-5.13 "},
+		{{.has_mount = true, .kernel = 510, .met_hidden = true}, "hidepid linux-6.8 linux-5.15 linux-5.13 "},
 		{{.kernel = 510}, ""},
 		{{true, true, true, true, 504},
-	         "foreign hidepid untraced linux-6.14 linux-6.8 linux-6.5 linux-6.1 linux-5.13 linux-5.9 "},
+	         "foreign hidepid untraced linux-6.14 linux-6.8 linux-6.5 linux-6.1 linux-5.15 linux-5.13 linux-5.9 "},
 	};
 	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)

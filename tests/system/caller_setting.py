@@ -14,6 +14,8 @@ import os
 import pathlib
 import sys
 
+import kernel
+
 # The tests of keys, locks and jobs. meson.build has them in the suite `callers`.
 DEFAULTS = dict.fromkeys("""
     callers replacing shell_habits ext4
@@ -29,6 +31,7 @@ NAME = os.environ.get("CLOG_TEST_SETTING") or DEFAULTS.get(pathlib.Path(sys.argv
 if NAME not in NAMES:
     sys.exit(f"invalid CLOG_TEST_SETTING '{NAME}': expected one of {', '.join(NAMES)}")
 ROOT, UNSEEN, RENAMED = NAME == "root", NAME == "unseen", NAME == "renamed"
+SEES_FILES = ROOT and kernel.RELEASE >= (5, 14)  # the mount can tell which close is the last
 KNOWS_NAMES = not (UNSEEN or RENAMED)  # the mount recognizes mv, rm, vim and so on
 
 

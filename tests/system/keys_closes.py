@@ -12,7 +12,7 @@ import unittest
 
 import member
 import users
-from caller_setting import KNOWS_NAMES, UNSEEN, by_setting
+from caller_setting import KNOWS_NAMES, SEES_FILES, UNSEEN, by_setting
 from keeper import KeptMember
 from keys_folder import Keys
 from loop_trace import LoopTrace
@@ -98,7 +98,7 @@ class Shells(Closes):
                   f"{{ {inner}; }} > jobs/inner; exec 3> jobs/open; echo 1 >&3; echo 2 >&3; exec 3>&-;"
                   f"(exec > jobs/all; {inner}); (exec >&-; exec > jobs/only; {inner}); cat keys/plain; rm keys/child")
         both = b"1\n2\n"
-        halves = by_setting([("inner", b"1\n")], root=[], unseen=[])
+        halves = [] if SEES_FILES else by_setting([("inner", b"1\n")], unseen=[])
         created = by_setting([], unseen=[("child", b"")])  # a condition cannot wait for what a child may write
         # A shell that gets the descriptor that it wants closes nothing before it writes, and so looks like tee.
         early = by_setting([], unseen=[("open", b"1\n"), ("only", b"1\n")])
@@ -158,7 +158,7 @@ class Shells(Closes):
         with LoopTrace(self, self.member.process.pid) as trace:
             self.shell("for i in {1..50}; do echo $i > keys/a; done")
         probes = sum(line.startswith("sendmsg") for line in trace.lines)
-        self.assertEqual((len(self.keys.news()), probes // 50), (50, by_setting(2, root=1, unseen=0)))
+        self.assertEqual((len(self.keys.news()), probes // 50), (50, 1 if SEES_FILES else by_setting(2, unseen=0)))
 
 
 class Kills(Closes):

@@ -21,7 +21,7 @@ import subprocess
 import sys
 
 import member
-import unit_user
+from caller_setting import SEES_FILES
 from handover import RESENDS
 from http_client import Door
 from keeper import KeptMember
@@ -31,7 +31,6 @@ from wait import until
 ROUNDS, STEPS = 24, 200
 SHRINKS_MAX = 400  # rounds that are played to shrink a failure
 ADDRESS, LOG = "127.0.0.1:7480", "/v1/logs/cfg"
-SEES_FILES = not unit_user.WANTED and b"\nino:" in member.read("/proc/self/fdinfo/1")  # since Linux 5.14
 LARGE = 600000  # two of them are too large for a value
 COPY = -1  # a slot that the model does not use
 NAMES = ["a", "a", "b", "b", "c", "s.tmp", "s.tmp", "t.tmp"]

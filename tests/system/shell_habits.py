@@ -13,7 +13,7 @@ tombstone, or the bare value. A comma stands for a newline within a record.
 import os
 
 import member
-from caller_setting import NAME
+from caller_setting import NAME, ROOT, SEES_FILES
 from keys_folder import Keys
 from member import read
 
@@ -138,7 +138,8 @@ class Habits(member.MemberTest):
         return " ".join(output.split()), " ".join(",".join(record.decode().splitlines()) for record in records)
 
     def test_they_differ_only_as_listed(self):
-        listed = {name: tuple(outcome) for name, settings, *outcome in DIFFERENCES if NAME in settings.split()}
+        setting = "unit" if ROOT and not SEES_FILES else NAME
+        listed = {name: tuple(outcome) for name, settings, *outcome in DIFFERENCES if setting in settings.split()}
         self.assertLessEqual(set(listed), set(HABITS))
         for number, (name, (script, *usual)) in enumerate(HABITS.items()):
             with self.subTest(name, script=script):
