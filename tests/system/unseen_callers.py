@@ -18,7 +18,7 @@ from keys_folder import Keys
 from member import read
 from remote_mount import RemoteMount
 from users import outcome, write
-from wait import until
+from wait import stretched, until
 
 ADDRESS = "127.0.0.1:8400"
 SHELLS = ("dash", "bash", "busybox sh", "zsh", "ksh", "mksh")
@@ -60,6 +60,15 @@ class Unseen(member.MemberTest):
         os.write(file, value)
         return file
 
+    def promise(self, name):
+        """Closes a job, and gives a socket whose end lets the kernel release it."""
+        here, there = socket.socketpair()
+        file = self.redirected(self.jobs.path(name), name.encode())
+        socket.send_fds(here, [b"x"], [file])
+        here.close()
+        os.close(file)
+        return there
+
 
 class Closes(Unseen):
     def test_children_and_inner_redirections_publish_no_part(self):
@@ -97,6 +106,24 @@ class Closes(Unseen):
             for file in files:
                 os.close(file)
             self.assertEqual([value for _, value in self.keys.news()], [b"first", b"2nd"])
+
+    def test_a_close_under_the_keys_lock_is_tried_without_an_event(self):
+        before = self.member.told()
+        self.shell("flock keys/a dd if=file of=keys/a status=none")
+        self.assertEqual(self.keys.news(), [("a", b"job\n")])
+        self.assertEqual(self.member.told()[len(before):].count("level=warning"), 0)
+
+    def test_a_stop_commits_a_file_whose_release_it_has_not_read(self):
+        holder = self.promise("a")
+        self.server.process.send_signal(signal.SIGSTOP)
+        until(lambda: b"State:\tT" in read(f"/proc/{self.server.process.pid}/status"))
+        self.server.process.terminate()
+        holder.close()
+        self.server.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.server.process.wait(stretched(60)), 0)
+        if not self.remote:
+            self.member.start()
+        self.assertEqual(Keys(self.mount, "jobs").news(), [("a", b"a")])
 
     def test_a_sole_writer_commits_at_its_close(self):
         file = os.open(self.keys.path("a"), os.O_WRONLY | os.O_TRUNC)
@@ -144,15 +171,6 @@ class Refusals(Unseen):
     def test_a_close_fails_for_a_list_that_is_incomplete(self):
         self.assertEqual(outcome(os.close, self.redirected(self.here + "/acl", b"p, user:1, log")), errno.EINVAL)
         self.assertEqual(read(self.mount + "/acl"), b"")
-
-    def promise(self, name):
-        """Closes a job, and gives a socket whose end lets the kernel release it."""
-        here, there = socket.socketpair()
-        file = self.redirected(self.jobs.path(name), name.encode())
-        socket.send_fds(here, [b"x"], [file])
-        here.close()
-        os.close(file)
-        return there
 
     def overtake(self, *names):
         """Another writer fills the queue between the close of these jobs and their commit."""
