@@ -84,6 +84,7 @@ class Uses:
         adders = [self.spawn(["sh", "-c", f"for i in 1 2 3 4 5; do echo {n}$i >> {keys.path('all')}; done"])
                   for n, keys in enumerate([here, there] * 2)]
         self.assertEqual([adder.wait() for adder in adders], [0] * 4)
+        there.names()  # waits for commits that follow their close
         self.assertEqual(sorted(here.get("all").split()), [b"%d%d" % (n, i) for n in range(4) for i in range(1, 6)])
 
     def conditions(self, here, there):
