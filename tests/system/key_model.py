@@ -173,7 +173,7 @@ class Model:
             self._store(key, b"")
         version = self.version(key)
         file = File(owner, Inode(key, condition, b"" if mode[0] in "wx" else self.value(key)), mode, version)
-        refuse(version == NONE and not file.writes, errno.ENOENT)  # it has found a draft
+        refuse(version == NONE and not file.writes and not self._is_new_lock_file(key), errno.ENOENT)  # a draft
         refuse(condition not in (ANY, version), errno.EEXIST)
         if mode[0] == "x" and not self.drop:
             refuse(self._is_claimed(key), errno.EEXIST)
@@ -183,6 +183,11 @@ class Model:
         file.base = len(file.inode.content) if file.at_end else None
         file.dirty = file.writes and (mode[0] == "w" or version == NONE)
         return file
+
+    def _is_new_lock_file(self, key):
+        """flock(1) must be able to open it, so whoever finds it reads it as empty."""
+        return not self.drop and any(file.inode.key == key and file.dirty and file.lock and not
+                                     (file.written or file.unlinked or file.lost) for file in self._files())
 
     def _is_claimed(self, key):
         return any(file.claim == key for file in self._files())
@@ -198,7 +203,8 @@ class Model:
         need(condition == ANY and self._finds(owner, key, condition) is not None)
         if key in self.temporary:
             return digest(self.temporary[key].content)
-        refuse(self.version(key) == NONE, errno.ENOENT)
+        is_empty = self._finds(owner, key, condition) and self._is_new_lock_file(key)
+        refuse(self.version(key) == NONE and not is_empty, errno.ENOENT)
         return digest(self.value(key))
 
     def read(self, slot):
