@@ -173,6 +173,9 @@ void locks_clear(struct fs *fs)
 {
 	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_all);
+		/* Its late changes are over, but locks_end_delayed has not had its turn. */
+		if (lock->late != 0 && --lock->pins == 0)
+			LIST_REMOVE(lock, in_pinned);
 		flock_claim_withdraw(lock, fs->leaving);
 		flock_table_remove(lock);
 	}

@@ -331,6 +331,20 @@ class RemoteRefusals(Refusals):
 class RemoteOrder(Order):
     remote = True
 
+    def test_a_lock_that_waits_for_it_ends_with_the_mount(self):
+        self.keys.put("lock", b"1")
+        with open(self.keys.path("lock")) as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            key = os.open(self.keys.path("a"), os.O_WRONLY | os.O_TRUNC)
+            self.member.process.send_signal(signal.SIGSTOP)
+            os.close(key)
+        os.statvfs(self.here)  # the mount has read both releases
+        self.far.process.terminate()
+        until(lambda: not member.mounts(self.here), what="the mount is detached while its commit waits")
+        self.member.process.send_signal(signal.SIGCONT)
+        self.assertEqual(self.far.process.wait(stretched(60)), 0, self.far.told())
+        self.assertEqual(self.shell("flock mnt/cfg/keys/lock cat mnt/cfg/keys/a"), b"")
+
     def test_more_writes_than_can_wait_for_it_all_succeed(self):
         files = [os.open(self.here + "/append", os.O_WRONLY) for _ in range(40)]
         key = os.open(self.keys.path("a"), os.O_WRONLY | os.O_TRUNC)
