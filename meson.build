@@ -27,6 +27,7 @@ endif
 root = include_directories('.')
 
 subdir('base/error')
+subdir('base/hash')
 subdir('base/errand')
 subdir('base/fileset')
 subdir('log')

@@ -8,6 +8,7 @@
 #include "client/private.h"
 
 #include "base/chain/chain.h"
+#include "base/search/search.h"
 #include "base/state/state.h"
 #include "proto/clog.pb-c.h"
 
@@ -258,17 +259,10 @@ uint64_t claims_unhandled(struct service *service, const struct service_hold *ho
 {
 	const struct claim *claim = hold->state;
 	const size_t count = claim != NULL ? claim->handled_count : 0;
-	size_t low = 0, high = count; /* of the first bound above the offset */
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-		if (claim->handled[middle] <= offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	if (low < count && low % 2 == 1)
-		offset = claim->handled[low++];
-	*end = low < count ? claim->handled[low] : UINT64_MAX;
+	size_t bound = SEARCH_FIRST(i, 0, count, claim->handled[i] > offset);
+	if (bound < count && bound % 2 == 1)
+		offset = claim->handled[bound++];
+	*end = bound < count ? claim->handled[bound] : UINT64_MAX;
 	return offset;
 }
 

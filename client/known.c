@@ -2,6 +2,7 @@
  * decides. */
 #include "client/private.h"
 
+#include "base/search/search.h"
 #include "proto/clog.pb-c.h"
 #include "service/readers/activity.h"
 #include "service/topics/configs.h"
@@ -22,19 +23,19 @@ struct known_reader {
 	bool exists;
 };
 
-/* The index of the first reader at or after a log and a name. */
+/* Orders readers by log, then by name. */
+static int compare_reader(const struct service_reader *reader, uint32_t log, const char *name)
+{
+	if (reader->log != log)
+		return reader->log < log ? -1 : 1;
+	return strcmp(reader->name, name);
+}
+
+/* The index of the first reader at or after a log and a name; with `after`, strictly after them. */
 static size_t search(const struct known_readers *known, uint32_t log, const char *name, bool after)
 {
-	size_t low = 0, high = known->count;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-		const struct service_reader *reader = &known->sorted[middle]->reader;
-		if (reader->log != log ? reader->log < log : strcmp(reader->name, name) < (after ? 1 : 0))
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, known->count,
+	                    compare_reader(&known->sorted[i]->reader, log, name) >= (after ? 1 : 0));
 }
 
 static struct known_reader *at(const struct known_readers *known, uint32_t log, size_t index)

@@ -1,5 +1,7 @@
 #include "service/service.h"
 
+#include "base/search/search.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -20,17 +22,9 @@ static struct service_spans *spans_of(const struct service_times *times, uint32_
 /* The index of the first span that ends above an offset. */
 static size_t search(const struct service_spans *spans, uint64_t offset)
 {
-	size_t low = 0, high = spans->count;
-	if (high == 0 || spans->all[high - 1].end <= offset)
-		return high;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-		if (spans->all[middle].end <= offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	if (spans->count == 0 || spans->all[spans->count - 1].end <= offset)
+		return spans->count;
+	return SEARCH_FIRST(i, 0, spans->count, spans->all[i].end > offset);
 }
 
 /* Gives a log's spans with room for one more. NULL: no memory. */

@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "base/fileset/fileset.h"
+#include "base/observe/limit.h"
 #include "base/observe/observe.h"
 #include "base/trace/libcurl.h"
 
@@ -43,7 +44,7 @@ static struct {
 	bool posted; /* libcurl has it */
 	bool stopping;
 	uint64_t stop_ms; /* until when */
-	uint64_t told_ms; /* 0: never */
+	struct observe_limit lost_limit; /* of the event spans_lost */
 	char error[CURL_ERROR_SIZE];
 	unsigned char answer[ANSWER_SIZE];
 	size_t answer_size;
@@ -177,11 +178,9 @@ static void end_batch(void)
 
 static void lose(size_t count, const char *reason)
 {
-	const uint64_t now_ms = uv_now(sender.loop);
 	queue_lose(count);
-	if (sender.told_ms != 0 && now_ms < sender.told_ms + TELL_MS)
+	if (!observe_limit_allows(&sender.lost_limit, uv_now(sender.loop), TELL_MS))
 		return;
-	sender.told_ms = now_ms;
 	observe_event(OBSERVE_WARNING, "spans_lost", OBSERVE_TEXT("url", sender.settings->url),
 	              OBSERVE_TEXT("reason", reason), OBSERVE_NUMBER("spans", count));
 }

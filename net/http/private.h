@@ -10,6 +10,7 @@
 #define CLOG_NET_HTTP_PRIVATE_H
 
 #include "base/channel/channel.h"
+#include "base/observe/limit.h"
 #include "base/tls/tls.h"
 #include "net/http/admin/http_samples.h"
 #include "net/http/http.h"
@@ -84,8 +85,8 @@ struct http {
 	struct http_worker *workers;
 	unsigned request_count; /* those without a connection, too */
 	size_t bodies_size;
-	uint64_t quiet_until_ms;       /* for the event input_ambiguous */
-	uint64_t lines_quiet_until_ms; /* for lines_refused */
+	struct observe_limit ambiguous_limit; /* of the event input_ambiguous */
+	struct observe_limit lines_limit;     /* of the event lines_refused */
 	bool split_long_lines;
 	int64_t date_s; /* of the last answer, and its text */
 	char date[HTTP_DATE_SIZE];

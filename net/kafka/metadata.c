@@ -79,9 +79,8 @@ bool metadata_broker(struct request *request, uint64_t member, struct broker *br
 
 static void warn(struct kafka *kafka, const struct service_member *member, const char *reason)
 {
-	if (listener_now(kafka) < kafka->warn_ms)
+	if (!observe_limit_allows(&kafka->broker_limit, listener_now(kafka), WARN_AGAIN_MS))
 		return;
-	kafka->warn_ms = listener_now(kafka) + WARN_AGAIN_MS;
 	observe_event(OBSERVE_WARNING, "kafka_broker_unusable", OBSERVE_TEXT("member", member->name),
 	              OBSERVE_TEXT("reason", reason));
 }

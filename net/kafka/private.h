@@ -19,6 +19,7 @@
 #define CLOG_NET_KAFKA_PRIVATE_H
 
 #include "base/channel/channel.h"
+#include "base/observe/limit.h"
 #include "base/observe/observe.h"
 #include "net/kafka/codes.h"
 #include "net/kafka/kafka.h"
@@ -61,7 +62,7 @@ struct kafka {
 	uv_timer_t timer;
 	struct connection *connections; /* newest first */
 	size_t unread_size; /* bytes of memory */
-	uint64_t warn_ms;                /* metadata.c: when brokers may be warned of again */
+	struct observe_limit broker_limit; /* of the event kafka_broker_unusable */
 	uint64_t starting_ms;            /* until then requests wait for a leader; 0: one was known */
 	uint64_t advertised_ms;          /* when advertise_check last ran */
 	bool uncertified;                /* it found that the certificate lacks the advertised host */

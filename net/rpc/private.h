@@ -9,6 +9,7 @@
 
 #include "base/channel/channel.h"
 #include "base/channel/framing.h"
+#include "base/observe/limit.h"
 #include "net/rpc/arena.h"
 #include "net/rpc/pool.h"
 #include "net/rpc/request.h"
@@ -104,7 +105,8 @@ struct rpc {
 	size_t input_size;
 	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
-	uint64_t backup_quiet_until_ms, backup_warning_until_ms;
+	struct observe_limit backup_limit; /* of the event backup_incomplete */
+	uint64_t backup_warning_until_ms;
 	const char *(*mount_caveats)(void);
 	char backup_warning[SERVICE_HEALTH_SIZE];
 	bool awaits_room;  /* the service was asked to tell */

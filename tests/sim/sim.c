@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/hash/hash.h"
 #include "base/observe/observe.h"
 #include "tests/sim/hunt.h"
 #include "tests/sim/runner.h"
@@ -274,6 +275,7 @@ int main(int argc, char **argv)
 	struct runner_result result;
 	const char *trace = getenv("CLOG_TRACE");
 	parse(&arguments, argc, argv);
+	hash_set_key(0, 0);
 	FILE *nowhere = fopen("/dev/null", "w");
 	bool traced = trace != NULL && strcmp(trace, "1") == 0;
 	if (!traced && nowhere != NULL)

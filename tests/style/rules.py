@@ -10,7 +10,7 @@ FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 15
 FOLDER_SOURCES_MAX = 40
 
-BASICS = ("error", "buffer", "chain", "state", "clock", "parse")
+BASICS = ("error", "buffer", "chain", "state", "clock", "parse", "search", "hash")
 # What a room may include, by doors; everyone may include those of BASICS. None: everything.
 ROOMS = {
     "error": set(),
@@ -19,6 +19,8 @@ ROOMS = {
     "state": set(),
     "clock": set(),
     "parse": set(),
+    "search": set(),
+    "hash": set(),
     "log": set(),
     "service": {"trace"},
     "errand": set(),
@@ -97,7 +99,7 @@ SECOND_DOORS = {
     f"{room}/{part}.h": f"{room}/{room.split('/')[-1]}.h"
     for room, parts in {
         "base/channel": "framing local",
-        "base/observe": "durations",
+        "base/observe": "durations limit",
         "client": "keeper",
         "log": "blocks crc disk scrub space views",
         "service": "append attributes budget change command compression cursor errors flags health keys levels locks logs "

@@ -150,9 +150,8 @@ void http_answer_warn(struct http_request *request, const char *sentence)
 	struct http *http = request->http;
 	free(request->warning);
 	request->warning = strdup(sentence);
-	if (uv_now(http->loop) < http->quiet_until_ms)
+	if (!observe_limit_allows(&http->ambiguous_limit, uv_now(http->loop), HTTP_WARNING_MS))
 		return;
-	http->quiet_until_ms = uv_now(http->loop) + HTTP_WARNING_MS;
 	observe_event(OBSERVE_WARNING, "input_ambiguous", OBSERVE_TEXT("log", http_request_log(request)),
 	              OBSERVE_TEXT("reason", sentence));
 }
@@ -172,9 +171,9 @@ static void report_lines(const struct http_request *request, int status, const c
 	struct http *http = request->http;
 	const bool lasts = status == 400 || status == 404 || status == 410 || status == 413 || status == 415 ||
 	                   status == 507;
-	if (!lasts || request->target.route->body != HTTP_BODY_LINES || uv_now(http->loop) < http->lines_quiet_until_ms)
+	if (!lasts || request->target.route->body != HTTP_BODY_LINES ||
+	    !observe_limit_allows(&http->lines_limit, uv_now(http->loop), HTTP_WARNING_MS))
 		return;
-	http->lines_quiet_until_ms = uv_now(http->loop) + HTTP_WARNING_MS;
 	observe_event(OBSERVE_WARNING, "lines_refused", OBSERVE_TEXT("log", http_request_log(request)),
 	              OBSERVE_TEXT("address", request->caller.address), OBSERVE_NUMBER("status", status),
 	              OBSERVE_TEXT("reason", sentence));

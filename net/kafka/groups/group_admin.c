@@ -2,6 +2,8 @@
  * logs that the caller may consume. One that has readers only in other logs is not listed, and is denied by name. */
 #include "net/kafka/groups/coordinator.h"
 
+#include "base/search/search.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -100,14 +102,7 @@ static int16_t turn_to(struct survey *survey, const char *id)
 {
 	if (!group_name_encode(id, survey->name))
 		return KAFKA_INVALID_GROUP_ID;
-	survey->next = 0;
-	for (uint32_t high = survey->count; survey->next < high;) {
-		const uint32_t middle = survey->next + (high - survey->next) / 2;
-		if (strcmp(survey->stored[middle].name, survey->name) < 0)
-			survey->next = middle + 1;
-		else
-			high = middle;
-	}
+	survey->next = SEARCH_FIRST(i, 0, survey->count, strcmp(survey->stored[i].name, survey->name) >= 0);
 	return survey->code;
 }
 

@@ -1,6 +1,7 @@
 /* The table of groups and their members: finding, adding and removing them within the limits. */
 #include "net/kafka/groups/group_private.h"
 
+#include "base/search/search.h"
 #include "net/kafka/codes.h"
 
 #include <assert.h>
@@ -14,15 +15,7 @@
 /* The index of a group, or where it would be. */
 static uint32_t search(const struct group_table *table, const char *name)
 {
-	uint32_t low = 0, high = table->count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		if (strcmp(table->groups[middle]->name, name) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, table->count, strcmp(table->groups[i]->name, name) >= 0);
 }
 
 struct group *group_find(const struct group_table *table, const char *name)

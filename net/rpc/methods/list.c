@@ -268,9 +268,8 @@ void list_warn_of_backup(struct call *call, uint32_t id, bool lacks_retries)
 	               "the backup of %s is incomplete: its client is too old to back up %s; upgrade that client", now,
 	               what);
 	rpc->backup_warning_until_ms = rpc_now(rpc) + RPC_BACKUP_SHOWN_MS;
-	if (rpc_now(rpc) < rpc->backup_quiet_until_ms)
+	if (!observe_limit_allows(&rpc->backup_limit, rpc_now(rpc), RPC_BACKUP_WARNING_MS))
 		return;
-	rpc->backup_quiet_until_ms = rpc_now(rpc) + RPC_BACKUP_WARNING_MS;
 	(void)snprintf(advice, sizeof advice, "this client is too old to back up %s; upgrade the client", what);
 	observe_event(OBSERVE_WARNING, "backup_incomplete", OBSERVE_TEXT("log", log.name),
 	              OBSERVE_TEXT("address", call->caller.address), OBSERVE_TEXT("advice", advice));

@@ -4,6 +4,8 @@ test('metrics', executable('metrics_test', 'metrics_test.c', include_directories
   dependencies: [observe_dep, test_allocation_dep, dependency('cmocka')]), suite: 'observe')
 test('denied', executable('denied_test', 'denied_test.c', include_directories: root,
   link_args: '-Wl,--wrap=clock_gettime', dependencies: [observe_dep, dependency('cmocka')]), suite: 'observe')
+test('event_limit', executable('limit_test', 'limit_test.c', include_directories: root,
+  dependencies: dependency('cmocka')), suite: 'observe')
 test('writer', executable('writer_test', 'writer_test.c', include_directories: root,
   dependencies: [observe_dep, dependency('cmocka')]), suite: 'observe')
 test('certificate_ends', executable('certificate_test', 'certificate_test.c', include_directories: root,
