@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "system/lib"))
 from member import Member, mounts, read  # noqa: E402 pylint: disable=wrong-import-position
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 

@@ -17,7 +17,7 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path += [str(ROOT / "tests/system"), str(ROOT / "tests/docs")]
+sys.path += [str(ROOT / "tests/system/lib"), str(ROOT / "tests/docs")]
 from wait import stretched, until  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("CLOG_BUILD", ROOT / "build")).resolve()

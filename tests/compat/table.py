@@ -8,7 +8,7 @@ fails when the file has other tables than the cases make; with --write it puts t
 import os
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 
 import appending  # noqa: E402,F401
 import growing  # noqa: E402,F401

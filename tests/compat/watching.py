@@ -65,7 +65,7 @@ def follow(place, command, in_order=True):
 
 
 def imfile(name, in_order):
-    # tests/system/watched_logs.py tries the patterns.
+    # tests/system/mount/watched_logs.py tries the patterns.
     @case("rsyslogd", f'`input(type="imfile" File="mnt/log/{name}")`', WATCH,
           EACH_ONCE + ". A pattern such as `mnt/app-*/parts/*.log` also finds logs that are created later. As in any "
           "folder, rsyslog can overlook a log that is removed and created again just after a trim")

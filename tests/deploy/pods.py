@@ -17,7 +17,7 @@ import time
 
 from manifests import run
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
 SPEED = 10

@@ -12,8 +12,9 @@ import signal
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 
+import search_path  # noqa: E402,F401
 import member  # noqa: E402
 from pages import MACHINES, ROOT, blocks  # noqa: E402
 from unit_user import open_device  # noqa: E402

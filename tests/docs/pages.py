@@ -7,7 +7,7 @@ one. Every other block has a comment before it that says where it runs:
 
     <!-- run: member -->                    at the page's member, in order with the transcripts (test_commands.py)
     <!-- run: n1 -->                        on that machine of the guide's cluster, by MachinesTest.follow (machines.py)
-    <!-- run: tests/system/proxies.py -->   by that test, which takes it from the page
+    <!-- run: tests/system/http/proxies.py -->   by that test, which takes it from the page
     <!-- not run: the reason -->
 """
 

@@ -269,7 +269,7 @@ class Interfaces(unittest.TestCase):
         self.assertEqual(shown, names)
 
     def test_http_has_the_requests_of_its_page(self):
-        """tests/system/http_described.py compares openapi.yaml with the server."""
+        """tests/system/http/http_described.py compares openapi.yaml with the server."""
         def plain(path):
             path = re.sub(r"\{\w+\}|\b(?:NAME|KEY|R|N)\b", "*", path.split("?")[0])
             return re.sub(r"^/v1/logs/\*/(?=records|lines|tail|retention)", "/v1/", path)

@@ -16,7 +16,7 @@ import time
 import records
 from operations import Recorder, digest
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
 TAIL_SIZE = 256 << 10  # bytes before the end where a tail begins

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position
 
 PORT, GRPC_PORT, HTTP_PORT, CLONE_PORT, KAFKA_PORT = 7400, 8400, 8080, 6400, 9092

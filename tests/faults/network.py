@@ -21,7 +21,7 @@ import grpc  # noqa: E402 pylint: disable=wrong-import-position
 import records
 from operations import NETWORK, Recorder, digest
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 import stubs  # noqa: E402 pylint: disable=wrong-import-position
 from stubs import clog_pb2, log_pb2  # noqa: E402 pylint: disable=wrong-import-position
 from wait import until  # noqa: E402 pylint: disable=wrong-import-position

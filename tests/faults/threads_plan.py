@@ -15,7 +15,7 @@ import pathlib
 import re
 import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "system/lib"))
 
 from service_tables import LOG_FLAGS  # noqa: E402
 

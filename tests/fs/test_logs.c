@@ -1,4 +1,4 @@
-/* Logs that a member does not know yet, or not any more. tests/system/many_logs.py has the rest. */
+/* Logs that a member does not know yet, or not any more. tests/system/mount/many_logs.py has the rest. */
 #include "tests/fs/mounted.h"
 
 #include <errno.h>

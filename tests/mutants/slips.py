@@ -47,10 +47,10 @@ SLIPS = {
         "tests/cluster/cluster_test_conditional", "offset == batch->expected"),
     "key_is_committed_from_its_last_sync": Slip(
         "fs/keys/close.c", "key_file_appends(file) ? file->content.size : 0", "file->content.size",
-        "cmd/clogd", "is_consistent(file)", ("mount_keys.py", "all_uses_and_the_events_of_failures")),
+        "cmd/clogd", "is_consistent(file)", ("keys/mount_keys.py", "all_uses_and_the_events_of_failures")),
     "spoiled_list_is_applied": Slip(
         "fs/files/draft.c", "kept->dirty && !draft->spoiled ? GUESS_ENDS", "kept->dirty ? GUESS_ENDS",
-        "cmd/clogd", "!draft->spoiled && !draft->lost", ("callers.py", "a_killed_writer_leaves_the_old_list")),
+        "cmd/clogd", "!draft->spoiled && !draft->lost", ("mount/callers.py", "a_killed_writer_leaves_the_old_list")),
 }
 
 

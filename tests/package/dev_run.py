@@ -12,7 +12,7 @@ import sys
 import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
+sys.path[:0] = [HERE + "/../docs", HERE + "/../system/lib"]
 
 import member  # noqa: E402
 from pages import at_a_member, blocks  # noqa: E402

@@ -16,7 +16,7 @@ import threading
 import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path[:0] = [HERE + "/../docs", HERE + "/../system"]
+sys.path[:0] = [HERE + "/../docs", HERE + "/../system/lib"]
 
 import manual  # noqa: E402
 from pages import ROOT  # noqa: E402

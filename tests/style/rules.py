@@ -117,7 +117,7 @@ CALLER_PRIVATE = {"fs/caller/process.h", "fs/caller/probe.h"}
 # Of /proc, the rest of the mount reads only what describes itself or the kernel.
 READS_CALLER = re.compile(r'"/proc/(?!self/|sys/|clog/)|\bfuse_req_getgroups\b|\bprograms_have\b')
 PROGRAM_NAMES_MAX = 32
-MAY_SLEEP = {"tests/system/wait.py"}
+MAY_SLEEP = {"tests/system/lib/wait.py"}
 EMPTY_NAMES = {"util", "utils", "misc", "common", "helper", "helpers"}
 
 BANNED = re.compile(
@@ -326,7 +326,7 @@ def python_sleep(path, text):
         if isinstance(node, ast.Call):
             name = getattr(node.func, "attr", getattr(node.func, "id", None))
             if name == "sleep":
-                yield node.lineno, "a test does not sleep: wait for a condition by tests/system/wait.py"
+                yield node.lineno, "a test does not sleep: wait for a condition by tests/system/lib/wait.py"
 
 
 def shell_sleep(path, text):
@@ -346,6 +346,17 @@ def folders(paths):
     for folder, count in collections.Counter(os.path.dirname(path) for path in paths if path.endswith(".c")).items():
         if count > FOLDER_SOURCES_MAX:
             yield f"{folder}/ has {count} C sources; {FOLDER_SOURCES_MAX} are the most"
+
+
+def system_tests(paths):
+    """Yields a line for each breach. The folders of tests/system share one search path for their modules."""
+    seen = {}
+    for path in (path for path in paths if path.startswith("tests/system/")):
+        folder, name = os.path.split(path)
+        if folder == "tests/system" and name != "meson.build":
+            yield f"{path}:1: a system test belongs in the folder of its subject, and a shared module in lib/"
+        elif name.endswith(".py") and name != "search_path.py" and seen.setdefault(name, path) != path:
+            yield f"{path}:1: {seen[name]} has the same name, so an import could find either"
 
 
 def _uses(source, homes):

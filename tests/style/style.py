@@ -53,7 +53,7 @@ def check_tree(root):
         with open(os.path.join(root, path), "rb") as file:
             breaches = sorted(check_file(path, file.read(), sources))
         found += [f"{path}:{line}: {sentence}" for line, sentence in breaches]
-    return found + list(rules.folders(paths)) + list(rules.sub_folders(sources)), len(paths)
+    return [*found, *rules.folders(paths), *rules.system_tests(paths), *rules.sub_folders(sources)], len(paths)
 
 
 def main():

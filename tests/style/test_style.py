@@ -224,6 +224,12 @@ class Rules(unittest.TestCase):
         self.assertIn("log/ has 41 C sources", *rules.folders([f"log/{i}.c" for i in range(41)]))
         self.assertIn("16 folders", *rules.folders([f"{i}/a" for i in range(16)]))
 
+    def test_system_tests_lie_in_folders_and_differ_in_name(self):
+        fine = [f"tests/system/{name}" for name in ("meson.build", "a/search_path.py", "b/search_path.py", "a/x.py")]
+        self.assertEqual(list(rules.system_tests([*fine, "tests/cmd/x.py"])), [])
+        self.assertIn("folder of its subject", *rules.system_tests([*fine, "tests/system/y.js"]))
+        self.assertIn("a/x.py has the same name", *rules.system_tests([*fine, "tests/system/b/x.py"]))
+
     def test_includes_that_are_not_from_the_root(self):
         self.assert_breach("log/store.c", '#include "index.h"\n', 1, "not a path from the root")
         self.assert_breach("log/store.c", '#include "../fs/fs.h"\n', 1, "not a path from the root")
@@ -328,7 +334,7 @@ class Rules(unittest.TestCase):
         self.assert_fine("tests/log/a.c", "int a = b->sleep(1) + no_sleep(2); /* sleep(1) */\n")
         for code in ("import time\ntime.sleep(1)\n", "from time import sleep\nsleep(1)\n"):
             self.assert_breach("tests/system/a.py", code, 2, "does not sleep")
-            self.assert_fine("tests/system/wait.py", code)
+            self.assert_fine("tests/system/lib/wait.py", code)
             self.assert_fine("dev/wait.py", code)
         self.assert_breach("tests/system/a", "#!/usr/bin/python3\nimport time\ntime.sleep(1)\n", 3, "does not sleep")
         self.assert_fine("tests/system/a.py", '"""time.sleep(1)"""  # time.sleep(1)\n')

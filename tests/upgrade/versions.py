@@ -6,7 +6,8 @@ import shutil
 import subprocess
 import sys
 
-sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system"))
+sys.path.insert(1, os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "system/lib"))
+import search_path  # noqa: E402,F401
 import member as members  # noqa: E402
 import released  # noqa: E402
 from member import Member, read  # noqa: E402

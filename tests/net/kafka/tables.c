@@ -1,4 +1,4 @@
-/* Prints the tables of all of Kafka's requests as JSON, for tests/system/kafka_tables.py. "advertised" counts
+/* Prints the tables of all of Kafka's requests as JSON, for tests/system/lib/kafka_tables.py. "advertised" counts
  * versions, from the oldest on. */
 #include "net/kafka/private.h"
 

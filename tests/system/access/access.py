@@ -12,6 +12,7 @@ import time
 
 import grpc
 
+import search_path  # noqa: F401
 import cluster
 import member
 import stubs

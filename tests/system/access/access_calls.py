@@ -8,6 +8,7 @@ import collections
 
 from kafka.protocol import admin, commit, group
 
+import search_path  # noqa: F401
 from kafka_raw import batch, record
 from service_tables import LOG_FLAGS
 

@@ -18,6 +18,7 @@ import grpc
 import yaml
 from kafka.protocol.admin import ApiVersionRequest
 
+import search_path  # noqa: F401
 import member
 import stubs
 import users
@@ -29,7 +30,7 @@ from stubs import clog_pb2, log_pb2
 from users import GROUP, OWNER, OWNING, User
 from wait import until
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 SERVER, HTTP = "127.0.0.1:8400", "127.0.0.1:7480"
 OLD_RIGHTS = ("produce", "consume", "observe", "admin")  # a grant of these leaves the level alone
 PAIRS = ("produce,read", "produce,consume", "read,admin")

@@ -10,6 +10,7 @@ import time
 
 import grpc
 
+import search_path  # noqa: F401
 import http2
 import jwt
 import member

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import threading
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest, clog, expired
 from member import mounts, read

@@ -6,6 +6,7 @@ import random
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 import stubs
 from member import main
 from served import HOST, ServedTest

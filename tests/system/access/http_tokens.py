@@ -5,6 +5,7 @@ import json
 import socket
 import ssl
 
+import search_path  # noqa: F401
 import member
 from cluster import PORT, ClusterTest
 from http_client import Door, Events, WebSocket, client_context, encode

@@ -6,6 +6,7 @@ import re
 import shutil
 import stat
 
+import search_path  # noqa: F401
 import member
 import users
 from users import GROUP, IN_GROUP, IN_GROUP_BESIDES, IN_GROUP_OF_MANY, OTHER, OWNER, OWNING

@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 from apart import run
 from cluster import clog
 from member import MemberTest, main, read

@@ -6,6 +6,7 @@ import os
 import subprocess
 import tempfile
 
+import search_path  # noqa: F401
 import member
 import users
 from caller_setting import KNOWS_NAMES

@@ -8,6 +8,7 @@ import subprocess
 
 import grpc
 
+import search_path  # noqa: F401
 import member
 import users
 from callers import AS_STRANGER

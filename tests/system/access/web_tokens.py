@@ -8,13 +8,14 @@ import subprocess
 import threading
 import time
 
+import search_path  # noqa: F401
 import jwt
 import member
 from cluster import clog
 from http_client import Door
 from wait import until
 
-ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
+ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../.."))
 ACCOUNT = "system:serviceaccount:shop:web"
 
 

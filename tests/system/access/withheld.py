@@ -15,6 +15,7 @@ import grpc
 from google.protobuf.json_format import MessageToDict
 from kafka.protocol import admin, commit, offset
 
+import search_path  # noqa: F401
 import member
 from chromium import Browser
 from clog_logs import Record
@@ -27,7 +28,7 @@ from stubs import clog_pb2
 from wait import until
 from withheld_views import DENIED, FILES, GRANTS, LOGS, NARROW, Furnished, faults, marking, of_file, of_metrics
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
+ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 ADMITTED = [user for user in NARROW if GRANTS[user]]  # the others cannot even connect
 TABLES = ["status", "status orders", "member list", "log list", "reader list --all", "topic list", "group list",
           *(command.replace("LOG", log) for log in ("log", "orders") for command in (

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 
+import search_path  # noqa: F401
 from backup import BackupTest
 from member import main, read
 

@@ -9,6 +9,7 @@ import shutil
 
 import grpc
 
+import search_path  # noqa: F401
 from backup import BackupTest
 from member import main, read
 from stubs import Client, clog_pb2, log_pb2

@@ -9,6 +9,7 @@ import subprocess
 import threading
 import unittest
 
+import search_path  # noqa: F401
 import cluster
 from compacted import CompactedTest, rot
 from member import main, read, soak

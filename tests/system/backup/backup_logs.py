@@ -7,6 +7,7 @@ import shutil
 import signal
 import time
 
+import search_path  # noqa: F401
 from backup import BackupTest
 from member import main, read
 from wait import until

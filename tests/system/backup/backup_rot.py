@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 
+import search_path  # noqa: F401
 import cluster
 from backup_gaps import GapTest, large
 from backup_kept import KeptTest

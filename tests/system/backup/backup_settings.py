@@ -7,6 +7,7 @@ import unittest
 
 import grpc
 
+import search_path  # noqa: F401
 from backup import BackupTest
 from member import main, read, soak
 from service_tables import LOG_FLAGS, READER_FLAGS, table

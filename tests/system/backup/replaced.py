@@ -3,6 +3,7 @@
 import os
 import shutil
 
+import search_path  # noqa: F401
 import cluster
 from backup import BackupTest
 from member import main, mounts, read

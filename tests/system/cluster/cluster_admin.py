@@ -3,6 +3,7 @@
 import errno
 import os
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from member import main, read
 from wait import until

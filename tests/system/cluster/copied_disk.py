@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import threading
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from member import main, read
 from wait import until

@@ -6,11 +6,12 @@ import re
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 import cluster
 from member import main, read
 from wait import until
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "docs"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..", "docs"))
 from pages import blocks  # noqa: E402  pylint: disable=wrong-import-position
 
 LARGE = 20000  # bytes of a packet that does not get through

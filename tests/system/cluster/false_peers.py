@@ -7,6 +7,7 @@ import ssl
 import struct
 import threading
 
+import search_path  # noqa: F401
 from cluster import PORT, expired
 from member import main, read
 from wait import until

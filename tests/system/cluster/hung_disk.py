@@ -3,6 +3,7 @@
 import os
 import subprocess
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from member import main, read
 from wait import until

@@ -6,6 +6,7 @@ import os
 
 import grpc
 
+import search_path  # noqa: F401
 import full_disk
 import stubs
 from cluster import ClusterTest, clog

@@ -6,6 +6,7 @@ import re
 import signal
 import time
 
+import search_path  # noqa: F401
 from apart import ApartTest, run
 from cluster import clog
 from http_client import Door, client_context

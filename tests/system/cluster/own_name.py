@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 import member
 from cluster import clog
 from wait import until

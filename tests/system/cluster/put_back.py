@@ -3,6 +3,7 @@ one. tests/cluster/data/test_birth.c has the cases that need time to pass."""
 
 import os
 
+import search_path  # noqa: F401
 from member import MemberTest, main
 from wait import until
 

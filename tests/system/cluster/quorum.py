@@ -5,6 +5,7 @@ import os
 import signal
 import threading
 
+import search_path  # noqa: F401
 from member import main, mounts, read
 from wait import until
 from writing import WritingTest

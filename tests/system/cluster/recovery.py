@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from member import main, read
 from wait import until

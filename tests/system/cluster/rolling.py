@@ -4,6 +4,7 @@ replaced. No write fails through the members that stay, and all that was acknowl
 import os
 import time
 
+import search_path  # noqa: F401
 from member import main, read, soak
 from wait import until
 from writing import WritingTest

@@ -16,6 +16,7 @@ import subprocess
 import grpc
 from kafka.protocol.metadata import MetadataRequest
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest, clog
 from http_client import Door, Events

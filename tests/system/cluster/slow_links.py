@@ -6,6 +6,7 @@ import subprocess
 import unittest
 from typing import BinaryIO
 
+import search_path  # noqa: F401
 from cluster import PORT, ClusterTest, clog
 from member import Member, main, mounts, read, soak
 from wait import until

@@ -3,6 +3,7 @@
 import json
 import shutil
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from member import main, read
 from wait import until

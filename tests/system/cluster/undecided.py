@@ -3,6 +3,7 @@
 import os
 import subprocess
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
 from wait import until

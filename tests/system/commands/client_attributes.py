@@ -11,6 +11,7 @@ import subprocess
 
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 import cluster
 import member
 from clog_logs import Record

@@ -6,6 +6,7 @@ import os
 import subprocess
 import threading
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from member import main, soak
 from wait import until

@@ -5,6 +5,7 @@ import glob
 import json
 import random
 
+import search_path  # noqa: F401
 import member
 from client_attributes import AttributesTest, Attributes
 

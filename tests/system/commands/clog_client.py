@@ -9,6 +9,7 @@ import subprocess
 
 import grpc
 
+import search_path  # noqa: F401
 import cluster
 from member import LOG, MemberTest, main, mounts, read
 from stubs import Client, log_pb2

@@ -11,6 +11,7 @@ import threading
 
 import grpc
 
+import search_path  # noqa: F401
 from clog_client import ADDRESS, ClientTest
 from cluster import clog
 from member import MemberTest, main, mounts, read, sanitized

@@ -5,12 +5,13 @@ import os
 import pty
 import subprocess
 
+import search_path  # noqa: F401
 from backup import BackupTest
 from cluster import clog
 from member import main
 from wait import until
 
-COMPLETION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "clog.bash")
+COMPLETION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "docs", "clog.bash")
 
 
 class Usage(BackupTest):

@@ -9,12 +9,13 @@ import select
 import socket
 import subprocess
 
+import search_path  # noqa: F401
 from cluster import clog
 from http_client import Door
 from member import MemberTest, main, read
 
 SERVER, HTTP = "127.0.0.1:8400", "127.0.0.1:8080"
-COMPLETION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "clog.bash")
+COMPLETION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "docs", "clog.bash")
 BODY_SIZE_MAX, LINES_COUNT_MAX = 12 << 20, 256 << 10
 DEADLINE_S = 60
 

@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 
+import search_path  # noqa: F401
 import member
 from wait import until
 

@@ -4,6 +4,7 @@ import os
 
 import grpc
 
+import search_path  # noqa: F401
 from backup import AllInterfacesTest
 from cluster import clog
 from http_client import Door

@@ -5,6 +5,7 @@ import os
 import signal
 import subprocess
 
+import search_path  # noqa: F401
 import cluster
 from member import MemberTest, holds, main, mounts, read
 from wait import stretched, until

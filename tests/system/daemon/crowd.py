@@ -11,6 +11,7 @@ import struct
 from collections.abc import Iterator
 from typing import Optional
 
+import search_path  # noqa: F401
 import http2
 from kafka_raw import PORT as KAFKA_PORT, fetch_request
 from member import Member, MemberTest, read, sanitized

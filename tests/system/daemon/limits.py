@@ -7,6 +7,7 @@ import socket
 import subprocess
 import urllib.request
 
+import search_path  # noqa: F401
 import member
 from wait import until
 

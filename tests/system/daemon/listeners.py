@@ -10,6 +10,7 @@ import ssl
 import subprocess
 import tempfile
 
+import search_path  # noqa: F401
 from cluster import clog
 from http_client import Door, client_context
 from member import MemberTest, main, read

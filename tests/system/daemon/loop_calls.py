@@ -7,6 +7,7 @@ import sys
 import unittest
 from unittest import mock
 
+import search_path  # noqa: F401
 import jwt
 from cluster import clog
 from loop_trace import LoopTrace, breaches
@@ -16,7 +17,7 @@ from tracing import Collector
 from users import OTHER, write
 from wait import until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "faults"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..", "faults"))
 from threads_run import exercise  # noqa: E402
 
 # The first event for a watcher executes the program again. Mapping or closing a file of the log reads nothing.

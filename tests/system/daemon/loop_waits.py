@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 import jwt
 import kernel
 from cluster import clog

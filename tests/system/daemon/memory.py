@@ -8,6 +8,7 @@ import selectors
 import socket
 import struct
 
+import search_path  # noqa: F401
 import cluster
 import http2
 from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, CrowdTest, http_request, kafka_frame, large,

@@ -13,6 +13,7 @@ import subprocess
 
 from kafka.protocol.group import JoinGroupRequest
 
+import search_path  # noqa: F401
 import cluster
 import http2
 from crowd import (GREETING, GRPC_PORT, HOST, HTTP_PORT, KAFKA_PORT, LARGE, LISTENERS, CrowdTest, http_request,
@@ -22,7 +23,7 @@ from kafka_raw import batch, produce_request, record
 from member import main, soak
 from wait import until
 
-VALUES = pathlib.Path(__file__).parents[2] / "deploy/helm/values.yaml"
+VALUES = pathlib.Path(__file__).parents[3] / "deploy/helm/values.yaml"
 CONNECTIONS = {KAFKA_PORT: 4096, GRPC_PORT: 2048, HTTP_PORT: 1024}
 SOAK_MIB = 256  # what TLS and the indexes add
 CALLS = 13  # on each connection of gRPC: more than 24,576 in all

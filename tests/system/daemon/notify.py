@@ -3,6 +3,7 @@
 import os
 import socket
 
+import search_path  # noqa: F401
 import member
 from wait import until
 

@@ -8,6 +8,7 @@ import os
 import shutil
 import subprocess
 
+import search_path  # noqa: F401
 import member
 import unit_user
 

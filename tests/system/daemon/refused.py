@@ -4,6 +4,7 @@ import errno
 import os
 import subprocess
 
+import search_path  # noqa: F401
 import member
 
 

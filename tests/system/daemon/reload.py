@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 
+import search_path  # noqa: F401
 import member
 import unit_user
 from cluster import clog, expired

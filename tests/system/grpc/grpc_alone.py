@@ -9,6 +9,7 @@ import grpc
 from google.protobuf import descriptor_pool, message_factory
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 import stubs
 from cluster import clog
 from member import MemberTest, main, read

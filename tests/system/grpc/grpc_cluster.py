@@ -8,6 +8,7 @@ import threading
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 import stubs
 from member import main, read
 from served import PORT, ServedTest

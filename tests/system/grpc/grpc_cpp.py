@@ -3,9 +3,10 @@
 import os
 import re
 
+import search_path  # noqa: F401
 from member import MemberTest, main
 
-ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.realpath(__file__)), "../.."))
+ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.realpath(__file__)), "../../.."))
 ADDRESS = "127.0.0.1:8404"
 BUILD_S = 120
 

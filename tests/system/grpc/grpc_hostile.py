@@ -5,6 +5,7 @@ import random
 import time
 
 import grpc
+import search_path  # noqa: F401
 import http2
 import stubs
 from http2 import Connection, call, frame, headers

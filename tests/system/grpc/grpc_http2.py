@@ -2,6 +2,7 @@
 
 import struct
 
+import search_path  # noqa: F401
 from http2 import (ACK, CONTINUATION, DATA, END_HEADERS, END_STREAM, GOAWAY, HEADERS, PADDED, PING, PREFACE, PRIORITY,
                    PUSH, RST_STREAM, SETTINGS, WINDOW_UPDATE, Connection, call, frame, headers, literal, setting)
 from member import MemberTest, main

@@ -4,13 +4,13 @@
 const assert = require('node:assert/strict');
 const { once } = require('node:events');
 const path = require('node:path');
-const others = require('node:module').createRequire(path.join(__dirname, '../node/package.json'));
+const others = require('node:module').createRequire(path.join(__dirname, '../../node/package.json'));
 const grpc = others('@grpc/grpc-js');
 const loader = others('@grpc/proto-loader');
 
 const [address, part] = process.argv.slice(2);
 const files = loader.loadSync(['log.proto', 'health.proto'],
-  { includeDirs: [path.join(__dirname, '../../proto')], defaults: true, longs: Number });
+  { includeDirs: [path.join(__dirname, '../../../proto')], defaults: true, longs: Number });
 const { log, grpc: own } = grpc.loadPackageDefinition(files);
 const plain = grpc.credentials.createInsecure();
 const DEADLINE_MS = 30000;

@@ -5,11 +5,12 @@ import re
 import signal
 import subprocess
 
+import search_path  # noqa: F401
 from member import MemberTest, main
 
 ADDRESS = "127.0.0.1:8403"
 PROGRAM = os.path.join(os.path.dirname(os.path.realpath(__file__)), "grpc_js.js")
-ROOT = os.path.join(os.path.dirname(PROGRAM), "..", "..")
+ROOT = os.path.join(os.path.dirname(PROGRAM), "../../..")
 # What the manual's worker takes for granted. It ends at the record "end".
 AROUND = f"""
 const others = require('node:module').createRequire('{ROOT}/tests/node/package.json');

@@ -5,6 +5,7 @@ import queue
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 from member import main
 from served import ServedTest
 from stubs import clog_pb2, log_pb2, request

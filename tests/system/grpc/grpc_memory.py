@@ -3,6 +3,7 @@
 import os
 import struct
 
+import search_path  # noqa: F401
 from http2 import ACK, DATA, END_HEADERS, END_STREAM, HEADERS, PREFACE, SETTINGS, Connection, frame, headers
 from http_client import client_context
 from member import MemberTest, main

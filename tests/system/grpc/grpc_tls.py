@@ -9,6 +9,7 @@ import tempfile
 
 import grpc
 
+import search_path  # noqa: F401
 import stubs
 from cluster import clog
 from member import MemberTest, main

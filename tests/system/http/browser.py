@@ -9,6 +9,7 @@ import os
 import random
 import threading
 
+import search_path  # noqa: F401
 import jwt
 import member
 import stubs

@@ -5,6 +5,7 @@ import glob
 import json
 import re
 
+import search_path  # noqa: F401
 import member
 from http_calls import LARGEST, HttpTest
 from http_client import Events, WebSocket, encode

@@ -10,6 +10,7 @@ import subprocess
 import time
 import unittest
 
+import search_path  # noqa: F401
 import member
 from http_client import Door, Events, WebSocket, encode, on_log, read_all, together
 from wait import until

@@ -7,6 +7,7 @@ import subprocess
 
 import yaml
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest, clog
 from http_described import DESCRIPTION

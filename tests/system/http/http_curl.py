@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest, clog
 from curl import Curl, Request

@@ -8,11 +8,12 @@ import subprocess
 
 import yaml
 
+import search_path  # noqa: F401
 import member
 from http_client import Door, Events, encode
 from service_tables import LOG_FLAGS
 
-DESCRIPTION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "openapi.yaml")
+DESCRIPTION = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "docs", "openapi.yaml")
 METHODS = ("GET", "HEAD", "POST", "PUT", "DELETE", "PATCH")
 
 

@@ -7,6 +7,7 @@ import os
 import subprocess
 import urllib.parse
 
+import search_path  # noqa: F401
 import member
 import mount_queue
 from http_calls import HttpTest

@@ -6,6 +6,7 @@ import shutil
 import signal
 import struct
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
 from http_calls import HttpTest

@@ -4,6 +4,7 @@ import contextlib
 import glob
 import http.client
 
+import search_path  # noqa: F401
 import member
 import proxy
 from cluster import ClusterTest

@@ -8,6 +8,7 @@ import struct
 
 import websockets.client
 
+import search_path  # noqa: F401
 import member
 from http_client import Door, WebSocket, encode, on_log
 from wait import until

@@ -13,12 +13,13 @@ import unittest.mock
 import grpc
 import websockets.client
 
+import search_path  # noqa: F401
 import member
 import proxy
 from http_client import Door, Events, encode
 from stubs import Client
 
-PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs/operate/proxies.md")
+PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "docs/operate/proxies.md")
 NAME = "log.example.com"
 ORIGIN = "https://" + NAME
 JSON = "application/json"

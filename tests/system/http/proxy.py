@@ -3,6 +3,7 @@
 import contextlib
 import subprocess
 
+import search_path  # noqa: F401
 from wait import until
 
 

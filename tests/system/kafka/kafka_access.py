@@ -9,6 +9,7 @@ import time
 import confluent_kafka
 import kafka
 
+import search_path  # noqa: F401
 import jwt
 from cluster import ClusterTest, clog
 from kafka_raw import PORT, Raw, batch, produce_request, record

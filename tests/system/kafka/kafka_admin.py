@@ -10,6 +10,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, Ne
 from kafka import admin
 from kafka.protocol.metadata import MetadataRequest
 
+import search_path  # noqa: F401
 from kafka_raw import ADDRESS, PORT, Raw, batch, record
 from cluster import ClusterTest
 from member import MemberTest, main, read

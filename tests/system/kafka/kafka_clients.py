@@ -9,6 +9,7 @@ import subprocess
 import confluent_kafka
 import kafka
 
+import search_path  # noqa: F401
 from cluster import clog
 from kafka_raw import ADDRESS
 from member import MemberTest, holds, main, read

@@ -9,6 +9,7 @@ import kafka
 from confluent_kafka.admin import ConfigResource, NewPartitions
 from kafka.protocol.admin import CreateTopicsRequest, DescribeConfigsRequest
 
+import search_path  # noqa: F401
 from cluster import clog
 from kafka_admin import AdminTest, outcome
 from kafka_clients import HERE, as_json

@@ -1,6 +1,6 @@
 """Compares clogd's tables with Kafka's message definitions, version by version:
 
-    tests/system/kafka_definitions.py build/cmd/clogd FOLDER...
+    tests/system/kafka/kafka_definitions.py build/cmd/clogd FOLDER...
 
 A FOLDER is clients/src/main/resources/common/message of Kafka's sources. Kafka 4 has dropped the oldest versions, so
 name one of Kafka 3 as well. If all agree this records the tables' digest, for kafka_versions.py.
@@ -12,6 +12,7 @@ import os
 import re
 import sys
 
+import search_path  # noqa: F401
 from kafka_tables import fields, tables, versions
 
 DIGEST_FILE = os.path.join(os.path.dirname(os.path.realpath(__file__)), "kafka_definitions.sha256")

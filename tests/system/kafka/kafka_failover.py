@@ -7,6 +7,7 @@ changes of each kind.
 import os
 import sys
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from kafka_groups import Group
 from kafka_raw import PORT

@@ -12,6 +12,7 @@ from kafka.protocol.admin import DeleteGroupsRequest, DescribeGroupsRequest, Lis
 from kafka.protocol.commit import GroupCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest
 from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from full_disk import fill
 from kafka_raw import ADDRESS, PORT, Raw

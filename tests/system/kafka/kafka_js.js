@@ -2,7 +2,7 @@
 'use strict';
 
 const fs = require('fs');
-const { Kafka, CompressionTypes, Partitioners, logLevel } = require('../node/node_modules/kafkajs');
+const { Kafka, CompressionTypes, Partitioners, logLevel } = require('../../node/node_modules/kafkajs');
 
 const [address, topic, count] = process.argv.slice(2);
 const bytes = (hex) => (hex === null ? null : Buffer.from(hex, 'hex'));

@@ -3,7 +3,7 @@
 //     kafka_js_consumer.js SERVERS TOPIC [earliest]
 'use strict';
 
-const { Kafka, logLevel } = require('../node/node_modules/kafkajs');
+const { Kafka, logLevel } = require('../../node/node_modules/kafkajs');
 
 const [servers, topic, start] = process.argv.slice(2);
 

@@ -2,7 +2,7 @@
 'use strict';
 
 const readline = require('readline');
-const { Kafka, Partitioners, logLevel } = require('../node/node_modules/kafkajs');
+const { Kafka, Partitioners, logLevel } = require('../../node/node_modules/kafkajs');
 
 const [address, topic] = process.argv.slice(2);
 

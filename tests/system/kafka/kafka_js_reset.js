@@ -3,7 +3,7 @@
 //     kafka_js_reset.js SERVER TOPIC earliest|latest
 'use strict';
 
-const { Kafka, logLevel } = require('../node/node_modules/kafkajs');
+const { Kafka, logLevel } = require('../../node/node_modules/kafkajs');
 
 const [server, topic, place] = process.argv.slice(2);
 

@@ -6,6 +6,7 @@ import subprocess
 
 from kafka.protocol.group import JoinGroupRequest, SyncGroupRequest
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from full_disk import fill
 from kafka_groups import NOT_COORDINATOR, UNKNOWN_MEMBER, Group, Steps

@@ -8,6 +8,7 @@ import kafka.admin
 from confluent_kafka.admin import ConfigResource, NewPartitions, NewTopic
 from kafka.protocol.types import Array, Boolean, Int8, Int16, Int32, Schema, String
 
+import search_path  # noqa: F401
 from cluster import clog
 from kafka_admin import AdminTest, outcome
 from kafka_groups import GRPC

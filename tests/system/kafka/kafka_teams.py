@@ -9,6 +9,7 @@ import subprocess
 import confluent_kafka
 from kafka.protocol.types import Array, Int16, Int32, Schema, String
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from kafka_groups import GROUP_FORBIDDEN, GRPC, NOT_COORDINATOR, QUICK, UNKNOWN_MEMBER, UNKNOWN_TOPIC, Steps
 from kafka_raw import ADDRESS, PORT, Raw, batch, record

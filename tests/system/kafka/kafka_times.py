@@ -4,6 +4,7 @@ import os
 import random
 import re
 
+import search_path  # noqa: F401
 from cluster import clog
 from kafka_raw import ADDRESS, Raw, batch, record
 from kafka_tables import ask

@@ -5,6 +5,7 @@ import os
 import shutil
 import struct
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from kafka_raw import PORT, Raw
 from kafka_settings import APPEND, DELETE, SET, WEEK, SettingsTest

@@ -5,6 +5,7 @@ With CLOG_RECORD=1 it writes those inputs anew."""
 import os
 import struct
 
+import search_path  # noqa: F401
 from kafka_definitions import DIGEST_FILE, digest
 from kafka_raw import ADDRESS, Raw, batch, record
 from kafka_tables import Code, ask, fields, tables, versions
@@ -61,7 +62,7 @@ class Versions(MemberTest):
         return self.connect()
 
     def test_the_tables_were_compared_with_kafkas_definitions(self):
-        self.assertEqual(read(DIGEST_FILE).decode(), digest(tables()), "run tests/system/kafka_definitions.py")
+        self.assertEqual(read(DIGEST_FILE).decode(), digest(tables()), "run tests/system/kafka/kafka_definitions.py")
 
     def test_the_fuzzer_starts_from_every_version(self):
         for name, api in tables().items():

@@ -18,6 +18,7 @@ from kafka.protocol.metadata import MetadataRequest
 from kafka.protocol.offset import OffsetRequest
 from kafka.protocol.produce import ProduceRequest
 
+import search_path  # noqa: F401
 from cluster import ClusterTest
 from kafka_raw import ADDRESS, PORT, InitProducerRequest, Raw, batch, fetch_request, produce_request, record, unpacked
 from member import MemberTest, main, read

@@ -7,6 +7,7 @@ import subprocess
 
 from kafka.protocol.admin import DescribeConfigsRequest
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from http_client import Door
 from kafka_groups import GRPC, QUICK, Group, Steps, kcat

@@ -10,6 +10,7 @@ import threading
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 from clog_client import ADDRESS
 from clog_logs import U64, LogsTest, Options, Record
 from cluster import ClusterTest, clog

@@ -4,6 +4,7 @@ import gzip
 import json
 import urllib.parse
 
+import search_path  # noqa: F401
 import member
 from http_calls import LARGEST, HttpTest
 from http_client import encode, together

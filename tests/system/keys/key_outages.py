@@ -4,6 +4,7 @@ import errno
 import os
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import cluster
 import member
 from keys_folder import Keys

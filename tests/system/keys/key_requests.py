@@ -4,6 +4,7 @@ import os
 import re
 import urllib.request
 
+import search_path  # noqa: F401
 from keys_folder import Keys
 from member import MemberTest, main
 

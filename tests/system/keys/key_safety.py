@@ -8,6 +8,7 @@ import shutil
 from grpc import StatusCode
 from kafka.admin import ConfigResource, KafkaAdminClient
 
+import search_path  # noqa: F401
 import unit_user
 from backup import AllInterfacesTest
 from client_keys import Bytes, ask, open_library

@@ -11,6 +11,7 @@ import sys
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import cluster
 import member
 from caller_setting import UNSEEN

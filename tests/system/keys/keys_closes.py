@@ -10,6 +10,7 @@ import subprocess
 import sys
 import unittest
 
+import search_path  # noqa: F401
 import member
 import users
 from caller_setting import KNOWS_NAMES, SEES_FILES, UNSEEN, by_setting

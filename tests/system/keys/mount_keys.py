@@ -6,6 +6,7 @@ import os
 import subprocess
 import unittest
 
+import search_path  # noqa: F401
 import cluster
 import member
 import users

@@ -20,6 +20,7 @@ import string
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 import member
 from caller_setting import SEES_FILES
 from handover import RESENDS

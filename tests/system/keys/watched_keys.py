@@ -9,6 +9,7 @@ import random
 import subprocess
 import unittest
 
+import search_path  # noqa: F401
 import member
 import users
 import watched_places

@@ -5,6 +5,7 @@ import glob
 import json
 import os
 
+import search_path  # noqa: F401
 from backup import BackupTest
 
 

@@ -9,7 +9,7 @@ from http_client import Door
 from wait import until
 
 PORT = 7480
-AXE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../node/node_modules/axe-core/axe.min.js")
+AXE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../node/node_modules/axe-core/axe.min.js")
 WIDTHS = (640, 375, 320)  # the first is also 1280 at a zoom of 200 %
 
 

@@ -6,7 +6,7 @@ import re
 
 def table(header, beginning, pattern):
     """What the pattern finds in a paragraph of a header."""
-    text = (pathlib.Path(__file__).resolve().parents[2] / "service" / header).read_text()
+    text = (pathlib.Path(__file__).resolve().parents[3] / "service" / header).read_text()
     rows = re.findall(pattern, re.sub(r"(?s)/\*.*?\*/", "", text.split(beginning, 1)[1].split("\n\n")[0]))
     assert rows, beginning
     return rows

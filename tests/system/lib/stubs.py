@@ -10,7 +10,7 @@ import grpc
 
 from member import LOG
 
-PROTO = os.path.join(os.path.dirname(os.path.realpath(__file__)), "../../proto")
+PROTO = os.path.join(os.path.dirname(os.path.realpath(__file__)), "../../../proto")
 
 # Otherwise each fork waits for gRPC's threads to end, now and then for ever. No child of a test uses gRPC.
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"

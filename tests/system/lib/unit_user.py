@@ -12,7 +12,7 @@ from caller_setting import ROOT
 
 WANTED = not ROOT
 UID = 61000  # stands for the user clog, whom the machine need not have
-UNIT = pathlib.Path(__file__).resolve().parents[2] / "deploy/systemd/clogd.service.in"
+UNIT = pathlib.Path(__file__).resolve().parents[3] / "deploy/systemd/clogd.service.in"
 
 
 def setting(key):

@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 
+import search_path  # noqa: F401
 import unit_user
 from caller_setting import UNSEEN, seen_pid
 from cluster import clog

@@ -11,6 +11,7 @@ import sys
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 import stubs
 from cluster import clog
 from http_client import Door
@@ -204,7 +205,7 @@ class OneMember(Lockers, MemberTest):
 
     def test_a_silent_client_loses_its_lock(self):
         one, _ = self.start()
-        program = "import stubs, grpc_locks as g; l = g.Locker(stubs.Client(g.ADDRESS)); l.take(); input(0)"
+        program = "import grpc_locks as g, stubs; l = g.Locker(stubs.Client(g.ADDRESS)); l.take(); input(0)"
         holder = self.spawn([sys.executable, "-Bc", program], cwd=os.path.dirname(os.path.realpath(__file__)),
                             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.enterContext(holder.stdin)

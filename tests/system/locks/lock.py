@@ -18,6 +18,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import kernel
 import member
 import unit_user
@@ -27,7 +28,7 @@ from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "docs"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..", "docs"))
 import pages  # noqa: E402
 
 PAGE = "docs/reference/readers.md"

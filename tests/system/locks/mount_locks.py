@@ -7,6 +7,7 @@ import random
 import resource
 import signal
 
+import search_path  # noqa: F401
 import cluster
 import member
 import users

@@ -10,11 +10,12 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest, clog
 from wait import until
 
-DEPLOY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "deploy")
+DEPLOY = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "deploy")
 SERVER = "127.0.0.1:9090"
 DISK_SIZE = 150 << 20  # bytes of the third one's, in memory: room for two segments
 LARGE = b"x" * 1000000

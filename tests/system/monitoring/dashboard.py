@@ -10,6 +10,7 @@ import shutil
 import signal
 import urllib.parse
 
+import search_path  # noqa: F401
 import member
 from dashboard_case import DashboardTest
 from http_client import encode, together

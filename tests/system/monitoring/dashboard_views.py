@@ -8,6 +8,7 @@ import json
 import os
 import urllib.parse
 
+import search_path  # noqa: F401
 import member
 from dashboard_case import PORT, DashboardTest
 from http_client import encode

@@ -2,6 +2,7 @@
 
 import json
 
+import search_path  # noqa: F401
 import member
 from dashboard_case import DashboardTest
 from http_client import encode

@@ -14,6 +14,7 @@ from unittest import mock
 from opentelemetry.proto.collector.trace.v1 import trace_service_pb2
 from opentelemetry.proto.trace.v1 import trace_pb2
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from member import MemberTest, main
 from stubs import Client, request

@@ -3,6 +3,7 @@
 import errno
 import os
 
+import search_path  # noqa: F401
 import member
 from member import read
 from wait import until

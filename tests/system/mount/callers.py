@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+import search_path  # noqa: F401
 import member
 from caller_setting import KNOWS_NAMES, ROOT, UNSEEN, by_setting
 from member import read

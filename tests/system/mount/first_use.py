@@ -5,6 +5,7 @@ import re
 import stat
 import time
 
+import search_path  # noqa: F401
 import member
 
 LISTS_PARTS = member.LOG != "log"  # a new cluster with only the default log does not

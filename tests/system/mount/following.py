@@ -9,6 +9,7 @@ import select
 import signal
 import threading
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
 from handles import resident

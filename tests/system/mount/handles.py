@@ -8,6 +8,7 @@ import resource
 import signal
 import socket
 
+import search_path  # noqa: F401
 import member
 from odd import OddCalls
 from wait import until

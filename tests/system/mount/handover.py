@@ -11,6 +11,7 @@ import subprocess
 import sys
 import threading
 
+import search_path  # noqa: F401
 import kernel
 import member
 from keeper import ENDED, KeptMember

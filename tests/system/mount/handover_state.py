@@ -5,6 +5,7 @@ import signal
 import struct
 import subprocess
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
 from keeper import KeptMember

@@ -4,6 +4,7 @@ written is there whole or not at all."""
 import os
 import signal
 
+import search_path
 import kernel
 from cluster import ClusterTest
 from member import main, read
@@ -44,7 +45,7 @@ print(found, len(text), count > 0, os.read(handle, 100).decode().split(), flush=
 """
 HANDLERS = ("restart", "interrupt", "python", "threads")
 NAMES = ("append", "log/lines")
-FOLDER = os.path.dirname(os.path.abspath(__file__))
+FOLDER = str(search_path.LIB)
 DEATHS = [(signal.SIGKILL, "deadly"), (signal.SIGTERM, "deadly"), (signal.SIGINT, "deadly"), (signal.SIGALRM, "deadly"),
           (signal.SIGKILL, "threads"), (signal.SIGKILL, "aio")] + [(signal.SIGKILL, "ring")] * kernel.has_ring()
 

@@ -4,6 +4,7 @@ import errno
 import os
 import struct
 
+import search_path  # noqa: F401
 import member
 from kernel import Buffer
 from users import outcome

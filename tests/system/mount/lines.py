@@ -3,6 +3,7 @@
 import errno
 import os
 
+import search_path  # noqa: F401
 import member
 
 MAX = 1_044_480  # bytes in a record

@@ -4,6 +4,7 @@ import base64
 import gzip
 import json
 
+import search_path  # noqa: F401
 from backup import AllInterfacesTest
 from http_client import Door
 from member import main, read

@@ -5,6 +5,7 @@ import json
 import os
 import urllib.parse
 
+import search_path  # noqa: F401
 import cluster
 import member
 from http_client import Door

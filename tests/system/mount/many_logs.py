@@ -7,6 +7,7 @@ import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import cluster
 import member
 from member import read

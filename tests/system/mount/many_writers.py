@@ -4,6 +4,7 @@ import os
 import re
 import threading
 
+import search_path  # noqa: F401
 import member
 
 SHELLS = 16

@@ -4,6 +4,7 @@ import concurrent.futures
 import errno
 import os
 
+import search_path  # noqa: F401
 import member
 import users
 from member import read

@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 
+import search_path  # noqa: F401
 import handover
 import member
 from cluster import clog

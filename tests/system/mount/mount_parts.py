@@ -8,6 +8,7 @@ import mmap
 import os
 import subprocess
 
+import search_path  # noqa: F401
 import member
 from cluster import clog
 from member import read

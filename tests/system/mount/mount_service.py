@@ -14,6 +14,7 @@ import subprocess
 import threading
 import unittest
 
+import search_path  # noqa: F401
 import cluster
 import kernel
 import unit_user

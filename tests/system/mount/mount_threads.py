@@ -3,11 +3,12 @@
 import os
 import sys
 
+import search_path  # noqa: F401
 from cluster import clog
 from member import MemberTest, holds, main, soak
 from wait import until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "faults"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..", "faults"))
 from threads_run import exercise  # noqa: E402
 
 ADDRESS = "127.0.0.1:7500"

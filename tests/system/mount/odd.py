@@ -3,6 +3,7 @@
 import errno
 import os
 
+import search_path  # noqa: F401
 import member
 
 KEPT = [b"zero\n", b"one\n"]

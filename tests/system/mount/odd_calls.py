@@ -13,6 +13,7 @@ import stat
 import struct
 import termios
 
+import search_path  # noqa: F401
 import kernel
 import member
 from odd import OddCalls

@@ -5,6 +5,7 @@ import os
 import socket
 import stat
 
+import search_path  # noqa: F401
 import member
 from odd import OddCalls
 

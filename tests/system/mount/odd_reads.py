@@ -7,6 +7,7 @@ import os
 import resource
 import threading
 
+import search_path  # noqa: F401
 import member
 from odd import OddCalls
 

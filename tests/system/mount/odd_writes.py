@@ -8,6 +8,7 @@ import os
 import subprocess
 import termios
 
+import search_path  # noqa: F401
 import member
 from kernel import RELEASE
 from odd import OddCalls

@@ -19,6 +19,7 @@ import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import member
 from users import ELSEWHERE, STRANGER
 

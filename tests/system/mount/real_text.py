@@ -5,6 +5,7 @@ import mmap
 import os
 import random
 
+import search_path  # noqa: F401
 import member
 
 SIZE = (300 if member.soak() else 100) * 1_000_000  # bytes at least

@@ -6,6 +6,7 @@ import fcntl
 import mmap
 import os
 
+import search_path  # noqa: F401
 import kernel
 import member
 from kernel import Buffer

@@ -12,6 +12,7 @@ tombstone, or the bare value. A comma stands for a newline within a record.
 
 import os
 
+import search_path  # noqa: F401
 import member
 from caller_setting import NAME, ROOT, SEES_FILES
 from keys_folder import Keys

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 import kernel
 import member
 import unit_user

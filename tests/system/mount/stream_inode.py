@@ -7,6 +7,7 @@ import os
 import resource
 import subprocess
 
+import search_path  # noqa: F401
 import handover
 import member
 import users

@@ -9,6 +9,7 @@ import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import kernel
 import member
 import unit_user

@@ -5,6 +5,7 @@ import os
 import subprocess
 import threading
 
+import search_path  # noqa: F401
 import member
 import users
 import watched_places

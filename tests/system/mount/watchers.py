@@ -9,6 +9,7 @@ import stat
 import subprocess
 import time
 
+import search_path  # noqa: F401
 import cluster
 import member
 import unit_user

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 
+import search_path  # noqa: F401
 import kernel
 from clog_client import ADDRESS
 from clog_logs import LogsTest

@@ -11,6 +11,7 @@ import time
 import confluent_kafka
 import grpc
 
+import search_path  # noqa: F401
 import stubs
 from backup import AllInterfacesTest
 from client_attributes import Bytes, LibraryAttributes

@@ -5,6 +5,7 @@ import re
 import signal
 import sys
 
+import search_path  # noqa: F401
 from clog_exec import HAS_INPUT_FS, ExecTest, write
 from loop_trace import LoopTrace
 from member import main, read, soak

@@ -5,6 +5,7 @@ import os
 import re
 import signal
 
+import search_path  # noqa: F401
 from clog_client import ADDRESS
 from clog_exec import ExecTest, write
 from cluster import clog

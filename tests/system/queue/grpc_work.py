@@ -13,6 +13,7 @@ import unittest
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 from clog_logs import Record
 from cluster import clog
 from grpc_readers import Subscription, code, named

@@ -11,6 +11,7 @@ import time
 
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 import stubs
 from clog_client import ADDRESS
 from clog_logs import U64, LogsTest, Options, Record

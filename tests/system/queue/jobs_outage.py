@@ -11,6 +11,7 @@ import re
 import sys
 import time
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest, clog
 from member import MemberTest, read

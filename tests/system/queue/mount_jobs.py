@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 
+import search_path  # noqa: F401
 import kernel
 import member
 import unit_user

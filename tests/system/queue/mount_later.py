@@ -4,6 +4,7 @@ import errno
 import os
 import re
 
+import search_path  # noqa: F401
 import member
 import users
 from cluster import clog

@@ -4,6 +4,7 @@ import errno
 import os
 import re
 
+import search_path  # noqa: F401
 import handover
 import member
 from caller_setting import UNSEEN
@@ -14,7 +15,7 @@ from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
-MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "docs", "reference", "readers.md")
+MANUAL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..", "docs", "reference", "readers.md")
 WARNING = "event=acknowledged_ahead"
 # What the manual's loops call: it prints its line, and fails at the one in $FATAL.
 HANDLERS = {

@@ -9,6 +9,7 @@ import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import handover
 import kernel
 import member

@@ -6,6 +6,7 @@ import re
 import subprocess
 import sys
 
+import search_path  # noqa: F401
 import member
 import users
 from caller_setting import UNSEEN, by_setting

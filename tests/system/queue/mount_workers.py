@@ -11,6 +11,7 @@ import signal
 import sys
 import time
 
+import search_path  # noqa: F401
 import member
 from cluster import ClusterTest
 from member import read

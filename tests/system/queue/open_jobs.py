@@ -4,6 +4,7 @@ import json
 
 import grpc
 
+import search_path  # noqa: F401
 from grpc_readers import named
 from jobs_network import JobsTest
 from member import main

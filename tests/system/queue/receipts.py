@@ -5,6 +5,7 @@ import shutil
 import subprocess
 from typing import Any, Callable
 
+import search_path  # noqa: F401
 from cluster import clog
 from grpc_work import Worker, which
 from http_client import Answer, Door

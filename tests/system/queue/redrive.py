@@ -8,6 +8,7 @@ import json
 import os
 import subprocess
 
+import search_path  # noqa: F401
 import stubs
 from clog_client import ADDRESS, GRPC_PORT, HTTP_ADDRESS, ClientTest
 from clog_logs import U64, LogsTest, Options

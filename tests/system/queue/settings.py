@@ -6,6 +6,7 @@ import errno
 
 import grpc
 
+import search_path  # noqa: F401
 import stubs
 from cluster import clog
 from grpc_work import Options, library

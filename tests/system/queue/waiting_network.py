@@ -11,6 +11,7 @@ import time
 import grpc
 from grpc import StatusCode
 
+import search_path  # noqa: F401
 from clog_client import ADDRESS, ClientTest
 from clog_logs import U64, LogsTest, Options, Record
 from cluster import ClusterTest

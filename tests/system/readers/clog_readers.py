@@ -8,6 +8,7 @@ import shlex
 import signal
 import subprocess
 
+import search_path  # noqa: F401
 from clog_client import ADDRESS
 from clog_logs import U64, LogsTest, Options, Record
 from cluster import clog

@@ -8,6 +8,7 @@ import sys
 import grpc
 from grpc import StatusCode
 
+import search_path
 from cluster import clog
 from member import main
 from served import ServedTest
@@ -81,7 +82,7 @@ class Readers(ReadersTest):
         third.send(next_offset=6)
         self.assertEqual(code(third.take, 1), StatusCode.INVALID_ARGUMENT)
         frozen = self.spawn([sys.executable, "-Bc", FREEZES, self.served(2), self.folder("app")],
-                            cwd=os.path.dirname(os.path.abspath(__file__)),
+                            cwd=search_path.LIB,
                             env={**os.environ, "TMPDIR": self.authority.name})
         self.assertTrue(os.WIFSTOPPED(os.waitpid(frozen.pid, os.WUNTRACED)[1]))
         last = Subscription(self.clients[2])

@@ -7,6 +7,7 @@ import re
 import tempfile
 import urllib.parse
 
+import search_path  # noqa: F401
 import member
 from http_calls import HttpTest
 from http_client import Events, WebSocket, encode
@@ -151,7 +152,7 @@ class Readers(HttpTest):
             self.assertEqual(connection.getresponse().status, 503)
 
     def test_the_loop_in_the_manual_works(self):
-        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/http.md").read_text()
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/reference/http.md").read_text()
         loop = re.search(r"    while :; do\n.*?    done\n", manual, re.S).group()
         with tempfile.TemporaryDirectory() as folder:
             self.shell(f"cd {folder}; receipt=; reader=http://{self.address}{READER}\n"
@@ -221,7 +222,7 @@ class Workers(HttpTest):
 
     def test_the_manuals_worker(self):
         self.deliver("attempts=2 dead_letter=failed")
-        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/reference/http.md").read_text()
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/reference/http.md").read_text()
         loop = re.findall(r"    while :; do\n.*?    done\n", manual, re.S)[1]
         with tempfile.TemporaryDirectory() as folder:
             self.shell(f"cd {folder}; reader=http://{self.address}{READER}\n"

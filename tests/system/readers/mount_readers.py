@@ -13,6 +13,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import search_path  # noqa: F401
 import handover
 import kernel
 import member

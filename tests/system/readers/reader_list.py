@@ -4,6 +4,7 @@ import ctypes
 import json
 import os
 
+import search_path  # noqa: F401
 from clog_client import ADDRESS
 from clog_logs import U64, LogsTest, Options
 from cluster import clog

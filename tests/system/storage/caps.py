@@ -7,6 +7,7 @@ import os
 
 import grpc
 
+import search_path  # noqa: F401
 import stubs
 from backup import AllInterfacesTest
 from client_keys import open_library

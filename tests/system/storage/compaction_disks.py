@@ -5,6 +5,7 @@ import json
 import os
 import unittest
 
+import search_path  # noqa: F401
 from backup import AllInterfacesTest
 from compacted import CompactedTest, rot
 from full_disk import MIB, fill, mount

@@ -8,6 +8,7 @@ import os
 import random
 import struct
 
+import search_path  # noqa: F401
 from backup import AllInterfacesTest
 from cluster import clog
 from full_disk import MIB, fill, mount, write

@@ -3,6 +3,7 @@
 import errno
 import shutil
 
+import search_path  # noqa: F401
 import member
 from history import UNKNOWN, History, Load
 from wait import until

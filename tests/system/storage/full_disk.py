@@ -6,6 +6,7 @@ import os
 import subprocess
 import unittest
 
+import search_path  # noqa: F401
 from cluster import ClusterTest, clog
 from member import MemberTest, main, read, soak
 from wait import until

@@ -6,6 +6,7 @@ import os
 import random
 import sys
 
+import search_path  # noqa: F401
 import member
 import text
 from history import KILLED, History, Load

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import threading
 
+import search_path  # noqa: F401
 import member
 from history import GONE, REFUSED, UNKNOWN, History, Load
 from wait import until
