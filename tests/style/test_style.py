@@ -333,19 +333,19 @@ class Rules(unittest.TestCase):
             self.assert_fine("cmd/commands/clog.c", f"int f(void)\n{{\n\treturn {call};\n}}\n")
         self.assert_fine("tests/log/a.c", "int a = b->sleep(1) + no_sleep(2); /* sleep(1) */\n")
         for code in ("import time\ntime.sleep(1)\n", "from time import sleep\nsleep(1)\n"):
-            self.assert_breach("tests/system/a.py", code, 2, "does not sleep")
+            self.assert_breach("tests/system/b/a.py", code, 2, "does not sleep")
             self.assert_fine("tests/system/lib/wait.py", code)
             self.assert_fine("dev/wait.py", code)
-        self.assert_breach("tests/system/a", "#!/usr/bin/python3\nimport time\ntime.sleep(1)\n", 3, "does not sleep")
-        self.assert_fine("tests/system/a.py", '"""time.sleep(1)"""  # time.sleep(1)\n')
-        self.assert_breach("tests/system/a.py", "def (:\n", 1, "not Python")
+        self.assert_breach("tests/system/b/a", "#!/usr/bin/python3\nimport time\ntime.sleep(1)\n", 3, "does not sleep")
+        self.assert_fine("tests/system/b/a.py", '"""time.sleep(1)"""  # time.sleep(1)\n')
+        self.assert_breach("tests/system/b/a.py", "def (:\n", 1, "not Python")
 
     def test_sleeps_in_shell(self):
         for code in ("sleep 1", "a; sleep 1", "while ! a; do sleep 1; done", "(/bin/sleep 1)", "a && sleep 2"):
-            self.assert_breach("tests/system/a.sh", f"set -e\n{code}\n", 2, "does not sleep")
-            self.assert_breach("tests/system/a", f"#!/bin/bash\n{code}\n", 2, "does not sleep")
+            self.assert_breach("tests/system/b/a.sh", f"set -e\n{code}\n", 2, "does not sleep")
+            self.assert_breach("tests/system/b/a", f"#!/bin/bash\n{code}\n", 2, "does not sleep")
             self.assert_fine("dev/run", f"#!/bin/bash\n{code}\n")
-        self.assert_fine("tests/system/a.sh", "# sleep 1\necho no_sleep asleep sleepless\n")
+        self.assert_fine("tests/system/b/a.sh", "# sleep 1\necho no_sleep asleep sleepless\n")
 
     def test_a_sub_folder_uses_only_what_its_main_header_says(self):
         def found(says, code):
