@@ -11,7 +11,7 @@ from kafka_raw import ADDRESS, Raw, batch, record
 from kafka_tables import Code, ask, fields, tables, versions
 from member import MemberTest, main, read
 
-CORPUS = os.path.join(os.path.dirname(DIGEST_FILE), "..", "fuzz", "corpus", "fuzz_kafka_requests")
+CORPUS = os.path.join(os.path.dirname(DIGEST_FILE), "../..", "fuzz", "corpus", "fuzz_kafka_requests")
 SEPARATOR = b"\xff<=>"
 VALUES = {"batch": batch(record(b"v")), "transaction": None, "instance": None, "member": "", "acks": -1, "index": 0,
           "unread": None, "offset": 0, "session": 0, "generation": -1, "type": 2, "session_ms": 6000, "size_max": 1000,
