@@ -220,7 +220,7 @@ static void look_at_members(struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	if (cluster->told_entry != members->entry)
-		queues_note_members(cluster);
+		session_note_members(cluster);
 	if (cluster->told_entry == members->entry || members->entry > cluster->applied.entry)
 		return;
 	if (cluster_leads(cluster) || cluster->role == CORE_LEADER)

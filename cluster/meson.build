@@ -36,6 +36,7 @@ cluster_sources = files(
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
   'retention/age.c', 'retention/border.c', 'retention/collect.c', 'retention/expiry.c', 'retention/reclaim.c', 'retention/refill.c',
   'retention/room.c',
+  'session/epoch.c', 'session/rows.c', 'session/session.c',
   'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/stray.c',
   'transport/transport.c',
   'transport/wire.c', 'transport/wire_reader.c')

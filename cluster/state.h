@@ -29,6 +29,7 @@
 #include "cluster/request.h"
 #include "cluster/retention/retention.h"
 #include "cluster/scrub.h"
+#include "cluster/session/session.h"
 #include "cluster/writer.h"
 #include "log/log.h"
 #include "service/service.h"
@@ -134,6 +135,7 @@ struct cluster {
 	struct peers peers;
 	struct members members;
 	struct logs logs;
+	struct sessions sessions;
 	struct queues queues;
 	struct retention retention;
 	struct keys keys;

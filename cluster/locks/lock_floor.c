@@ -6,8 +6,6 @@
 
 #include <errno.h>
 
-#define SALT_FACTOR UINT64_C(0x9e3779b97f4a7c15)
-
 static uint64_t floor_of(const struct cluster *cluster)
 {
 	return cluster->machine.logs.lock_floor;
@@ -20,20 +18,9 @@ bool lock_floor_is_hidden(const struct cluster *cluster)
 
 /* ---- Grants ---- */
 
-/* Entries' numbers recur after a restore or a recovery, but the cluster's id does not. No grant is 0. */
-static uint64_t salt(const struct cluster *cluster)
-{
-	return cluster->machine.cluster * SALT_FACTOR | UINT64_C(1) << 63;
-}
-
-uint64_t lock_floor_grant(const struct cluster *cluster)
-{
-	return cluster->locks.floor.grant ^ salt(cluster);
-}
-
 bool lock_floor_admits(const struct cluster *cluster, uint64_t grant)
 {
-	const uint64_t entry = grant ^ salt(cluster);
+	const uint64_t entry = lock_table_salt(cluster, grant);
 	return cluster->locks.floor.grace && !lock_floor_is_hidden(cluster) && floor_of(cluster) != 0 &&
 	       (entry >= floor_of(cluster) || MUTANT(LOCK_FLOOR_IGNORED)) && entry <= cluster->machine.entry;
 }
@@ -56,32 +43,17 @@ bool lock_floor_is_settled(const struct cluster *cluster)
 void lock_floor_begin(struct cluster *cluster)
 {
 	struct locking *locks = &cluster->locks;
-	locks->floor = (struct lock_floor){.grace = (floor_of(cluster) != 0 || lock_floor_is_hidden(cluster)) &&
-	                                            !MUTANT(LOCK_NO_GRACE),
-	                                   .since_ms = cluster_now(cluster)};
-}
-
-static bool is_complete(const struct locking *locks, const struct service_member *member)
-{
-	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++)
-		if (locks->sessions[i].member == member->id)
-			return locks->sessions[i].complete || member->role == SERVICE_SPARE;
-	return member->role == SERVICE_SPARE;
+	const bool inherits = floor_of(cluster) != 0 || lock_floor_is_hidden(cluster);
+	locks->floor = (struct lock_floor){.grace = inherits && !MUTANT(LOCK_NO_GRACE)};
+	locks->ends.since_ms = cluster_now(cluster);
 }
 
 /* Whether the locks of earlier leaders are all known, or their leases are over. */
 static bool knows_all(const struct cluster *cluster)
 {
-	const struct machine_members *members = &cluster->machine.members;
-	const uint64_t now_ms = cluster_now(cluster), election_ms = cluster->election_ms;
-	const uint64_t leaver_ms = cluster->queues.leaver_due_ms; /* that is the end of a shorter lease */
-	if (now_ms >= cluster->locks.floor.since_ms + LOCKS_LEASE_AT_LEADER * election_ms)
-		return true;
-	for (size_t i = 0; i < members->count; i++)
-		if (!is_complete(&cluster->locks, &members->members[i]))
-			return false;
-	return !cluster->locks.floor.has_refused &&
-	       (leaver_ms == 0 || now_ms >= leaver_ms + (LOCKS_LEASE_AT_LEADER - LEASE_AT_LEADER) * election_ms);
+	const struct session_table *ends = &cluster->locks.ends;
+	return cluster_now(cluster) >= ends->since_ms + session_lease_ms(cluster, ends->kind) ||
+	       (!cluster->locks.floor.has_refused && session_grace_is_over(cluster, ends));
 }
 
 /* ---- Raising and clearing the floor ---- */

@@ -1,31 +1,37 @@
-/* The leader's session with each member (lock_rows.h), its leases, and the fence. */
+/* The leader's session with each member (session/session.h), its leases, and the fence. */
 #include "cluster/locks/lock_table.h"
 
 #include "base/observe/observe.h"
 
 #include <errno.h>
 
-static uint64_t lease_ms(const struct cluster *cluster)
-{
-	return (uint64_t)LOCKS_LEASE_AT_LEADER * cluster->election_ms;
-}
+static const struct session_kind locks_kind = {.report = MESSAGE_LOCKS,
+                                               .answer = MESSAGE_LOCKS_RESULT,
+                                               .asks_flag = 2,
+                                               .complete_flag = 1,
+                                               .lease = LOCKS_LEASE_AT_LEADER,
+                                               .receive = locking_receive};
 
 /* ---- The term ---- */
-
-void locking_init(struct cluster *cluster)
-{
-	struct locking *locks = &cluster->locks;
-	TAILQ_INIT(&locks->member.all);
-	lock_table_init(&locks->table);
-}
 
 static void end_term(struct locking *locks)
 {
 	lock_table_finish(&locks->table);
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
-		lock_rows_finish(&locks->sessions[i].rows);
-		locks->sessions[i] = (struct lock_session){0};
+		struct lock_session *session = &locks->sessions[i];
+		session_leader_reset(&session->end, &locks_kind, 0);
+		*session = (struct lock_session){.end = session->end};
+		locks->ends.all[i] = &session->end;
 	}
+}
+
+void locking_init(struct cluster *cluster)
+{
+	struct locking *locks = &cluster->locks;
+	TAILQ_INIT(&locks->member.all);
+	locks->member.session.kind = locks->ends.kind = &locks_kind;
+	lock_table_init(&locks->table);
+	end_term(locks);
 }
 
 void locking_finish(struct cluster *cluster)
@@ -70,15 +76,15 @@ static bool may_take(const struct lock_session *session, const struct lock_item 
 {
 	if (!lock_table_matches(item, row) || (claims_grant(row) && !item->held))
 		return false;
-	return item->member == session->member ||
-	       (row->kind != LOCK_HAS && (item->former_member != session->member || item->former_id != row->id));
+	return item->member == session->end.member ||
+	       (row->kind != LOCK_HAS && (item->former_member != session->end.member || item->former_id != row->id));
 }
 
 static void attach(struct cluster *cluster, struct lock_session *session, struct lock_item *item,
                    const struct lock_row *row)
 {
 	struct locking *locks = &cluster->locks;
-	const bool moves = item->member != 0 && item->member != session->member;
+	const bool moves = item->member != 0 && item->member != session->end.member;
 	if (moves) {
 		lock_table_tell(cluster, item, LOCK_LOST);
 		item->former_member = item->member;
@@ -90,7 +96,7 @@ static void attach(struct cluster *cluster, struct lock_session *session, struct
 	if (moves || item->id != row->id)
 		item->inherited = item->held && !claims_grant(row);
 	lock_table_attach(item, session);
-	item->member = session->member;
+	item->member = session->end.member;
 	item->id = row->id;
 	item->waits = row->kind == LOCK_WANTS;
 	item->holder = row->holder;
@@ -125,7 +131,10 @@ static struct lock_item *create(struct cluster *cluster, const struct lock_sessi
 /* A held item ends at due_ms unless a claim comes, an inherited one after a whole lease, and a waiter at once. */
 static void make_orphan(const struct cluster *cluster, struct lock_item *item, uint64_t due_ms)
 {
-	item->due_ms = item->inherited ? cluster_now(cluster) + lease_ms(cluster) : item->held ? due_ms : 0;
+	if (item->inherited)
+		item->due_ms = cluster_now(cluster) + session_lease_ms(cluster, &locks_kind);
+	else
+		item->due_ms = item->held ? due_ms : 0;
 	lock_table_attach(item, NULL);
 }
 
@@ -158,7 +167,8 @@ static void take_row(struct cluster *cluster, struct lock_session *session, cons
 	if (item != NULL)
 		attach(cluster, session, item, row);
 	else
-		lock_rows_add(&session->rows, &(struct lock_row){.kind = refusal, .id = row->id, .token = row->token});
+		lock_rows_add(&session->end.rows,
+		              &(struct lock_row){.kind = refusal, .id = row->id, .token = row->token});
 }
 
 /* ---- Sessions ---- */
@@ -170,8 +180,8 @@ static void close_session(struct cluster *cluster, struct lock_session *session,
 	for (struct lock_item *item = TAILQ_FIRST(&locks->table.all); item != NULL; item = TAILQ_NEXT(item, link))
 		if (item->session == session)
 			make_orphan(cluster, item, due_ms);
-	lock_rows_finish(&session->rows);
-	*session = (struct lock_session){.member = session->member, .epoch = session->epoch};
+	session_leader_close(&session->end);
+	session->echo = 0;
 }
 
 static void end_orphans(struct cluster *cluster)
@@ -197,101 +207,74 @@ static void end_orphans(struct cluster *cluster)
 	              OBSERVE_NUMBER("count", count));
 }
 
-/* Finds or assigns a member's session, and reuses that of a removed member. NULL if it may have none. */
+/* Finds or assigns a member's session. NULL for a spare, or if the sender is not a member. */
 static struct lock_session *session_of(struct cluster *cluster, uint64_t member)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	const size_t index = member_index(cluster, member);
-	struct locking *locks = &cluster->locks;
-	struct lock_session *vacant = NULL;
 	if (index == members->count || members->members[index].role == SERVICE_SPARE)
 		return NULL;
-	for (struct lock_session *session = locks->sessions; session < locks->sessions + SERVICE_MEMBERS_MAX;
-	     session++) {
-		if (session->member == member)
-			return session;
-		if (vacant == NULL && !machine_members_has(members, session->member))
-			vacant = session;
+	const size_t found = session_table_find(&cluster->locks.ends, members, member);
+	assert(found < SERVICE_MEMBERS_MAX);
+	struct lock_session *session = &cluster->locks.sessions[found];
+	if (session->end.member != member) {
+		close_session(cluster, session, session_lease_end_ms(cluster, &session->end));
+		session_leader_reset(&session->end, &locks_kind, member);
 	}
-	assert(vacant != NULL);
-	close_session(cluster, vacant, vacant->heard_ms + lease_ms(cluster));
-	*vacant = (struct lock_session){.member = member};
-	return vacant;
+	return session;
 }
 
-void locking_send(struct cluster *cluster, uint64_t member, struct message *message, struct lock_rows *rows,
-                  const struct lock_head *head)
+static void receive_report(struct cluster *cluster, const struct message *message, const struct session_head *head)
 {
-	message->size = lock_rows_close(rows, head);
-	message->data = rows->bytes.data;
-	message->term = cluster->term;
-	message->from = cluster->identity.id;
-	if (message->size == 0)
-		return;
-	if (member != cluster->identity.id)
-		peer_send(cluster, member, message);
-	else if (message->type == MESSAGE_LOCKS)
-		lock_leader_receive(cluster, message);
-	else
-		lock_member_receive(cluster, message);
-}
-
-static void ask_for_epoch(struct cluster *cluster, struct lock_session *session, uint64_t epoch)
-{
-	session->open = false;
-	lock_rows_finish(&session->rows);
-	locking_send(cluster, session->member, &(struct message){.type = MESSAGE_LOCKS_RESULT, .round = epoch},
-	             &session->rows, &(struct lock_head){0});
-}
-
-void lock_leader_receive(struct cluster *cluster, const struct message *message)
-{
-	struct lock_head head;
 	struct lock_row row;
-	if (!leads(cluster) || message->term != cluster->term || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL ||
-	    lock_rows_open(message->data, message->size, &head) != 0)
+	if (!leads(cluster) || message->term != cluster->term || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
 		return;
 	struct lock_session *session = session_of(cluster, message->from);
-	if (session == NULL || message->round == 0 || message->round < session->epoch)
+	if (session == NULL)
 		return;
-	const bool begins = message->round > session->epoch && head.number == 1;
-	if (begins) {
-		/* The upper half of an epoch counts the member's starts. A process describes all that it still has. */
-		const bool restarted = message->round >> 32 != session->epoch >> 32;
-		close_session(cluster, session, restarted ? session->heard_ms + lease_ms(cluster) : 0);
-		session->epoch = message->round;
-		session->open = true;
-	} else if (message->round != session->epoch || !session->open || head.number != session->received + 1) {
-		ask_for_epoch(cluster, session, message->round);
+	const enum session_order order = session_leader_judge(&session->end, message->round, head->number);
+	if (order == SESSION_GAP)
+		session_refuse(cluster, &session->end, message->round);
+	if (order == SESSION_GAP || order == SESSION_STALE)
 		return;
+	if (order == SESSION_FIRST) {
+		/* A process describes all the locks that it still has. Those of an earlier process may be resumed. */
+		const bool restarted = !session_same_process(message->round, session->end.epoch);
+		close_session(cluster, session, restarted ? session_lease_end_ms(cluster, &session->end) : 0);
 	}
-	session->received++;
-	session->heard_ms = cluster_now(cluster);
-	session->complete = (head.flags & LOCK_COMPLETE) != 0;
+	const bool asks = session_leader_accept(&session->end, message->round, head, cluster_now(cluster));
 	for (size_t position = 0; lock_rows_next(message->data, message->size, &position, &row);)
 		take_row(cluster, session, &row);
-	if (begins)
+	if (order == SESSION_FIRST)
 		end_orphans(cluster);
-	if (session->echo == 0 && (head.flags & LOCK_ASKS) != 0) {
-		session->stamp_ms = head.stamp_ms;
+	if (asks && session->echo == 0) {
+		session->stamp_ms = head->stamp_ms;
 		session->echo = echo_want(cluster);
 	}
 }
 
+void locking_receive(struct cluster *cluster, const struct message *message)
+{
+	struct session_head head;
+	if (lock_rows_open(message->data, message->size, &head) != 0)
+		return;
+	if (message->type == MESSAGE_LOCKS)
+		receive_report(cluster, message, &head);
+	else
+		lock_member_receive(cluster, message, &head);
+}
+
 static void answer_all(struct cluster *cluster)
 {
-	struct locking *locks = &cluster->locks;
-	for (struct lock_session *session = locks->sessions; session < locks->sessions + SERVICE_MEMBERS_MAX;
-	     session++) {
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct lock_session *session = &cluster->locks.sessions[i];
 		const bool renews = session->echo != 0 && session->echo <= cluster->peers.echo.won;
 		if (renews) {
-			session->renewed_ms = session->stamp_ms;
+			session->end.renewed_ms = session->stamp_ms;
 			session->echo = 0;
 		}
-		if (session->open && (renews || lock_rows_pending(&session->rows)))
-			locking_send(cluster, session->member,
-			             &(struct message){.type = MESSAGE_LOCKS_RESULT, .round = session->epoch},
-			             &session->rows, &(struct lock_head){++session->sent, session->renewed_ms, 0});
+		if (session->end.open && (renews || session_rows_pending(&session->end.rows)))
+			session_answer(cluster, &session->end);
 	}
 }
 
@@ -304,22 +287,23 @@ void locking_advance(struct cluster *cluster)
 	if (!leading || !cluster_ready(cluster) || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
 		return;
 	lock_floor_advance(cluster);
-	lock_table_advance(cluster);
+	lock_table_advance(cluster, lock_floor_is_settled(cluster));
 	answer_all(cluster);
 	lock_floor_propose(cluster);
 }
 
 void locking_look(struct cluster *cluster)
 {
-	struct locking *locks = &cluster->locks;
 	lock_member_look(cluster);
 	if (!leads(cluster))
 		return;
-	/* This member watches its own lease. */
-	for (struct lock_session *session = locks->sessions; session < locks->sessions + SERVICE_MEMBERS_MAX; session++)
-		if (session->count > 0 && session->member != cluster->identity.id &&
-		    cluster_now(cluster) >= session->heard_ms + lease_ms(cluster))
-			close_session(cluster, session, session->heard_ms + lease_ms(cluster));
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct lock_session *session = &cluster->locks.sessions[i];
+		const uint64_t end_ms = session_lease_end_ms(cluster, &session->end);
+		/* lock_member_look watches this member's own lease. */
+		if (session->count > 0 && session->end.member != cluster->identity.id && cluster_now(cluster) >= end_ms)
+			close_session(cluster, session, end_ms);
+	}
 	end_orphans(cluster);
 }
 

@@ -12,7 +12,7 @@ static int compare(const void *one, const void *other)
 	return order != 0 ? order : (int)a->key_size - (int)b->key_size;
 }
 
-static void add_items(const struct lock_queue *queue, bool held, struct lock_rows *rows, uint64_t *count)
+static void add_items(const struct lock_queue *queue, bool held, struct session_rows *rows, uint64_t *count)
 {
 	for (const struct lock_item *item = TAILQ_FIRST(&queue->items); item != NULL; item = TAILQ_NEXT(item, in_queue))
 		if (item->held == held && (*count)++ < SERVICE_LOCK_ROWS_MAX)
@@ -25,7 +25,7 @@ static void add_items(const struct lock_queue *queue, bool held, struct lock_row
 }
 
 /* -ENOMEM. */
-static int add_all(const struct lock_table *table, uint32_t log, struct lock_rows *rows, uint64_t *count)
+static int add_all(const struct lock_table *table, uint32_t log, struct session_rows *rows, uint64_t *count)
 {
 	struct buffer sorted = {0};
 	const size_t size = sizeof(struct lock_queue *);
@@ -48,12 +48,12 @@ static int add_all(const struct lock_table *table, uint32_t log, struct lock_row
 void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log)
 {
 	struct message message = {.result = {.number = number}};
-	struct lock_rows rows = {0};
+	struct session_rows rows = {0};
 	if (log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL)
 		message.result.status = served_absence(cluster, log);
 	else
 		message.result.status = add_all(&cluster->locks.table, log, &rows, &message.result.value);
-	message.size = lock_rows_close(&rows, &(struct lock_head){0});
+	message.size = session_rows_close(&rows, &(struct session_head){0});
 	message.data = rows.bytes.data;
 	if (message.size == 0)
 		message.result.status = -ENOMEM;
@@ -61,14 +61,14 @@ void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number,
 		request_send_result(cluster, origin, &message.result, message.data, message.size);
 	else if (lock_list_result(cluster, &message))
 		request_result(cluster, &message.result);
-	lock_rows_finish(&rows);
+	session_rows_finish(&rows);
 }
 
 bool lock_list_result(struct cluster *cluster, const struct message *message)
 {
 	struct service_command *command = message->result.status == 0 ? request_find(cluster, message->result.number)
 	                                                              : NULL;
-	struct lock_head head;
+	struct session_head head;
 	struct lock_row row;
 	size_t count = 0, position = 0;
 	if (command == NULL || command->kind != SERVICE_FIND_LOCKS)

@@ -32,10 +32,10 @@ static bool has_level(const struct cluster *cluster)
 uint32_t lock_lease_op(struct service *service)
 {
 	const struct cluster *cluster = (struct cluster *)service;
-	const uint64_t now_ms = cluster_now(cluster);
-	const uint64_t renewed_ms = cluster_alone(cluster) ? now_ms : cluster->locks.member.renewed_ms;
-	const uint64_t end_ms = renewed_ms + timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
-	return renewed_ms != 0 && end_ms > now_ms ? (uint32_t)(end_ms - now_ms) : 0;
+	const uint64_t lease_ms = timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
+	if (cluster_alone(cluster))
+		return (uint32_t)lease_ms;
+	return (uint32_t)session_member_left_ms(&cluster->locks.member.session, lease_ms, cluster_now(cluster));
 }
 
 /* Whether the lease lasts until the next look. */
@@ -68,15 +68,14 @@ static void destroy(struct lock_member *member, struct lock_claim *claim)
 static void report(struct cluster *cluster, const struct lock_row *row)
 {
 	struct lock_member *member = &cluster->locks.member;
-	if (member->epoch != 0)
-		lock_rows_add(&member->rows, row);
+	if (member->session.epoch != 0)
+		lock_rows_add(&member->session.rows, row);
 	cluster->host->wake_soon(cluster->host);
 }
 
 static void forget_epoch(struct cluster *cluster)
 {
-	struct lock_member *member = &cluster->locks.member;
-	member->epoch = 0;
+	session_member_end(&cluster->locks.member.session);
 	cluster->host->wake_soon(cluster->host);
 }
 
@@ -223,7 +222,7 @@ void lock_member_finish(struct cluster *cluster)
 		next = TAILQ_NEXT(claim, link);
 		free(claim);
 	}
-	lock_rows_finish(&member->rows);
+	session_rows_finish(&member->session.rows);
 }
 
 /* ---- What the leader says ---- */
@@ -265,21 +264,15 @@ static void take_row(struct cluster *cluster, const struct lock_row *row)
 		drop(member, claim, claim->row.grant != 0 ? -ENOLCK : statuses[row->kind]);
 }
 
-void lock_member_receive(struct cluster *cluster, const struct message *message)
+void lock_member_receive(struct cluster *cluster, const struct message *message, const struct session_head *head)
 {
-	struct lock_member *member = &cluster->locks.member;
-	struct lock_head head;
+	struct session_member *session = &cluster->locks.member.session;
 	struct lock_row row;
-	if (member->epoch == 0 || message->round != member->epoch || message->term != member->term ||
-	    message->from != member->leader || lock_rows_open(message->data, message->size, &head) != 0)
+	const enum session_order order = session_member_accept(session, message, head, cluster_now(cluster));
+	if (order == SESSION_GAP)
+		cluster->host->wake_soon(cluster->host);
+	if (order != SESSION_NEXT)
 		return;
-	if (head.number != member->received + 1 || head.stamp_ms > cluster_now(cluster)) {
-		forget_epoch(cluster);
-		return;
-	}
-	member->received++;
-	if (head.stamp_ms > member->renewed_ms)
-		member->renewed_ms = head.stamp_ms;
 	for (size_t position = 0; lock_rows_next(message->data, message->size, &position, &row);)
 		take_row(cluster, &row);
 }
@@ -311,14 +304,10 @@ static void refresh_level(struct cluster *cluster)
 static void begin_epoch(struct cluster *cluster)
 {
 	struct lock_member *member = &cluster->locks.member;
-	member->epoch = request_number(cluster);
-	member->term = cluster->term;
-	member->leader = cluster->leader;
-	member->sent = member->received = 0;
-	lock_rows_finish(&member->rows);
+	session_member_begin(&member->session, request_number(cluster), cluster->term, cluster->leader);
 	for (struct lock_claim *claim = TAILQ_FIRST(&member->all); claim != NULL; claim = TAILQ_NEXT(claim, link))
 		if (!claim->replaced)
-			lock_rows_add(&member->rows, &claim->row);
+			lock_rows_add(&member->session.rows, &claim->row);
 }
 
 void lock_member_advance(struct cluster *cluster)
@@ -326,11 +315,11 @@ void lock_member_advance(struct cluster *cluster)
 	struct lock_member *member = &cluster->locks.member;
 	if (member->look_due || cluster->stopping)
 		lock_member_look(cluster);
-	if (member->term != cluster->term || member->leader != cluster->leader)
-		member->epoch = 0;
+	if (!session_member_has_epoch(&member->session, cluster->term, cluster->leader))
+		session_member_end(&member->session);
 	/* While there is a floor, a new leader waits to hear from members without locks, too. */
 	if (member->count == 0 && cluster->machine.logs.lock_floor == 0 &&
-	    (member->epoch == 0 || !lock_rows_pending(&member->rows)))
+	    (member->session.epoch == 0 || !session_rows_pending(&member->session.rows)))
 		return;
 	if (!has_level(cluster)) {
 		refresh_level(cluster);
@@ -339,13 +328,10 @@ void lock_member_advance(struct cluster *cluster)
 	if (cluster->leader == 0 || cluster_detached(cluster) || !writer_vote_saved(cluster))
 		return;
 	const uint64_t now_ms = cluster_now(cluster);
-	if (member->epoch == 0)
+	if (member->session.epoch == 0)
 		begin_epoch(cluster);
-	else if (!lock_rows_pending(&member->rows) && now_ms < member->sent_ms + cluster->election_ms)
+	else if (!session_rows_pending(&member->session.rows) && now_ms < member->sent_ms + cluster->election_ms)
 		return;
-	const bool complete = now_ms >= cluster->start_ms + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
-	const uint64_t flags = (complete ? LOCK_COMPLETE : 0) | (member->count > 0 ? LOCK_ASKS : 0);
 	member->sent_ms = now_ms;
-	locking_send(cluster, member->leader, &(struct message){.type = MESSAGE_LOCKS, .round = member->epoch},
-	             &member->rows, &(struct lock_head){++member->sent, now_ms, flags});
+	session_report(cluster, &member->session, member->count > 0);
 }

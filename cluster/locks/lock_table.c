@@ -2,6 +2,8 @@
 
 #include "log/crc.h"
 
+#define SALT_FACTOR UINT64_C(0x9e3779b97f4a7c15)
+
 /* ---- Items and queues ---- */
 
 void lock_table_init(struct lock_table *table)
@@ -134,14 +136,21 @@ bool lock_table_adopt(struct lock_item *item)
 	return item->held;
 }
 
+/* Entries' numbers recur after a restore or a recovery, but the cluster's id does not. No grant is 0. */
+uint64_t lock_table_salt(const struct cluster *cluster, uint64_t number)
+{
+	return number ^ (cluster->machine.cluster * SALT_FACTOR | UINT64_C(1) << 63);
+}
+
 void lock_table_tell(const struct cluster *cluster, const struct lock_item *item, enum lock_kind kind)
 {
-	if (item->session != NULL && item->session->open)
-		lock_rows_add(&item->session->rows, &(struct lock_row){.kind = kind,
-		                                                       .id = item->id,
-		                                                       .token = item->token,
-		                                                       .grant = lock_floor_grant(cluster),
-		                                                       .since_ns = item->since_ns});
+	const struct lock_row row = {.kind = kind,
+	                             .id = item->id,
+	                             .token = item->token,
+	                             .grant = lock_table_salt(cluster, cluster->locks.floor.grant),
+	                             .since_ns = item->since_ns};
+	if (item->session != NULL && item->session->end.open)
+		lock_rows_add(&item->session->end.rows, &row);
 }
 
 void lock_table_confirm(struct cluster *cluster, struct lock_item *item)
@@ -178,14 +187,14 @@ static void serve(struct cluster *cluster, struct lock_queue *queue, bool grants
 	}
 }
 
-void lock_table_advance(struct cluster *cluster)
+void lock_table_advance(struct cluster *cluster, bool grants)
 {
 	struct lock_table *table = &cluster->locks.table;
 	struct lock_queue *queue = LIST_FIRST(&table->touched);
 	LIST_INIT(&table->touched);
 	for (struct lock_queue *next; queue != NULL; queue = next) {
 		next = LIST_NEXT(queue, touch);
-		serve(cluster, queue, lock_floor_is_settled(cluster));
+		serve(cluster, queue, grants);
 		queue->touched = false;
 		if (TAILQ_EMPTY(&queue->items)) {
 			LIST_REMOVE(queue, by_key);

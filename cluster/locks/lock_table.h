@@ -54,12 +54,14 @@ void lock_table_remove(struct lock_table *table, struct lock_item *item);
 void lock_table_attach(struct lock_item *item, struct lock_session *session);
 /* Has lock_table_advance look at the waiters of a queue. */
 void lock_table_touch(struct lock_table *table, struct lock_queue *queue);
+/* Turns the number of an entry into a grant, or a grant back into that number. */
+uint64_t lock_table_salt(const struct cluster *cluster, uint64_t number);
 /* Adds a row about an item to the next message of its session, if it has one. */
 void lock_table_tell(const struct cluster *cluster, const struct lock_item *item, enum lock_kind kind);
 /* Has lock_table_advance tell a holder that it is one, as soon as rule 2 of locks.h allows. */
 void lock_table_confirm(struct cluster *cluster, struct lock_item *item);
-/* Grants what is free, if the floor allows that; refuses those who do not wait; and tells the holders. */
-void lock_table_advance(struct cluster *cluster);
+/* Grants the locks that are free, if `grants` is set. Refuses blocked locks that do not wait, and notifies holders. */
+void lock_table_advance(struct cluster *cluster, bool grants);
 
 /* ---- lock_floor.c ---- */
 
@@ -67,8 +69,7 @@ void lock_table_advance(struct cluster *cluster);
 void lock_floor_begin(struct cluster *cluster);
 /* Whether damage may hide the real floor. */
 bool lock_floor_is_hidden(const struct cluster *cluster);
-/* What holders get, and whether a lock that has this may be adopted. */
-uint64_t lock_floor_grant(const struct cluster *cluster);
+/* Whether the leader may adopt a lock that has this grant. */
 bool lock_floor_admits(const struct cluster *cluster, uint64_t grant);
 /* No later leader may adopt the grants that were given so far. */
 void lock_floor_revoke(struct cluster *cluster);

@@ -33,6 +33,7 @@
 #define CLOG_CLUSTER_LOCKS_LOCKS_H
 
 #include "cluster/locks/lock_rows.h"
+#include "cluster/session/session.h"
 
 #include <sys/queue.h>
 
@@ -58,30 +59,19 @@ struct lock_member {
 	uint32_t count;
 	uint64_t last_id;
 	bool look_due; /* in this turn */
-	uint64_t term, leader;
-	uint64_t epoch;          /* 0: a new one is due */
-	uint64_t sent, received; /* the numbers of the last messages */
-	uint64_t sent_ms;
-	uint64_t renewed_ms; /* when the lease began; 0: never */
-	struct lock_rows rows;
+	struct session_member session;
+	uint64_t sent_ms;               /* when the last report was sent */
 	struct service_command refresh; /* finds out whether the cluster is really below the level */
 	uint64_t refreshing_id;         /* the last claim when it began; 0: it is not under way */
 	uint64_t refreshed_id;          /* the same of the last one that has succeeded */
 };
 
-/* The leader's side of one member's epoch. */
+/* The leader's session with one member. */
 struct lock_session {
-	uint64_t member; /* 0: it is vacant */
-	uint64_t epoch;
-	bool open;     /* no message of the epoch was missed, and its lease has not run out */
-	bool complete; /* its last report had LOCK_COMPLETE */
-	uint64_t sent, received;
-	uint64_t heard_ms;
-	uint64_t stamp_ms;   /* of a report that is confirmed by */
-	uint64_t echo;       /* this round; 0: none waits */
-	uint64_t renewed_ms; /* the last stamp that is confirmed */
-	uint32_t count;      /* of its items */
-	struct lock_rows rows;
+	struct session_leader end;
+	uint64_t echo;     /* the echo round that will confirm the term and renew the lease; 0: no renewal waits */
+	uint64_t stamp_ms; /* the stamp from which that renewed lease will run */
+	uint32_t count;    /* of the items that are attached to the session */
 };
 
 struct lock_table {
@@ -95,7 +85,6 @@ struct lock_table {
 struct lock_floor {
 	bool grace;
 	bool has_refused;  /* to adopt a lock. Its holder may not hear of that before its lease is over */
-	uint64_t since_ms; /* when the term began */
 	uint64_t used_ms;  /* when the table last had an item */
 	uint64_t grant;    /* the entry that holders get as their grant; 0: the leader is not ready yet */
 	uint64_t revoked;  /* the floor has to rise above this entry */
@@ -106,6 +95,7 @@ struct locking {
 	/* The leader's side. It is emptied when the term ends. */
 	uint64_t term; /* 0: this member does not lead */
 	struct lock_session sessions[SERVICE_MEMBERS_MAX];
+	struct session_table ends; /* of `sessions` */
 	struct lock_table table;
 	struct lock_floor floor;
 };
@@ -119,8 +109,8 @@ uint32_t lock_lease_op(struct service *service);
 void lock_member_advance(struct cluster *cluster);
 /* Ends the locks whose time is up or whose log is gone, and all of them if the member stops, fails or is removed. */
 void lock_member_look(struct cluster *cluster);
-/* Takes a MESSAGE_LOCKS_RESULT, also from this member itself. */
-void lock_member_receive(struct cluster *cluster, const struct message *message);
+/* Applies a MESSAGE_LOCKS_RESULT that lock_rows_open has checked. */
+void lock_member_receive(struct cluster *cluster, const struct message *message, const struct session_head *head);
 void lock_member_finish(struct cluster *cluster);
 
 /* ---- lock_leader.c ---- */
@@ -133,11 +123,8 @@ void locking_look(struct cluster *cluster);
 /* Whether locking_look has anything to watch. */
 bool locking_busy(const struct cluster *cluster);
 void locking_finish(struct cluster *cluster);
-/* Takes a MESSAGE_LOCKS, also from this member itself. */
-void lock_leader_receive(struct cluster *cluster, const struct message *message);
-/* Sends the rows to a member, which may be this one, and empties them. */
-void locking_send(struct cluster *cluster, uint64_t member, struct message *message, struct lock_rows *rows,
-                  const struct lock_head *head);
+/* Handles a MESSAGE_LOCKS or a MESSAGE_LOCKS_RESULT. */
+void locking_receive(struct cluster *cluster, const struct message *message);
 /* As leader: judges the locks that a batch names. 0, -ENOLCK, or VERDICT_WAIT. */
 int locking_judge(struct cluster *cluster, const struct batch *batch);
 

@@ -317,10 +317,8 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		queues_receive(cluster, message);
 		break;
 	case MESSAGE_LOCKS:
-		lock_leader_receive(cluster, message);
-		break;
 	case MESSAGE_LOCKS_RESULT:
-		lock_member_receive(cluster, message);
+		locking_receive(cluster, message);
 		break;
 	case MESSAGE_ECHO:
 		echo_receive(cluster, message);

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-static void add(struct updates *updates, struct message_result *result, const struct service_holder *holder)
+static void add(struct session_rows *updates, struct message_result *result, const struct service_holder *holder)
 {
 	if (result->value == SERVICE_HOLDERS_MAX)
 		return;
@@ -16,8 +16,8 @@ static void add(struct updates *updates, struct message_result *result, const st
 	                                      .worker = holder->worker});
 }
 
-static void add_holders(struct cluster *cluster, uint32_t reader, const struct queue *queue, struct updates *updates,
-                        struct message_result *result)
+static void add_holders(struct cluster *cluster, uint32_t reader, const struct queue *queue,
+                        struct session_rows *updates, struct message_result *result)
 {
 	struct service_holder whole;
 	if (lease_holder(cluster, reader, &whole))
@@ -31,9 +31,10 @@ static void add_holders(struct cluster *cluster, uint32_t reader, const struct q
 	}
 }
 
-void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result, struct updates *rows)
+void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result,
+                  struct session_rows *rows)
 {
-	struct message message = {.result = *result, .size = updates_close(rows, &(struct updates_head){0})};
+	struct message message = {.result = *result, .size = session_rows_close(rows, &(struct session_head){0})};
 	message.data = rows->bytes.data;
 	if (message.size == 0)
 		message.result.status = -ENOMEM;
@@ -46,7 +47,7 @@ void holders_send(struct cluster *cluster, uint64_t origin, const struct message
 void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control)
 {
 	struct message_result result = {.number = number};
-	struct updates updates = {0};
+	struct session_rows updates = {0};
 	struct queue *queue = queue_leads(cluster) ? queue_find(cluster, control->reader, NULL) : NULL;
 	if (queue != NULL)
 		queue_refresh(queue);
@@ -55,7 +56,7 @@ void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, c
 	else
 		add_holders(cluster, control->reader, queue, &updates, &result);
 	holders_send(cluster, origin, &result, &updates);
-	updates_finish(&updates);
+	session_rows_finish(&updates);
 }
 
 static void copy_row(struct service_command *command, size_t i, const struct update *update)
@@ -79,7 +80,7 @@ bool holders_result(struct cluster *cluster, const struct message *message)
 {
 	struct service_command *command = message->result.status == 0 ? request_find(cluster, message->result.number)
 	                                                              : NULL;
-	struct updates_head head;
+	struct session_head head;
 	struct update update;
 	size_t count = 0;
 	if (command == NULL || (command->kind != SERVICE_FIND_HOLDERS && !service_lists_jobs(command->kind)))

@@ -12,8 +12,8 @@
  *
  * Who has which record is only in the leader's memory. The catalog has what workers have done (machine/marks.h), and
  * that a reader belongs to them: its holder is READERS_WORKERS. That entry is committed before the first record goes
- * out, so a new leader knows which readers may have records in hand. For these it waits until every member has
- * described its takes, or for a whole lease. It also waits for the lease of a member that has just left.
+ * out, so a new leader knows which readers may have records in hand. For these it waits out the grace of
+ * session/session.h.
  *
  * No record goes out twice at once, and none after its acknowledgement, because of three times (lease.h). A leader
  * hands out only within DISPATCH_CONFIRMED of asking a majority for its term. A member accepts a record only within
@@ -41,6 +41,7 @@
 
 #include "cluster/machine/readers.h"
 #include "cluster/queue/updates.h"
+#include "cluster/session/session.h"
 
 #include <sys/queue.h>
 
@@ -64,36 +65,31 @@ struct takes {
 	struct take **slots; /* by id modulo SERVICE_TAKES_MAX */
 	struct take_list all, changed, arriving;
 	uint32_t count, confirming, last_id;
-	uint64_t term, leader, epoch; /* epoch 0: a new one is due */
-	uint64_t sent, received;      /* the numbers of the last messages */
-	uint64_t asked_ms, renewed_ms, looked_ms;
+	struct session_member session;
+	uint64_t asked_ms, looked_ms;
 	bool asks;    /* the next message asks for an answer */
 	bool lapsed;  /* the lease has run out while acknowledgements were under way */
 	bool stalled; /* this member cannot read new records, so it asks for none */
 	bool raising; /* `raise` is under way */
 	struct service_command raise;
-	struct updates updates;
 };
 
-/* The leader's side of one member's epoch: the tickets of that member's takes, and their lease. */
+/* The leader's session with one member, and the tickets of that member's takes. */
 struct queue_session {
-	uint64_t member, epoch; /* epoch 0: the member has to begin a new one */
-	uint64_t sent, received, heard_ms;
-	uint64_t stamp_ms, renewed_ms; /* the member's last stamp; and the last one that the leader has repeated */
-	bool complete;                 /* its last message had UPDATES_COMPLETE */
-	bool asked;                    /* the member waits for an answer */
-	bool owed;                     /* the leader renews the lease as soon as its term is confirmed */
-	struct ticket **slots;         /* by the take's id modulo SERVICE_TAKES_MAX */
-	uint32_t count;
-	struct updates updates;
-	struct updates deferred; /* the member's, for queues whose agendas are being loaded */
+	struct session_leader end;
+	bool asked;                   /* the member waits for an answer */
+	bool owed;                    /* the leader renews the lease as soon as its term is confirmed */
+	struct ticket **slots;        /* by the take's id modulo SERVICE_TAKES_MAX */
+	uint32_t count;               /* of the tickets in `slots` */
+	struct session_rows deferred; /* the member's updates for queues whose agendas are still loading */
 };
 
 /* The leader's side. It is emptied when the term ends. */
 struct dispatch {
-	uint64_t term, since_ms; /* term 0: this member does not lead */
-	bool adopted;            /* the records that earlier leaders gave out are known, or their leases are over */
+	uint64_t term; /* 0: this member does not lead */
+	bool adopted;  /* the records that earlier leaders gave out are known, or their leases are over */
 	struct queue_session sessions[SERVICE_MEMBERS_MAX];
+	struct session_table ends; /* of `sessions` */
 	struct queue **slots; /* by reader modulo SERVICE_READER_SLOTS */
 	struct queue_list all, touched, revised;
 	struct ticket_list pending, proposed;    /* for the next entry; in one that is not applied */
@@ -117,7 +113,6 @@ struct dispatch {
 struct queues {
 	struct takes takes;
 	struct dispatch dispatch;
-	uint64_t leaver_due_ms; /* when the lease of a member that was removed or became a spare is over */
 };
 
 /* ---- take.c ---- */
@@ -133,19 +128,15 @@ uint64_t take_unhandled_op(struct service *service, const struct service_hold *h
 void take_advance(struct cluster *cluster);
 /* Applies the timeouts, of takes and of tickets. */
 void queues_look(struct cluster *cluster);
-/* The members have changed. Call it at each turn until that is applied, and then once more. */
-void queues_note_members(struct cluster *cluster);
 /* Whether queues_look has anything to watch. */
 bool queues_busy(const struct cluster *cluster);
 void queues_finish(struct cluster *cluster);
 
 /* ---- report.c ---- */
 
-/* A MESSAGE_TAKES or its result, also from this member to itself. */
+extern const struct session_kind queues_session_kind;
+/* Handles a MESSAGE_TAKES or a MESSAGE_TAKES_RESULT. */
 void queues_receive(struct cluster *cluster, const struct message *message);
-/* Sends the updates to a member, which may be this one. */
-void queues_send(struct cluster *cluster, uint64_t member, struct message *message, struct updates *updates,
-                 const struct updates_head *head);
 
 /* ---- dispatch.c ---- */
 

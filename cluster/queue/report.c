@@ -1,4 +1,4 @@
-/* A member's side of its session with the leader (updates.h): it reports its takes, and applies the answers. */
+/* A member's side of its session with the leader (session/session.h): it reports its takes, and applies answers. */
 #include "cluster/queue/take.h"
 
 #include "cluster/queue/ticket.h"
@@ -6,20 +6,28 @@
 #include <errno.h>
 #include <string.h>
 
-/* ---- What the leader says ---- */
+const struct session_kind queues_session_kind = {.report = MESSAGE_TAKES,
+                                                 .answer = MESSAGE_TAKES_RESULT,
+                                                 .asks_flag = 1,
+                                                 .complete_flag = 2,
+                                                 .lease = LEASE_AT_LEADER,
+                                                 .waits_when_slow = true,
+                                                 .receive = queues_receive};
+
+/* ---- The leader's answers ---- */
 
 static bool is_leased(const struct cluster *cluster, unsigned timeouts)
 {
-	const uint64_t renewed_ms = cluster->queues.takes.renewed_ms;
-	return renewed_ms != 0 && cluster_now(cluster) < renewed_ms + (uint64_t)timeouts * cluster->election_ms;
+	const uint64_t lease_ms = (uint64_t)timeouts * cluster->election_ms;
+	return session_member_left_ms(&cluster->queues.takes.session, lease_ms, cluster_now(cluster)) > 0;
 }
 
 /* Gives workers the records that this member can read by now. */
 static void deliver(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
-	if (TAILQ_EMPTY(&takes->arriving) || takes->epoch == 0 || takes->term != core_term(cluster->core) ||
-	    !is_leased(cluster, LEASE_AT_MEMBER))
+	if (TAILQ_EMPTY(&takes->arriving) || takes->session.epoch == 0 ||
+	    takes->session.term != core_term(cluster->core) || !is_leased(cluster, LEASE_AT_MEMBER))
 		return;
 	for (struct take *take; (take = TAILQ_FIRST(&takes->arriving)) != NULL;) {
 		const struct readers_row *row = readers_row(&cluster->logs.served.readers, take->update.reader);
@@ -72,21 +80,17 @@ static void apply_update(struct takes *takes, const struct update *update)
 	}
 }
 
-static void receive_result(struct cluster *cluster, const struct message *message, const struct updates_head *head)
+static void receive_result(struct cluster *cluster, const struct message *message, const struct session_head *head)
 {
 	struct takes *takes = &cluster->queues.takes;
 	struct update update;
-	if (takes->epoch == 0 || message->round != takes->epoch || message->term != takes->term)
-		return;
-	if (head->number != takes->received + 1 || head->stamp_ms > cluster_now(cluster)) {
-		takes->epoch = 0;
+	const bool lapsed = !is_leased(cluster, LEASE_AT_LEADER);
+	const enum session_order order = session_member_accept(&takes->session, message, head, cluster_now(cluster));
+	if (order == SESSION_GAP)
 		cluster->host->wake_soon(cluster->host);
+	if (order != SESSION_NEXT)
 		return;
-	}
-	takes->received++;
-	takes->lapsed = takes->lapsed || !is_leased(cluster, LEASE_AT_LEADER);
-	if (head->stamp_ms > takes->renewed_ms)
-		takes->renewed_ms = head->stamp_ms;
+	takes->lapsed = takes->lapsed || lapsed;
 	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);)
 		apply_update(takes, &update);
 	takes->lapsed = takes->lapsed && takes->confirming > 0;
@@ -95,7 +99,7 @@ static void receive_result(struct cluster *cluster, const struct message *messag
 
 void queues_receive(struct cluster *cluster, const struct message *message)
 {
-	struct updates_head head;
+	struct session_head head;
 	if (updates_open(message->data, message->size, &head) != 0)
 		return;
 	if (message->type == MESSAGE_TAKES)
@@ -104,30 +108,12 @@ void queues_receive(struct cluster *cluster, const struct message *message)
 		receive_result(cluster, message, &head);
 }
 
-/* ---- What this member says ---- */
-
-void queues_send(struct cluster *cluster, uint64_t member, struct message *message, struct updates *updates,
-                 const struct updates_head *head)
-{
-	message->size = updates_close(updates, head);
-	message->data = updates->bytes.data;
-	message->term = cluster->term;
-	message->from = cluster->identity.id;
-	if (message->size == 0)
-		return;
-	if (member == cluster->identity.id)
-		queues_receive(cluster, message);
-	else
-		peer_send(cluster, member, message);
-}
+/* ---- This member's reports ---- */
 
 static void begin_epoch(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
-	takes->epoch = request_number(cluster);
-	takes->term = cluster->term;
-	takes->leader = cluster->leader;
-	takes->sent = takes->received = 0;
+	session_member_begin(&takes->session, request_number(cluster), cluster->term, cluster->leader);
 	takes->asks = true;
 	for (struct take *take = TAILQ_FIRST(&takes->all); take != NULL; take = TAILQ_NEXT(take, link)) {
 		take->reported = false;
@@ -163,7 +149,7 @@ static void add_update(struct cluster *cluster, struct take *take)
 	if ((takes->stalled || take->rest_end_ms != 0) &&
 	    (update.kind == UPDATE_WANTS || update.kind == UPDATE_WANTS_NOW))
 		return;
-	if (take->state == TAKE_EXPIRED && take->epoch != takes->epoch)
+	if (take->state == TAKE_EXPIRED && take->epoch != takes->session.epoch)
 		update.kind = UPDATE_UNSEEN; /* its failure was only presumed */
 	if (update.kind == UPDATE_FAILED || update.kind == UPDATE_UNSEEN)
 		add_details(cluster, take, &update);
@@ -172,7 +158,7 @@ static void add_update(struct cluster *cluster, struct take *take)
 	take->reported = true;
 	if (take->state == TAKE_ANSWERED)
 		take_move(takes, take, TAKE_CONFIRMING);
-	updates_add(&takes->updates, &update);
+	updates_add(&takes->session.rows, &update);
 }
 
 static void tell_leader(struct cluster *cluster)
@@ -180,29 +166,24 @@ static void tell_leader(struct cluster *cluster)
 	struct takes *takes = &cluster->queues.takes;
 	if (cluster->leader == 0 || (cluster->leader == cluster->identity.id && !cluster_ready(cluster)))
 		return;
-	if (takes->epoch == 0 || takes->term != cluster->term || takes->leader != cluster->leader)
+	if (!session_member_has_epoch(&takes->session, cluster->term, cluster->leader))
 		begin_epoch(cluster);
 	for (struct take *take = TAILQ_FIRST(&takes->changed), *next; take != NULL; take = next) {
 		next = TAILQ_NEXT(take, change);
 		add_update(cluster, take);
 	}
-	if (takes->updates.bytes.size == 0 && !takes->updates.failed && !takes->asks)
-		return;
-	const uint64_t now_ms = cluster_now(cluster);
-	const bool complete = now_ms >= cluster->start_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
-	const struct updates_head head = {++takes->sent, now_ms,
-	                                  (takes->asks ? UPDATES_ASKS : 0) | (complete ? UPDATES_COMPLETE : 0)};
-	struct message message = {.type = MESSAGE_TAKES, .round = takes->epoch};
-	if (takes->asks)
-		takes->asked_ms = now_ms;
+	const bool asks = takes->asks;
+	if (asks)
+		takes->asked_ms = cluster_now(cluster);
 	takes->asks = false;
-	queues_send(cluster, takes->leader, &message, &takes->updates, &head);
+	if (asks || session_rows_pending(&takes->session.rows))
+		session_report(cluster, &takes->session, asks);
 }
 
 void report_advance(struct cluster *cluster)
 {
 	deliver(cluster);
 	tell_leader(cluster);
-	if (cluster->queues.takes.epoch == 0)
+	if (cluster->queues.takes.session.epoch == 0)
 		tell_leader(cluster);
 }

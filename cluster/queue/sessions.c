@@ -1,4 +1,5 @@
-/* The leader's session with each member (updates.h). An update that does not fit its ticket's state moves nothing. */
+/* The leader's session with each member (session/session.h): it applies the member's updates to tickets, and answers.
+ * It ignores an update that does not fit its ticket's state. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@ static struct ticket *in_slot(const struct queue_session *session, uint32_t id)
 
 static void tell_over(struct queue_session *session, uint32_t id, int status)
 {
-	updates_add(&session->updates, &(struct update){.kind = UPDATE_OVER, .id = id, .status = status});
+	updates_add(&session->end.rows, &(struct update){.kind = UPDATE_OVER, .id = id, .status = status});
 }
 
 static void part(struct ticket *ticket)
@@ -39,24 +40,18 @@ void sessions_answer(struct ticket *ticket, int status)
 void sessions_give(struct ticket *ticket)
 {
 	assert(ticket->state == TICKET_OUT);
-	updates_add(&ticket->session->updates, &(struct update){.kind = UPDATE_GIVEN,
-	                                                        .id = ticket->id,
-	                                                        .attempt = ticket->attempt,
-	                                                        .offset = ticket->offset,
-	                                                        .grant = ticket->queue->grant,
-	                                                        .since_ns = ticket->since_ns});
-}
-
-static uint64_t silent_since(const struct cluster *cluster, const struct queue_session *session)
-{
-	return slow_since(cluster, session->member, session->heard_ms);
+	updates_add(&ticket->session->end.rows, &(struct update){.kind = UPDATE_GIVEN,
+	                                                         .id = ticket->id,
+	                                                         .attempt = ticket->attempt,
+	                                                         .offset = ticket->offset,
+	                                                         .grant = ticket->queue->grant,
+	                                                         .since_ns = ticket->since_ns});
 }
 
 /* Its member no longer speaks for it. A record stays out until the lease is over. */
 static void orphan(struct ticket *ticket)
 {
-	const struct cluster *cluster = ticket->queue->cluster;
-	ticket->due_ms = silent_since(cluster, ticket->session) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	ticket->due_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
 	part(ticket);
 	if (ticket->state == TICKET_WAITING)
 		ticket_end(ticket, 0);
@@ -72,8 +67,8 @@ static void attach(struct queue_session *session, struct ticket *ticket, const s
 	session->slots[update->id % SERVICE_TAKES_MAX] = ticket;
 	session->count++;
 	ticket->session = session;
-	ticket->member = session->member;
-	ticket->epoch = session->epoch;
+	ticket->member = session->end.member;
+	ticket->epoch = session->end.epoch;
 	ticket->id = update->id;
 	if (update->worker.name[0] != '\0')
 		ticket->worker = update->worker;
@@ -110,7 +105,7 @@ static bool wants(const struct update *update)
 /* VERDICT_WAIT, or -ENOMEM. */
 static int defer(struct queue_session *session, struct queue *queue, const struct update *update)
 {
-	struct updates *deferred = &session->deferred;
+	struct session_rows *deferred = &session->deferred;
 	const size_t size = deferred->bytes.size;
 	updates_add(deferred, update);
 	if (deferred->failed) {
@@ -126,7 +121,7 @@ static int defer(struct queue_session *session, struct queue *queue, const struc
 static void drop_deferred(struct cluster *cluster, struct queue_session *session)
 {
 	const struct buffer *bytes = &session->deferred.bytes;
-	const uint64_t due_ms = silent_since(cluster, session) + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	const uint64_t due_ms = session_lease_end_ms(cluster, &session->end);
 	struct update update;
 	for (size_t position = 0; updates_next(bytes->data, bytes->size, &position, &update);) {
 		struct queue *queue = queue_find(cluster, update.reader, NULL);
@@ -135,7 +130,7 @@ static void drop_deferred(struct cluster *cluster, struct queue_session *session
 		queue->deferred--;
 		queue->unknown_ms = wants(&update) ? queue->unknown_ms : MAX(queue->unknown_ms, due_ms);
 	}
-	updates_finish(&session->deferred);
+	session_rows_finish(&session->deferred);
 }
 
 static void end_epoch(struct cluster *cluster, struct queue_session *session)
@@ -145,8 +140,7 @@ static void end_epoch(struct cluster *cluster, struct queue_session *session)
 	for (uint32_t i = 0; session->count > 0 && i < SERVICE_TAKES_MAX; i++)
 		if (session->slots[i] != NULL)
 			orphan(session->slots[i]);
-	updates_finish(&session->updates);
-	session->epoch = session->sent = session->received = session->renewed_ms = 0;
+	session_leader_forget(&session->end);
 	session->asked = session->owed = false;
 }
 
@@ -311,18 +305,18 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
 		struct buffer *bytes = &session->deferred.bytes;
 		/* The updates for other readers move up, and so need no memory. */
-		size_t kept = sizeof(struct updates_head);
+		size_t kept = sizeof(struct session_head);
 		for (size_t position = 0, end = 0; updates_next(bytes->data, bytes->size, &position, &update);
 		     end = position) {
 			if (update.reader == reader) {
 				apply_update(cluster, session, &update);
 				continue;
 			}
-			memmove((char *)bytes->data + kept, (char *)bytes->data + sizeof(struct updates_head) + end,
+			memmove((char *)bytes->data + kept, (char *)bytes->data + sizeof(struct session_head) + end,
 			        position - end);
 			kept += position - end;
 		}
-		bytes->size = kept > sizeof(struct updates_head) ? kept : 0;
+		bytes->size = kept > sizeof(struct session_head) ? kept : 0;
 	}
 }
 
@@ -333,98 +327,71 @@ static void take_back_unseen(struct cluster *cluster, const struct queue_session
 	     queue = TAILQ_NEXT(queue, link))
 		for (uint32_t i = queue->count; i > 0; i--) {
 			struct ticket *ticket = queue->window[i - 1];
-			/* The upper half of an epoch counts the member's starts. */
-			if (ticket->state == TICKET_ORPHANED && ticket->member == session->member &&
-			    ticket->epoch >> 32 == session->epoch >> 32)
+			if (ticket->state == TICKET_ORPHANED && ticket->member == session->end.member &&
+			    session_same_process(ticket->epoch, session->end.epoch))
 				ticket_rest(ticket, NULL);
 		}
 }
 
 /* ---- Messages ---- */
 
-/* Finds or assigns a member's session, and reuses that of a removed member. NULL if none is vacant. */
+void sessions_reset(struct dispatch *dispatch)
+{
+	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
+		struct queue_session *session = &dispatch->sessions[i];
+		assert(session->count == 0);
+		free(session->slots);
+		session_rows_finish(&session->deferred);
+		session_leader_reset(&session->end, dispatch->ends.kind, 0);
+		*session = (struct queue_session){.end = session->end};
+		dispatch->ends.all[i] = &session->end;
+	}
+}
+
+/* Finds or assigns a member's session. NULL if none is vacant. */
 static struct queue_session *session_of(struct cluster *cluster, uint64_t member)
 {
-	const struct machine_members *members = &cluster->machine.members;
-	struct queue_session *vacant = NULL;
-	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
-		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
-		if (session->member == member)
-			return session;
-		if (vacant == NULL || vacant->member != 0)
-			vacant = machine_members_has(members, session->member) ? vacant : session;
+	struct dispatch *dispatch = &cluster->queues.dispatch;
+	const size_t index = session_table_find(&dispatch->ends, &cluster->machine.members, member);
+	struct queue_session *session = index < SERVICE_MEMBERS_MAX ? &dispatch->sessions[index] : NULL;
+	if (session != NULL && session->end.member != member) {
+		end_epoch(cluster, session);
+		session_leader_reset(&session->end, dispatch->ends.kind, member);
 	}
-	if (vacant == NULL)
-		return NULL;
-	end_epoch(cluster, vacant);
-	vacant->member = member;
-	vacant->complete = false;
-	return vacant;
+	return session;
 }
 
-void queues_note_members(struct cluster *cluster)
-{
-	const struct machine_members *before = &cluster->machine.before, *members = &cluster->machine.members;
-	const uint64_t lease_ms = (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
-	for (size_t i = 0; i < before->count; i++) {
-		const size_t k = member_index(cluster, before->members[i].id);
-		const bool out = k == members->count || members->members[k].role == SERVICE_SPARE;
-		if (out && before->members[i].role != SERVICE_SPARE)
-			cluster->queues.leaver_due_ms = cluster_now(cluster) + lease_ms;
-	}
-}
-
+/* Ends the new leader's grace when that is due. */
 static void check_adopted(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
-	const struct machine_members *members = &cluster->machine.members;
-	if (members->entry != cluster->told_entry)
-		queues_note_members(cluster);
-	/* When the leases of all that have not described their takes are over. */
-	uint64_t due_ms = cluster->queues.leaver_due_ms;
-	for (size_t i = 0; !dispatch->adopted && i < members->count; i++) {
-		bool complete = members->members[i].role == SERVICE_SPARE;
-		for (size_t k = 0; k < SERVICE_MEMBERS_MAX; k++)
-			complete = complete || (dispatch->sessions[k].member == members->members[i].id &&
-			                        dispatch->sessions[k].complete);
-		if (!complete)
-			due_ms = MAX(due_ms, slow_since(cluster, members->members[i].id, dispatch->since_ms) +
-			                             (uint64_t)LEASE_AT_LEADER * cluster->election_ms);
-	}
-	if (dispatch->adopted || cluster_now(cluster) < due_ms)
+	if (cluster->machine.members.entry != cluster->told_entry)
+		session_note_members(cluster);
+	if (dispatch->adopted || !session_grace_is_over(cluster, &dispatch->ends))
 		return;
 	dispatch->adopted = true;
 	queue_touch_all(cluster);
 }
 
-static void send_to(struct cluster *cluster, struct queue_session *session, uint64_t epoch, uint64_t number)
-{
-	struct message message = {.type = MESSAGE_TAKES_RESULT, .round = epoch};
-	session->asked = false;
-	queues_send(cluster, session->member, &message, &session->updates,
-	            &(struct updates_head){number, session->renewed_ms, 0});
-}
-
-void sessions_receive(struct cluster *cluster, const struct message *message, const struct updates_head *head)
+void sessions_receive(struct cluster *cluster, const struct message *message, const struct session_head *head)
 {
 	struct update update;
 	const bool heard = queue_leads(cluster) && message->term == cluster->term &&
 	                   cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
 	struct queue_session *session = heard ? session_of(cluster, message->from) : NULL;
-	if (session == NULL || message->round == 0 || message->round < session->epoch)
+	if (session == NULL)
 		return;
-	if (message->round != session->epoch || head->number != session->received + 1)
+	const enum session_order order = session_leader_judge(&session->end, message->round, head->number);
+	if (order == SESSION_STALE)
+		return;
+	if (order != SESSION_NEXT)
 		end_epoch(cluster, session);
-	if (head->number != session->received + 1) {
-		send_to(cluster, session, message->round, 0);
+	if (order == SESSION_GAP && head->number != 1) {
+		session_refuse(cluster, &session->end, message->round);
 		return;
 	}
-	session->epoch = message->round;
-	session->received++;
-	session->stamp_ms = head->stamp_ms;
-	session->heard_ms = cluster_now(cluster);
-	session->asked = session->asked || (head->flags & UPDATES_ASKS) != 0;
-	session->complete = (head->flags & UPDATES_COMPLETE) != 0;
+	if (session_leader_accept(&session->end, message->round, head, cluster_now(cluster)))
+		session->asked = true;
 	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);)
 		apply_update(cluster, session, &update);
 	if (head->number == 1)
@@ -436,25 +403,25 @@ void sessions_send(struct cluster *cluster)
 {
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
-		const bool answers = session->asked || session->updates.bytes.size > 0;
+		const bool answers = session->asked || session->end.rows.bytes.size > 0;
 		if (!answers && !session->owed)
 			continue;
 		/* A leader that may be deposed renews no lease. */
 		session->owed = has_takes(session) && !dispatch_is_confirmed(cluster, cluster_now(cluster));
 		if (!session->owed && has_takes(session))
-			session->renewed_ms = session->stamp_ms;
+			session->end.renewed_ms = session->end.stamp_ms;
+		session->asked = false;
 		if (answers || !session->owed)
-			send_to(cluster, session, session->epoch, ++session->sent);
+			session_answer(cluster, &session->end);
 	}
 }
 
 void sessions_look(struct cluster *cluster)
 {
-	const uint64_t now_ms = cluster_now(cluster);
+	const uint64_t now_ms = cluster_now(cluster), silent_ms = (uint64_t)DISPATCH_SILENT * cluster->election_ms;
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
-		if (has_takes(session) &&
-		    now_ms >= silent_since(cluster, session) + (uint64_t)DISPATCH_SILENT * cluster->election_ms)
+		if (has_takes(session) && now_ms >= session_silent_since_ms(cluster, &session->end) + silent_ms)
 			end_epoch(cluster, session);
 	}
 	check_adopted(cluster);

@@ -21,6 +21,8 @@ static struct cluster *of(struct service *service)
 void queues_init(struct cluster *cluster)
 {
 	struct queues *queues = &cluster->queues;
+	queues->takes.session.kind = queues->dispatch.ends.kind = &queues_session_kind;
+	sessions_reset(&queues->dispatch);
 	TAILQ_INIT(&queues->takes.all);
 	TAILQ_INIT(&queues->takes.changed);
 	TAILQ_INIT(&queues->takes.arriving);
@@ -90,7 +92,7 @@ void take_restart_timeout(struct cluster *cluster, struct take *take)
 {
 	take->since_ms = cluster_now(cluster);
 	take->delay_ms = 0;
-	take->epoch = cluster->queues.takes.epoch;
+	take->epoch = cluster->queues.takes.session.epoch;
 }
 
 static void tell_over(struct service_take *caller, int status)
@@ -321,7 +323,8 @@ static void expire(struct cluster *cluster, struct take *take, uint64_t now_ms)
 		mark_changed(cluster, take);
 	} else if (age_ms >= cluster->deadline_ms && take->update.kind != UPDATE_WANTS) {
 		/* The leader may still count on it. */
-		takes->epoch = take->reported ? 0 : takes->epoch;
+		if (take->reported)
+			session_member_end(&takes->session);
 		take_destroy(takes, take, STATE_IN(take->state, ANSWERED) ? -ETIMEDOUT : -EHOSTUNREACH);
 	}
 }
@@ -360,10 +363,11 @@ void queues_look(struct cluster *cluster)
 	const bool stalled = !progress_keeps_up(cluster) && !is_stranded;
 	if (takes->confirming == 0 && (stalled != takes->stalled || (is_stranded && begin_rests(cluster, now_ms)))) {
 		takes->stalled = stalled;
-		takes->epoch = takes->count > 0 ? 0 : takes->epoch;
+		if (takes->count > 0)
+			session_member_end(&takes->session);
 	}
 	/* A new leader drops what comes before it is ready. */
-	takes->asks = takes->asks || (takes->epoch != 0 && takes->received == 0) ||
+	takes->asks = takes->asks || (takes->session.epoch != 0 && takes->session.received == 0) ||
 	              (takes->count > 0 && now_ms >= takes->asked_ms + cluster->election_ms);
 	dispatch_look(cluster);
 }
@@ -385,5 +389,5 @@ void queues_finish(struct cluster *cluster)
 		free(take);
 	}
 	free(takes->slots);
-	updates_finish(&takes->updates);
+	session_rows_finish(&takes->session.rows);
 }

@@ -301,13 +301,7 @@ void queue_destroy_all(struct cluster *cluster)
 		next = TAILQ_NEXT(queue, link);
 		queue_destroy(queue, -ESHUTDOWN);
 	}
-	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
-		assert(dispatch->sessions[i].count == 0);
-		free(dispatch->sessions[i].slots);
-		updates_finish(&dispatch->sessions[i].updates);
-		updates_finish(&dispatch->sessions[i].deferred);
-		dispatch->sessions[i] = (struct queue_session){0};
-	}
+	sessions_reset(dispatch);
 	waiting_finish(cluster);
 	assert(dispatch->jobs == 0 && dispatch->in_windows == 0);
 	free(dispatch->slots);
@@ -324,7 +318,7 @@ bool queue_leads(struct cluster *cluster)
 		queue_destroy_all(cluster);
 	if (leads && dispatch->term == 0) {
 		dispatch->term = cluster->term;
-		dispatch->since_ms = cluster_now(cluster);
+		dispatch->ends.since_ms = cluster_now(cluster);
 		dispatch->surveys = cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
 	}
 	return leads;

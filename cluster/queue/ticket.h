@@ -141,7 +141,9 @@ void ticket_end(struct ticket *ticket, int status);
 
 /* ---- sessions.c ---- */
 
-void sessions_receive(struct cluster *cluster, const struct message *message, const struct updates_head *head);
+/* Makes all sessions vacant, and frees their memory. They must have no tickets. */
+void sessions_reset(struct dispatch *dispatch);
+void sessions_receive(struct cluster *cluster, const struct message *message, const struct session_head *head);
 /* Tells a ticket's take that it has its record. */
 void sessions_give(struct ticket *ticket);
 /* Tells a ticket's take, if it has one, that it is over, and parts the two. */
@@ -200,7 +202,8 @@ void aside_done(const struct ticket *ticket);
 /* ---- holders.c, waiting.c ---- */
 
 /* Sends an answer with its rows; origin 0 is this member. */
-void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result, struct updates *rows);
+void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result,
+                  struct session_rows *rows);
 /* Goes on with the listings that wait; drops them. */
 void waiting_resume(struct cluster *cluster);
 void waiting_finish(struct cluster *cluster);

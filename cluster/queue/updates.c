@@ -2,10 +2,8 @@
 
 #include <assert.h>
 #include <endian.h>
-#include <errno.h>
 #include <string.h>
 
-#define HEAD_SIZE sizeof(struct updates_head)
 #define ERRNO_MAX 4095u
 #define DETAILED 0x80u /* in a row's kind */
 
@@ -24,22 +22,9 @@ struct details {
 	uint8_t presumed, reason_size;
 } __attribute__((packed));
 
-static_assert(sizeof(struct row) == 52 && sizeof(struct details) == 10 && HEAD_SIZE == 24, "no gaps");
+static_assert(sizeof(struct row) == 52 && sizeof(struct details) == 10, "no gaps");
 
-static struct updates_head swap_head(struct updates_head head)
-{
-	return (struct updates_head){htole64(head.number), htole64(head.stamp_ms), htole64(head.flags)};
-}
-
-/* Appends bytes; the first ones of a message come after room for its head. */
-static void add(struct updates *updates, const void *data, size_t size)
-{
-	if ((updates->bytes.size == 0 && buffer_add(&updates->bytes, &(struct updates_head){0}, HEAD_SIZE) != 0) ||
-	    buffer_add(&updates->bytes, data, size) != 0)
-		updates->failed = true;
-}
-
-void updates_add(struct updates *updates, const struct update *update)
+void updates_add(struct session_rows *rows, const struct update *update)
 {
 	const size_t name_size = strnlen(update->worker.name, sizeof update->worker.name - 1);
 	const uint8_t kind = (uint8_t)(update->kind | (update->reason != NULL ? DETAILED : 0));
@@ -54,36 +39,19 @@ void updates_add(struct updates *updates, const struct update *update)
 	                        htole64(update->grant),
 	                        htole64(update->since_ns),
 	                        htole32(update->worker.pid)};
-	add(updates, &row, sizeof row);
-	add(updates, update->worker.name, name_size);
+	session_rows_add(rows, &row, sizeof row);
+	session_rows_add(rows, update->worker.name, name_size);
 	if (update->reason == NULL)
 		return;
-	add(updates, &(struct details){htole64(update->pause_ns), update->presumed, (uint8_t)update->reason_size},
-	    sizeof(struct details));
-	add(updates, update->reason, update->reason_size);
+	session_rows_add(rows,
+	                 &(struct details){htole64(update->pause_ns), update->presumed, (uint8_t)update->reason_size},
+	                 sizeof(struct details));
+	session_rows_add(rows, update->reason, update->reason_size);
 }
 
-size_t updates_close(struct updates *updates, const struct updates_head *head)
+static size_t decode(const char *at, size_t size, void *out)
 {
-	const struct updates_head bytes = swap_head(*head);
-	add(updates, NULL, 0);
-	const size_t size = updates->failed ? 0 : updates->bytes.size;
-	if (size > 0)
-		memcpy(updates->bytes.data, &bytes, sizeof bytes);
-	updates->bytes.size = 0;
-	updates->failed = false;
-	return size;
-}
-
-void updates_finish(struct updates *updates)
-{
-	buffer_finish(&updates->bytes);
-	*updates = (struct updates){0};
-}
-
-/* Decodes the update at the beginning of the bytes. Returns its size; 0 if it is invalid. */
-static size_t decode(const char *at, size_t size, struct update *update)
-{
+	struct update *update = out;
 	struct row row;
 	struct details details;
 	if (size < sizeof row)
@@ -120,23 +88,13 @@ static size_t decode(const char *at, size_t size, struct update *update)
 	               : 0;
 }
 
-int updates_open(const void *data, size_t size, struct updates_head *head)
+int updates_open(const void *data, size_t size, struct session_head *head)
 {
 	struct update update;
-	size_t position = 0;
-	if (size < HEAD_SIZE)
-		return -EBADMSG;
-	memcpy(head, data, HEAD_SIZE);
-	*head = swap_head(*head);
-	while (updates_next(data, size, &position, &update))
-		continue;
-	return HEAD_SIZE + position == size ? 0 : -EBADMSG;
+	return session_rows_open(data, size, decode, &update, head);
 }
 
 bool updates_next(const void *data, size_t size, size_t *position, struct update *update)
 {
-	const size_t at = HEAD_SIZE + *position;
-	const size_t used = at < size ? decode((const char *)data + at, size - at, update) : 0;
-	*position += used;
-	return used > 0;
+	return session_rows_next(data, size, decode, update, position);
 }

@@ -1,25 +1,10 @@
-/* The data of MESSAGE_TAKES and MESSAGE_TAKES_RESULT: a head, then one update for each take that has changed.
- * docs/internals/protocol.md has the bytes.
- *
- * A member and its leader talk in *epochs*. Within one, each side numbers its messages from 1, and the member's first
- * message describes all its takes. A lost message is not sent again: the member notices the gap, or the leader tells it
- * of one, and it begins a new epoch. So an election, a lost message and a lapsed lease all end in the same way. */
+/* The rows of MESSAGE_TAKES and MESSAGE_TAKES_RESULT (session/session.h): one *update* for each take that has changed.
+ * docs/internals/protocol.md has the bytes. */
 #ifndef CLOG_CLUSTER_QUEUE_UPDATES_H
 #define CLOG_CLUSTER_QUEUE_UPDATES_H
 
-#include "base/buffer/buffer.h"
+#include "cluster/session/rows.h"
 #include "service/readers/queue.h"
-
-enum {
-	UPDATES_ASKS = 1,     /* the member wants an answer, also an empty one */
-	UPDATES_COMPLETE = 2, /* it has run long enough that no take of its previous process can still come back */
-};
-
-struct updates_head {
-	uint64_t number;   /* 0 from the leader: it does not know the epoch, or has missed a message */
-	uint64_t stamp_ms; /* the member's clock when it sent this; a leader that is sure of its term repeats it */
-	uint64_t flags;
-};
 
 enum update_kind {
 	/* From the member. All but the first two name a record, so that a leader that does not know the take can adopt
@@ -65,21 +50,9 @@ static inline bool update_puts_off(const struct update *update)
 	return update->kind == UPDATE_UNSEEN && update->pause_ns != 0;
 }
 
-/* A message that is being written. All zeros at first. */
-struct updates {
-	struct buffer bytes; /* empty while there is no update */
-	bool failed;         /* there was no memory for one */
-};
-
-void updates_add(struct updates *updates, const struct update *update);
-/* Puts the head before the updates, and returns the message's size; 0 if memory has run out. The data is valid until
- * the next update, which begins a new message. */
-size_t updates_close(struct updates *updates, const struct updates_head *head);
-void updates_finish(struct updates *updates);
-
-/* Checks a whole message and gives its head. -EBADMSG. */
-int updates_open(const void *data, size_t size, struct updates_head *head);
-/* Goes through a checked message: *position is 0 at first. False at the end. */
+/* As session_rows_add, session_rows_open and session_rows_next, for updates. */
+void updates_add(struct session_rows *rows, const struct update *update);
+int updates_open(const void *data, size_t size, struct session_head *head);
 bool updates_next(const void *data, size_t size, size_t *position, struct update *update);
 
 #endif

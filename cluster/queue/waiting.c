@@ -19,7 +19,7 @@ struct listing {
 	bool all;               /* not only the jobs that have failed */
 	uint64_t from;          /* the next offset to list */
 	uint64_t end, until_ms; /* it waits so long for the due times below that end */
-	struct updates rows;
+	struct session_rows rows;
 };
 
 /* Gives the reader's queue, or NULL if it can have no jobs. VERDICT_WAIT until its agenda is loaded, and the due times
@@ -85,7 +85,7 @@ static int gather(struct cluster *cluster, struct listing *listing)
 
 static void destroy(struct listing *listing)
 {
-	updates_finish(&listing->rows);
+	session_rows_finish(&listing->rows);
 	free(listing);
 }
 

@@ -40,8 +40,8 @@ static void try_hello(const void *header, size_t size)
 /* A unit's data as updates about takes. */
 static void try_updates(const void *data, size_t size)
 {
-	struct updates_head head;
-	struct updates updates = {0};
+	struct session_head head;
+	struct session_rows updates = {0};
 	struct update update;
 	const int rc = updates_open(data, size, &head);
 	assert(rc == 0 || rc == -EBADMSG);
@@ -52,17 +52,17 @@ static void try_updates(const void *data, size_t size)
 		updates_add(&updates, &update);
 	}
 	/* A name ends at its first NUL. */
-	const size_t again = updates_close(&updates, &head);
+	const size_t again = session_rows_close(&updates, &head);
 	assert(updates_open(updates.bytes.data, again, &head) == 0);
 	assert(again < size || (again == size && memcmp(updates.bytes.data, data, size) == 0));
-	updates_finish(&updates);
+	session_rows_finish(&updates);
 }
 
 /* The same as rows about locks. */
 static void try_lock_rows(const void *data, size_t size)
 {
-	struct lock_head head;
-	struct lock_rows rows = {0};
+	struct session_head head;
+	struct session_rows rows = {0};
 	struct lock_row row;
 	const int rc = lock_rows_open(data, size, &head);
 	assert(rc == 0 || rc == -EBADMSG);
@@ -72,10 +72,10 @@ static void try_lock_rows(const void *data, size_t size)
 		assert(memchr(row.holder.name, '\0', sizeof row.holder.name) != NULL);
 		lock_rows_add(&rows, &row);
 	}
-	const size_t again = lock_rows_close(&rows, &head);
+	const size_t again = session_rows_close(&rows, &head);
 	assert(lock_rows_open(rows.bytes.data, again, &head) == 0);
 	assert(again < size || (again == size && memcmp(rows.bytes.data, data, size) == 0));
-	lock_rows_finish(&rows);
+	session_rows_finish(&rows);
 }
 
 static int take(void *arg, const void *header, size_t header_size, const void *data, size_t data_size)

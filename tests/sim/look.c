@@ -250,5 +250,6 @@ void look_fail(struct cluster *cluster)
 
 bool look_takes_leased(const struct cluster *cluster)
 {
-	return cluster_now(cluster) < cluster->queues.takes.renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	const uint64_t lease_ms = (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	return cluster_now(cluster) < cluster->queues.takes.session.renewed_ms + lease_ms;
 }

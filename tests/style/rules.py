@@ -92,6 +92,7 @@ UNRESTRICTED = {"log/repair", "fs/caller", "fs/files", "fs/inotify", "fs/keys", 
 CLUSTER_OWNERS = {
     "appends": "cluster/append",
     "queues": "cluster/queue",
+    "sessions": "cluster/session",
     **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention", "keys", "locks")},
 }
 # Public headers that continue another one.

@@ -302,18 +302,18 @@ static void the_next_holder_waits_for_the_commit_of_the_last_change(void **state
 static void a_message_with_any_byte_missing_is_invalid(void **state)
 {
 	const struct lock_row row = {LOCK_RESUMES, SERVICE_LOCK_CREATION, 3, 4, 5, 6, 7, TEXT("key"), {"ann", 8}};
-	struct lock_rows rows = {0};
-	struct lock_head head;
+	struct session_rows rows = {0};
+	struct session_head head;
 	struct lock_row taken;
 	size_t position = 0;
 	lock_rows_add(&rows, &row);
-	const size_t size = lock_rows_close(&rows, &(struct lock_head){1, 2, LOCK_COMPLETE});
+	const size_t size = session_rows_close(&rows, &(struct session_head){1, 2, 3});
 	unsigned char *bytes = rows.bytes.data;
 	assert_int_equal(size, 24 + 44 + 3 + 3);
 	for (size_t part = 0; part < size; part++)
 		assert_int_equal(lock_rows_open(bytes, part, &head), part == sizeof head ? 0 : -EBADMSG);
 	assert_int_equal(lock_rows_open(bytes, size, &head), 0);
-	assert_true(head.number == 1 && head.stamp_ms == 2 && head.flags == LOCK_COMPLETE);
+	assert_true(head.number == 1 && head.stamp_ms == 2 && head.flags == 3);
 	assert_true(lock_rows_next(bytes, size, &position, &taken));
 	assert_true(taken.kind == row.kind && taken.mode == row.mode && taken.log == 3 && taken.id == 4 &&
 	            taken.token == 5 && taken.grant == 6 && taken.since_ns == 7 && taken.holder.pid == 8);
@@ -324,7 +324,7 @@ static void a_message_with_any_byte_missing_is_invalid(void **state)
 		assert_int_equal(lock_rows_open(bytes, size, &head), -EBADMSG);
 		bytes[at] ^= 0x40;
 	}
-	lock_rows_finish(&rows);
+	session_rows_finish(&rows);
 }
 
 int main(void)

@@ -92,21 +92,21 @@ static void forge(size_t member, size_t leader, bool to_leader)
 {
 	struct cluster *cluster = several_cluster(&several, member);
 	struct takes *takes = &cluster->queues.takes;
-	struct updates updates = {0};
+	struct session_rows updates = {0};
 	for (uint64_t count = below(4); count > 0; count--) {
 		const struct update update = make_update(takes, to_leader);
 		updates_add(&updates, &update);
 	}
-	const struct updates_head head = {bend(to_leader ? ++takes->sent : takes->received + 1),
+	const struct session_head head = {bend(to_leader ? ++takes->session.sent : takes->session.received + 1),
 	                                  bend(cluster_now(cluster)), below(4)};
 	struct message message = {.type = to_leader ? MESSAGE_TAKES : MESSAGE_TAKES_RESULT,
 	                          .term = cluster->term - dice_once_in(&dice, 20),
-	                          .round = takes->epoch - dice_once_in(&dice, 20),
-	                          .size = updates_close(&updates, &head)};
+	                          .round = takes->session.epoch - dice_once_in(&dice, 20),
+	                          .size = session_rows_close(&updates, &head)};
 	message.data = updates.bytes.data;
 	for (unsigned copies = 1 + dice_once_in(&dice, 20); copies > 0; copies--)
 		several_forge(&several, to_leader ? member : leader, to_leader ? leader : member, &message);
-	updates_finish(&updates);
+	session_rows_finish(&updates);
 }
 
 static void changed(struct service_take *take, void *arg)
