@@ -1,4 +1,4 @@
-/* Files that are written once and whole: indexes and packs. */
+/* Files that are written once, in one piece: indexes and packs. */
 #include "log/pages.h"
 #include "log/state.h"
 

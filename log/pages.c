@@ -18,7 +18,7 @@ void pages_set_patience(unsigned ms)
 	patience_ms = ms;
 }
 
-/* Returns whether it has waited, so that another try is due. */
+/* Sleeps once, if the thread's time for retries allows it. Returns true if it slept, so that the caller retries. */
 static bool pause_once(struct log_disk *disk)
 {
 	if (patience_ms < PAUSE_MS || disk->pause == NULL)
@@ -37,7 +37,7 @@ static ssize_t read_patiently(struct log_disk *disk, int handle, void *data, siz
 	return count;
 }
 
-/* How many of so many bytes from a position on are in its page. */
+/* How many of the `size` bytes at `position` lie in the first page that they touch. */
 static size_t in_page(size_t size, uint64_t position)
 {
 	const size_t left = PAGES_SIZE - position % PAGES_SIZE;
@@ -85,14 +85,14 @@ int pages_unreadable(struct log_disk *disk, int handle, size_t size, uint64_t po
 	return 0;
 }
 
-/* Writes bytes that lie in one page, as the whole page, if that cannot be read. Returns whether it did, or the disk's
- * error. */
+/* If the one page that holds these bytes is unreadable, overwrites all of it with the bytes and zeros. Returns 1 if it
+ * did, 0 if not, or the disk's error. */
 static int replace(struct log_disk *disk, int handle, const unsigned char *data, size_t size, uint64_t position)
 {
 	unsigned char page[PAGES_SIZE] = {0};
 	if (size == 0 || size == PAGES_SIZE)
 		return 0;
-	/* A patient write is at the log's end, so only bytes before it are worth waiting for. */
+	/* Only writes at the log's end wait for pages, so wait only if the page has data before `position`. */
 	const unsigned saved_ms = position % PAGES_SIZE == 0 ? patience_ms : 0;
 	patience_ms -= saved_ms;
 	const int unreadable = pages_unreadable(disk, handle, size, position);

@@ -1,32 +1,32 @@
 /* Pages that the disk cannot read: bad sectors, and any changed bit on a filesystem with checksums.
  *
- * All reads of the log's files come through here. Such a page reads as zeros, so the checksums find it like any other
- * damage, and the pages around it are not affected.
+ * All reads of the log's files go through these functions. An unreadable page reads as zeros, so the checksums find it
+ * like any other damage, and the pages around it are not affected.
  *
- * But the disk may read it again later, so damage that was found in such zeros proves nothing. Code that would delete
- * or replace something because of it compares pages_missed() before and after its reads.
+ * The page may become readable again, so damage found in those zeros does not prove a loss. Code that would delete or
+ * replace something because of damage compares pages_missed() before and after its reads.
  *
  * A write to a part of such a page fails too, because the kernel first reads the rest. Only a write of the whole page
- * makes it usable again. So all writes into existing bytes come through here as well. */
+ * makes it usable again. So all writes into existing bytes go through these functions too. */
 #ifndef CLOG_LOG_PAGES_H
 #define CLOG_LOG_PAGES_H
 
 #include "log/disk.h"
 
-#define PAGES_SIZE 4096u /* bytes of a page */
+#define PAGES_SIZE 4096u /* bytes */
 
-/* Counts the pages that have read as zeros on this thread. */
+/* Returns how many unreadable pages this thread's reads have replaced with zeros. */
 uint64_t pages_missed(void);
-/* From now on this thread's calls wait for such pages, for so long in all. It begins with 0. */
+/* Sets the total time that this thread's later calls may spend retrying unreadable pages. The default is 0. */
 void pages_set_patience(unsigned ms);
 
-/* As the disk's read, but a page that fails with EIO twice, in a file whose size the disk can still tell, gives zeros.
- * Without `wait` such a page is -EAGAIN, like any that is not cached. */
+/* As the disk's read, but gives zeros for a page that fails twice with EIO, provided the disk can still report the
+ * file's size. Without `wait`, an unreadable page gives -EAGAIN, like any page that is not cached. */
 ssize_t pages_read(struct log_disk *disk, int handle, void *data, size_t size, uint64_t position, bool wait);
-/* Returns whether any of these bytes are in such a page, or the disk's error. Blocks. */
+/* Returns 1 if any of the bytes lie in an unreadable page, 0 if none do, or the disk's error. Blocks. */
 int pages_unreadable(struct log_disk *disk, int handle, size_t size, uint64_t position);
-/* As the disk's write. If that fails because its first or last page cannot be read, the rest of that page becomes
- * zeros, which may extend the file. No other failure is tried again. */
+/* As the disk's write. If the write fails because its first or last page is unreadable, it is retried with the rest of
+ * that page set to zeros, which may extend the file. No other failure is retried. */
 int pages_write(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position);
 
 #endif

@@ -1,13 +1,13 @@
-/* Full disks: the third part of the library's manual, after log.h and views.h.
+/* Full disks. This header continues the library's manual in log.h and views.h.
  *
- * Freeing space takes space: an entry that says what goes, the index of the segment that goes, packs for its live
- * records. A log with a reserve_size, on a disk with `space` and `resize`, therefore keeps a *reserve*, in two files
- * that no other program can take:
+ * Freeing space takes space: for the entry that orders the trim, the index of the segment to delete, and packs for its
+ * live records. A log with a reserve_size, on a disk with `space` and `resize`, therefore keeps a *reserve*, in two
+ * files that no other program can take:
  *
  *   overflow   an eighth of a segment. It becomes the next store when a command finds no room, and takes no new
  *              records but copies (5).
- *   reserve    working room. A job that finds the disk full shrinks this file by what it lacks and tries again. A
- *              job that deletes a file gives the space back to it first.
+ *   reserve    working space. A job that finds the disk full shrinks this file by the missing bytes and retries.
+ *              A job that deletes a file gives the space back to it first.
  *
  * Why the log cannot get stuck, if its user archives the first segment whenever log_overflow_spent says so:
  *
@@ -15,9 +15,9 @@
  *    whole.
  * 2. Commands never use the part of it that moving segments needs: a further overflow store is made only above that
  *    floor.
- * 3. So the first segment can always be sealed and archived. Deleting it returns what that took, for packs and index
- *    together are smaller than the store and index that they replace. (Packs of large records can be 0.15% larger, so
- *    the reserve grows by 1/256 of the stores.) The same holds for merging packs.
+ * 3. So the first segment can always be sealed and archived. Deleting it returns the space that this took, because
+ *    packs and index together are smaller than the store and index that they replace. (Packs of large records can be
+ *    0.15% larger, so the reserve grows by 1/256 of the stores.) The same holds for merging packs.
  * 4. Packs hold no commands. So once the segments before an overflow store have gone, it goes too, and all that
  *    commands took is back. By 3 this point is always reached, and the next command fits.
  * 5. A user may have to copy a record before it can let the original go. Such copies may use the overflow stores, which
@@ -30,7 +30,7 @@
  * take at most one and a half segments of the floor's two. The other half is for two states: in the index of the last
  * segment, and in that of the first overflow store. So the argument needs a state of at most a quarter of a segment,
  * which LOG_STATE_SIZE_MAX is of the default size. The last deleted segment's index stays, and the one before it goes,
- * so by 4 only the state's growth since then is not back. A full disk does without further copies of the state.
+ * so by 4 only the state's growth since then is not back. On a full disk the log skips the spare copies of the state.
  *
  * A user that never archives has no step 4 while it keeps old records; cluster/retention/retention.h has the rules for
  * it.
@@ -59,29 +59,29 @@
 #include <limits.h>
 
 struct log_cow_disk {
-	struct log_disk calls; /* first: they cast it back */
+	struct log_disk calls; /* must come first: the calls cast their disk back to this struct */
 	char reserve_path[PATH_MAX];
 };
-/* The operating system's files, for the log in a folder that need not exist yet, and for cells on the same filesystem.
- * Returns log_disk_posix(), or on Btrfs a disk in *cow, which must then outlive its users. Blocks. */
+/* Chooses the disk for a log in `folder`, which need not exist yet, and for cells on the same filesystem. Returns
+ * log_disk_posix(), or on Btrfs a disk in *cow, which must then outlive its users. Blocks. */
 struct log_disk *log_disk_for(const char *folder, struct log_cow_disk *cow);
 
-/* As log_room, but also -ENOSPC while the log is starved. */
+/* As log_room, but also -ENOSPC while the log is starved: on Btrfs, with less than half a segment free. */
 int log_room_for_records(const struct log *log, uint32_t size);
-/* As log_room, for what may use the overflow store: commands, and records that cannot be refused any more. A log with a
- * reserve leaves this check to its user: there log_append does not return -ENOSPC unless log_waits does. */
+/* As log_room, for frames that may use the overflow store: commands, and records that can no longer be refused. In a
+ * log with a reserve the caller must make this check, since log_append returns -ENOSPC only if log_waits does. */
 int log_room_with_overflow(const struct log *log, uint32_t size);
-/* Whether the disk is full, and the overflow store is in use and cannot be replaced until segments have gone. */
+/* Whether the disk is full, the overflow store is in use, and no new one can be made until segments are deleted. */
 bool log_overflow_spent(const struct log *log);
 
-/* What a full disk can still afford. Each value includes those before it. Members tell each other these numbers. */
+/* Which writes a full disk still allows. Each value includes those before it. Members exchange these numbers. */
 enum log_headroom {
-	LOG_HEADROOM_NONE,     /* no overflow store is ready: commands have only the rest of the last store */
-	LOG_HEADROOM_COMMANDS, /* one is ready */
-	LOG_HEADROOM_MOVES,    /* a copy of a record whose original will go, so that its space returns */
-	LOG_HEADROOM_COPIES,   /* any copy: the reserve is above its highest floor, which leaves most of it to moves */
+	LOG_HEADROOM_NONE,     /* no overflow store is ready: commands can use only the rest of the last store */
+	LOG_HEADROOM_COMMANDS, /* an overflow store is ready for commands */
+	LOG_HEADROOM_MOVES,    /* also copies of records whose originals will be deleted, which returns the space */
+	LOG_HEADROOM_COPIES,   /* any copy: the reserve is above its highest floor, so most of it remains for moves */
 };
-/* The answer holds for up to an overflow store of entries. */
+/* Returns which writes the log can accept. The answer stays true for up to one overflow store's worth of entries. */
 enum log_headroom log_headroom(const struct log *log);
 
 #endif

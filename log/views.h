@@ -1,13 +1,13 @@
 /* Many logs in one: the second part of the library's manual, after log.h.
  *
- * Frames of version 2 say in *runs* which of the user's logs their records belong to, and at which offsets there. What
- * log.h calls a record's offset is then its *serial*: its number among all records. A log is a view that reads follow
- * (log_read.viewed). Records in frames of version 1 belong to log 0, at their serials. The user gives out ids and
- * offsets, and remembers where each log begins and ends. It never reuses an id, and once a frame has runs, it gives
- * runs to all later frames of records.
+ * Frames of version 2 have *runs*, which give each record's log and its offset in that log. The offset of log.h is then
+ * called the record's *serial*: its number among the records of all logs. A *viewed* read (log_read.viewed) sees just
+ * one log. Records in frames of version 1 belong to log 0, at their serials. The user gives out ids and offsets, and
+ * remembers where each log begins and ends. It never reuses an id, and once a frame has runs, it gives runs to all
+ * later frames of records.
  *
- * Segments go from the head only. Before the user trims one that still has live records, it copies them into the
- * *archive*: files called packs, which hold records by log and offset, and no entries. */
+ * Segments are deleted only oldest first. Before the user trims one that still has live records, it copies them into
+ * the *archive*: files called packs, which hold records by log and offset, and no entries. */
 #ifndef CLOG_LOG_VIEWS_H
 #define CLOG_LOG_VIEWS_H
 
@@ -15,84 +15,87 @@
 
 /* ---- Runs ---------------------------------------------------------------------------------------------------- */
 
-#define LOG_RUNS_MAX 65535u              /* in a frame */
-#define LOG_RUN_SIZE 28u                 /* bytes that one takes there */
-#define LOG_RUN_VOID ((uint64_t)1 << 63) /* as an offset: the records belong to no log */
+#define LOG_RUNS_MAX 65535u              /* runs in a frame */
+#define LOG_RUN_SIZE 28u                 /* encoded bytes of one run */
+#define LOG_RUN_VOID ((uint64_t)1 << 63) /* a run with this offset belongs to no log */
 
-/* Records that follow each other both in a frame and in a log. */
+/* A run: records that are consecutive both in a frame and in one log. */
 struct log_run {
 	uint32_t log;
-	uint32_t count;    /* records, 1 at least */
-	uint32_t size;     /* bytes of them */
-	uint64_t offset;   /* of the first one in that log */
-	uint64_t position; /* of its first byte in that log's stream */
+	uint32_t count;    /* number of records; at least 1 */
+	uint32_t size;     /* total bytes of the records */
+	uint64_t offset;   /* the first record's offset in that log */
+	uint64_t position; /* the position of its first byte in that log's stream */
 };
 
-/* Adds runs to a frame that is not closed, which makes it one of version 2. When it is closed they must cover all its
- * records, in order. log_frame_add_frame does not copy them. -ENOBUFS, -ENOMEM: nothing is added. */
+/* Adds runs to an open frame, which raises it to version 2. When the frame is closed, its runs must cover all its
+ * records in order. log_frame_add_frame does not copy runs. After -ENOBUFS or -ENOMEM nothing is added. */
 int log_frame_add_runs(struct log_frame *frame, const struct log_run *runs, uint32_t count);
 /* Gives the runs, borrowed from the frame. Returns their count. */
 uint32_t log_frame_runs(const struct log_frame *frame, const struct log_run **runs);
-/* Reads the header and the runs of a durable entry, checked, also where its records are damaged. The caller frees
- * *runs. Returns their count, or an error as log_read_frame. May block. */
+/* Reads and checks the header and the runs of a durable entry, even if its records are damaged. The caller frees *runs.
+ * Returns the number of runs, or an error as log_read_frame. May block. */
 int log_read_runs(struct log *log, uint64_t entry, struct log_header *header, struct log_run **runs);
 
 /* ---- Attributes ---------------------------------------------------------------------------------------------- */
 
-/* A record may carry *attributes*: bytes that mean nothing to the library, and are no part of a stream. */
-#define LOG_ATTRIBUTES_SIZE_MAX ((64u << 10) + 32u) /* bytes of a record's; before frames of version 4, 64 KiB */
+/* A record may carry *attributes*: bytes that are opaque to the library, and not part of the log's stream. */
+#define LOG_ATTRIBUTES_SIZE_MAX ((64u << 10) + 32u) /* bytes for one record; 64 KiB in frames before version 4 */
 
-/* Gives attributes to the record that was last added to a frame, once. The frame needs runs, and gets version 3.
- * -EMSGSIZE, -ENOBUFS, -ENOMEM: nothing is added. */
+/* Attaches attributes to the record that was last added to a frame; call it at most once for each record. The frame
+ * must have runs, and gets version 3. After -EMSGSIZE, -ENOBUFS or -ENOMEM nothing is added. */
 int log_frame_add_attributes(struct log_frame *frame, struct log_bytes attributes);
 /* As log_frame_add, with a newline after the bytes. */
 int log_frame_add_line(struct log_frame *frame, const void *data, size_t size);
-/* As log_frame_fits, for records that have so many bytes of attributes in all. */
+/* As log_frame_fits, for records whose attributes total attributes_size bytes. */
 bool log_frame_fits_attributes(const struct log_frame *frame, size_t size, size_t count, size_t attributes_size);
-/* Makes room for such records: adding them and their attributes will not fail for lack of it. -ENOBUFS, -ENOMEM. */
+/* Allocates memory for `count` records with these total sizes of data and attributes, so that adding them cannot run
+ * out of space. Fails with -ENOBUFS or -ENOMEM. */
 int log_frame_reserve(struct log_frame *frame, size_t size, size_t count, size_t attributes_size);
 /* Bytes that the attributes take in a frame; 0 when no record has any. */
 uint32_t log_frame_attributes_size(const struct log_frame *frame);
-/* The attributes of all records of a frame, borrowed until it changes; and those of the next record among them. */
+/* log_frame_notes gives the encoded attributes of all records of a frame, borrowed until the frame changes.
+ * log_notes_next returns the next record's attributes from them, and advances *notes. */
 struct log_bytes log_frame_notes(const struct log_frame *frame);
 struct log_bytes log_notes_next(struct log_bytes *notes);
-/* The attributes of the record whose bytes log_read_next gave; size 0: it has none, or the read did not ask. */
+/* The attributes of a record, given the data pointer from log_read_next. Their size is 0 if the record has none, or if
+ * the read did not ask for attributes. */
 struct log_bytes log_read_attributes(const void *data);
 
-/* Bytes of attributes. */
+/* Bytes of attributes: of all records, and of the live ones. */
 struct log_attributes_stat {
 	uint64_t bytes, alive_bytes;
 };
-/* Estimates the attributes in the segments that begin at or before an entry, in a bounded time. A log's records are
- * alive from the offset on that floor_cb gives. */
+/* Estimates the bytes of attributes in the segments that begin at or before `entry`, in bounded time. floor_cb gives
+ * each log's lowest live offset. */
 void log_attributes_stat(const struct log *log, uint64_t entry, uint64_t (*floor_cb)(const void *arg, uint32_t id),
                          const void *arg, struct log_attributes_stat *stat);
 
 /* ---- Packs --------------------------------------------------------------------------------------------------- */
 
-#define LOG_PACK_SIZE_MAX (16u << 20) /* bytes, with compression and without */
+#define LOG_PACK_SIZE_MAX (16u << 20) /* bytes, both compressed and uncompressed */
 
-/* A pack that is being filled. It belongs to no log, so any one thread at a time may use it. */
+/* A pack that is being built in memory. It is tied to no struct log, so any one thread at a time may use it. */
 struct log_pack;
 
-/* Creates an empty one. -ENOMEM. */
+/* Creates an empty pack. Fails with -ENOMEM. */
 int log_pack_create(struct log_pack **pack);
-/* NULL is allowed. */
+/* Frees the pack. NULL is allowed. */
 void log_pack_destroy(struct log_pack *pack);
-/* Adds a copy of a record that begins at a position of its log's stream. A log's records take least room when they are
- * added one after the other. -EMSGSIZE, -ENOBUFS, -ENOMEM: nothing is added. */
+/* Copies a record into the pack; `position` is where it begins in its log's stream. A log's records take the least
+ * space if they are added consecutively. After -EMSGSIZE, -ENOBUFS or -ENOMEM nothing is added. */
 int log_pack_add(struct log_pack *pack, uint32_t log, uint64_t position, const struct log_record *record,
                  const void *data, struct log_bytes attributes);
-/* From now on each block of its records is compressed when it ends, if that makes it smaller. log_pack_add may then
- * take milliseconds. Version 0.3.0 and before cannot read a pack with such a block. */
+/* Turns on compression: from now on each block is compressed when it ends, if that makes it smaller. log_pack_add may
+ * then take milliseconds. Versions up to 0.3.0 cannot read a pack with a compressed block. */
 void log_pack_compress(struct log_pack *pack);
-/* Ends the last block, which otherwise stays plain. */
+/* Ends the pack's last block. Without this call, that block stays uncompressed. */
 void log_pack_end_block(struct log_pack *pack);
-/* Bytes that log_pack_encode needs; 0 while it has no record. */
+/* The bytes that log_pack_encode needs; 0 for an empty pack. */
 size_t log_pack_size(const struct log_pack *pack);
-/* About the same without compression. */
+/* Roughly the size that the pack would have without compression. */
 size_t log_pack_plain_size(const struct log_pack *pack);
-/* Encodes it as it goes to disk and to other members. */
+/* Encodes the pack into log_pack_size bytes, in the format for the disk and for other members. */
 void log_pack_encode(const struct log_pack *pack, void *data);
 /* Checks every byte of an encoded pack. -EBADMSG, -EPROTONOSUPPORT, -ENOMEM. */
 int log_pack_check(const void *data, size_t size);
@@ -103,45 +106,48 @@ int log_pack_check(const void *data, size_t size);
 struct log_span {
 	uint32_t log;
 	uint64_t offset, next_offset;
-	uint64_t position, next_position; /* in its stream */
+	uint64_t position, next_position; /* the byte range of the records in the log's stream */
 };
 
-/* Takes a chore that checks an encoded pack and makes it durable; on success the job owns the data, which came from
- * malloc. Its records then replace those that the archive had at their offsets, and chores delete packs of which
- * nothing is left. base: 0, or the entry of a log_install_begin to come that the pack is for. Until the log begins
- * there the pack is *provisional*: log_open deletes it, it replaces no undamaged record of a pack with a lower base,
- * and no merge is due. The job's error is not final. -EBUSY while a chore is out or the log is being cut or
- * installed, -EROFS, -ENOMEM, or the failure. */
+/* Creates a chore that checks an encoded pack and stores it durably. On success the job owns `data`, which must come
+ * from malloc. The pack's records replace any that the archive had at their offsets, and later chores delete packs that
+ * have no live records left. An error of the job does not stop the log.
+ *
+ * `base` is 0, or the base entry of the coming log_install_begin for which the pack was fetched. Until the log begins
+ * at that entry, the pack is *provisional*: log_open deletes it, it replaces no intact record of a pack with a lower
+ * base, and packs are not merged.
+ *
+ * -EBUSY during another chore, a truncation or an install; -EROFS, -ENOMEM, or the error of log_failure. */
 int log_archive_begin(struct log *log, void *data, size_t size, uint64_t base, struct log_job **job);
-/* The highest base of a provisional pack; 0 when there is none. */
+/* The highest base entry of any provisional pack (see log_archive_begin); 0 if no pack is provisional. */
 uint64_t log_archive_provisional(const struct log *log);
-/* Gives up the provisional packs. */
+/* Discards the provisional packs, which were fetched for an install that has not happened. */
 void log_archive_abandon(struct log *log);
-/* Drops a log's records below an offset, which is at that position; UINT64_MAX: all. In memory: after log_open they may
- * be back, until the user says it again. */
+/* Drops a log's archived records below `offset`, whose stream position is `position`; UINT64_MAX drops all. This
+ * changes only memory, so the caller must repeat it after log_open. */
 void log_archive_trim(struct log *log, uint32_t id, uint64_t offset, uint64_t position);
-/* Gives the ends of what the archive has of the lowest log at or above the id; there may be holes. False when there is
- * none. */
+/* Finds the archived log with the lowest id at or above `id`, and gives the span from its first to its last archived
+ * record, which may have holes. Returns false if no such log is archived. */
 bool log_archive_first(const struct log *log, uint32_t id, struct log_span *span);
-/* Narrows a span's offsets to its first stretch that the archive lacks, or that a read found damaged. False: there is
- * none. */
+/* Narrows a span's offsets to the first range that is missing from the archive, or that a read found damaged. Returns
+ * false if the archive has the whole span intact. */
 bool log_archive_lacks(const struct log *log, struct log_span *span);
-/* Chooses packs that are mostly dead, or too many small ones, with up to about pack_size plain bytes alive, and gives
- * what is alive in them: once that is archived again, they go. The caller frees *spans. Returns the count, 0 when no
- * merge is due, or -ENOMEM. */
+/* Chooses packs to merge: mostly dead ones, or small ones if there are too many, up to about pack_size uncompressed
+ * live bytes. Gives their live records as *spans, which the caller frees. Once the caller has archived those again, the
+ * old packs are deleted. Returns the number of spans, 0 if no merge is due, or -ENOMEM. */
 int log_archive_sparse(struct log *log, size_t pack_size, struct log_span **spans);
 
 struct log_archive_stat {
-	uint64_t bytes, alive_bytes; /* of the packs */
-	uint64_t plain_bytes;        /* that they would have without compression */
+	uint64_t bytes, alive_bytes; /* the total size of the packs, and the share of live records in it */
+	uint64_t plain_bytes;        /* the size that the packs would have without compression */
 	uint32_t packs;
-	uint32_t unreadable; /* packs that log_open could not read. It keeps them, and undoes log_trim where it can */
+	uint32_t unreadable; /* packs that log_open could not read; it keeps them, and undoes log_trim where it can */
 };
-/* Gives it. */
+/* Gives the archive's statistics. */
 void log_archive_stat(const struct log *log, struct log_archive_stat *stat);
 
-/* Gives the end of the first segment that has its state, and records that log_trim has not hidden. False
- * unless it is sealed. */
+/* Gives the end of the first segment that has the user's state saved, and records that log_trim has not hidden. Returns
+ * false unless that segment is sealed. */
 bool log_head(const struct log *log, struct log_tail *end);
 
 #endif

@@ -6,13 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SMALL_SHARE 16u /* a pack is small when so many fit into one */
-#define FULL_DEAD_MIN 4u /* packs' worth of dead bytes, from which on a full disk merges whatever has some */
-#define SMALL_MAX 32u   /* small packs, from which on the smallest ones are merged */
+#define SMALL_SHARE 16u  /* a pack is small if it is under 1/SMALL_SHARE of the target size */
+#define FULL_DEAD_MIN 4u /* on a full disk, merging starts at this many packs' worth of dead bytes */
+#define SMALL_MAX 32u    /* with this many small packs, the smallest are merged */
 
 /* ---- Pieces ---- */
 
-/* The piece's share of its block and of the directories; 1 at least. */
+/* Estimates how many uncompressed bytes of its pack the piece takes, including directory rows. Never 0. */
 static uint64_t weight(const struct archive_piece *piece)
 {
 	const struct log_block *block = &piece->file->directory.blocks[piece->block];
@@ -35,7 +35,7 @@ static void count_out(struct archive *archive, const struct archive_piece *piece
 	archive->sweep = archive->sweep || piece->file->alive == 0;
 }
 
-/* The place of the lowest log at or above the id. */
+/* The index in archive->logs of the first log whose id is at least `id`. */
 static size_t place_of(const struct archive *archive, uint32_t id)
 {
 	size_t low = 0, high = archive->log_count;
@@ -55,7 +55,7 @@ static struct archive_log *log_of(const struct archive *archive, uint32_t id)
 	return i < archive->log_count && archive->logs[i].id == id ? &archive->logs[i] : NULL;
 }
 
-/* The first piece that ends above an offset, or a position. */
+/* The index of the first piece that ends above `asked`, which is an offset, or with by_position a stream position. */
 static size_t piece_after(const struct archive_log *log, uint64_t asked, bool by_position)
 {
 	size_t low = 0, high = log->count;
@@ -70,8 +70,8 @@ static size_t piece_after(const struct archive_log *log, uint64_t asked, bool by
 	return low;
 }
 
-/* Puts a piece, or nothing, in the place of a span's records. The caller has made room for the pieces that this
- * adds. */
+/* Replaces the records in `span` with `piece`, or just removes them if it is NULL. The caller has allocated space for
+ * the pieces that this adds. */
 static void replace(struct archive *archive, struct archive_log *log, const struct log_span *span,
                     const struct archive_piece *piece)
 {
@@ -133,7 +133,8 @@ static int add_piece(struct archive *archive, const struct archive_piece *piece)
 	return 0;
 }
 
-/* A provisional pack may yet be deleted, so it must not displace whole records of a pack that could outlive it. */
+/* Adds a piece of a provisional pack. That pack may still be deleted, so it must not replace intact records of a pack
+ * that could outlive it. */
 static int add_provisional(struct archive *archive, struct archive_piece rest)
 {
 	for (uint64_t offset = rest.span.offset; rest.span.offset < rest.span.next_offset;) {
@@ -238,7 +239,7 @@ void log_archive_abandon(struct log *log)
 	}
 }
 
-/* ---- Asking ---- */
+/* ---- Lookups ---- */
 
 struct archive_piece *archive_find(const struct archive *archive, const struct log_read *read)
 {
@@ -302,19 +303,20 @@ void log_archive_stat(const struct log *log, struct log_archive_stat *stat)
 
 /* ---- Merging ---- */
 
-/* Whether merging it would let it go. */
+/* Whether a merge would free the pack: it has live records, and all of them can be read. */
 static bool is_candidate(const struct log_pack_file *file)
 {
 	return file->alive > 0 && file->damaged == 0;
 }
 
-/* Plain bytes of it that could be alive. Merging counts only those: a pack that has shrunk well is not small. */
+/* The most live bytes that the pack could hold. Merging goes by uncompressed sizes, so that a pack does not count as
+ * small just because it compressed well. */
 static uint64_t capacity_of(const struct log_pack_file *file)
 {
 	return file->directory.plain_size - 2 * PACK_HEAD_SIZE;
 }
 
-/* The dead bytes are more than three quarters of the live ones. */
+/* Whether the dead bytes exceed three quarters of the live ones. */
 static bool is_sparse(uint64_t capacity, uint64_t alive)
 {
 	return 4 * capacity > 7 * alive;
@@ -339,8 +341,8 @@ static int by_size(const void *left, const void *right)
 	return order(a->directory.plain_size, b->directory.plain_size, a, b);
 }
 
-/* Waits until the archive as a whole is sparse: by then most packs have died by themselves, and the sparsest have
- * little to copy. A full disk cannot wait. */
+/* Marks the packs to merge, and returns whether a merge is due. It waits until the whole archive is sparse, because by
+ * then most packs have no live records left, and the sparsest have little to copy. A full disk cannot wait. */
 static bool choose(struct archive *archive, size_t pack_size, bool full)
 {
 	uint64_t capacity = 0, alive = 0, chosen_size = 0;

@@ -3,11 +3,11 @@
  *
  * May use: frame/, segment/ and reading/; and writing/job.c and writing/job_run.c, because its writes are jobs.
  *
- * The archive: which pack has which records (archive.c), and the work on the packs' files (archive_file.c).
+ * archive.c tracks which pack has which records, and archive_file.c reads, writes and deletes the packs' files.
  *
- * A pack never changes, and holds only records that are final, so two packs may have the same record: the one with the
- * higher number counts. A pack is deleted when none of its records counts. No step depends on another, and a crash
- * between two loses nothing. */
+ * A pack never changes, and holds only records that are final, so two packs may have the same record: the copy in the
+ * pack with the higher number is the live one. A pack is deleted when it has no live records. No step depends on
+ * another, and a crash between two loses nothing. */
 #ifndef CLOG_LOG_ARCHIVE_ARCHIVE_H
 #define CLOG_LOG_ARCHIVE_ARCHIVE_H
 
@@ -19,17 +19,19 @@ struct listing;
 #define LOG_SUFFIX_PACK ".pack"
 
 struct log_pack_file {
-	uint64_t number; /* its name */
+	uint64_t number; /* the number in the file's name */
 	struct pack_directory directory;
-	uint64_t alive;   /* about so many of its plain bytes count; 0: none do */
-	uint32_t damaged; /* pieces */
-	unsigned pins;    /* reads under way */
-	bool unreadable;  /* the disk has failed to read it: those may be whole */
-	uint64_t kept_until; /* a provisional pack for this base has displaced them, and may yet be deleted */
-	bool chosen;      /* while a merge is planned */
+	uint64_t alive;   /* estimated uncompressed bytes of its live records; 0 if it has none */
+	uint32_t damaged; /* how many of its pieces are damaged */
+	unsigned pins;    /* reads in progress, which keep the file from being deleted */
+	bool unreadable;  /* a read error caused the damage, so the damaged pieces may be intact */
+	/* Keep the file until the log's base reaches this entry: until then, the provisional pack that replaced its
+	 * unreadable pieces may be deleted. */
+	uint64_t kept_until;
+	bool chosen; /* selected for the merge that is being planned */
 };
 
-/* The records of a block that count. */
+/* A range of live records within one block of a pack. */
 struct archive_piece {
 	struct log_span span;
 	struct log_pack_file *file;
@@ -37,7 +39,7 @@ struct archive_piece {
 	bool damaged;
 };
 
-/* The pieces of one log: lowest first, without overlap. */
+/* The archived pieces of one log, sorted by offset and without overlap. */
 struct archive_log {
 	uint32_t id;
 	struct archive_piece *pieces;
@@ -45,23 +47,24 @@ struct archive_log {
 };
 
 struct archive {
-	struct archive_log *logs; /* by id; none is empty */
+	struct archive_log *logs; /* sorted by id; each has at least one piece */
 	size_t log_count, log_capacity;
 	struct log_pack_file **files;
 	size_t file_count, file_capacity;
 	uint64_t last_number;
 	uint32_t unreadable;
 	struct unpacked_cache unpacked;
-	bool sweep; /* there may be a file to delete */
+	bool sweep; /* some pack may have no live records, and can then be deleted */
 };
 
 /* ---- archive.c ---- */
 
-/* Takes in a file that is newer than all others, and its directory's blocks. -ENOMEM: not all its records count. */
+/* Adds a pack that is newer than all others, and takes ownership of directory->blocks. After -ENOMEM, some of its
+ * records may be missing from the archive. */
 int archive_add(struct archive *archive, uint64_t number, struct pack_directory *directory, bool provisional);
-/* The piece that has what a read asks for, or NULL. */
+/* The piece that holds the read's offset or position, or NULL. */
 struct archive_piece *archive_find(const struct archive *archive, const struct log_read *read);
-/* The pieces of a log from the first one that ends above an offset on, and their count. */
+/* Gives a log's pieces, starting with the first that ends above `offset`, and their count. */
 struct archive_piece *archive_pieces_from(const struct archive *archive, uint32_t id, uint64_t offset, size_t *count);
 void archive_finish(struct archive *archive);
 
@@ -69,7 +72,7 @@ void archive_finish(struct archive *archive);
 
 /* Reads the directories of the listed packs, and deletes the provisional ones. */
 int archive_open(struct log *log, struct listing *listing, struct clog_error *err);
-/* As log_read_begin, log_read_run and log_read_end. */
+/* The parts of log_read_begin, log_read_run and log_read_end for a read from the archive. */
 void archive_read_begin(struct log *log, struct log_read *read, const struct archive_piece *piece);
 int archive_read_run(struct log_read *read, bool wait);
 void archive_read_end(struct log *log, struct log_read *read);

@@ -1,4 +1,4 @@
-/* The files of the archive: opened, written, read and deleted. */
+/* Opens, writes, reads and deletes the archive's pack files. */
 #include "log/archive/block.h"
 #include "log/crc.h"
 #include "log/listing.h"
@@ -25,10 +25,10 @@ static int open_pack(struct log *log, uint64_t number, const char *path)
 	struct log_tail base;
 	log_base(log, &base);
 	int rc = pack_load(&directory, log->disk, path);
-	rc = rc == -EIO && log->bulk ? -EBADMSG : rc; /* a backup does without a file that the disk cannot open */
+	rc = rc == -EIO && log->bulk ? -EBADMSG : rc; /* a backup skips a pack that the disk cannot read */
 	log->archive.last_number = number;
 	log->archive.unreadable += rc == -EBADMSG;
-	/* The owner of a log that is only read may have deleted it just now. */
+	/* In a read-only log, the process that writes the log may have just deleted the pack. */
 	if (rc == -EBADMSG || (rc == -ENOENT && log->read_only))
 		return 0;
 	if (rc == 0 && directory.base <= base.entry)
@@ -52,7 +52,7 @@ int archive_open(struct log *log, struct listing *listing, struct clog_error *er
 			                              ? "written by a newer version of clog; upgrade to read it"
 			                              : strerror(-rc));
 	}
-	/* A segment that was trimmed because its records were archived may now be their only copy. */
+	/* Undo the trim: a trimmed segment may now hold the only readable copy of its archived records. */
 	if (log->archive.unreadable > 0 && log->segment_count > 0 && !log->read_only) {
 		log->first_offset = log->segments[0]->base.next_offset;
 		log->first_stream = log->segments[0]->base.stream_size;
@@ -98,7 +98,7 @@ int job_run_archive(struct log_job *job)
 	rc = log_file_save(job->disk, job->folder, path, job->data, job->data_size);
 	if (rc == 0)
 		return 0;
-	/* The next try has another number, and this one must not fill the disk. */
+	/* A retry uses another pack number, so delete this attempt's files, which would otherwise fill the disk. */
 	segment_path(fresh, job->folder, job->pack, LOG_SUFFIX_PACK LOG_SUFFIX_NEW);
 	job->disk->remove(job->disk, fresh);
 	job->disk->remove(job->disk, path);
@@ -144,7 +144,7 @@ int job_plan_sweep(struct log *log, struct log_job **job)
 	return 0;
 }
 
-/* A pack that cannot be deleted does no harm, and the next start finds it again. */
+/* Deletes a pack without live records. A failure does no harm, and the next start finds the pack again. */
 int job_run_sweep(struct log_job *job)
 {
 	char path[PATH_MAX];
@@ -161,14 +161,14 @@ void archive_read_begin(struct log *log, struct log_read *read, const struct arc
 	read->block = &piece->file->directory.blocks[piece->block];
 	read->record = (struct log_record){0};
 	read->pack->pins++;
-	/* Only decompressing a block can show that its damage has passed. */
+	/* A block marked as damaged is not returned as stored: only decompressing it proves it intact again. */
 	read->as_stored = read->kind == LOG_READ_BLOCK && !piece->damaged &&
 	                  read->block->offset >= read->begin_offset &&
 	                  read->block->offset + read->block->count <= read->end_offset;
 	if (read->block->codec == PACK_PLAIN || read->as_stored)
 		return;
 	read->compressed_end = read->block->offset + read->block->count;
-	/* Only the disk can show that damage has passed. */
+	/* A block marked as damaged bypasses the cache: only a read from the disk can show that it is intact again. */
 	if (!piece->damaged)
 		read->unpacked = unpacked_find(&log->archive.unpacked, read->pack->number, read->block->place);
 }
@@ -204,7 +204,7 @@ static int load_block(struct log_read *read, const unsigned char **bytes)
 	return read->block->codec == PACK_PLAIN ? pack_block_check(read->block, *bytes, NULL) : unpack(read, *bytes);
 }
 
-/* The answer outlasts the read's reference to an unpacked block, so a single record is copied out of it. */
+/* Copies the cursor's record out of a decompressed block, which may be freed before the caller uses the result. */
 static int copy_record(struct log_read *read, struct log_cursor *cursor)
 {
 	const uint32_t size = read->kind == LOG_READ_RECORD ? cursor->record.size : 0;
@@ -247,7 +247,7 @@ int archive_read_run(struct log_read *read, bool wait)
 {
 	struct log_cursor cursor;
 	const unsigned char *bytes = NULL;
-	/* No pack is kept open, and opening may block. */
+	/* Loading a block needs `wait`: packs are not kept open, and opening one may block. */
 	const int rc = read->unpacked != NULL ? 0 : wait ? load_block(read, &bytes) : -EAGAIN;
 	if (rc != 0 || read->as_stored)
 		return rc;
@@ -263,7 +263,7 @@ int archive_read_run(struct log_read *read, bool wait)
 		return take_stream(read, &cursor);
 	if (read->unpacked != NULL && !view_has_many(read) && copy_record(read, &cursor) != 0)
 		return -ENOMEM;
-	/* A range has its attributes among its data. These would point into a block that may go before the answer. */
+	/* A range has its attributes inside its data. The cursor's point into a block that may be freed early. */
 	if (read->attributes && !view_has_many(read))
 		read->record_attributes = cursor.attributes;
 	return read->kind == LOG_READ_RECORD || view_has_many(read) ? take_records(read, &cursor) : 0;
@@ -275,7 +275,7 @@ void archive_read_end(struct log *log, struct log_read *read)
 	struct log_pack_file *file = read->pack;
 	const bool damaged = read->status == -EBADMSG || read->status == -EIO;
 	const bool loaded = read->status == 0 && (read->unpacked == NULL || !read->unpacked->shared);
-	/* A read from the disk checks its whole block, so one that succeeds shows that the error has passed. */
+	/* A read from the disk checks its whole block, so a successful one clears the piece's damage. */
 	struct archive_piece *piece = damaged || loaded ? archive_find(archive, read) : NULL;
 	if (piece != NULL && piece->file == file) {
 		if (damaged && !piece->damaged)

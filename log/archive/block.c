@@ -13,11 +13,11 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-/* A record begins with its size, in which these bits say what comes before its bytes. */
-#define STAMPED (1U << 31)    /* entry, term and time; else they are those of the record before */
-#define ATTRIBUTED (1U << 30) /* a note with its attributes (notes.h) */
+/* A record begins with its size. These high bits of the size say which fields come before the record's data. */
+#define STAMPED (1U << 31)    /* entry, term and time; if absent, they equal the previous record's */
+#define ATTRIBUTED (1U << 30) /* the record's attributes, encoded as in notes.h */
 #define STAMP_SIZE 24U
-#define PLAIN_SIZE_MAX (8 + STAMP_SIZE + LOG_RECORD_SIZE_MAX + LOG_ATTRIBUTES_SIZE_MAX) /* of a block */
+#define PLAIN_SIZE_MAX (8 + STAMP_SIZE + LOG_RECORD_SIZE_MAX + LOG_ATTRIBUTES_SIZE_MAX) /* of a decompressed block */
 
 /* ---- Rows ---- */
 
@@ -118,7 +118,7 @@ void pack_cursor_begin(struct log_cursor *cursor, const struct log_block *block,
 	                               .position = block->position};
 }
 
-/* Passes over bytes. NULL when there are not so many. */
+/* Consumes `size` bytes and returns their start, or NULL if fewer are left. */
 static const unsigned char *take(struct log_cursor *cursor, size_t size)
 {
 	if ((size_t)(cursor->end - cursor->at) < size)
@@ -194,7 +194,7 @@ bool log_cursor_ended(const struct log_cursor *cursor, const struct log_block *b
 	       cursor->position + cursor->record.size == block->position + block->stream_size;
 }
 
-/* ---- Answering ---- */
+/* ---- Answering LOG_READ_BLOCK ---- */
 
 int block_answer_add(struct log_read *read, const struct log_record *record, const void *data,
                      struct log_bytes attributes)

@@ -13,20 +13,20 @@
 
 #define PACK_MAGIC 0x4b434150474f4c43u /* "CLOGPACK" */
 #define PACK_VERSION 1u
-#define COMPRESSED_VERSION 2U /* of a pack with a compressed block */
+#define COMPRESSED_VERSION 2U /* the format version of a pack with a compressed block */
 #define COMPRESSED_ROW_SIZE LOG_BLOCK_HEAD_SIZE
 #define ZSTD_LEVEL 1
 #define HEAD_CHECKSUM (PACK_HEAD_SIZE - 4)
 
 struct log_pack {
-	struct buffer bytes; /* of the blocks */
+	struct buffer bytes; /* the stored bytes of all blocks */
 	struct log_block *blocks;
 	size_t block_count, block_capacity;
 	struct log_record last;
-	bool open;          /* the last block takes more records */
-	size_t saved_size;  /* bytes that compression has taken off the blocks */
+	bool open;         /* more records may be added to the last block */
+	size_t saved_size; /* bytes saved by compression */
 	bool compresses;
-	ZSTD_CCtx *context; /* made at its first use */
+	ZSTD_CCtx *context; /* created on first use */
 };
 
 /* ---- Filling ---- */
@@ -47,7 +47,7 @@ void log_pack_destroy(struct log_pack *pack)
 	free(pack);
 }
 
-/* Bytes before the blocks, and as many after them. */
+/* The size of a pack's head and directory, which stand both before and after the blocks. */
 static size_t margin(size_t block_count, size_t row_size)
 {
 	return PACK_HEAD_SIZE + block_count * row_size;
@@ -73,7 +73,8 @@ void log_pack_compress(struct log_pack *pack)
 	pack->compresses = true;
 }
 
-/* The block is compressed into the room behind it. It stays plain unless it gains more than its longer rows cost. */
+/* Compresses the last block, using the buffer's space behind it. The block stays plain unless compression saves more
+ * than the longer directory rows cost. */
 void log_pack_end_block(struct log_pack *pack)
 {
 	const size_t cost = 2 * (COMPRESSED_ROW_SIZE - PACK_ROW_SIZE);
@@ -159,7 +160,7 @@ void pack_set_base(unsigned char *bytes, size_t size, uint64_t base)
 	memcpy(bytes + size - PACK_HEAD_SIZE, bytes, PACK_HEAD_SIZE);
 }
 
-/* Writes the rest of both edges of a pack whose first directory is written. */
+/* Given a pack whose first directory is written, writes the second directory and both heads. */
 static void finish_edges(unsigned char *head, const struct pack_directory *directory)
 {
 	const size_t rows_size = (size_t)directory->count * directory->row_size;
@@ -298,7 +299,7 @@ int log_pack_check(const void *data, size_t size)
 	return rc;
 }
 
-/* Reads the copy whose head is at a position. */
+/* Reads one of the directory's two copies: the one whose head is at `position`. */
 static int load_copy(struct pack_directory *directory, struct log_disk *disk, int handle, uint64_t position)
 {
 	unsigned char head[PACK_HEAD_SIZE];

@@ -16,7 +16,7 @@ void unpacked_unref(struct unpacked *block)
 		free(block);
 }
 
-/* Puts a block first. Those before the index move up, over the one there. */
+/* Moves a block to the front, overwriting the slot at `index`, and adds a reference to it. */
 static void put_first(struct unpacked_cache *cache, struct unpacked *block, size_t index)
 {
 	for (; index > 0; index--)

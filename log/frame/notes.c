@@ -6,9 +6,9 @@
 
 #include <errno.h>
 
-#define AHEAD_SIZE_MAX (1u << 18) /* bytes of further groups that are read with one */
+#define AHEAD_SIZE_MAX (1u << 18) /* the most bytes to read ahead for later groups */
 #define SMALL_SIZE 4096u          /* a frame's attributes up to this size are read at once */
-#define SAMPLED_VIEWS_MAX 32768u  /* that an estimate looks at, roughly */
+#define SAMPLED_VIEWS_MAX 32768u  /* about how many views log_attributes_stat samples */
 
 unsigned char *note_put(unsigned char *to, struct log_bytes attributes)
 {
@@ -44,7 +44,7 @@ struct log_bytes log_notes_next(struct log_bytes *notes)
 	return attributes;
 }
 
-/* It starts from the first record's serial, so that a group in another's place fails. */
+/* A group's checksum. It is seeded with the serial of the group's first record, so that a misplaced group fails. */
 static uint32_t checksum(const struct frame_header *header, uint32_t group, const unsigned char *bytes, size_t size)
 {
 	return crc32c_more((uint32_t)header->shown.first_offset + group * NOTES_GROUP, bytes, size);
@@ -65,7 +65,7 @@ uint32_t notes_pass(const unsigned char *bytes, const struct frame_header *heade
 	return size;
 }
 
-/* Makes the table's row for the group at *at, and moves past it. */
+/* Computes the table's row (end and checksum) for the group at *at, and advances *at. False if the group is invalid. */
 static bool make_row(const unsigned char *table, const struct frame_header *header, uint32_t group,
                      const unsigned char **at, unsigned char *row)
 {
@@ -111,7 +111,7 @@ void notes_enter(struct notes_reader *reader, const struct frame_header *header,
 	reader->at = reader->end = NULL;
 }
 
-/* Gives bytes of the frame's attributes. If they have to be read, `piece` bytes are. */
+/* Gives `size` bytes at `place` in the frame's attributes. If they are not buffered, reads `piece` bytes at once. */
 static int fetch(struct notes_reader *reader, uint32_t place, uint32_t size, uint32_t piece,
                  const unsigned char **bytes)
 {
@@ -120,7 +120,7 @@ static int fetch(struct notes_reader *reader, uint32_t place, uint32_t size, uin
 	return window_borrow(&reader->window, reader->items, reader->table + place, size, bytes);
 }
 
-/* Holds the rows of a group and of the one before, and some that follow. */
+/* Buffers the table's rows for `group`, the group before it, and as many later ones as fit. */
 static int hold_rows(struct notes_reader *reader, uint32_t group)
 {
 	const uint32_t first = group > 0 ? group - 1 : 0;
@@ -198,7 +198,7 @@ void log_attributes_stat(const struct log *log, uint64_t entry, uint64_t (*floor
 	size_t count = 0, views = 0;
 	for (; count < log->segment_count && log->segments[count]->base.entry < entry; count++)
 		views += attributed_views(log->segments[count]);
-	/* Of very many views, each log has its turn in every few segments. */
+	/* With very many views, sample them: the start rotates, so each log is counted in every few segments. */
 	const size_t step = 1 + views / SAMPLED_VIEWS_MAX;
 	*stat = (struct log_attributes_stat){0};
 	for (size_t i = 0; i < count; i++) {

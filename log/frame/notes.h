@@ -7,52 +7,52 @@
 #include "log/frame/frame.h"
 #include "log/segment/window.h"
 
-#define NOTES_GROUP 16u     /* records */
-#define NOTES_ROW_SIZE 8u   /* of the table */
-#define NOTES_ROWS_HELD 64u /* by a reader */
-#define NOTE_DIGITS_MAX 3u  /* bytes of a note's size */
+#define NOTES_GROUP 16u     /* records in a group */
+#define NOTES_ROW_SIZE 8u   /* bytes of one row of the table */
+#define NOTES_ROWS_HELD 64u /* rows that a notes_reader buffers */
+#define NOTE_DIGITS_MAX 3u  /* the most bytes of the varint that gives a note's size */
 
 static inline size_t notes_table_size(size_t count)
 {
 	return (count + NOTES_GROUP - 1) / NOTES_GROUP * NOTES_ROW_SIZE;
 }
 
-/* Bytes of the note for attributes of that size. */
+/* The encoded size of `size` bytes of attributes: a varint length, then the bytes. */
 static inline uint32_t note_size(uint32_t size)
 {
 	return 1 + (size >= 1u << 7) + (size >= 1u << 14) + size;
 }
 
-/* Writes a note, and returns its end. */
+/* Encodes a record's attributes as a note (length, then bytes), and returns the position after it. */
 unsigned char *note_put(unsigned char *to, struct log_bytes attributes);
-/* Reads the note at *at, and moves past it. False when it is invalid or passes the end. */
+/* Decodes one record's attributes at *at, and advances *at. Returns false if they are invalid or run past `end`. */
 bool note_take(const unsigned char **at, const unsigned char *end, struct log_bytes *attributes);
 
-/* Moves *at, which is NULL at first, past the next notes of a whole frame, which may be damaged. Returns the bytes of
- * their attributes. */
+/* Advances *at past the attributes of the next `count` records in a complete frame, which may be damaged. *at starts as
+ * NULL. Returns the total size of those attributes. */
 uint32_t notes_pass(const unsigned char *bytes, const struct frame_header *header, const unsigned char **at,
                     uint32_t count);
-/* Fills in the table of a whole frame whose notes are in place. */
+/* Fills in the table of group ends and checksums, in a complete frame whose attributes are already written. */
 void notes_seal(unsigned char *bytes, const struct frame_header *header);
-/* Checks all attributes of a whole frame. -EBADMSG. */
+/* Checks all attributes of a complete frame. Fails with -EBADMSG. */
 int notes_check(const unsigned char *bytes, const struct frame_header *header);
 
 /* Reads attributes from a store, in the order of their records. */
 struct notes_reader {
-	struct window window;       /* its own */
-	const struct window *items; /* of the same store: bytes that it holds are not read again */
+	struct window window;       /* the reader's own buffered view of the store */
+	const struct window *items; /* the caller's window on the same store; bytes in it are not read again */
 	const struct frame_header *header;
-	uint64_t table;                /* its position in the store */
-	uint32_t first_row, row_count; /* that are held */
+	uint64_t table;                /* where the frame's table of attribute groups begins in the store */
+	uint32_t first_row, row_count; /* which rows of the table are buffered in `rows` */
 	unsigned char rows[NOTES_ROWS_HELD * NOTES_ROW_SIZE];
-	const unsigned char *at, *end; /* the rest of a checked group, in the window */
-	uint32_t next;                 /* the record whose note is there */
+	const unsigned char *at, *end; /* the unread part of the current group, which has been checked */
+	uint32_t next;                 /* the index in the frame of the record whose attributes are at `at` */
 };
 
-/* Goes to a frame with attributes, whose header is borrowed. The two windows are set. */
+/* Points the reader at a frame with attributes, and borrows its header. The caller has set `window` and `items`. */
 void notes_enter(struct notes_reader *reader, const struct frame_header *header, uint64_t frame_position);
-/* Gives the checked attributes of record i of the frame, borrowed until the next call. The caller expects to ask for
- * all records up to `last`. -EBADMSG, or as window_at. */
+/* Gives the checked attributes of record i of the frame, borrowed until the next call. It reads ahead for the records
+ * up to `last`. -EBADMSG, or as window_at. */
 int notes_read(struct notes_reader *reader, uint32_t i, uint32_t last, struct log_bytes *attributes);
 
 #endif

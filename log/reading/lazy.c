@@ -4,13 +4,13 @@
 #include "log/reading/view.h"
 
 #define BLOCK_SIZE 2048u   /* bytes fetched at a time */
-#define RECORDS_MIN 4096u  /* an index of fewer loads about as fast */
-#define RECORDS_A_CALL 32u /* loading their rows is reckoned as one system call */
-#define BYTES_A_CALL 256u  /* of an unscattered answer: its reader is likely to read the whole segment */
+#define RECORDS_MIN 4096u  /* an index with fewer records loads about as fast as a lazy read */
+#define RECORDS_A_CALL 32u /* loading this many records' rows costs about one system call */
+#define BYTES_A_CALL 256u  /* bytes of a sequential read that count as one call: it will probably read on */
 
-/* The part of a table that was fetched last. */
+/* The most recently read part of one table in the index file. */
 struct block {
-	uint32_t first, count; /* rows */
+	uint32_t first, count; /* which rows are in `bytes` */
 	unsigned char bytes[BLOCK_SIZE];
 };
 
@@ -35,7 +35,7 @@ void lazy_charge(const struct log_read *read)
 	*credit -= cost < *credit ? cost : *credit;
 }
 
-/* A row of the table that begins at a position of the file. */
+/* Returns a row of the table at file position `table`, reading it into `block` if necessary. Zeros after an error. */
 static const unsigned char *fetch(struct lazy *lazy, struct block *block, uint64_t table, size_t row_size, uint32_t row)
 {
 	static const unsigned char zeros[RUNS_RUN_SIZE];
@@ -54,7 +54,7 @@ static const unsigned char *fetch(struct lazy *lazy, struct block *block, uint64
 const unsigned char *lazy_record(struct lazy *lazy, uint32_t record)
 {
 	const unsigned char *row = fetch(lazy, &lazy->records, 0, INDEX_RECORD_SIZE, record);
-	/* Without runs, a view counts positions from here. */
+	/* Record 0 must have stream position 0, because a segment without runs counts positions from it. */
 	if (record == 0 && take_u32(row + 4) != 0)
 		lazy->failed = true;
 	return row;
@@ -79,7 +79,7 @@ struct index_run lazy_run(struct lazy *lazy, const struct view *view, uint32_t k
 	return lazy->failed ? (struct index_run){0} : runs_decode_row(row);
 }
 
-/* Whether the store agrees with the rows on a record's frame, size and position in the stream. */
+/* Whether the store confirms the index's unchecked rows on the record's frame, size and stream position. */
 static bool prove(struct log_read *read, const struct log_index *index, uint32_t record)
 {
 	const struct log_tail *base = &read->segment->base;

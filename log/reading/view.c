@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
-#define NEAR 4096u                /* bytes: copying so many costs less than another system call */
-#define REACH_SIZE_MAX (1u << 18) /* bytes that one system call reads or gathers for further extents */
+#define NEAR 4096u                 /* bytes: reading through a gap this small costs less than another system call */
+#define REACH_SIZE_MAX (1u << 18)  /* the most bytes of further extents that one system call fetches */
 #define USUAL_ATTRIBUTES_SIZE 48U  /* bytes of attributes that a range reserves for each record */
-#define GATHER_MIN 8u             /* extents */
-#define GATHER_MAX 128u           /* extents in one system call */
-#define GATHER_GAP_MAX (1u << 19) /* mean bytes between them: gathering looks at every page in between */
+#define GATHER_MIN 8u              /* the fewest extents that are worth gathering from a memory map */
+#define GATHER_MAX 128u            /* the most extents gathered in one system call */
+#define GATHER_GAP_MAX (1u << 19)  /* the largest mean gap between extents: gathering checks every page in between */
 
 /* ---- Finding the segment ---- */
 
@@ -40,7 +40,7 @@ static bool span_of(const struct log_segment *segment, uint32_t log, struct log_
 	return view != NULL;
 }
 
-/* Whether a segment may lack runs only because of damage, of which a log that was just opened knows nothing. */
+/* Whether segment i has no runs although a neighbour has. The cause may be damage that the log has not found yet. */
 static bool is_doubtful(const struct log *log, size_t i)
 {
 	return segment_runs(log->segments[i]) == NULL &&
@@ -69,8 +69,8 @@ static struct log_segment *search(const struct log *log, const struct log_read *
 
 struct log_segment *view_segment(const struct log *log, const struct log_read *read)
 {
-	/* A segment that has lost all its frames looks like one of log 0, at offsets that later segments really
-	 * have. */
+	/* With damage, search newest first: a segment that has lost all its frames seems to hold records of log 0, at
+	 * offsets that really belong to later segments. */
 	struct log_segment *found = log->damage_count == 0 ? search(log, read) : NULL;
 	for (size_t i = log->segment_count; found == NULL && i > 0; i--) {
 		struct log_span span;
@@ -80,10 +80,10 @@ struct log_segment *view_segment(const struct log *log, const struct log_read *r
 	return found;
 }
 
-/* ---- Passing over damage ---- */
+/* ---- Skipping damage ---- */
 
-/* The lowest offset from one on that a segment's span has, and its index does not know to be lost; UINT64_MAX for
- * none. */
+/* The lowest offset at or above `from` in the segment's span that the index does not mark as lost; UINT64_MAX if all
+ * are lost. */
 static uint64_t first_kept(const struct log_segment *segment, const struct log_span *span, uint64_t from)
 {
 	const struct log_index *index = segment->index;
@@ -147,7 +147,7 @@ int view_take(struct log_read *read, const struct log_record *record, const void
 	return 0;
 }
 
-/* Gives bytes at or before an extent. If they have to be read, so are the extents that follow closely. */
+/* Gives `size` bytes at `position`, in or before extent i. If it has to read them, it also reads the nearby extents. */
 static int fetch(const struct log_read *read, struct window *window, size_t i, uint32_t position, uint32_t size,
                  const unsigned char **bytes)
 {
@@ -164,7 +164,8 @@ static int fetch(const struct log_read *read, struct window *window, size_t i, u
 	return window_at(window, position, size, bytes);
 }
 
-/* Whether the extents are so scattered that the map serves better than fetching each, and there is one. */
+/* Whether to copy the extents from the store's memory map: they are scattered enough, and the map covers them. If only
+ * the map is lacking, sets read->scattered. */
 static bool is_gathered(struct log_read *read)
 {
 	const size_t count = read->extent_count;
@@ -176,8 +177,8 @@ static bool is_gathered(struct log_read *read)
 	return read->scattered == 0;
 }
 
-/* Copies some extents from the first on side by side into the buffer: so few that they stay in the processor's cache
- * until they are joined. Returns how many; 0 when they have to be fetched. */
+/* Copies extents, starting with `first`, from the memory map into read->buffer. It copies only as many as stay in the
+ * CPU cache until they are joined. Returns their number, or 0 if they must be read from the file instead. */
 static size_t gather(struct log_read *read, struct window *window, size_t first)
 {
 	struct iovec pieces[GATHER_MAX];
@@ -219,7 +220,7 @@ static int run_stream(struct log_read *read, struct window *window)
 		else
 			rc = fetch(read, window, i, extent->position, extent->size, &join.bytes);
 		at += extent->size;
-		/* Zeros look like an empty record at serial 0; the index knows better. */
+		/* Compare with the index's size, because zeroed bytes pass as an empty record at serial 0. */
 		if (rc == 0 && i == 0 && take_u32(join.bytes) != read->record.size)
 			rc = -EBADMSG;
 		if (rc == 0 && (join_items(&join) < extent->count || join.size > 0))
@@ -233,12 +234,12 @@ static int run_stream(struct log_read *read, struct window *window)
 	return 0;
 }
 
-/* Where a read of records is in the store. */
+/* The state of a read as it walks through a store's records. */
 struct walk {
 	struct window *window;
-	struct frame_header header; /* of the frame that it is in */
+	struct frame_header header; /* the current frame's header */
 	struct notes_reader *notes;
-	bool attributed; /* that frame has attributes, and they are asked for */
+	bool attributed; /* the current frame has attributes, and the read wants them */
 	uint64_t offset;
 };
 
@@ -280,7 +281,8 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 	const uint32_t before = extent->position - extent->frame_position;
 	if (before >= shown->size)
 		return -EBADMSG;
-	/* A lost record has the place of its frame, so it may seem to continue the frame before. */
+	/* Stop at the frame's end: a lost record is indexed at its frame's start, so it can seem to follow this
+	 * frame. */
 	const uint32_t size = extent->size < shown->size - before ? extent->size : shown->size - before;
 	int rc = fetch(read, walk->window, i, extent->position, size, &bytes);
 	for (uint32_t k = 0, at = 0; rc == 0 && k < extent->count; k++) {
@@ -289,7 +291,7 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 		                            .entry = shown->entry,
 		                            .term = shown->term,
 		                            .time_ns = shown->time_ns};
-		/* Zeros look like an empty record at serial 0; the index knows better. */
+		/* Also compare with the index's size, because zeroed bytes pass as an empty record at serial 0. */
 		if (frame_check_item(bytes + at, size - at, serial, &record.size) != 0 ||
 		    (i + k == 0 && record.size != read->record.size))
 			return -EBADMSG;
@@ -311,7 +313,7 @@ static int take_extent(struct log_read *read, struct walk *walk, size_t i)
 	return rc;
 }
 
-/* Makes room for a whole range at once, as far as the index tells its size: growing would copy it again. */
+/* Allocates the whole result of a range read at once, estimated from the index, because growing it would copy it. */
 static int reserve_range(struct log_read *read)
 {
 	size_t size = 0;
@@ -346,6 +348,6 @@ int view_run(struct log_read *read, bool wait)
 		if (rc == 0)
 			rc = take_extent(read, &walk, i);
 	}
-	/* The error meets the reader at its own place. */
+	/* Return the records before an error. The caller gets the error when it reads on from there. */
 	return read->data_size > 0 ? 0 : rc;
 }

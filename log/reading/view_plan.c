@@ -1,4 +1,4 @@
-/* Planning a viewed read: which stretches of a store it needs, by the segment's index. */
+/* Plans a read of one log: uses the segment's index to find the parts of the store that the read needs. */
 #include "log/reading/view.h"
 
 #include "log/archive/block.h"
@@ -6,17 +6,17 @@
 
 #include <errno.h>
 
-#define EXTENTS_MAX 4096U         /* in one read */
-#define PLAN_SIZE_MAX (4U << 20)  /* bytes of items in one read, but for the last one */
-#define PLAN_AHEAD 12U            /* runs: each one's row of the index is a cache miss */
-#define PLAN_STRIDE 32U           /* records that are planned in one step, if they lie side by side */
+#define EXTENTS_MAX 4096U        /* extents in one read */
+#define PLAN_SIZE_MAX (4U << 20) /* bytes of items in one read; the last item may exceed it */
+#define PLAN_AHEAD 12U           /* how many runs ahead to prefetch: each run's row in the index is a cache miss */
+#define PLAN_STRIDE 32U          /* records that are planned in one step, if they are adjacent */
 
 static struct index_run run_at(const struct log_index *index, const struct view *view, uint32_t k, bool checked)
 {
 	return view->runs != NULL ? view->runs[k] : lazy_run(index->lazy, view, k, checked);
 }
 
-/* Finds the record that is asked for, and its run k. False where the view has a hole. */
+/* Finds the record at the read's offset or position, and its run k. Returns false if the view has a hole there. */
 static bool locate(struct log_read *read, const struct log_index *index, const struct view *view, uint32_t *k,
                    uint32_t *record)
 {
@@ -47,7 +47,7 @@ static bool locate(struct log_read *read, const struct log_index *index, const s
 	return *record - run.record < run.count;
 }
 
-/* Adds records that lie side by side, with so many bytes, to the plan. -ENODATA when the plan has to end before
+/* Adds `count` adjacent records, of `size` bytes in total, to the read's extents. -ENODATA if the plan must end before
  * them. */
 static int plan_some(struct log_read *read, const struct log_index *index, uint32_t record, uint32_t count,
                      uint32_t size)
@@ -73,7 +73,7 @@ static int plan_some(struct log_read *read, const struct log_index *index, uint3
 	return 0;
 }
 
-/* Bytes that records of so many bytes take in the answer, at least. Of a range there is one at a time. */
+/* The least space that `count` records of `size` total bytes take in the result. For a range read, `count` is 1. */
 static uint64_t answer_size(const struct log_read *read, uint32_t count, uint32_t size)
 {
 	if (read->kind == LOG_READ_RANGE)
@@ -81,7 +81,7 @@ static uint64_t answer_size(const struct log_read *read, uint32_t count, uint32_
 	return size + (read->kind == LOG_READ_BLOCK ? (uint64_t)count * BLOCK_SIZE_SIZE : 0);
 }
 
-/* How many of a run's next records to plan at once: PLAN_STRIDE if they lie side by side and are all wanted, else 1. */
+/* How many of a run's next records to plan at once: PLAN_STRIDE if they are adjacent and all fit, else 1. */
 static uint32_t stride(const struct log_read *read, const struct log_index *index, uint32_t record, uint32_t left,
                        uint64_t answer)
 {

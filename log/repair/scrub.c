@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NOTE_NAME "scrub" /* a cell with the place */
+#define NOTE_NAME "scrub" /* the cell file that saves the scrub's progress */
 #define NOTE_SIZE 48u
 
 void scrub_found(struct scrub_job *step, enum log_scrub_finding finding, const char *path)
@@ -21,7 +21,7 @@ void scrub_found(struct scrub_job *step, enum log_scrub_finding finding, const c
 	snprintf(step->scrub->path, sizeof step->scrub->path, "%s", path);
 }
 
-/* ---- The saved place: only a hint, so errors are ignored ---- */
+/* ---- The saved progress: only a hint, so errors are ignored ---- */
 
 void log_scrub_resume(struct log *log, struct log_scrub_place *place)
 {
@@ -81,7 +81,7 @@ static int run_cell(struct scrub_job *step)
 	const int valid = cell_scrub(step->reader, step->repairs && !cell->busy ? step->job.disk : NULL, path);
 	if (valid < 0)
 		return valid == -ENOENT ? 0 : job_fail(&step->job, path, "verifying the checksums", valid);
-	/* The log knows its base, and saves it again. */
+	/* The base cell can always be repaired, because the log has its value in memory. */
 	const bool known = valid > 0 || step->base_cell || cell->value != NULL;
 	if (valid < 2)
 		scrub_found(step, known ? LOG_SCRUB_FLAWED : LOG_SCRUB_DAMAGED, path);
@@ -122,7 +122,7 @@ static int rewrite_head(struct log_job *job, const char *path)
 	return rc;
 }
 
-/* The log has all that the store's first page says in memory. Only the last store's mark is ever read. */
+/* Checks the store's first page, which the log can rewrite from memory. Only the last store's mark is checked. */
 static int check_page(struct scrub_job *step, int handle, const char *path)
 {
 	struct log_job *job = &step->job;
@@ -236,7 +236,7 @@ int log_scrub_begin(struct log *log, struct log_scrub *scrub, struct log_job **j
 	                           .repairs = scrub->repairs && !log->read_only && log->failure.code == 0,
 	                           .read_only = log->read_only,
 	                           .note = log->scrubbed.note};
-	/* A pass would never end if it included what is written meanwhile. */
+	/* Fix the pass's end now: it would never finish if it included later writes. */
 	if (step->next.last_entry == 0)
 		step->next.last_entry = log->tail.entry;
 	if (step->next.last_pack == 0 && step->stage == LOG_SCRUB_PACKS)

@@ -9,7 +9,7 @@
 
 enum { BLOCK_NEEDED = 1, BLOCK_DAMAGED = 2 };
 
-/* The pack with live records that has the lowest number at or above this one, or NULL. */
+/* The first pack with live records whose number is at least `number`, or NULL. */
 static struct log_pack_file *pack_from(const struct archive *archive, uint64_t number)
 {
 	struct log_pack_file *lowest = NULL;
@@ -21,7 +21,7 @@ static struct log_pack_file *pack_from(const struct archive *archive, uint64_t n
 	return lowest;
 }
 
-/* Whether any records of a block count. */
+/* Whether block `number` of the pack has any live records. */
 static bool is_alive(const struct archive *archive, const struct log_pack_file *file, uint32_t number)
 {
 	const struct log_block *block = &file->directory.blocks[number];
@@ -44,7 +44,7 @@ int scrub_pack_plan(struct log *log, struct scrub_job *step)
 	step->job.data = calloc(file->directory.count, 1);
 	if (step->job.data == NULL)
 		return -ENOMEM;
-	/* A provisional pack that has replaced a block may yet be deleted. */
+	/* All blocks are needed while a pack is provisional: it may have replaced some, and may still be deleted. */
 	const bool provisional = log_archive_provisional(log) != 0;
 	for (uint32_t i = 0; i < file->directory.count; i++)
 		step->job.data[i] = provisional || is_alive(&log->archive, file, i) ? BLOCK_NEEDED : 0;
@@ -54,7 +54,7 @@ int scrub_pack_plan(struct log *log, struct scrub_job *step)
 	return 0;
 }
 
-/* What a short or missing file lacks stays as it is in bytes. */
+/* Reads a file into `bytes`. If the file is short or missing, the rest of `bytes` stays unchanged. */
 static int load(struct log_disk *disk, const char *path, unsigned char *bytes, size_t size)
 {
 	const int handle = disk->open(disk, path, O_RDONLY);
@@ -65,7 +65,7 @@ static int load(struct log_disk *disk, const char *path, unsigned char *bytes, s
 	return count < 0 ? (int)count : 0;
 }
 
-/* Notes for each block whether it is damaged. -ENOMEM. */
+/* Sets BLOCK_DAMAGED in job->data for each damaged block. Fails with -ENOMEM. */
 static int check_blocks(struct log_job *job, const struct pack_directory *directory, const unsigned char *bytes)
 {
 	unsigned char *const room = pack_block_room(directory);
@@ -85,12 +85,12 @@ static int check(struct scrub_job *step, const char *path, unsigned char *bytes)
 	const struct pack_directory *directory = &step->pack->directory;
 	const uint64_t missed = pages_missed();
 	const int rc = load(step->reader, path, bytes, directory->size);
-	/* The owner of a log that is only read may have deleted it just now. */
+	/* In a read-only log, the process that writes the log may have just deleted the pack. */
 	if (rc != 0 && (rc != -ENOENT || step->read_only))
 		return rc == -ENOENT ? 0 : rc;
 	if (check_blocks(job, directory, bytes) != 0)
 		return -ENOMEM;
-	/* A new file would have zeros in the place of records that the old one may still give. */
+	/* After a read error, do not rewrite the pack: zeros would replace records that may become readable. */
 	job->unreadable = pages_missed() != missed &&
 	                  memchr(job->data, BLOCK_NEEDED | BLOCK_DAMAGED, directory->count) != NULL;
 	if (rc != 0 || job->unreadable || !pack_restore_edges(directory, bytes))
@@ -114,7 +114,7 @@ int scrub_pack_run(struct scrub_job *step)
 	return rc == 0 ? 0 : job_fail(&step->job, path, "verifying the checksums", rc);
 }
 
-/* Marks the pieces of a block. */
+/* Marks the live pieces of block `number` as damaged or intact. */
 static void mark(struct archive *archive, struct log_pack_file *file, uint32_t number, bool damaged)
 {
 	const struct log_block *block = &file->directory.blocks[number];

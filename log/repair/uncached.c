@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PAGE ((size_t)4096) /* direct reads are aligned to it */
+#define PAGE ((size_t)4096) /* the alignment of direct reads */
 #define BUFFER_SIZE ((size_t)1 << 20)
 
 static int uncached_open(struct log_disk *disk, const char *path, int flags)
@@ -31,7 +31,7 @@ static int uncached_size(struct log_disk *disk, int handle, uint64_t *size)
 	return inner->size(inner, handle, size);
 }
 
-/* Reads whole pages into the buffer. Some filesystems open a file for direct reads, and refuse the reads. */
+/* Reads whole pages into the buffer, through the cache if the filesystem refuses the direct read. */
 static ssize_t read_pages(struct uncached *uncached, int handle, size_t size, uint64_t position)
 {
 	struct log_disk *inner = uncached->inner;

@@ -1,4 +1,4 @@
-/* A disk that reads what another one has on its medium rather than in the page cache, and leaves the cache as it is.
+/* Wraps a disk so that reads come from the device (O_DIRECT), and neither use nor change the page cache.
  *
  * It has only open, close, read and size, for one file at a time. */
 #ifndef CLOG_LOG_REPAIR_UNCACHED_H
@@ -9,10 +9,10 @@
 struct uncached {
 	struct log_disk disk;
 	struct log_disk *inner;
-	int direct; /* a second handle of the open file; negative where the filesystem has no direct reads */
+	int direct; /* the open file's O_DIRECT handle; negative if the filesystem does not support that */
 	unsigned char *buffer;
 	size_t buffer_size;
-	uint64_t bytes; /* read so far */
+	uint64_t bytes; /* total bytes read so far */
 };
 
 void uncached_init(struct uncached *uncached, struct log_disk *inner);

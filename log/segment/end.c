@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- Stores that another one follows ---- */
+/* ---- Stores before the last ---- */
 
-/* The frames of such a store end where the next one begins, so its mark need not say more. */
+/* A minimal mark at the store's start. That suffices before the last store: the frames end where the next begins. */
 static struct store_mark at_base(const struct log_tail *base, bool continued)
 {
 	return (struct store_mark){
@@ -44,7 +44,7 @@ static bool is_prefix(const struct log *log, const struct log_segment *segment, 
 	return tail->term == (segment->sealed ? log_term(log, tail->entry) : segment->end.term);
 }
 
-/* Returns whether the store may hold replaced entries, -ENOMEM, or the disk's error. */
+/* Returns 1 if the store may hold entries that a later leader has replaced, 0 if not, -ENOMEM, or the disk's error. */
 static int is_stale(const struct log *log, const struct log_segment *segment, int handle)
 {
 	struct log_cell cell;
@@ -98,7 +98,8 @@ int end_note_all(struct log *log, struct clog_error *err)
 		segment_path(path, log->path, base->entry + 1, LOG_SUFFIX_STORE);
 		const int handle = disk->open(disk, path, O_RDWR);
 		int rc = handle < 0 ? handle : end_note_next(disk, handle, base, true);
-		/* After an upgrade there may be thousands, and only the loss of many stores would need the others. */
+		/* Sync only the newest of these stores: after an upgrade there may be thousands, and the older ones
+		 * matter only if many stores are lost. */
 		if (log_lacks(rc) && handle >= 0)
 			rc = 0;
 		else if (rc > 0)
@@ -123,7 +124,7 @@ void end_mark(const struct log *log, const struct log_segment *segment, struct s
 
 int end_lose_near(struct log_disk *disk, const struct log_segment *segment, struct store_mark *mark)
 {
-	/* Frames reach the cell only after a later mark in the head: it is that one which is lost. */
+	/* Frames overwrite the near cell only after a later mark is in the head. If they did, that mark is lost. */
 	const bool overrun = segment->position + FRAME_HEADER_SIZE > near_position(mark->position);
 	const int stops = overrun ? 0 : near_has_stop(disk, segment->handle, segment->position);
 	mark->near = false;
@@ -132,7 +133,8 @@ int end_lose_near(struct log_disk *disk, const struct log_segment *segment, stru
 	return stops < 0 ? stops : 0;
 }
 
-/* A frame that was made after the next entry was committed is neither torn nor left from a truncation. */
+/* Scans the rest of the store, and returns -EBADMSG if a frame there says that an entry past the log's end was
+ * committed. Such a frame is neither a torn write nor left over from a truncation, so entries are missing. */
 static int expect_no_later(struct store_scan *scan)
 {
 	for (uint64_t position = scan->position;; position += FRAME_ALIGN) {
@@ -155,7 +157,8 @@ static int judge(struct store_scan *scan, bool read_only, struct store_mark *mar
 	const uint32_t size = rc == 0 ? header.shown.size : FRAME_HEADER_SIZE;
 	if (rc == 0)
 		rc = store_scan_next(scan, &header, &bytes);
-	/* A log that is only read ends at its mark. In another one, this frame could not be read a moment ago. */
+	/* A valid frame follows. That is normal in a read-only log, which ends at its mark. Otherwise the frame was
+	 * unreadable a moment ago. */
 	if (rc == 0 || rc == -EPROTONOSUPPORT)
 		return read_only ? 0 : -EIO;
 	if (rc != -ENODATA && rc != -EBADMSG)
@@ -188,9 +191,9 @@ int end_judge(const struct log *log, const struct log_segment *segment, struct s
 	return rc == 0 && lost && pages_missed() != missed ? -EIO : rc;
 }
 
-/* ---- Asking ---- */
+/* ---- Checks after opening ---- */
 
-/* A log that is only read ends at its mark, and may have frames past it. */
+/* Whether the store has a frame after the log's end. A read-only log ends at its durable mark, so it may have one. */
 static bool goes_on(struct log *log)
 {
 	const struct log_segment *last = log_last_segment(log);
@@ -200,7 +203,7 @@ static bool goes_on(struct log *log)
 	       frame_decode_header(bytes, &header) == 0 && frame_follows(&header, &log->tail);
 }
 
-/* The owner of such a log may also have begun a store since the folder was listed. */
+/* Whether the folder now has a later store. Another process may be writing a log that we only read. */
 static bool has_later_store(struct log *log)
 {
 	struct listing listing;
@@ -228,7 +231,7 @@ int log_check_end(struct log *log, struct clog_error *err)
 	const uint64_t entry = states_checkpoint(log, path);
 	if (log->end == STORE_CONTINUED && !has_later_store(log))
 		return fail_last(log, "the segment file after this one is missing", err);
-	/* A member writes its checkpoint when it stops. */
+	/* A member saves a checkpoint when it stops, so a checkpoint at or past the log's end overrules the mark. */
 	if (log->end == STORE_SHORTENED && entry < log->tail.entry)
 		return fail_last(log, "the file's end is missing or damaged, so the newest records may be lost", err);
 	if (entry <= log->tail.entry || goes_on(log))

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* A start also wipes the header after the last frame. */
+/* FRAME_HEADER_SIZE is added because a start also wipes that many bytes after the last frame. */
 static_assert(2 * NEAR_ROUND_SIZE_MAX + FRAME_HEADER_SIZE <= PAGES_SIZE - LOG_CELL_SIZE, "small rounds spare the cell");
 static_assert(NEAR_STOP_SIZE == FRAME_ALIGN && sizeof NEAR_STOP == NEAR_STOP_SIZE + 1, "a stop cannot be torn");
 
@@ -16,7 +16,7 @@ uint64_t near_position(uint64_t position)
 	return (position / PAGES_SIZE + 2) * PAGES_SIZE - (uint64_t)LOG_CELL_SIZE;
 }
 
-/* Counts the round, and returns whether the near mark pays. */
+/* Updates the streak of small rounds, and returns whether it is long enough for the near mark to be worthwhile. */
 static bool count_round(struct near *near, uint64_t begin, struct near_round round)
 {
 	/* The smallest stores hold too few rounds for a whole streak. */
@@ -30,7 +30,7 @@ static bool count_round(struct near *near, uint64_t begin, struct near_round rou
 	return near->streak >= enough;
 }
 
-/* Both slots are written, because the place may hold a cell of an earlier life of the file. */
+/* Creates a near cell at `at`. It writes both slots, because a reused store may still have an old cell there. */
 static int make_cell(struct near *near, struct log_disk *disk, int handle, const struct store_mark *mark, uint64_t at)
 {
 	near->ready = at;

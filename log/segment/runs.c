@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define FEW_RUNS 32u /* so far a view grows faster: with thousands of logs most stay small, and realloc is their cost */
-#define AHEAD 32u    /* runs whose views are fetched together */
+#define FEW_RUNS 32u /* below this, a view's array grows faster: with thousands of logs, realloc dominates */
+#define AHEAD 32u    /* runs whose views are prefetched together */
 
 void runs_outline(struct runs *runs)
 {
@@ -75,7 +75,7 @@ static int reserve_views(struct runs *runs, uint32_t count)
 	return 0;
 }
 
-/* Finds a log's view, or adds an empty one. NULL without memory. */
+/* Finds a log's view, or adds an empty one. NULL if out of memory. */
 static struct view *view_for(struct runs *runs, uint32_t log)
 {
 	if (2 * runs->view_count == runs->slot_count && reserve_views(runs, runs->view_count * 3 / 2 + 4) != 0)
@@ -101,8 +101,8 @@ static int reserve_runs(struct runs *runs, struct view *view, uint32_t capacity)
 	return 0;
 }
 
-/* A run that goes back in its log, or leaps further than a segment reaches, is invalid: its records belong to no
- * log. */
+/* Adds a run to its log's view. A run that goes backwards in its log, or jumps further than a segment can reach, is
+ * invalid and ignored: its records belong to no log. */
 static int add(struct runs *runs, uint32_t record, const struct log_run *run, uint32_t attributes)
 {
 	if (run->count == 0 || run->offset >= LOG_RUN_VOID || run->position >= LOG_RUN_VOID)
@@ -132,7 +132,8 @@ static int add(struct runs *runs, uint32_t record, const struct log_run *run, ui
 	return 0;
 }
 
-/* The records before the first frame of version 2 are log 0's. Lost ones just before it may have been any log's. */
+/* Creates index->runs at the first frame of version 2, and assigns the `count` earlier records to log 0. Lost records
+ * just before that frame are left out, because they may have belonged to any log. */
 static int begin(struct log_index *index, uint32_t count, uint64_t first_serial, uint64_t first_position)
 {
 	if (index->runs != NULL)
@@ -149,8 +150,8 @@ static int begin(struct log_index *index, uint32_t count, uint64_t first_serial,
 	return rc;
 }
 
-/* The index guesses where lost records begin in the stream. The ends of a run are known, and positions in its log rely
- * on them. */
+/* Clamps the stream positions of a run's records to the run's known bounds. The index only guesses the positions of
+ * lost records, but positions in the run's log depend on those bounds. */
 static void bound_guesses(struct index_record *records, const struct log_run *run, uint32_t stream)
 {
 	for (uint32_t i = 0; i < run->count; i++) {
@@ -161,8 +162,8 @@ static void bound_guesses(struct index_record *records, const struct log_run *ru
 	}
 }
 
-/* Decodes a frame's runs from first on. Thousands of views, and the ends of their runs, are not in the processor's
- * cache: each pass here lets the misses of one level overlap. */
+/* Decodes up to AHEAD runs of a frame, starting with `first`, and prefetches their views. Thousands of views do not fit
+ * the CPU cache, so each loop prefetches one level of pointers and lets its misses overlap. */
 static void look_ahead(const struct runs *runs, const struct frame_header *header, const unsigned char *bytes,
                        uint32_t first, struct log_run ahead[AHEAD])
 {
@@ -260,7 +261,7 @@ void runs_cut(struct log_index *index)
 	}
 }
 
-/* ---- Bytes ---- */
+/* ---- Encoding ---- */
 
 uint32_t runs_count(const struct runs *runs)
 {

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SETTLE_PIECE (64u << 10) /* bytes */
+#define SETTLE_PIECE (64u << 10) /* bytes buffered for one write */
 
-/* A frame that ends with zeros stays valid if its last page cannot be read. But later frames in that page are lost, and
- * the write would hide that. */
+/* Writes frames back. If their last page is unreadable, it first records that in the mark: a frame that ends with zeros
+ * still looks valid then, but later frames in that page are lost, and the write would hide the loss. */
 static int rewrite(struct settle *settle, const void *bytes, size_t size, uint64_t position)
 {
 	struct log_disk *disk = settle->disk;
@@ -58,7 +58,7 @@ int settle_end(struct log_disk *disk, struct log_segment *segment, const struct 
 {
 	int rc = lost ? store_replace_page(disk, segment->handle, &segment->base, mark, &segment->mark)
 	              : store_settle_mark(disk, segment->handle, &segment->mark, mark);
-	/* The wipe may remove what the mark tells of, or the stop that the old mark needs. */
+	/* Sync the mark first: the wipe may destroy evidence of a loss, or the stop marker the old mark needs. */
 	if (rc == 0 && (mark->end != STORE_OPEN || near_lost))
 		rc = disk->sync(disk, segment->handle);
 	if (rc == 0)

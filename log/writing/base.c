@@ -18,7 +18,8 @@ int base_save(struct log_disk *disk, const char *folder, struct log_cell *cell, 
 	return log_cell_save(disk, folder, path, cell, value, sizeof value, err);
 }
 
-/* During an install, only the file tells which of two logs counts. */
+/* Takes the log's base from the head of its first store. Fails during an install, when the folder has stores of two
+ * logs, and only the file LOG_BASE says which is valid. */
 static bool read_first_head(const struct log *log, struct listing *listing, struct log_tail *base)
 {
 	char path[PATH_MAX];
@@ -38,7 +39,7 @@ static int rebuild(struct log *log, const struct log_tail *base, struct clog_err
 {
 	log->first_offset = log->kept_first_offset = base->next_offset;
 	log->first_stream = base->stream_size;
-	/* The file exists, and writing over it needs no room. */
+	/* A non-zero generation makes the save overwrite the existing file, which needs no free space. */
 	log->base.generation = 1;
 	if (log->read_only)
 		return 0;

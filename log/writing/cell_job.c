@@ -1,4 +1,4 @@
-/* Saving a cell on the thread that writes. */
+/* A job that saves a cell on the log's writer thread. */
 #include "log/writing/job.h"
 
 #include <assert.h>

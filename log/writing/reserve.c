@@ -1,15 +1,15 @@
-/* How large the reserve is, and keeping it so. */
+/* Computes the size of the reserve, and refills it. */
 #include "log/writing/job.h"
 
 #include <errno.h>
 #include <fcntl.h>
 
-#define OVERFLOW_SHARE 8u             /* an overflow store has this part of a segment, */
-#define OVERFLOW_SIZE_MIN (64u << 10) /* or this much, up to half a segment */
-#define OVERFLOWS_HELD 2u             /* that the reserve holds above its floor */
-#define OVERFLOWS_LEFT 5u             /* in the reserve, below which it takes no copies */
-#define PACK_GROWTH_SHARE 256u        /* packs are larger than their stores by less than this part */
-#define FREE_SHARE 64u                /* of a segment: stays free even when the reserve is not whole */
+#define OVERFLOW_SHARE 8u             /* an overflow store is 1/OVERFLOW_SHARE of a segment */
+#define OVERFLOW_SIZE_MIN (64u << 10) /* bytes of an overflow store at least, but never over half a segment */
+#define OVERFLOWS_HELD 2u             /* overflow stores that a full reserve can pay for, above its floor */
+#define OVERFLOWS_LEFT 5u      /* copies are refused once the reserve is smaller than this many overflow stores */
+#define PACK_GROWTH_SHARE 256u /* packs exceed their stores' size by less than 1/PACK_GROWTH_SHARE */
+#define FREE_SHARE 64u         /* 1/FREE_SHARE of a segment stays free, even while the reserve is not full */
 _Static_assert(2 * LOG_STATE_SIZE_MAX <= LOG_SEGMENT_SIZE_DEFAULT / 2, "the floor has room for two states (space.h)");
 
 static uint64_t least(uint64_t a, uint64_t b)
@@ -31,8 +31,8 @@ uint32_t reserve_overflow_size(uint32_t segment_size)
 	return share >= OVERFLOW_SIZE_MIN ? share : (uint32_t)least(OVERFLOW_SIZE_MIN, segment_size / 2);
 }
 
-/* The floor of a log whose stores have so many bytes, and are not few. The index and the packs of a segment of tiny
- * records are one and a half times its size, and its index outlives it. */
+/* The reserve that a large log needs to archive a segment (the floor of space.h), given the total size of its stores.
+ * The index and packs of a segment of tiny records take 1.5 times its size, and the index outlives the segment. */
 static uint64_t highest_floor(const struct log *log, uint64_t stores_size)
 {
 	return 2 * (uint64_t)log->segment_size + reserve_overflow_size(log->segment_size) +
@@ -57,7 +57,7 @@ void reserve_plan(const struct log *log, struct reserve_use *use)
 	use->copied = log->reserve.copied;
 }
 
-/* Whether a segment has claimed the overflow store, and not yet given it its own name. */
+/* Whether a segment has claimed the overflow store, but has not renamed that file yet. */
 static bool is_claimed(const struct log *log)
 {
 	for (size_t i = log->segment_count; i > 0 && !log->segments[i - 1]->created; i--)
@@ -78,7 +78,7 @@ int reserve_begin(struct log *log, struct log_job **job)
 	(*job)->reserve.overflow = !log->reserve.overflow;
 	(*job)->reserve.drops_prepared = log->reserve.starved && log->prepared;
 	log->prepared = log->prepared && !log->reserve.starved;
-	/* The first one is not held back: a folder may have become full before it had a reserve. */
+	/* The first overflow store ignores the floor: the disk may have filled before the log had a reserve. */
 	if (!log_in_overflow(log))
 		(*job)->reserve.floor_size = 0;
 	return 0;
@@ -125,7 +125,7 @@ enum log_headroom log_headroom(const struct log *log)
 	const uint64_t left_size = OVERFLOWS_LEFT * overflow + stat.bytes / PACK_GROWTH_SHARE;
 	if (log->reserve.size < left_size)
 		return LOG_HEADROOM_COMMANDS;
-	/* With small segments the floor alone would keep nothing back for moves. */
+	/* The second condition is for small segments, where the floor alone would save no space for moves. */
 	const bool ample = log->reserve.size >= highest_floor(log, stat.bytes) &&
 	                   log->reserve.size >= left_size + overflow;
 	return ample ? LOG_HEADROOM_COPIES : LOG_HEADROOM_MOVES;
@@ -133,7 +133,7 @@ enum log_headroom log_headroom(const struct log *log)
 
 /* ---- Any thread ---- */
 
-/* Bytes of the file at the path; 0 when there is none. */
+/* The size of the file at `path`; 0 if it is missing. */
 static uint64_t size_at(struct log_disk *disk, const char *path)
 {
 	uint64_t size = 0;
@@ -158,7 +158,7 @@ static uint64_t free_size(const struct reserve_use *use)
 	return use->disk->space(use->disk, use->folder, &size) == 0 ? size : 0;
 }
 
-/* The whole size, or as much as this process may have in a file. */
+/* The reserve's full size, capped by the process's limit on file sizes. */
 static uint64_t wanted_size(const struct reserve_use *use)
 {
 	uint64_t largest;
@@ -166,7 +166,7 @@ static uint64_t wanted_size(const struct reserve_use *use)
 	return limited ? least(use->whole_size, largest) : use->whole_size;
 }
 
-/* Grows the reserve, but leaves so much of the disk free. It goes in steps, for `space` knows nothing of quotas. */
+/* Grows the reserve, but leaves left_size bytes free. It grows in steps, because `space` ignores quotas. */
 static void fill(struct reserve_use *use, uint64_t left_size)
 {
 	struct log_disk *disk = use->disk;
@@ -179,7 +179,7 @@ static void fill(struct reserve_use *use, uint64_t left_size)
 	if (disk->size(disk, handle, &size) == 0) {
 		const uint64_t space = free_size(use), step = reserve_overflow_size(use->segment_size);
 		const uint64_t goal = least(wanted_size(use), size + space - least(space, left_size));
-		/* At least once: the file may be a copy with holes. */
+		/* Resize at least once, to allocate the blocks: the file may be a sparse copy. */
 		do
 			size = least(goal, size + step);
 		while (disk->resize(disk, handle, size) == 0 && size < goal);
@@ -188,7 +188,7 @@ static void fill(struct reserve_use *use, uint64_t left_size)
 	disk->close(disk, handle);
 }
 
-/* Grows it with what neither other programs nor a small log are promised. */
+/* Grows the reserve, but leaves the space that is promised to other programs, or that a small log still needs. */
 static void fill_spare(struct reserve_use *use)
 {
 	fill(use, use->free_size + use->owed_size);
@@ -207,8 +207,8 @@ void reserve_watch(struct reserve_use *use)
 	use->starved = use->watched && free_size(use) < use->segment_size / 2;
 }
 
-/* Whether it is whole, or would be with so many bytes that are free. An index or two may be missing from it: a disk
- * that another program keeps full still reuses its segments. */
+/* Whether the reserve would be full after growing by `more` bytes. It may fall short by an index or two, so that
+ * segments are still reused on a disk that another program keeps full. */
 static bool is_whole(const struct reserve_use *use, uint64_t more)
 {
 	return size_of(use, LOG_RESERVE) + more + reserve_overflow_size(use->segment_size) >= wanted_size(use);
@@ -221,7 +221,7 @@ static bool make_overflow(struct reserve_use *use)
 	char path[PATH_MAX];
 	if (had < size && held + free_size(use) < needed)
 		return false;
-	/* Under a quota the free space may not be there. */
+	/* Use the reserve only if it alone stays above the floor: under a quota, the free space may be unusable. */
 	struct log_disk *disk = held >= needed ? reserve_disk(use) : use->disk;
 	log_file_path(path, use->folder, LOG_OVERFLOW);
 	const int handle = disk->open(disk, path, O_RDWR | O_CREAT);
@@ -244,7 +244,8 @@ int reserve_run(struct log_job *job)
 	return 0;
 }
 
-/* A small log may spend its reserve on its second segment: with only one it could never delete any. */
+/* Whether `space` free bytes allow another segment. A small log may spend its reserve on its second segment, because
+ * with only one it could never delete any. */
 static bool has_room_for_segment(const struct reserve_use *use, uint64_t space)
 {
 	const uint64_t needed = use->segment_size + use->free_size;
@@ -274,7 +275,7 @@ bool reserve_allows_reuse(struct reserve_use *use, const char *path)
 	if (use->small)
 		return true;
 	fill_spare(use);
-	/* The packs may have taken space that is to stay free. */
+	/* New packs may have used space that must stay free; deleting the store then returns it. */
 	return is_whole(use, 0) && (!use->copied || free_size(use) >= use->free_size);
 }
 
@@ -286,10 +287,10 @@ void reserve_open(struct log *log)
 		return;
 	reserve_init(log, &use);
 	reserve_plan(log, &use);
-	/* One that is there may be a copy with holes. */
+	/* Allocate an existing overflow file again, because it may be a sparse copy. */
 	log->reserve.overflow = size_of(&use, LOG_OVERFLOW) >= reserve_overflow_size(log->segment_size) &&
 	                        make_overflow(&use);
-	/* Records must not get into an overflow store before the first chore has found the disk full. */
+	/* Check for a full disk now, or records could enter an overflow store before the first chore notices. */
 	log->no_space = !log->prepared && log_in_overflow(log) && reserve_allows_segment(&use) == -ENOSPC;
 	reserve_watch(&use);
 	reserve_learn(log, &use);

@@ -1,5 +1,5 @@
-/* The log's disk as a job sees it that may use the reserve: a call that finds no room takes some from there, and is
- * made again. Only calls that can be repeated are: a sync never is. */
+/* Wraps the log's disk for jobs that may use the reserve: a call that finds the disk full shrinks the reserve, and is
+ * retried. Only calls that are safe to repeat are retried, so a sync never is. */
 #include "log/state.h"
 
 #include <errno.h>
@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <sys/vfs.h>
 
-#define DRAWS_MAX 4u     /* for one call: beyond that somebody else takes what is freed */
-#define SLACK_SHARE 256u /* of a segment: drawn besides the bytes themselves, for the filesystem's own blocks */
-#define COW_DRAW_SIZE (1u << 20) /* bytes at a time. Btrfs frees an extent only when all of it is cut off */
+#define DRAWS_MAX 4u             /* retries of one call; if these fail, another program is taking the freed space */
+#define SLACK_SHARE 256u         /* each draw adds 1/SLACK_SHARE of a segment or more, for the filesystem's metadata */
+#define COW_DRAW_SIZE (1u << 20) /* bytes freed at a time: Btrfs frees an extent only when all of it is cut off */
 
 static struct log_disk *inner(struct log_disk *disk)
 {
@@ -23,14 +23,14 @@ static bool is_full(int rc)
 	return rc == -ENOSPC || rc == -EDQUOT;
 }
 
-/* Gives so many bytes of the reserve at the path back to the disk. False if it has none. */
+/* Frees `size` bytes by truncating the reserve file at `path`. Returns false if the file is empty, or on an error. */
 static bool shrink(struct log_disk *disk, const char *path, uint64_t size)
 {
 	uint64_t held;
 	const int handle = disk->open(disk, path, O_RDWR);
 	if (handle < 0)
 		return false;
-	/* A journaling filesystem gives freed blocks out only after a sync. */
+	/* A journaling filesystem reuses freed blocks only after a sync. */
 	const bool shrunk = disk->size(disk, handle, &held) == 0 && held > 0 &&
 	                    disk->resize(disk, handle, held > size ? held - size : 0) == 0 &&
 	                    disk->sync(disk, handle) == 0;
@@ -59,7 +59,7 @@ struct log_disk *log_disk_for(const char *folder, struct log_cow_disk *cow)
 	if (snprintf(cow->reserve_path, PATH_MAX, "%s/" LOG_RESERVE, folder) >= PATH_MAX)
 		return log_disk_posix();
 	snprintf(copy, sizeof copy, "%s", folder);
-	/* The folder may still have to be made, and the data folder above it. */
+	/* The folder, and the data folder above it, may not exist yet, so try their parents too. */
 	char *path = copy;
 	for (unsigned i = 0; i < 3 && statfs(path, &system) != 0; i++)
 		path = dirname(path);
@@ -70,7 +70,8 @@ struct log_disk *log_disk_for(const char *folder, struct log_cow_disk *cow)
 
 /* ---- Jobs ---- */
 
-/* Whether a call that needs so many bytes, and has ended with rc, is to be made again. It counts the draws. */
+/* If `rc` says that the disk is full, frees `size` bytes and some slack from the reserve, and counts that in *draws.
+ * Returns whether to retry the call. */
 static bool draw(struct log_disk *drawing, int rc, uint64_t size, unsigned *draws)
 {
 	struct reserve_use *use = (struct reserve_use *)drawing;
@@ -94,7 +95,7 @@ static int drawing_open(struct log_disk *disk, const char *path, int flags)
 	return rc;
 }
 
-/* Bytes that a file lacks up to an end, if a call has failed: it may have got some of them. */
+/* After a failed call, how many bytes the file still lacks to reach `end`. The call may have added some. */
 static uint64_t lacking(struct log_disk *disk, int handle, int rc, uint64_t end)
 {
 	uint64_t size;

@@ -1,4 +1,4 @@
-/* The states of the log's user outside of memory: in the footers of indexes, in copies, and in the checkpoint.
+/* The saved states of the log's user: in the footers of indexes, in spare copies, and in the checkpoint.
  *
  * Copies and the checkpoint are indexes without rows. A copy is named after its entry. */
 #include "log/pages.h"
@@ -15,8 +15,8 @@
 #define SUFFIX_STATE ".state"
 #define CHECKPOINT "checkpoint"
 
-/* Loads a footer that has a state; one at that end, if an end is given. -ENOENT when the file is missing, damaged, or
- * another one; the footer is then empty. */
+/* Loads an index's footer, which must have a state and, unless `end` is NULL, end there. Returns -ENOENT and an empty
+ * footer if the file is missing, damaged or does not match. */
 static int load(struct index_footer *footer, struct log_disk *disk, const char *path, const struct log_tail *end)
 {
 	*footer = (struct index_footer){0};
@@ -52,7 +52,7 @@ static void give(struct index_footer *footer, void **data, size_t *size)
 
 /* ---- Reading ---- */
 
-/* The index of the segment before the first one outlives it. */
+/* Loads the state at the log's base from the last deleted segment's index, which stays, or from the spare copy. */
 static int load_base(struct log *log, struct index_footer *footer)
 {
 	char path[PATH_MAX];
@@ -130,7 +130,7 @@ int read_state_run(struct log_read *read, bool wait)
 	return 0;
 }
 
-/* Whether the chain of the log's headers passes through that end. */
+/* Whether `end` is a point in this log, judged by the chain of the frame headers' checksums. */
 static bool is_in_log(struct log *log, const struct log_tail *end)
 {
 	struct frame_header header;
@@ -208,7 +208,7 @@ int states_plan(struct log *log, struct scrub_job *step)
 	return 0;
 }
 
-/* Deletes a copy that is not needed, or was never finished. */
+/* Deletes the file `name` if it is a spare copy of a state that is unfinished or no longer needed. */
 static int drop_copy(const char *name, void *arg)
 {
 	const struct scrub_job *step = arg;
@@ -223,7 +223,8 @@ static int drop_copy(const char *name, void *arg)
 	return 0;
 }
 
-/* Makes the copy from the index; and the base's index, which has no store, from the copy. */
+/* Checks that a state is both in its index and in a spare copy, and restores a missing copy from the index. It restores
+ * an index from the copy only for the base, whose index has no store to be rebuilt from. */
 static int keep_twice(struct scrub_job *step, struct scrub_state *state)
 {
 	char index_path[PATH_MAX], copy_path[PATH_MAX];
@@ -248,7 +249,7 @@ static int keep_twice(struct scrub_job *step, struct scrub_state *state)
 	return rc;
 }
 
-/* While several segments are deleted together, the base in the file is ahead, and the one in memory has no state. */
+/* Whether a deletion of several segments is half done: the saved base is ahead, and ours has no state. */
 static bool is_between(const struct scrub_job *step)
 {
 	char path[PATH_MAX];
@@ -270,7 +271,7 @@ int states_run(struct scrub_job *step)
 	log_file_path(path, job->folder, CHECKPOINT);
 	const int checkpoint = job->footer.state_size == 0 ? 0 : save(job, path, &job->footer);
 	rc = rc != 0 ? rc : head != 0 ? head : checkpoint;
-	/* A full disk does without them. */
+	/* On a full disk the spare copies are skipped. */
 	return rc == 0 || log_lacks(rc)
 	               ? 0
 	               : job_fail(job, job->folder, "saving a spare copy of the cluster's metadata", rc);
@@ -285,7 +286,7 @@ void states_end(struct log *log, struct scrub_job *step)
 	log->scrubbed.head_unreadable = step->head.unreadable;
 	if (step->repairs && step->base.unread && !step->base.lost)
 		log->stale_index = step->base.index;
-	/* The log must not come to begin where it has no state. */
+	/* If the next base has lost its state, mark that segment, so that the log never begins at its end. */
 	struct log_segment *const head = step->head.lost ? head_of(log) : NULL;
 	if (head == NULL || head->end.entry != step->head.end.entry)
 		return;
