@@ -18,7 +18,7 @@ struct agendas_change agendas_swap(struct agendas_change change)
 
 /* ---- Rows ---- */
 
-/* No log can have a name with a slash. */
+/* Names an agenda. The slash prevents a clash with users' logs, whose names cannot contain one. */
 static void make_name(char name[SERVICE_LOG_NAME_SIZE], const struct catalog *table, const struct readers_row *row,
                       uint32_t id)
 {
@@ -95,7 +95,7 @@ static struct agendas_change change_of(const struct control *control, size_t i)
 	return agendas_swap(change);
 }
 
-/* A row that creates an agenda is alone in its entry, which so is taken in whole or not at all. */
+/* Whether the change validly creates an agenda. It must be its entry's only row, so the entry is atomic. */
 static bool creates(const struct catalog *table, const struct agendas_change *change, bool alone)
 {
 	return alone && change->log >= table->next_id && catalog_has_room(table, change->log) &&
@@ -131,10 +131,10 @@ bool agendas_fit(const struct catalog *table, const struct control *control)
 static int apply_change(struct catalog *table, const struct agendas_change *change, bool alone)
 {
 	struct readers_row *const row = readers_row(&table->readers, change->reader);
-	/* Where damage hides the raise, the table's level has no bytes for an agenda. */
+	/* If damage hid the entry that raised the level, the catalog's format cannot store an agenda. */
 	if (row == NULL || table->level < SERVICE_AGENDA_LEVEL)
 		return 0;
-	/* A new agenda finds an old one only where damage hides its removal. */
+	/* The reader of a new agenda still has an old one only if damage hid its removal. */
 	const bool is_new = creates(table, change, alone);
 	if (is_new || change->log == 0)
 		remove_agenda(table, row);

@@ -18,7 +18,7 @@ static int compare(const struct catalog_row *row, const char *name, size_t size)
 	return order != 0 ? order : strlen(row->log.name) != size;
 }
 
-/* The place of a name, or where it would be. */
+/* The index in table->rows of the log with this name, or where it would be inserted. */
 static uint32_t place_of(const struct catalog *table, const char *name, size_t size)
 {
 	uint32_t low = 0, high = table->count;
@@ -186,7 +186,7 @@ static bool runs_follow(struct catalog *table, const struct log_run *runs, size_
 	for (; right < count; right++) {
 		struct log_run placed = runs[right];
 		catalog_prefetch(table, runs, right, count);
-		/* A producer's batch that is refused or repeated is void, too. */
+		/* A run of an existing log can be void too: a producer's batch that was refused, or is a duplicate. */
 		if (placed.offset == LOG_RUN_VOID && placed.position == 0 && table->level > CATALOG_LEVEL)
 			continue;
 		catalog_place(table, &placed);
@@ -200,7 +200,7 @@ static bool runs_follow(struct catalog *table, const struct log_run *runs, size_
 	return right == count;
 }
 
-/* Whether the table has a level. It may have, if damage has kept entries out of it. */
+/* Whether the catalog has reached a level. If damage hid entries, it is assumed to have. */
 static bool has_level(const struct catalog *table, uint32_t level)
 {
 	return catalog_level(table) >= level || (table->lost && catalog_active(table));
@@ -233,7 +233,7 @@ static int apply_runs(struct catalog *table, const struct catalog_change *change
 
 /* ---- Commands ---- */
 
-/* The level that a control's arguments need, which may be above that of its row. */
+/* The level that a control's arguments need, which may be above the level of its type. */
 static uint32_t arguments_level(const struct control *control)
 {
 	switch (control->type) {
@@ -289,7 +289,7 @@ static bool own_control_fits(const struct catalog *table, const struct log_heade
 static bool control_fits(const struct catalog *table, const struct log_header *header, const struct control *control)
 {
 	const struct control_row row = control_row(control->type);
-	/* The machine checks the levels of its own controls. */
+	/* The state machine checks the levels of its own controls. */
 	const bool exempt = row.owner == CONTROL_OF_MACHINE || control->type == CONTROL_LEVEL;
 	if (!row.stored || !(exempt || has_level(table, row.level)) || !has_level(table, arguments_level(control)))
 		return false;
@@ -310,7 +310,7 @@ static bool control_fits(const struct catalog *table, const struct log_header *h
 	return false;
 }
 
-/* The default log has all records so far. */
+/* Creates the catalog with the default log, which gets all existing records. */
 static int activate(struct catalog *table, const struct log_header *header, const struct control *control)
 {
 	const struct catalog_row row = {.log = {.name = SERVICE_DEFAULT_LOG_NAME,
@@ -333,7 +333,7 @@ void catalog_raise(struct catalog *table, uint32_t level)
 		const struct catalog_row *log = catalog_row(table, row->reader.log);
 		if (log != NULL && marks_count(row) > 0 && row->reader.offset < log->trimmed_offset)
 			marks_advance(&table->readers, row, log->trimmed_offset);
-		/* A member that has loaded a state of level 2 has lost this token (catalog_code.c). */
+		/* Match members that loaded a state of level 2, which stores `skipped` in place of the token. */
 		if (row->reader.skipped > 0)
 			row->token = 0;
 	}
@@ -359,7 +359,7 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 		memcpy(fresh.log.name, control->key, control->key_size);
 		return catalog_add(table, &fresh);
 	}
-	if (row == NULL) /* a control of the whole cluster names the default log */
+	if (row == NULL) /* a control for the whole cluster has the default log's id */
 		return -EBADMSG;
 	switch (control->type) {
 	case CONTROL_RAISE:
@@ -386,10 +386,10 @@ static int apply_control(struct catalog *table, const struct log_header *header,
 	case CONTROL_RETAIN_LOG:
 		set_retention(table, row, control);
 		return 0;
-	case CONTROL_HAS_DUE: /* as below */
+	case CONTROL_HAS_DUE: /* if damage hid the raise of the level, the catalog's format cannot store the flag */
 		row->log.has_due = table->level >= SERVICE_AGENDA_LEVEL;
 		return 0;
-	case CONTROL_CONFIGS: /* where damage hides the raise, the table's level has no bytes for them */
+	case CONTROL_CONFIGS: /* if damage hid the raise of the level, the catalog's format cannot store configs */
 		return configs_set(table, row, control->value,
 		                   table->level >= SERVICE_CONFIGS_LEVEL ? control->value_size : 0);
 	default:
@@ -410,7 +410,7 @@ void catalog_change_of(const struct log_frame *frame, struct catalog_change *cha
 	struct log_session row = {0};
 	if (log_frame_sessions(frame) == 1)
 		log_frame_session(frame, 0, &row);
-	if (row.session >> 32 == CATALOG_ASIDE >> 32 && row.sequence < CATALOG_ASIDE) /* else a producer's */
+	if (row.session >> 32 == CATALOG_ASIDE >> 32 && row.sequence < CATALOG_ASIDE) /* not a producer's row */
 		change->aside = (struct marks_change){.reader = (uint32_t)row.session, .offset = row.sequence - 1};
 }
 
@@ -432,7 +432,7 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 {
 	struct control control = {0};
 	int rc = catalog_check(table, change);
-	/* The entry that raised the level is lost: from here on the default log's offsets are no serials. */
+	/* Damage hid the entry that created the catalog. Create it now, since this entry's offsets are per log. */
 	if (rc != 0 && table->lost && change->header.extended && !catalog_active(table)) {
 		rc = activate(table, &change->header, &control);
 		rc = rc == 0 ? catalog_check(table, change) : rc;
@@ -460,7 +460,7 @@ int catalog_apply(struct catalog *table, const struct catalog_change *change)
 		rc = apply_control(table, &change->header, &control);
 		break;
 	}
-	/* Configs, locks, and a pass's steps within the companion, are no news to those who list logs. */
+	/* Configs, locks, and compaction's trims of the hidden log do not change the list of logs. */
 	if (rc == 0 && control.type != CONTROL_CONFIGS && control.type != CONTROL_LOCK_FLOOR &&
 	    (control.type != CONTROL_PASS || catalog_shown(table, control.log) != NULL))
 		table->changed = change->header.entry;

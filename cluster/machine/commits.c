@@ -129,7 +129,7 @@ int commits_apply(struct catalog *catalog, const struct control *control, uint64
 		to->holder = row.flags & COMMITS_HOLDS ? READERS_GROUP : 0;
 		to->grant = row.flags & COMMITS_HOLDS ? entry : 0;
 		to->idle_hours = to->reader.of_group ? (uint16_t)row.idle_hours : 0;
-		/* Leaders keep to the shared limit. Every member drops what goes beyond it. */
+		/* Leaders respect the limit on all metadata. If one does not, every member drops the excess. */
 		if (metadata != NULL && catalog->level >= SERVICE_METADATA_LEVEL &&
 		    readers_set_metadata(readers, to, metadata) == -ENOMEM)
 			rc = -ENOMEM;

@@ -1,4 +1,4 @@
-/* Topics' configs (service/topics/configs.h) in the table of logs. A row owns its text. */
+/* The configs of Kafka topics (service/topics/configs.h) in the catalog. Each log's row owns its text of configs. */
 #ifndef CLOG_CLUSTER_MACHINE_CONFIGS_H
 #define CLOG_CLUSTER_MACHINE_CONFIGS_H
 
@@ -7,13 +7,13 @@
 struct catalog;
 struct catalog_row;
 
-/* Whether SERVICE_ALL_CONFIGS_SIZE allows a row a text of that size in place of its own. */
+/* Whether all configs stay within SERVICE_ALL_CONFIGS_SIZE if the row's are replaced by `size` bytes. */
 bool configs_fit(const struct catalog *table, const struct catalog_row *row, size_t size);
-/* Gives a row a copy of a text; none if the size is 0. After an error nothing has changed: -EBADMSG (it is malformed,
- * or does not fit), -ENOMEM. */
+/* Replaces a row's configs with a copy of `text`; size 0 removes them. After an error nothing has changed: -EBADMSG if
+ * the text is malformed or does not fit, or -ENOMEM. */
 int configs_set(struct catalog *table, struct catalog_row *row, const char *text, size_t size);
-/* For how long the topic of a compacted log asks it to keep tombstones, and history beyond what its retention says.
- * 0: it does not ask. At most INT64_MAX. */
+/* From the configs of a compacted log's topic: how long to keep tombstones, and how long to keep history regardless of
+ * the retention. 0 if the topic does not set it; at most INT64_MAX. */
 uint64_t configs_tombstone_ns(const struct catalog *table, const struct service_log *log);
 uint64_t configs_lag_ns(const struct catalog *table, const struct service_log *log);
 

@@ -5,7 +5,7 @@
 #include <endian.h>
 #include <string.h>
 
-/* Lists the fields up to a level in the order of their bytes, and returns how many there are. */
+/* Lists the fields above SERVICE_QUEUE_LEVEL and up to `highest` in their encoded order, and returns their count. */
 static size_t list_fields(unsigned highest, const struct service_delivery_field *fields[SERVICE_DELIVERY_ROWS])
 {
 	size_t count = 0;

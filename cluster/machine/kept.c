@@ -12,7 +12,7 @@
 
 /* ---- Copies ---- */
 
-/* It begins with a zero, which stands for the flags of an original without attributes. */
+/* The trailer of a copy's attributes. Its leading zero serves as the flags if the original has no attributes. */
 struct stored_origin {
 	uint8_t zero;
 	uint64_t offset, time_ns;
@@ -44,7 +44,7 @@ bool kept_decode(struct service_bytes *attributes, struct kept_origin *origin)
 
 /* ---- Rows ---- */
 
-/* No log can have a name with a slash, and the id sets apart owners whose names begin alike. */
+/* Names a companion. Users' logs cannot contain a slash, and the id separates owners whose long names begin alike. */
 static void make_name(char name[SERVICE_LOG_NAME_SIZE], const struct catalog_row *owner, uint32_t id)
 {
 	snprintf(name, SERVICE_LOG_NAME_SIZE, "%.230s/kept.%u", owner->log.name, id);
@@ -105,7 +105,7 @@ bool kept_link(struct catalog *table)
 
 /* ---- Entries ---- */
 
-/* The compacted log that a row belongs to. */
+/* The compacted log that a row belongs to: a companion's owner, or else the row itself. */
 static struct catalog_row *owner_of(const struct catalog *table, struct catalog_row *row)
 {
 	return row->is_companion ? catalog_row(table, row->kept.owner) : row;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define CAPACITY_KEPT_MAX 128u /* of a reader without marks */
+#define CAPACITY_KEPT_MAX 128u /* a reader without marks frees its arrays if they have more slots than this */
 
 struct marks_change marks_swap(struct marks_change change)
 {
@@ -22,7 +22,7 @@ struct marks_change marks_swap(struct marks_change change)
 
 /* ---- Finding ---- */
 
-/* The first failed mark at or above the offset. */
+/* The index in row->failed of the first failure at or above the offset. */
 static uint32_t search(const struct readers_row *row, uint64_t offset)
 {
 	uint32_t low = 0, high = row->failed_count;
@@ -94,13 +94,13 @@ static bool fails_at_place(const struct readers_row *row)
 	return row->failed_count > 0 && row->failed[0].offset == row->reader.offset;
 }
 
-/* How many count towards MARKS_SHARED_MAX. */
+/* How many of a reader's marks count towards MARKS_SHARED_MAX. */
 static uint32_t shared(const struct readers *readers, const struct readers_row *row)
 {
 	return counted(readers, row) - fails_at_place(row);
 }
 
-/* Every change of a reader's marks or place lies between these two calls, which keep the totals. */
+/* Every change of a reader's marks or offset goes between begin_change and end_change, which maintain the totals. */
 static void begin_change(struct readers *readers, const struct readers_row *row)
 {
 	readers->shared_marks -= shared(readers, row);
@@ -135,7 +135,7 @@ bool marks_are_countable(const struct readers *readers)
 	return all <= MARKS_SHARED_MAX;
 }
 
-/* Whether one more mark that counts fits at the offset. */
+/* Whether the limits on the number of marks allow one more at the offset. */
 static bool has_room(const struct readers *readers, const struct readers_row *row, uint64_t offset)
 {
 	return offset == row->reader.offset ||
@@ -342,7 +342,7 @@ bool marks_fit(const struct catalog *catalog, const struct control *control)
 	return true;
 }
 
-/* Gets all the memory that the control's rows may need. */
+/* Allocates all the memory that applying the control's rows may need. */
 static int reserve_rows(struct readers *readers, const struct control *control)
 {
 	uint32_t acknowledged = 0;
@@ -362,7 +362,7 @@ static int reserve_rows(struct readers *readers, const struct control *control)
 int marks_apply(struct readers *readers, const struct control *control, uint64_t time_ns)
 {
 	const size_t count = marks_change_count(control);
-	/* Memory first, so that the entry is taken in whole or not at all. */
+	/* Allocate first, so that the entry applies completely or not at all. */
 	const int rc = reserve_rows(readers, control);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct marks_change change = marks_change_of(control, i);
@@ -390,7 +390,7 @@ int marks_skip(struct catalog *catalog, struct readers_row *row, uint64_t offset
 	const struct catalog_row *log = catalog_row(catalog, row->reader.log);
 	if (marks_reserve(readers, row) != 0)
 		return -ENOMEM;
-	/* The place of a reader with marks follows trims, which have counted the records below. */
+	/* A reader with marks must not lag behind a trim. The trim has already counted the records below as lost. */
 	if (log != NULL && row->reader.offset < log->trimmed_offset)
 		marks_advance(readers, row, log->trimmed_offset);
 	if (marks_is_handled(row, offset))

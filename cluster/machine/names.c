@@ -18,7 +18,7 @@ bool origin_is_recovered(uint64_t cluster)
 uint64_t origin_recovered(uint64_t cluster, uint64_t random)
 {
 	const uint64_t generation = cluster >> GENERATION_SHIFT;
-	/* Never 0: the low 48 bits of no cluster's id are. */
+	/* Never 0, because the low 48 bits of a cluster's id must not be all zero. */
 	const uint64_t part = random % FOUNDER_MASK + 1;
 	return (generation < GENERATION_MAX ? generation + 1 : generation) << GENERATION_SHIFT | part << RANDOM_SHIFT |
 	       (cluster & FOUNDER_MASK);

@@ -9,14 +9,14 @@
 
 #define FIRST_CAPACITY 16u
 #define SEQUENCE_MASK 0x7fffffffu
-#define KNOWN_MAX (1u << 30)               /* half of all sequences lie behind the next one, the others ahead */
-#define ID_TIME_MAX_NS ((uint64_t)1 << 62) /* a clock that is far ahead does not use up the ids */
+#define KNOWN_MAX (1u << 30) /* sequence numbers wrap around: half of them count as past, the others as future */
+#define ID_TIME_MAX_NS ((uint64_t)1 << 62) /* caps the time in ids, so that a wrong clock cannot use them up */
 #define ID_STEP_MAX (1u << 20)
 
 /* ---- Rows ---- */
 
-/* Clients choose ids freely. The table's address keeps them from choosing the buckets, whose order nothing else depends
- * on. */
+/* The hash is seeded with the table's address, because clients choose their ids and could otherwise force collisions.
+ * Nothing depends on the order of the buckets. */
 static uint32_t *bucket_of(const struct producers *table, uint64_t id, uint32_t log)
 {
 	const uint64_t golden = 0x9e3779b97f4a7c15u;
@@ -52,7 +52,7 @@ static void remove_row(struct producers *table, uint32_t place)
 	table->count--;
 }
 
-/* An id that was never issued says nothing about those that were. */
+/* Removes a row, and records in `dropped` that its producer lost one. An id that was never issued does not count. */
 static void drop_row(struct producers *table, uint32_t place)
 {
 	const uint64_t id = table->rows[place].id;
@@ -68,7 +68,7 @@ void producers_put(struct producers *table, const struct producers_row *row)
 		remove_row(table, place);
 	else if (table->count == table->capacity)
 		drop_row(table, table->rows[0].newer);
-	/* Without free ones, the rows in use are the first ones. */
+	/* If the free list is empty, the rows in use are exactly 1 to `count`. */
 	place = table->free != 0 ? table->free : table->count + 1;
 	struct producers_row *to = &table->rows[place];
 	uint32_t *bucket = bucket_of(table, row->id, row->log);
@@ -127,8 +127,8 @@ void producers_remove_log(struct producers *table, uint32_t log)
 
 /* ---- Ids ---- */
 
-/* A recovery, a restore or a copy of the data folder takes the cluster back to before ids that clients still have. The
- * time keeps new ids above these; where the clock is behind, the random step keeps them apart. */
+/* A recovery, a restore or a copy of the data folder can make the cluster forget ids that clients still use. The time
+ * keeps new ids above those; if the clock is behind, the random step makes a clash unlikely. */
 uint64_t producers_free_id(const struct producers *table, uint64_t time_ns, uint64_t random)
 {
 	const uint64_t id = MAX(table->last_id, MIN(time_ns, ID_TIME_MAX_NS)) + 1 + random % ID_STEP_MAX;
@@ -142,12 +142,12 @@ bool producers_can_issue(const struct producers *table, uint64_t id)
 
 void producers_issue(struct producers *table, uint64_t id)
 {
-	/* A client has made this id up: its batches must not pass for those of the new producer. */
+	/* Remove rows of a client that invented this id, so that its batches are not taken for the new producer's. */
 	for (uint32_t place = id > table->highest ? 0 : table->rows[0].newer; place != 0;
 	     place = table->rows[place].newer)
 		if (table->rows[place].id == id)
 			remove_row(table, place);
-	/* Lower ids are another cluster's, such as the one that this was restored from, which had their rows. */
+	/* Lower ids came from another cluster, such as the one this was restored from, so their rows are lost. */
 	if (table->last_id == 0)
 		table->dropped = id - 1;
 	table->last_id = id;
@@ -168,8 +168,8 @@ int producers_judge(const struct producers *table, const struct producers_row *r
 	const int gap = MUTANT(GAP_APPENDED) ? PRODUCERS_NEW : -EILSEQ;
 	if (row == NULL && producer->sequence == 0)
 		return PRODUCERS_NEW;
-	/* Clients take a batch's success as the success of all batches before it. A producer that cannot have lost a
-	 * row has overtaken its own first batch. Any other may have, and only it knows. */
+	/* Clients take a batch's success as the success of all batches before it. If the producer cannot have lost a
+	 * row, this batch has overtaken its first one. For any other producer, only the client knows whether it has. */
 	if (row == NULL && producer->id > table->dropped && producer->id <= table->last_id)
 		return gap;
 	if (row == NULL)
@@ -187,7 +187,7 @@ int producers_judge(const struct producers *table, const struct producers_row *r
 			return 0;
 		}
 	}
-	/* Clients take -EALREADY for a success, so all of the batch must be known to be appended. */
+	/* Clients treat -EALREADY as success, so return it only if the whole batch is known to be appended. */
 	return behind <= row->known && behind >= batch->count ? -EALREADY : gap;
 }
 

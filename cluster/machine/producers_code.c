@@ -1,4 +1,4 @@
-/* The bytes of producers, little-endian (docs/internals/formats.md): their session rows in frames, and their table. The
+/* Encodes producers, little-endian (docs/internals/formats.md): their session rows in frames, and their table. The
  * table has a head, then the rows, least recently used first, each followed by its results. */
 #include "cluster/machine/producers.h"
 
@@ -9,7 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
-/* In both numbers of a session row. No session's id has it, and no dead letter's sequence (CATALOG_ASIDE). */
+/* Set in both numbers of a session row to mark it as a producer's. No session's id has this bit, nor does the sequence
+ * of a dead letter (CATALOG_ASIDE). */
 #define MARK ((uint64_t)1 << 63)
 
 struct head {
@@ -19,7 +20,7 @@ struct head {
 struct row {
 	uint64_t id;
 	uint32_t log, epoch, known, count;
-	uint32_t sequence; /* of the first result */
+	uint32_t sequence; /* the first result's sequence number */
 } __attribute__((packed));
 
 struct result {

@@ -9,26 +9,26 @@
 #include <sys/param.h>
 
 #define OFFSET_SIZE 8
-#define RUN_SIZE_MAX 15U /* 5 for the count, 10 for the gap */
+#define RUN_SIZE_MAX 15U /* bytes of an encoded run: at most 5 for the count and 10 for the gap */
 #ifndef CLOG_SIMULATED
-#define PAGE_ROOM 119U /* with its size and malloc's header, a page takes 128 bytes */
-#else /* In a simulation (mutant.h) pages split and merge, too. */
+#define PAGE_ROOM 119U /* bytes of runs in a page: with its size field and malloc's header, that makes 128 */
+#else                  /* Smaller pages, so that simulations (mutant.h) also split and merge them. */
 #define PAGE_ROOM 63U
 #endif
-#define MERGED_SIZE_MAX (PAGE_ROOM * 3 / 4) /* neighbours with no more than this become one page */
+#define MERGED_SIZE_MAX (PAGE_ROOM * 3 / 4) /* adjacent pages merge if they total at most this many bytes */
 #define SPARE_SLOTS_MAX 8192U
 static_assert(PAGE_ROOM >= 4 * RUN_SIZE_MAX, "both halves of a page that overflows fit");
 
 union ranges_page {
 	struct {
-		uint8_t size; /* never 0 */
+		uint8_t size; /* bytes in use; never 0 */
 		unsigned char bytes[PAGE_ROOM];
 	};
-	union ranges_page *next; /* in the pool */
+	union ranges_page *next; /* the next spare page, while this one is in the pool */
 };
 
 struct ranges_slot {
-	uint64_t offset; /* of the page's first run */
+	uint64_t offset; /* the record offset at which the page's first run begins */
 	union ranges_page *page;
 };
 
@@ -61,7 +61,7 @@ static uint32_t write_varint(unsigned char *bytes, uint64_t value)
 	return size + 1;
 }
 
-/* Reads the run that begins at that offset. Returns its size. */
+/* Decodes a run, whose first record is at `offset`. Returns its encoded size. */
 static inline uint32_t read_run(const unsigned char *bytes, uint64_t offset, struct run *run)
 {
 	uint64_t head;
@@ -78,7 +78,7 @@ static uint32_t write_run(unsigned char *bytes, const struct run *run)
 
 /* ---- Finding ---- */
 
-/* A run, and where its bytes are. */
+/* A decoded run, and the location of its bytes in the list's pages. */
 struct spot {
 	uint32_t page, position, size;
 	struct run run;
@@ -177,7 +177,7 @@ int ranges_pool_reserve(struct ranges_pool *pool, uint32_t count)
 	return 0;
 }
 
-/* Makes an empty page the list's page i. */
+/* Takes a page from the pool, and inserts it empty at index i. */
 static union ranges_page *insert_page(struct ranges *ranges, struct ranges_pool *pool, uint32_t i, uint64_t offset)
 {
 	union ranges_page *const page = pool->first;
@@ -214,7 +214,7 @@ static void cut_front(struct ranges *ranges, const struct ranges_cursor *cursor)
 	memmove(slot->page->bytes, slot->page->bytes + cursor->position, slot->page->size);
 }
 
-/* Merges page i with the next one, if both are there and small. */
+/* Merges page i with the next one, if that exists and both are small. */
 static void merge(struct ranges *ranges, uint32_t i)
 {
 	if (i + 1 >= ranges->page_count)
@@ -226,8 +226,8 @@ static void merge(struct ranges *ranges, uint32_t i)
 	remove_pages(ranges, i + 1, 1);
 }
 
-/* Gives page i these runs, and a new page those that do not fit. Lists grow at their end, so the last page stays nearly
- * full when it splits. */
+/* Replaces the contents of page i with these encoded runs, and splits it if they do not fit. Lists grow at their end,
+ * so the last page stays nearly full when it splits. */
 static void fill(struct ranges *ranges, struct ranges_pool *pool, uint32_t i, const unsigned char *bytes, uint32_t size)
 {
 	union ranges_page *const page = ranges->slots[i].page;
@@ -245,17 +245,18 @@ static void fill(struct ranges *ranges, struct ranges_pool *pool, uint32_t i, co
 
 /* ---- Changing ---- */
 
-/* How a new range changes the list: the run before it and the one that it joins make way for one or two others. */
+/* A planned insertion of a range: `bytes` holds one or two runs, which replace the run before the range and, if the
+ * range merges with it, the run after. */
 struct edit {
-	struct spot before; /* its size is 0 if there is none */
-	uint32_t next_size; /* 0 if the next run stays */
-	uint32_t joined;    /* neighbours */
-	int growth;         /* of the list's size */
+	struct spot before; /* the run before the new range; its size is 0 if none exists */
+	uint32_t next_size; /* the encoded size of the next run if it is merged, else 0 */
+	uint32_t joined;    /* how many neighbouring runs merge with the new range */
+	int growth;         /* the change in the list's encoded size */
 	uint32_t size;
 	unsigned char bytes[2 * RUN_SIZE_MAX];
 };
 
-/* A cursor at the run behind a spot. */
+/* A cursor at the run after `spot`. */
 static struct ranges_cursor behind(const struct ranges *ranges, const struct spot *spot)
 {
 	const uint32_t position = spot->position + spot->size;
@@ -304,7 +305,7 @@ static void perform(struct ranges *ranges, struct ranges_pool *pool, struct rang
 	union ranges_page *const page = ranges->page_count > 0 ? ranges->slots[i].page
 	                                                       : insert_page(ranges, pool, 0, 0);
 	uint32_t to = from + edit->before.size + edit->next_size;
-	const bool crosses = to > page->size; /* the run that it joins is the first of the next page */
+	const bool crosses = to > page->size; /* the range merges with the first run of the next page */
 	if (crosses) {
 		struct ranges_cursor cursor = behind(ranges, &edit->before);
 		struct run next;
@@ -395,7 +396,7 @@ void ranges_pool_finish(struct ranges_pool *pool)
 	}
 }
 
-/* ---- Bytes ---- */
+/* ---- Encoding ---- */
 
 unsigned char *ranges_encode(const struct ranges *ranges, unsigned char *at)
 {
@@ -410,7 +411,7 @@ unsigned char *ranges_encode(const struct ranges *ranges, unsigned char *at)
 	return at;
 }
 
-/* As read_run, for bytes that may be anything. Returns 0 unless write_run would have written them. */
+/* As read_run, for untrusted bytes. Returns 0 unless they are a valid run, encoded exactly as write_run would. */
 static uint32_t check_run(const unsigned char *bytes, size_t left, uint64_t offset, struct run *run)
 {
 	unsigned char padded[2 * RUN_SIZE_MAX] = {0}, again[RUN_SIZE_MAX];

@@ -307,7 +307,7 @@ int readers_apply(struct catalog *catalog, const struct control *control, const 
 	case CONTROL_READER_FLAG:
 		service_reader_set_flags(&row->reader, 1u << control->flag, control->on ? ~0u : 0);
 		return 0;
-	case CONTROL_MOVE_READER: /* the holder keeps it, under a new grant */
+	case CONTROL_MOVE_READER: /* the holder keeps the reader, but needs a new grant */
 		marks_clear(readers, row);
 		if (!MUTANT(MOVE_KEEPS_AGENDA))
 			agendas_drop(catalog, row, header->entry);

@@ -54,7 +54,7 @@ static size_t size_of(const struct rosters_row *row)
 	return row == NULL ? 0 : strlen(row->roster.name) + row->roster.size;
 }
 
-/* The count, if there is none. */
+/* The index of a group's roster, or rosters->count if it has none. */
 static uint32_t index_of(const struct rosters *rosters, const char *name, size_t name_size)
 {
 	uint32_t i = 0;
