@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define WRITE_NS UINT64_C(1000000000)  /* the two times of one write differ by less on any filesystem */
-#define SWEEP_NS UINT64_C(60000000000) /* chown -R gets from one file to another in less */
-#define NEVER_BORN 1u                  /* noted of the witness, it matches none */
+#define WRITE_NS UINT64_C(1000000000)  /* one write's mtime and ctime differ by less than this on any filesystem */
+#define SWEEP_NS UINT64_C(60000000000) /* chown -R gets from one file to another in less than this */
+#define NEVER_BORN 1u /* a saved creation time that matches no file, and so marks the folder as a copy */
 
-/* The value of the cell "stamps": how things were at the last start. */
+/* The value of the cell "stamps": the files' timestamps and the vote's generation at the last start. */
 struct note {
 	uint64_t witness_born_ns, lock_changed_ns, store_changed_ns, vote_generation, log_changed_ns;
 };
@@ -24,13 +24,13 @@ struct folder {
 	struct log_disk *disk;
 	const char *data;
 	struct clog_error *err;
-	char store[NAME_MAX + sizeof "log/"]; /* the last one; empty: there is none */
+	char store[NAME_MAX + sizeof "log/"]; /* the path of the log's last store in the data folder, or empty */
 	struct log_stamps vote, witness, lock, last_store, log;
 };
 
-/* ---- The files' times ---- */
+/* ---- The files' timestamps ---- */
 
-/* Leaves zeros for a file that is not there. */
+/* Gives the timestamps of a file in the data folder. A missing file is no error, and leaves *stamps at zero. */
 static int stamps_of(const struct folder *folder, const char *name, struct log_stamps *stamps)
 {
 	char path[PATH_MAX];
@@ -54,7 +54,7 @@ static int look(struct folder *folder)
 {
 	char path[PATH_MAX];
 	int rc = log_disk_path(path, folder->data, "log", folder->err);
-	/* What is wrong with that folder is for log_open to say. */
+	/* Ignore errors here: log_open reports any problem with the log's folder. */
 	if (rc == 0)
 		folder->disk->list(folder->disk, path, keep_last_store, folder);
 	if (rc == 0 && folder->store[0] != '\0')
@@ -68,9 +68,9 @@ static int look(struct folder *folder)
 	return rc == 0 ? stamps_of(folder, "lock", &folder->lock) : rc;
 }
 
-/* ---- The notes ---- */
+/* ---- The saved timestamps ---- */
 
-/* Reads a cell of 64-bit numbers. -EBADMSG also if the disk cannot read it. */
+/* Reads a cell of 64-bit numbers into host byte order. An unreadable cell gives -EBADMSG, like a damaged one. */
 static int load(const struct folder *folder, const char *name, struct log_cell *cell, void *value, size_t size)
 {
 	char path[PATH_MAX];
@@ -83,7 +83,7 @@ static int load(const struct folder *folder, const char *name, struct log_cell *
 	return rc == LOG_CELL_UNREADABLE ? -EBADMSG : rc;
 }
 
-/* Saves such a cell, unless it has that value. */
+/* Saves a cell of 64-bit numbers, unless it already has that value. */
 static int update(const struct folder *folder, const char *name, const void *value, size_t size)
 {
 	char path[PATH_MAX];
@@ -111,7 +111,7 @@ static bool is_reborn(uint64_t noted_ns, const struct log_stamps *file)
 	return noted_ns == NEVER_BORN || (noted_ns != 0 && file->born_ns != 0 && noted_ns != file->born_ns);
 }
 
-/* Whether somebody has written the file, and then given it an earlier time. */
+/* Whether the file's mtime was set back after it was written, as rsync does. A ctime from chown -R does not count. */
 static bool is_backdated(const struct folder *folder, const struct note *note, const struct log_stamps *file)
 {
 	const uint64_t lock_ns = folder->lock.changed_ns;
@@ -123,10 +123,10 @@ static bool is_backdated(const struct folder *folder, const struct note *note, c
 static bool is_overwritten(const struct folder *folder, const struct note *note)
 {
 	struct vote vote = {0};
-	/* If the newer slot has rotted, the generation is one lower. */
+	/* Allow for one lost generation: the cell's newer slot may be damaged. */
 	if (vote_peek(&vote, folder->disk, folder->data, NULL) == 0 && vote.cell.generation + 1 < note->vote_generation)
 		return true;
-	/* rsync --delete may have had nothing else to do than to delete later stores. */
+	/* rsync --delete may have only deleted later stores, which shows in the folder's timestamps alone. */
 	if (folder->log.changed_ns != note->log_changed_ns && is_backdated(folder, note, &folder->log))
 		return true;
 	return is_reborn(note->witness_born_ns, &folder->witness) || is_backdated(folder, note, &folder->vote) ||
@@ -149,7 +149,7 @@ int birth_check(struct log_disk *disk, const char *data, bool *copied, struct cl
 	*copied = rc == -EBADMSG || (rc == 0 && is_overwritten(&folder, &note) && !MUTANT(OVERWRITE_UNNOTICED));
 	if (rc != 0 || !*copied)
 		return rc == -ENOENT || rc == -EBADMSG ? 0 : rc;
-	/* Opening writes to the very files whose times have told. */
+	/* Save the finding, because opening the member changes the timestamps that revealed the copy. */
 	note.witness_born_ns = NEVER_BORN;
 	return update(&folder, "stamps", &note, sizeof note);
 }
@@ -172,7 +172,7 @@ int birth_note(struct log_disk *disk, const char *data, uint64_t generation, str
 	if (disk->stamps == NULL)
 		return 0;
 	int rc = log_disk_path(path, data, "witness", folder.err);
-	/* Without one, the other signs remain. */
+	/* Ignore a failure to create the link: the other signs of a copy still work. */
 	if (rc == 0 && disk->make_link != NULL && disk->make_link(disk, "identity", path) == 0)
 		disk->sync_folder(disk, data);
 	if (rc == 0)

@@ -3,7 +3,7 @@
 #include "cluster/data/origin.h"
 #include "cluster/machine/control.h"
 
-#define ROOM 4096U    /* bytes that are enough for the frame of a control without a payload */
+#define ROOM 4096U    /* enough bytes for the frame of a control without a payload */
 #define SAVED_ONCE 2U /* the generation of a cell after its first save, which writes both slots */
 
 bool first_level_is_due(const struct log *log, const struct vote *vote)
@@ -15,7 +15,8 @@ bool first_level_is_due(const struct log *log, const struct vote *vote)
 	       tail.term == vote->term;
 }
 
-/* The first step makes the catalog, whose default log has all records so far. The second one sets the level. */
+/* Appends one of the two entries that set the level. The first creates the catalog, whose default log gets all existing
+ * records. The second raises the level. */
 static int append_step(struct log *log, const struct machine *machine, uint32_t level, struct clog_error *err)
 {
 	struct log_tail base, tail;

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <uv.h>
 
-#define TEXT_SIZE 12 /* bytes of the file: ten digits until the year 2286, more after it, and a newline */
+#define TEXT_SIZE 12 /* bytes of the file: eleven digits and a newline */
 
 struct heard {
 	struct log_disk *disk;
@@ -19,8 +19,8 @@ struct heard {
 	void *arg;
 	uv_timer_t timer;
 	uv_work_t work;
-	bool working, closed; /* freed once it is closed and the work is back */
-	time_t written;       /* when it was last written; 0: never */
+	bool working, closed; /* the struct is freed once the timer is closed and no write is running */
+	time_t written;       /* when the file was last written; 0: never */
 	char path[PATH_MAX];
 };
 
@@ -31,7 +31,7 @@ static int path_of(char path[PATH_MAX], const char *data)
 
 /* ---- Writing ---- */
 
-/* Nothing depends on whether it succeeds. */
+/* Writes the time to the file, on libuv's pool. Errors are ignored, because the file is only a hint. */
 static void write_time(uv_work_t *work)
 {
 	const struct heard *heard = work->data;
@@ -62,7 +62,7 @@ static void on_look(uv_timer_t *timer)
 {
 	struct heard *heard = timer->data;
 	const time_t now = time(NULL);
-	/* A clock that was put back does not keep it from being written. */
+	/* Also write if the clock was set back. */
 	const bool due = now < heard->written || now - heard->written >= (time_t)HEARD_AGAIN_S;
 	if (!due || heard->working || !heard->hears(heard->arg))
 		return;
@@ -115,7 +115,7 @@ uint64_t heard_load(struct log_disk *disk, const char *data)
 		return 0;
 	const ssize_t size = disk->read(disk, handle, text, TEXT_SIZE, 0, true);
 	disk->close(disk, handle);
-	/* A power cut may have left anything. */
+	/* Validate the text: the file is never synced, so a power cut may have left garbage. */
 	const unsigned long long seconds = size == TEXT_SIZE && text[0] >= '0' && text[0] <= '9'
 	                                           ? strtoull(text, &end, 10)
 	                                           : 0;

@@ -10,12 +10,12 @@
 #include <uv.h>
 
 struct hint {
-	struct hint_options options; /* without its texts */
+	struct hint_options options; /* its `data` and `name` are not valid after hint_create */
 	uv_timer_t timer;
 	uv_work_t work;
-	void *bytes; /* that are being written; NULL: none are */
+	void *bytes; /* the contents that are being written; NULL while no write is running */
 	size_t size;
-	bool closed; /* it is freed once it is closed and the work is back */
+	bool closed; /* the timer is closed, so the struct is freed once no write is running */
 	char path[PATH_MAX], new_path[PATH_MAX];
 };
 
@@ -51,7 +51,7 @@ static void on_look(uv_timer_t *timer)
 		return;
 	hint->bytes = hint->options.save(hint->options.arg, &hint->size);
 	if (hint->bytes != NULL)
-		uv_queue_work(timer->loop, &hint->work, write_file, on_written); /* fails only without a callback */
+		uv_queue_work(timer->loop, &hint->work, write_file, on_written); /* cannot fail with these arguments */
 }
 
 static void load(const struct hint *hint)

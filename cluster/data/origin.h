@@ -1,31 +1,33 @@
-/* Which cluster a log belongs to. */
+/* Finds out which cluster a log belongs to, and reads and appends to a log without a running member. */
 #ifndef CLOG_CLUSTER_DATA_ORIGIN_H
 #define CLOG_CLUSTER_DATA_ORIGIN_H
 
 #include "cluster/machine/machine.h"
 #include "cluster/machine/names.h"
 
-/* One side of a connection, or of a message. */
+/* The member at one end of a connection or of a message. */
 struct origin_side {
-	uint64_t cluster; /* by its log; not 0 */
-	bool known;       /* it is in the configuration that the member who asks goes by */
+	uint64_t cluster; /* the cluster id according to that member's log; never 0 */
+	bool known;       /* that member is in the configuration of the member that makes the check */
 };
-/* Whether a member and another one are in the same cluster. A new member receives the log from its beginning: until it
- * has got to the recovery it goes by the older id, and is not in its own configuration. */
+/* Whether this member and another belong to the same cluster. Their cluster ids may differ after `clog recover`: a new
+ * member receives the log from its beginning, so until it reaches the recovery's entry it has the older id, and is not
+ * in its own configuration. */
 bool origin_agrees(struct origin_side self, struct origin_side other);
 
-/* What a log's entries make of the machine, in a log that may be open read-only, without a member around it. *damaged:
- * some entries could not be read, and the machine lacks them. The machine was made by machine_init, and is the caller's
- * to finish, also after an error: -EBADMSG, -ENOMEM, or the disk's error. Blocks. */
+/* Rebuilds the state machine from a log, which may be read-only, without a running member. Sets *damaged if some
+ * entries were unreadable and are missing from the machine. The caller calls machine_init before and machine_finish
+ * afterwards, even after an error: -EBADMSG, -ENOMEM, or the disk's error. Blocks. */
 int origin_machine(struct log *log, struct machine *machine, bool *damaged, struct clog_error *err);
-/* Replaces a machine with the encoded state at an entry, if that is ahead of it, and not past the last entry. */
+/* Replaces a machine with the encoded state at `entry`, if that entry is ahead of the machine and not past `last`.
+ * Returns whether it did. */
 bool origin_skip_to(struct machine *machine, uint64_t last, uint64_t entry, const void *state, size_t size);
-/* The same with the log's checkpoint. Blocks. */
+/* As origin_skip_to, with the state in the log's checkpoint. Blocks. */
 bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine);
-/* Appends an entry of one item to such a log, as log_append. Its time is raised to that of the last one. */
+/* Appends an entry with one item, as log_append does. The entry's time is never earlier than the previous entry's. */
 int origin_append(struct log *log, const struct log_header *header, const void *data, size_t size,
                   struct clog_error *err);
-/* Copies a table's logs, by id, for the caller to free. NULL: no memory. */
+/* Returns a copy of the catalog's logs, sorted by id, which the caller frees. NULL if out of memory. */
 struct service_log *origin_logs(const struct catalog *table);
 
 #endif

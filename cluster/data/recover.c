@@ -1,10 +1,9 @@
-/* Making a cluster of one of what a stopped member has, after a majority is gone for good.
+/* Turns a stopped member into a cluster of one, after a majority of the members is lost for good.
  *
- * Entries are appended: the configuration of this member alone, the release of all readers that are held, and then the
- * id of the new cluster. Their term is far above all that the old members can reach, and above the one in the file
- * "vote", which is written last. Until then the member does not start (open.c: no log is ahead of its vote), and the
- * recovery can be run again, whatever a crash has left of it. The entries before these stay as they are, also those
- * that no majority may ever have had. */
+ * The recovery appends entries: a configuration with only this member, the release of all held readers, and the new
+ * cluster's id. Their term is far above any that the old members can reach, and above the one in the file "vote", which
+ * is written last. Until then the member refuses to start (open.c: no log may be ahead of its vote), and after any
+ * crash the recovery can be run again. Earlier entries stay as they are, even those that were never committed. */
 #include "cluster/cluster.h"
 
 #include "base/error/error.h"
@@ -22,9 +21,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Terms that are left out: old members that are still there would need as many elections, or 16 probations, to get
- * there. A new member, which begins at term 0, takes no greater leap than 2^32 (validate.c): enough for 256
- * recoveries. */
+/* How many terms a recovery skips. Surviving old members would need as many elections, or 16 probations, to catch up. A
+ * new member begins at term 0 and accepts a jump of at most 2^32 (validate.c), which allows 256 recoveries. */
 #define TERMS_APART (1u << 24)
 
 struct cluster_recovery {
@@ -34,14 +32,14 @@ struct cluster_recovery {
 	struct identity identity;
 	struct vote vote;
 	struct log *log;
-	struct machine machine; /* at the log's end */
+	struct machine machine; /* the state machine after the log's last entry */
 	bool machine_damaged;
 	struct cluster_remains remains;
 };
 
 /* ---- Opening ---- */
 
-/* Looks before anything is made there: a wrong path must not become a data folder. */
+/* Checks that the folder is a member's before creating anything: a wrong path must not become a data folder. */
 static int expect_member(struct cluster_recovery *recovery, struct clog_error *err)
 {
 	char path[PATH_MAX];
@@ -63,7 +61,7 @@ static int open_log(struct cluster_recovery *recovery, struct clog_error *err)
 	int rc = log_disk_path(path, recovery->data, "log", err);
 	if (rc != 0)
 		return rc;
-	/* Not read-only: that would pass over what is behind the durable mark, and may be the last copy. */
+	/* Not read-only, which would ignore entries past the durable mark. These may be the last copy. */
 	const struct log_options options = {.disk = recovery->disk, .path = path};
 	rc = log_open(&recovery->log, &options, err);
 	if (rc != 0)
@@ -88,9 +86,9 @@ static int open_parts(struct cluster_recovery *recovery, struct clog_error *err)
 	return rc == 0 ? vote_open(&recovery->vote, recovery->disk, recovery->data, recovery->log, err) : rc;
 }
 
-/* ---- Looking ---- */
+/* ---- Inspecting ---- */
 
-/* When the last record was appended; 0 where there is none, or it cannot be read. */
+/* When the last record was appended; 0 if the log has no record, or it cannot be read. */
 static uint64_t last_time(struct log *log, uint64_t next_offset)
 {
 	struct log_read read = {.kind = LOG_READ_STAT, .offset = next_offset - 1};
@@ -102,7 +100,7 @@ static uint64_t last_time(struct log *log, uint64_t next_offset)
 	return time_ns;
 }
 
-/* What the last frame says; 0 when that cannot be read. */
+/* The commit index that the frame of `entry` records; 0 if the frame cannot be read. */
 static uint64_t known_commit(struct log *log, uint64_t entry)
 {
 	struct log_frame *frame;
@@ -113,7 +111,7 @@ static uint64_t known_commit(struct log *log, uint64_t entry)
 	return commit < entry ? commit : entry;
 }
 
-/* Among many logs the Raft log counts the records of all. */
+/* Takes the figures from the catalog, because the Raft log's own offsets count the records of all logs together. */
 static void look_at_logs(struct cluster_remains *remains, const struct catalog *table)
 {
 	remains->log_count = table->count - table->companions;
@@ -204,7 +202,7 @@ void cluster_recovery_close(struct cluster_recovery *recovery)
 	free(recovery);
 }
 
-/* The segments have to go on where the archive ends. */
+/* Whether records of a log are missing: at the first offset that the archive lacks, the segments must continue. */
 static bool lacks_records(struct log *log, const struct service_log *kept)
 {
 	struct log_span span = {.log = kept->id, .offset = kept->first_offset, .next_offset = kept->next_offset};
@@ -243,7 +241,7 @@ int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error 
 
 /* ---- Recovering ---- */
 
-/* This member is the only one, and votes, whatever it was before. */
+/* Appends a configuration in which this member is the only one, and a voter whatever its role was. */
 static int append_configuration(struct cluster_recovery *recovery, struct log_header header, struct clog_error *err)
 {
 	const struct cluster_remains *remains = &recovery->remains;
@@ -256,7 +254,7 @@ static int append_configuration(struct cluster_recovery *recovery, struct log_he
 	return origin_append(recovery->log, &header, data, configuration_encode(&self, 1, data), err);
 }
 
-/* Holders and workers may have records that are lost, and whose offsets will be given to others. */
+/* Releases readers from their holders and workers. These may have lost records, whose offsets will be reused. */
 static int append_releases(struct cluster_recovery *recovery, struct log_header header, struct clog_error *err)
 {
 	const struct readers *readers = &recovery->machine.logs.readers;

@@ -1,8 +1,8 @@
-/* Making a cluster of one of a backup.
+/* Creates a cluster of one from a backup.
  *
- * With one log, the Raft log begins where the backup does; with many, it begins after all records, which are in the
- * archive. Its state there has the settings, and as the only member this one, whose id is the new cluster's. The file
- * "identity" comes last: without it the folder is no member's, and clogd refuses it. */
+ * With one log, the Raft log begins where the backup does. With many, it begins after all records, which go into the
+ * archive. The state machine at that point has the settings, and this member as the only one; the member's id becomes
+ * the cluster's. The file "identity" is written last, because clogd refuses a folder without it. */
 #include "cluster/cluster.h"
 
 #include "base/error/error.h"
@@ -22,17 +22,17 @@ struct cluster_restore {
 	char *data;
 	int lock;
 	struct identity identity;
-	struct machine machine; /* but for its entry, the same all along */
-	bool many;              /* as cluster_restore_load was told */
-	uint64_t slip_count;    /* in all agendas, */
-	uint64_t slips_size;    /* and their bytes */
+	struct machine machine; /* only its `entry` changes while records are added */
+	bool many;              /* the backup has many logs; an argument of cluster_restore_load */
+	uint64_t slip_count;    /* records added to all readers' agendas (their logs of waiting jobs) */
+	uint64_t slips_size;    /* total bytes of those records */
 	struct log *log;
 	unsigned char state[MACHINE_SIZE_MAX];
 };
 
 /* ---- The folder ---- */
 
-/* Finds a name that is not expected in an empty folder. */
+/* A listing callback: copies into `arg` any name that an empty data folder should not have. */
 static int look_at(const char *name, void *arg)
 {
 	if (strcmp(name, "lost+found") != 0 && strcmp(name, "lock") != 0)
@@ -57,7 +57,7 @@ static int expect_empty(struct cluster_restore *restore, struct clog_error *err)
 	return 0;
 }
 
-/* Only the second look proves that all files to come are ours: another process may have had the lock until now. */
+/* Locks an empty folder. It checks again afterwards, because the lock's previous holder may have added files. */
 static int take_folder(struct cluster_restore *restore, struct clog_error *err)
 {
 	int rc = expect_empty(restore, err);
@@ -85,7 +85,7 @@ static int name_member(struct cluster_restore *restore, const struct cluster_res
 
 /* ---- The log ---- */
 
-/* The state at the log's end. */
+/* The log's state_cb: encodes the state machine as of the log's last entry. */
 static void give_state(void *arg, const void **data, size_t *size)
 {
 	struct cluster_restore *const restore = arg;
@@ -122,7 +122,7 @@ int cluster_restore_load(struct cluster_restore *restore, const void *state, siz
                          struct clog_error *err)
 {
 	struct catalog *const table = &restore->machine.logs;
-	machine_finish(&restore->machine); /* it may begin anew, at a higher base */
+	machine_finish(&restore->machine); /* a restore may start again, from a higher base */
 	machine_init(&restore->machine);
 	const int rc = saved_decode(&restore->machine, state, size);
 	if (rc != 0 || !catalog_active(table))
@@ -137,7 +137,8 @@ int cluster_restore_load(struct cluster_restore *restore, const void *state, siz
 	return 0;
 }
 
-/* The marks and the slips of a backup are of different moments, and its logs may end before either. */
+/* Whether a backup's record of a waiting job (a slip) still applies. A backup takes the slips, the readers'
+ * acknowledgements and the logs at different moments, so the job may be finished, or missing from its log. */
 static bool needs_slip(const struct catalog *table, const struct readers_row *row, const struct service_slip *slip)
 {
 	const struct service_log *const log = &catalog_known(table, row->reader.log)->log;
@@ -245,8 +246,8 @@ struct log *cluster_restore_log(struct cluster_restore *restore)
 	return restore->log;
 }
 
-/* Version 0.3.0 would take a state of a later level for damage. It calls the folder newer if the log has a frame of
- * that level, so this appends a command that changes nothing. */
+/* Appends a command that changes nothing, in a frame of the cluster's level. That frame makes version 0.3.0 report a
+ * newer data folder; without it, that version would mistake the newer state for damage. */
 static int declare_level(struct cluster_restore *restore, const struct log_tail *tail, struct clog_error *err)
 {
 	const struct catalog *const table = &restore->machine.logs;
@@ -266,7 +267,7 @@ static int declare_level(struct cluster_restore *restore, const struct log_tail 
 		rc = log_sync(restore->log, err);
 	if (rc != 0)
 		return rc;
-	rc = log_write_begin(restore->log, true, &job); /* moves the durable mark past it */
+	rc = log_write_begin(restore->log, true, &job); /* advances the durable mark past the new entry */
 	if (rc != 0 || job == NULL)
 		return rc == 0 ? 0 : clog_error_set(err, rc, "%s/log: %s", restore->data, strerror(-rc));
 	log_job_run(job);

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define MACHINE_VERSION_PLACE 8u /* of a state machine's bytes */
+#define MACHINE_VERSION_PLACE 8u /* the position of the version in an encoded state machine */
 
 /* ---- Kept records ---- */
 
@@ -36,7 +36,8 @@ uint64_t cluster_copy_offset(struct service_bytes attributes)
 	return kept_decode(&attributes, &origin) ? origin.offset : UINT64_MAX;
 }
 
-/* Until kept_add, its owner's row says how much is compacted. */
+/* Restores the hidden log of a compacted log's kept records. It reads the owner's start first, because kept_add resets
+ * the owner's count of compacted records. */
 static int add_companion(struct catalog *table, const struct service_log *saved, uint32_t owner_id)
 {
 	struct catalog_row *const owner = catalog_shown(table, owner_id);
@@ -98,7 +99,8 @@ static int add_reader(struct catalog *table, const struct service_reader *reader
 	return rc == -EMSGSIZE ? 0 : rc;
 }
 
-/* A mark that is left out only makes its records come again. */
+/* Restores an acknowledged range or a count of failures. One that does not fit is dropped, which only causes its
+ * records to be delivered again. */
 static int add_mark(struct catalog *table, const struct service_reader_mark *saved)
 {
 	struct readers_row *const row = readers_row(&table->readers, saved->reader);
@@ -130,7 +132,7 @@ static unsigned level_of(const struct readers *readers)
 	return level;
 }
 
-/* The marks are taken in under the widest limits. The table then gets the lowest level that holds the readers. */
+/* Restores the readers and their marks under the widest limits, then sets the lowest level that can store them. */
 static int add_readers(struct catalog *table, const struct cluster_saved *saved)
 {
 	int rc = 0;
@@ -141,14 +143,14 @@ static int add_readers(struct catalog *table, const struct cluster_saved *saved)
 		rc = add_mark(table, &saved->marks[i]);
 	if (level_of(&table->readers) > CATALOG_LEVEL) {
 		catalog_raise(table, SERVICE_AGENDA_LEVEL);
-		/* That moves places up to their logs' beginnings, perhaps past the only marks. */
+		/* Recompute: the raise moves readers up to their logs' first offsets, which may drop marks. */
 		table->level = level_of(&table->readers);
 	}
 	marks_set_level(&table->readers, table->level);
 	return rc;
 }
 
-/* A backup also has logs that the cluster has removed, so their configs may not all fit. */
+/* Adds a log, and its configs if they fit. They may not, since a backup also has logs that were removed. */
 static int add_log(struct catalog *table, const struct service_log *log)
 {
 	const size_t size = service_configs_size(log->configs);
@@ -158,7 +160,7 @@ static int add_log(struct catalog *table, const struct service_log *log)
 	return configs_set(table, catalog_known(table, log->id), log->configs, size);
 }
 
-/* The table gets the lowest level that can hold it. */
+/* Adds the backup's logs and readers to the catalog, which gets the lowest level that can store them. */
 static int add_logs(struct catalog *table, const struct cluster_saved *saved)
 {
 	unsigned flags = 0;

@@ -1,4 +1,4 @@
-/* Where the transport listens. A name that is not known yet, as a new pod's, is looked up until it is. */
+/* The transport's listener. If its host name does not resolve yet, as for a new pod, the lookup is repeated. */
 #include "cluster/transport/transport_state.h"
 
 #include "base/observe/observe.h"
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define AGAIN_MS 1000u /* between two looks for the name */
+#define AGAIN_MS 1000u /* the interval between lookups of the host name */
 
 static bool is_any(const struct sockaddr *address)
 {
@@ -18,7 +18,7 @@ static bool is_any(const struct sockaddr *address)
 	return address->sa_family == AF_INET6 && IN6_IS_ADDR_UNSPECIFIED(in);
 }
 
-/* Says by which address the others reach this member, unless that was given. */
+/* Derives the address at which other members reach this one from the bound address, unless --advertise gave one. */
 static int take_address(struct transport *transport, const struct sockaddr_storage *address, bool widened,
                         struct clog_error *err)
 {
@@ -34,7 +34,7 @@ static int take_address(struct transport *transport, const struct sockaddr_stora
 	return rc;
 }
 
-/* As channel_admit. */
+/* As channel_admit, but also refuses a wildcard address without --advertise. */
 static int admit(const char *listen, bool advertised, bool tls, struct sockaddr_storage *address,
                  struct clog_error *err)
 {
@@ -135,7 +135,7 @@ void listen_tick(struct transport *transport, uint64_t now_ms)
 {
 	if (!transport->nameless || now_ms < transport->listen_ms)
 		return;
-	transport->listen_ms = now_ms + 2 * RESOLVE_TIMEOUT_MS; /* on_resolved says when next */
+	transport->listen_ms = now_ms + 2 * RESOLVE_TIMEOUT_MS; /* a fallback: on_resolved sets the real time */
 	const int rc = resolve_address(transport->resolver, transport->listen, on_resolved, transport);
 	if (rc != 0)
 		complain(transport, strerror(-rc));

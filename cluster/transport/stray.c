@@ -1,7 +1,8 @@
-/* stray: notices that a cluster's only member should be in another cluster, as after a restore beside the others.
+/* stray: detects that a cluster's only member should be in another cluster, as when it was restored while the others
+ * still run.
  *
  * Such a member greets all addresses of its join list every STRAY_ROUND_MS. Every answer names its cluster, even a
- * refusal. The member is *stray* while more than half of the list answers as one other cluster. An entry counts once,
+ * refusal. The member is *stray* while more than half of the list answers as one other cluster. An address counts once,
  * or once for each member that answers at it. Members of larger clusters do not ask, so a stray cannot affect them. */
 #include "cluster/transport/transport_state.h"
 
@@ -15,7 +16,7 @@ void stray_answer(struct link *link, const struct wire_hello *welcome)
 	for (size_t i = 0; i < stray->answer_count; i++) {
 		if (stray->answers[i].member != welcome->member)
 			continue;
-		stray->places -= link->answers++ == 0; /* the entry is another name of that member */
+		stray->places -= link->answers++ == 0; /* this address is an alias of a member that has answered */
 		return;
 	}
 	if (stray->answer_count == STRAY_ANSWERS_MAX)
@@ -24,7 +25,7 @@ void stray_answer(struct link *link, const struct wire_hello *welcome)
 	stray->places += link->answers++ > 0;
 }
 
-/* The other cluster that most of the list belongs to, or 0. */
+/* The id of a cluster other than `own` to which most of the join list belongs, or 0. */
 static uint64_t find_majority(const struct stray *stray, uint64_t own)
 {
 	for (size_t i = 0; i < stray->answer_count; i++) {
