@@ -1,5 +1,5 @@
-/* acl_text: puts an access list into the form that every version reads. Nothing is moved: what goes becomes blanks, so
- * lines keep their numbers, and the text its size. */
+/* acl_text: normalises an access list into the form that every version reads. Removed bytes become blanks, so the text
+ * keeps its size and its line numbers. */
 #include "base/auth/acl_text.h"
 
 #include "base/auth/auth.h"
@@ -35,7 +35,7 @@ bool acl_text_is_utf16(const char *text, size_t size)
 
 /* ---- Letter case ---- */
 
-/* Writes the word as it is spelled here over the beginning of a text that is the same but for its letter case. */
+/* If the text begins with `word` in any letter case, overwrites that beginning with `word` and returns true. */
 static bool spell(char *text, size_t size, const char *word)
 {
 	const bool same = size >= strlen(word) && strncasecmp(text, word, strlen(word)) == 0;
@@ -53,7 +53,7 @@ static void spell_action(char *text, size_t size)
 	}
 }
 
-/* Names keep their letter case; they are other names in another. */
+/* Normalises the letter case of the keywords in field `number` of a rule. Names are case-sensitive, and stay. */
 static void spell_field(char *text, size_t size, unsigned number)
 {
 	static const char *const kinds[] = {"user:", "cert:", "jwt:", "token:"};
@@ -92,7 +92,7 @@ static void clean_fields(char *line, const char *end)
 	}
 }
 
-/* Spreadsheets fill up short rows with empty fields: takes those off that no rule has. Returns where the others end. */
+/* Blanks out trailing empty fields beyond a rule's four, which spreadsheets add to short rows. Returns the new end. */
 static char *cut_commas(const char *line, char *end)
 {
 	size_t commas = 0, others = 0;
@@ -108,13 +108,13 @@ static char *cut_commas(const char *line, char *end)
 	return end;
 }
 
-/* Puts commas where a spreadsheet has tabs, or semicolons. A name may contain a semicolon, so only a line that begins
- * with "p;" is separated by them. */
+/* Replaces a spreadsheet's separators, tabs or semicolons, with commas. A name may contain a semicolon, so semicolons
+ * count as separators only in a line that begins with "p;". */
 static void put_commas(char *line, const char *end)
 {
-	char *tab = NULL; /* the first since the last word */
-	char last = ','; /* of the bytes that are not blank */
-	size_t count = 0; /* of those */
+	char *tab = NULL; /* the first tab since the last non-blank byte */
+	char last = ',';  /* the last non-blank byte */
+	size_t count = 0; /* non-blank bytes so far */
 	bool semicolons = false;
 	for (char *at = line; at < end; at++) {
 		tab = tab == NULL && *at == '\t' ? at : tab;
@@ -133,7 +133,7 @@ static void put_commas(char *line, const char *end)
 
 static void clean_line(char *line, char *end)
 {
-	bool blank = true; /* up to here */
+	bool blank = true; /* the line has had only blanks so far */
 	for (char *at = line; at < end;) {
 		const size_t size = auth_blank(at, (size_t)(end - at));
 		memset(at, ' ', size);

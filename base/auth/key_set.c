@@ -25,7 +25,7 @@ static bool is(const char *text, const char *wanted)
 	return text != NULL && strcmp(text, wanted) == 0;
 }
 
-/* Whether it is a key that clog checks signatures by. What is not said of it is not against it. */
+/* Whether clog can verify signatures with this key. The members "use" and "alg" are optional. */
 static bool is_of_use(const json_t *jwk)
 {
 	const bool rsa = is(text_of(jwk, "kty"), "RSA");
@@ -43,7 +43,7 @@ static bool is_private(const json_t *jwk)
 
 /* ---- Decoding ---- */
 
-/* Decodes a member into memory that the caller frees. NULL where it is none, or there is no memory. */
+/* Decodes a base64url member of the key into memory that the caller frees. NULL if it is invalid, or out of memory. */
 static unsigned char *bytes_of(const json_t *jwk, const char *member, size_t *size)
 {
 	const char *const text = text_of(jwk, member);
@@ -86,7 +86,7 @@ static bool put_point(const json_t *jwk, OSSL_PARAM_BLD *build, unsigned char po
 	       OSSL_PARAM_BLD_push_octet_string(build, OSSL_PKEY_PARAM_PUB_KEY, point, 1 + 2 * COORDINATE_SIZE);
 }
 
-/* Makes a key of its parts. NULL where they are none's, or there is no memory. */
+/* Builds a public key from a JSON Web Key. NULL if its parameters are invalid, or out of memory. */
 static EVP_PKEY *make(const json_t *jwk)
 {
 	const bool rsa = is(text_of(jwk, "kty"), "RSA");

@@ -21,7 +21,7 @@
 #endif
 
 #define PREFIX "clog/"
-#define LISTENING " 00010000 0001 01 " /* flags, type and state of a stream's listener in /proc/net/unix */
+#define LISTENING " 00010000 0001 01 " /* the flags, type and state of a listening stream socket in /proc/net/unix */
 
 /* Makes a socket, and binds or connects it to an abstract name. Returns it, or a negative errno. */
 static int open_socket(const char *name, bool listens)
@@ -65,7 +65,7 @@ static bool is_in_group(int socket, gid_t group)
 {
 	socklen_t size = 0;
 	bool found = false;
-	(void)getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, NULL, &size); /* it fails, and gives the size */
+	(void)getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, NULL, &size); /* fails, but gives the needed size */
 	gid_t *const groups = size > 0 ? malloc(size) : NULL;
 	if (groups != NULL && getsockopt(socket, SOL_SOCKET, SO_PEERGROUPS, groups, &size) == 0)
 		for (size_t i = 0; i < size / sizeof *groups; i++)
@@ -74,7 +74,7 @@ static bool is_in_group(int socket, gid_t group)
 	return found;
 }
 
-/* Whether the process that connected has ended, so that its id may be another's. An older kernel cannot tell. */
+/* Whether the connecting process has exited, so its pid may have been reused. False if the kernel cannot tell. */
 static bool has_ended(int socket)
 {
 	struct pollfd process = {.events = POLLIN};
@@ -88,7 +88,7 @@ static bool has_ended(int socket)
 
 int local_sees(pid_t pid, const char *folder)
 {
-	return pid != 0 ? reach_check(pid, folder) : -EXDEV; /* 0: outside our process namespace */
+	return pid != 0 ? reach_check(pid, folder) : -EXDEV; /* pid 0: outside our PID namespace */
 }
 
 int local_peer(int socket, gid_t group, uid_t *uid, gid_t *gid)
@@ -180,7 +180,7 @@ static bool parse_name(const char *name, struct local_member *member)
 	       parse_number(fields[2], &member->tls_port);
 }
 
-/* Connects if the socket is what its name claims, and the address means it. Returns the connection, or -1. */
+/* Connects to a socket that matches the address, if the kernel confirms its owner. Returns the connection or -1. */
 static int verify(const char *name, const struct local_address *address, struct local_member *member)
 {
 	struct ucred peer;
@@ -201,7 +201,7 @@ static int verify(const char *name, const struct local_address *address, struct 
 	return -1;
 }
 
-/* As local_list. Unless first is NULL, it gets the connection to the first member. */
+/* As local_list. If `first` is not NULL, it receives an open connection to the first member. */
 static size_t scan(const struct local_address *address, struct local_member members[LOCAL_MEMBERS_MAX], int *first)
 {
 	char line[512];
@@ -215,7 +215,7 @@ static size_t scan(const struct local_address *address, struct local_member memb
 			continue;
 		const int fd = address != NULL ? verify(at + 2, address, &member) : -1;
 		bool fresh = address == NULL || fd >= 0;
-		/* A line can come twice: the table changes while it is read, and a name may contain a forged line. */
+		/* Skip duplicates: the table changes while it is read, and a name may contain a forged line. */
 		for (size_t i = 0; i < count && i < LOCAL_MEMBERS_MAX; i++)
 			fresh = fresh && members[i].nonce != member.nonce;
 		if (fresh && count == 0 && first != NULL)

@@ -1,4 +1,4 @@
-/* A channel to a member's local socket. Apart from local.c, which programs that have no channels link too. */
+/* A channel to a member's local socket. Separate from local.c, which programs without channels also link. */
 #include "base/channel/local.h"
 
 #include "base/channel/private.h"
@@ -19,7 +19,7 @@ int local_connect(struct channel **channel, struct channels *channels, const str
 		return rc;
 	}
 	(*channel)->connects = true;
-	rc = uv_tcp_open(&(*channel)->tcp, fd); /* which takes any stream socket */
+	rc = uv_tcp_open(&(*channel)->tcp, fd); /* libuv accepts any stream socket here */
 	if (rc != 0)
 		close(fd);
 	else

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The first fields of a line. Paths keep the table's escapes, and "/" is the empty string. */
+/* The first fields of a line of mountinfo. Paths keep the table's escapes, and "/" is the empty string. */
 struct mount {
-	char *id; /* it owns the line */
+	char *id; /* the start of the allocated line, into which the other fields point */
 	char *parent, *device;
-	char *root; /* the folder of that filesystem which appears at the point */
+	char *root; /* the folder of the filesystem that appears at the mount point */
 	char *point;
 };
 
@@ -21,15 +21,14 @@ struct table {
 	unsigned steps;
 };
 
-/* Returns 1, or 0 at the end. */
+/* Adds the next line of mountinfo to the table. Returns 1, or 0 at the end, or an error. */
 static int read_mount(struct table *table)
 {
 	char *line = NULL;
 	size_t capacity = 0;
 	if (getline(&line, &capacity, table->file) < 0) {
 		free(line);
-		return feof(table->file) ? 0
-		                         : -EIO; /* a mount that is missing could be the one that covers the folder */
+		return feof(table->file) ? 0 : -EIO; /* an unread mount might be the one that hides the folder */
 	}
 	if (table->count == REACH_MOUNTS_MAX) {
 		free(line);
@@ -56,7 +55,7 @@ static int read_rest(struct table *table)
 	return rc;
 }
 
-/* What follows the folder in a path that lies in it, or NULL. */
+/* If `path` is in `folder`, returns the rest of the path after the folder; else NULL. */
 static const char *below(const char *folder, const char *path)
 {
 	const size_t length = strlen(folder);
@@ -64,7 +63,7 @@ static const char *below(const char *folder, const char *path)
 	                                                                                           : NULL;
 }
 
-/* NULL for the parent of the topmost mounts, which is not listed. */
+/* Finds a mount's parent. NULL for the topmost mounts, whose parent is not listed. */
 static const struct mount *parent_of(const struct table *table, const struct mount *mount)
 {
 	for (size_t i = 0; i < table->count; i++)
@@ -73,7 +72,7 @@ static const struct mount *parent_of(const struct table *table, const struct mou
 	return NULL;
 }
 
-/* Whether a path meets a mount on the one with that id, other than the excepted one. A root may be its own parent. */
+/* Whether a child of the mount `id`, other than `excepted`, hides `path`. A root mount may be its own parent. */
 static bool is_covered(const struct table *table, const char *id, const char *path, const char *excepted)
 {
 	for (size_t i = 0; i < table->count; i++) {
@@ -85,7 +84,7 @@ static bool is_covered(const struct table *table, const char *id, const char *pa
 	return false;
 }
 
-/* Whether a path leads to the mount: no other mount lies on the way, on it or on one of its ancestors. */
+/* Whether `path` really reaches the mount: no other mount hides the path, the mount, or one of its ancestors. */
 static bool leads_to(struct table *table, const struct mount *mount, const char *path)
 {
 	if (table->steps++ >= REACH_STEPS_MAX || is_covered(table, mount->id, path, mount->id))
@@ -96,7 +95,7 @@ static bool leads_to(struct table *table, const struct mount *mount, const char 
 	return true;
 }
 
-/* Whether the table shows a filesystem's folder, given as a mount's root and the rest. */
+/* Looks for a visible mount of our folder, which is `rest` below the mount `ours`. Returns as reach_check. */
 static int find_folder(struct table *table, const struct mount *ours, const char *rest)
 {
 	char *inner, *path;
@@ -122,7 +121,7 @@ static int compare(struct table *ours, struct table *theirs, const char *folder)
 {
 	if (read_mount(ours) != 1 || read_mount(theirs) != 1)
 		return -EXDEV;
-	/* A mount belongs to one namespace, and its point is given from the process's root. */
+	/* If the first mounts have the same id and mount point, both processes have the same namespace and root. */
 	if (strcmp(ours->mounts->id, theirs->mounts->id) == 0 &&
 	    strcmp(ours->mounts->point, theirs->mounts->point) == 0)
 		return 0;

@@ -1,19 +1,19 @@
-/* reach: whether another process sees a folder of ours, anywhere in its view of the files. A container or sandbox that
- * shares only our network does not. It goes by the mount tables in /proc, which need no privilege to read, and waits
- * for no disk. Permissions play no part. */
+/* reach: checks whether another process can see one of our folders, under any path. A container or sandbox that shares
+ * only our network cannot. The check compares the mount tables in /proc, which needs no privilege and never waits for a
+ * disk. It ignores permissions. */
 #ifndef CLOG_BASE_CHANNEL_REACH_H
 #define CLOG_BASE_CHANNEL_REACH_H
 
 #include <stdio.h>
 #include <sys/types.h>
 
-#define REACH_MOUNTS_MAX 8192u /* in a table that differs from ours */
-#define REACH_STEPS_MAX 256u   /* mounts that are checked for being covered by another */
+#define REACH_MOUNTS_MAX 8192u /* the most mounts in a table, if the two tables differ */
+#define REACH_STEPS_MAX 256u   /* the most mounts to check for being hidden under another */
 
-/* folder is an absolute path without symbolic links. Returns 0 if the process sees it, and -EXDEV if it does not.
- * -ESRCH: /proc does not show the process. -E2BIG: a limit above. -ENOMEM and the like. */
+/* `folder` is an absolute path without symbolic links. Returns 0 if the process sees it, and -EXDEV if not. -ESRCH if
+ * /proc does not show the process, -E2BIG past one of the REACH_* limits, or a system error such as -ENOMEM. */
 int reach_check(pid_t pid, const char *folder);
-/* The same for two tables in the format of /proc/PID/mountinfo. */
+/* As reach_check, for two mount tables in the format of /proc/PID/mountinfo. */
 int reach_compare(FILE *ours, FILE *theirs, const char *folder);
 
 #endif

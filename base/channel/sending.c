@@ -1,4 +1,4 @@
-/* sending: the way of written bytes through TLS and into the kernel. */
+/* sending: passes written bytes through TLS and into the kernel. */
 #include "base/channel/private.h"
 
 #include "base/error/error.h"
@@ -44,7 +44,7 @@ static void seal(struct channel *channel, const void *data, size_t size)
 		channel_fail(channel, rc, err.text);
 }
 
-/* A small record costs much more than its bytes do, so the writes of a turn share one. */
+/* Encrypts the small writes of a loop turn together, because each TLS record has a high fixed cost. */
 void channel_seal(struct channel *channel)
 {
 	if (channel->stream == NULL || channel->waiting == NULL)
@@ -67,7 +67,7 @@ static void on_written(uv_write_t *write, int status)
 	channel_flush(channel);
 }
 
-/* Gives the kernel a piece that it takes when it can. */
+/* Copies the next pending bytes into a chunk for uv_write, which sends it once the socket has room. */
 static int write_chunk(struct channel *channel)
 {
 	const void *data;
@@ -91,7 +91,7 @@ static void tell_shut(struct channel *channel)
 	if (!channel->shut || channel->told)
 		return;
 	channel->told = true;
-	(void)shutdown(channel_socket(channel), SHUT_WR); /* it may have gone */
+	(void)shutdown(channel_socket(channel), SHUT_WR); /* the peer may have disconnected */
 }
 
 int channel_give(struct channel *channel)
@@ -147,7 +147,8 @@ static void write_slice(struct channel *channel, const void *data, size_t size)
 		channel_fail(channel, -ENOMEM, "out of memory");
 }
 
-/* The other side can work on these bytes while more are made, and the kernel copies them from the processor's cache. */
+/* Sends a large backlog before the loop's flush, so that the peer can work on it while we produce more, and the kernel
+ * copies it while it is in the CPU cache. */
 static void give_early(struct channel *channel)
 {
 	const size_t backlog = channel_backlog(channel);
@@ -159,8 +160,8 @@ static void give_early(struct channel *channel)
 	channel->early_size += backlog - channel_backlog(channel);
 }
 
-/* Without TLS, the kernel can take a large piece from where it is. Returns how many bytes it took. After an error
- * the caller queues the rest, and the next flush reports that error. */
+/* Without TLS, writes a large piece straight from the caller's buffer. Returns how many bytes the kernel took. After an
+ * error the caller queues the rest, and the next flush reports that error. */
 static size_t give_directly(struct channel *channel, const void *data, size_t size)
 {
 	if (channel->stream != NULL || size < SLICE_SIZE || channel->writing || channel->state != STATE_OPEN ||
@@ -229,7 +230,7 @@ size_t channel_busy_size(const struct channel *channel)
 	return channel->throttled ? CHANNEL_THROTTLED_SIZE : CHANNEL_BUSY_SIZE;
 }
 
-/* What has gone early counts too: else a fast reader could keep the loop writing for ever. */
+/* Bytes sent since the last flush count too; otherwise a fast reader could keep the loop writing for ever. */
 bool channel_busy(struct channel *channel)
 {
 	if (!channel->busy && channel_backlog(channel) + channel->early_size >= channel_busy_size(channel))

@@ -8,7 +8,7 @@
 #include <sys/ioctl.h>
 #include <sys/param.h>
 
-#define KEEPALIVE_S 15u /* of silence, after which the other side is asked for */
+#define KEEPALIVE_S 15u /* seconds of silence before TCP sends a keepalive probe */
 
 void channel_address(const struct channel *channel, char text[CHANNEL_ADDRESS_SIZE])
 {
@@ -38,10 +38,10 @@ void channel_set_options(struct channel *channel)
 	int fd, silence_ms = (int)channel->channels->silence_ms, unsent = CHANNEL_UNSENT_SIZE;
 	if (uv_fileno((uv_handle_t *)&channel->tcp, &fd) != 0)
 		return;
-	/* Without these it only is slower to find out. */
+	/* Errors are ignored: without these options the channel is only slower, also to notice a dead peer. */
 	uv_tcp_nodelay(&channel->tcp, 1);
 	uv_tcp_keepalive(&channel->tcp, 1, KEEPALIVE_S);
-	/* A local socket does not enlarge its buffer by itself, and a large answer should fit. */
+	/* EOPNOTSUPP means a Unix socket, whose buffer does not grow by itself. Enlarge it to fit a large answer. */
 	if (setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms) != 0 && errno == EOPNOTSUPP)
 		setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){CHANNEL_BUSY_SIZE}, sizeof(int));
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
@@ -53,13 +53,13 @@ enum channel_delivery channel_delivery(const struct channel *channel)
 	socklen_t size = sizeof info;
 	const int fd = channel_socket(channel);
 	int queued = 0;
-	/* A process that does not read closes its window, and then nothing is on its way. */
+	/* No unacknowledged data means no network problem: a peer that does not read just closes its window. */
 	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 || info.tcpi_unacked == 0 ||
 	    ioctl(fd, SIOCOUTQ, &queued) != 0)
 		return CHANNEL_PROMPT;
 	if (info.tcpi_last_ack_recv >= CHANNEL_STUCK_MS)
 		return CHANNEL_STUCK;
-	/* A window crosses in each round trip. */
+	/* Estimate the time to send the backlog: one congestion window for each round trip. */
 	const uint64_t backlog = (uint64_t)queued + channel_backlog(channel);
 	const uint64_t window = (uint64_t)info.tcpi_snd_cwnd * info.tcpi_snd_mss;
 	return backlog * info.tcpi_rtt >= window * CHANNEL_SLOW_MS * 1000 ? CHANNEL_SLOW : CHANNEL_PROMPT;

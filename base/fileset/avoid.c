@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define LINKS_MAX 40U /* in a path, as in the kernel */
+#define LINKS_MAX 40U /* symbolic links in one path, as in the kernel */
 
 static struct avoid_list list;
 
@@ -29,8 +29,8 @@ static void go_up(char *path)
 		*slash = '\0';
 }
 
-/* As realpath(3), but names need not exist, the root is "", and it stops at a listed folder. False: the path is too
- * long or has a cycle. */
+/* As realpath(3), but names need not exist, the root is "", and it stops at one of our own mounts. Returns false if the
+ * path is too long or has a cycle. */
 static bool resolve(const char *path, char done[static PATH_MAX])
 {
 	char rest[PATH_MAX], link[PATH_MAX] = "";
@@ -77,7 +77,7 @@ static void add(const char *path)
 	list.size += size;
 }
 
-/* Does not ask the filesystem. 0: unknown. */
+/* The device of a path, from cached attributes so that the filesystem is not asked; 0 if unknown. */
 static uint64_t device_of(const char *path)
 {
 	struct statx attr;
@@ -86,7 +86,7 @@ static uint64_t device_of(const char *path)
 	return (uint64_t)attr.stx_dev_major << 32 | attr.stx_dev_minor;
 }
 
-/* Adds the bind mounts of a mount that is there already. They are younger, so the table has them after it. */
+/* Lists the bind mounts of our existing mount at `path`. They are newer, so they follow it in the mount table. */
 static void add_binds(const char *path)
 {
 	FILE *const table = setmntent("/proc/self/mounts", "re");

@@ -4,16 +4,16 @@
 
 #include "base/fileset/fileset.h"
 
-#define AVOID_SIZE_MAX (8 * PATH_MAX) /* bytes of all their paths */
+#define AVOID_SIZE_MAX (8 * PATH_MAX) /* total bytes of the listed paths */
 
-/* The true paths, each with its NUL. A runner sets them from its question. */
+/* The resolved paths of our own mounts, each ending in a NUL. A child process gets them with its request. */
 struct avoid_list {
 	size_t size;
 	char paths[AVOID_SIZE_MAX];
 };
 struct avoid_list *avoid_list(void);
 
-/* Goes by names and symbolic links. Blocks. */
+/* Whether the path leads into one of our own mounts, judging by its names and symbolic links. Blocks. */
 bool avoid_includes(const char *path);
 
 #endif

@@ -10,7 +10,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define SET_SIZE_MAX (ERRAND_ANSWER_SIZE_MAX - 2 * FILESET_FILE_SIZE_MAX) /* bytes; a file may grow meanwhile */
+#define SET_SIZE_MAX (ERRAND_ANSWER_SIZE_MAX - 2 * FILESET_FILE_SIZE_MAX) /* bytes, with a margin for a growing file */
 
 static size_t room_of(size_t size)
 {
@@ -23,7 +23,7 @@ static void mix(struct fileset *set, const void *data, size_t size)
 		set->stamp = (set->stamp ^ ((const unsigned char *)data)[i]) * 1099511628211U + 1;
 }
 
-/* Adds an open file, or with -1 one that has an error. */
+/* Appends a file to the set, with the contents of `fd`. For a file with an error, fd is -1. */
 static int copy(struct fileset *set, const struct fileset_file *head, int fd)
 {
 	const size_t wanted = fd < 0 ? 0 : MIN((size_t)head->attr.st_size, FILESET_FILE_SIZE_MAX);
@@ -58,7 +58,7 @@ static int read_file(struct fileset *set, struct fileset_file *file, const char 
 	return rc;
 }
 
-/* The stamp is older than the text, so that no change is missed. */
+/* Adds a file to the stamp and, with `reads`, to the set. It calls stat before reading, so that no change is missed. */
 static int add(struct fileset *set, const char *folder, const char *name, bool reads)
 {
 	struct fileset_file file = {0};
@@ -82,7 +82,7 @@ static int add(struct fileset *set, const char *folder, const char *name, bool r
 	return reads ? read_file(set, &file, path) : 0;
 }
 
-/* Not by the locale: all members must find the same order. */
+/* Sorts by bytes, not by locale, because all members must get the same order. */
 static int compare(const struct dirent **one, const struct dirent **other)
 {
 	return strcmp((*one)->d_name, (*other)->d_name);

@@ -1,4 +1,5 @@
-/* The answer to a look is empty if nothing has changed. Otherwise it is the set's files, followed by the struct. */
+/* A watch's request to the child process. The answer is empty if nothing has changed; otherwise it is the set's files,
+ * followed by the struct fileset. */
 #include "base/fileset/avoid.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@ struct question {
 	bool forced;
 	char path[PATH_MAX];
 	char names[NAME_MAX + 1];
-	/* The avoid_list's paths follow. */
+	/* The paths of the avoid_list follow this struct. */
 };
 
 static int run(const void *data, size_t size, struct buffer *answer)
@@ -46,7 +47,7 @@ static void answered(void *arg, int status, const struct buffer *answer)
 	explicit_bzero(answer->data, answer->size);
 }
 
-/* Without memory the look is left out. */
+/* Starts a check of the files in a child process. If memory runs out, the check is skipped. */
 static void ask(struct fileset_watch *watch, bool forced)
 {
 	struct question question = {.stamp = watch->stamp, .forced = forced};

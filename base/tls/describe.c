@@ -1,4 +1,4 @@
-/* describe: what a client would find in a context's own certificate. */
+/* describe: facts about a context's own certificate, as a client would see them. */
 #include "base/tls/private.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@ bool tls_context_covers(const struct tls_context *context, const char *host)
 {
 	X509 *const certificate = SSL_CTX_get0_certificate(context->ssl);
 	int found = X509_check_ip_asc(certificate, host, 0);
-	if (found < 0) /* it is no address */
+	if (found < 0) /* the host is not an IP address */
 		found = X509_check_host(certificate, host, 0, 0, NULL);
 	ERR_clear_error();
 	return found == 1;

@@ -1,4 +1,4 @@
-/* folder: which files a folder of certificates has, and whether its secrets are safe there. */
+/* folder: finds the files in a folder of certificates, and checks the permissions of secrets. */
 #include "base/tls/private.h"
 
 #include <errno.h>
@@ -43,8 +43,8 @@ bool tls_folder_certified(const char *folder)
 	return tls_source_certified(&(struct tls_source){folder});
 }
 
-/* Root's file may be for a group, too: whoever is in it was put there by root. So Kubernetes gives secrets to a pod
- * that does not run as root (fsGroup). */
+/* A file that root owns may also be readable by its group, since root chose the group's members. That is how Kubernetes
+ * gives secrets to a pod that does not run as root (fsGroup). */
 int tls_secret_check(const struct stat *found, const char *path, struct clog_error *err)
 {
 	const mode_t others = found->st_mode & (S_IRWXG | S_IRWXO);

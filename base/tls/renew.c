@@ -1,4 +1,4 @@
-/* renew: changes to a folder that is in use. Each is checked against what the folder has, before a file is written. */
+/* renew: changes a folder of certificates that is in use. Each change is validated before any file is written. */
 #include "base/tls/private.h"
 
 #include <arpa/inet.h>
@@ -11,7 +11,7 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-/* ---- What a folder has ---- */
+/* ---- Summarising a folder ---- */
 
 static void add_host(struct tls_summary *summary, const GENERAL_NAME *name)
 {
@@ -69,7 +69,7 @@ int tls_folder_summary(struct tls_summary *summary, const char *folder, struct c
 
 /* ---- Renewing ---- */
 
-/* A certificate that the folder's own ca.pem rejects would stop its program at the next start. */
+/* Checks that the folder's ca.pem trusts this CA. Otherwise the renewed certificate would stop the next start. */
 static int check_trusted(const struct tls_authority *authority, const char *folder, struct clog_error *err)
 {
 	STACK_OF(X509) * trusted;
@@ -88,7 +88,7 @@ static int check_trusted(const struct tls_authority *authority, const char *fold
 			       folder, name);
 }
 
-/* Whether the authority can vouch for the old certificate's key again, and that gains anything. */
+/* Checks that the CA can renew the certificate with its existing key, and that this would extend its validity. */
 static int check_kept_key(const struct tls_authority *authority, X509 *old, const char *folder, struct clog_error *err)
 {
 	const char *const name = tls_file_name(folder, TLS_CERTIFICATE), *const key_name = tls_file_name(folder,
@@ -105,7 +105,7 @@ static int check_kept_key(const struct tls_authority *authority, X509 *old, cons
 	EVP_PKEY *key = NULL;
 	struct clog_error why;
 	int rc = tls_pem_read_key(&(struct tls_source){folder}, key_name, &key, &why);
-	if (rc != 0) /* the key may have stayed on another machine */
+	if (rc != 0) /* a missing key is fine: it may be on another machine */
 		return rc == -ENOENT ? 0 : clog_error_set(err, rc, "%s", why.text);
 	if (X509_check_private_key(old, key) != 1)
 		rc = clog_error_set(err, -EACCES,
@@ -176,7 +176,7 @@ static int check_parts(const struct tls_parts *parts, const char *folder, struct
 	if (rc != 0)
 		return clog_error_set(err, rc, "nothing was installed because the new files cannot be loaded: %s",
 		                      why.text);
-	/* A certificate that cannot be read is being repaired. */
+	/* Skip the check of the identity if the old certificate is unreadable: the install then repairs it. */
 	if (tls_folder_certified(folder) && tls_folder_summary(&old, folder, NULL) == 0)
 		rc = tls_context_check_identity(context, &old.identity, folder, &why);
 	tls_context_unref(context);

@@ -1,5 +1,5 @@
-/* replace: writes the files of a folder. All new files are complete and durable before the first takes its name, so a
- * full disk changes nothing. Each takes over the owner, the mode and the ACL of the one that it replaces. */
+/* replace: writes the files of a folder of certificates. All new files are complete and durable before the first is
+ * renamed, so a full disk changes nothing. Each inherits the owner, mode and ACL of the file that it replaces. */
 #include "base/tls/private.h"
 
 #include <errno.h>
@@ -15,20 +15,20 @@
 
 #include <openssl/pem.h>
 
-#define FILES_MAX 3u /* authorities, key, certificate */
+#define FILES_MAX 3u /* the CA's certificates, the key and the certificate */
 #define STAGED_SUFFIX ".new"
 #define ACL_NAME "system.posix_acl_access"
 #define ACL_SIZE_MAX 4096u
 
 struct file {
 	const char *name;
-	/* It has one of these: */
+	/* The contents are one of `key`, `certificates` and `text`. */
 	EVP_PKEY *key;
 	STACK_OF(X509) * certificates;
 	const char *text;
 	size_t text_size;
 	char path[PATH_MAX];
-	char staged[PATH_MAX + sizeof STAGED_SUFFIX]; /* empty while there is no such file */
+	char staged[PATH_MAX + sizeof STAGED_SUFFIX]; /* the temporary file's path; empty until it is created */
 };
 
 /* Replaces the path of a symbolic link with its target's. */
@@ -40,11 +40,11 @@ static int follow_link(char path[PATH_MAX], struct clog_error *err)
 		return 0;
 	if (realpath(path, target) == NULL || stat(target, &found) != 0)
 		return clog_error_set(err, -errno, "%s: %s", path, strerror(errno));
-	if (strstr(target, "/..") != NULL) /* how the kubelet names the versions of a secret */
+	if (strstr(target, "/..") != NULL) /* the kubelet keeps a secret's versions in folders named "..*" */
 		return clog_error_set(
 			err, -EROFS,
 			"%s is part of a Kubernetes secret; update the secret, or let cert-manager renew it", path);
-	/* The user of a service may own the folder, and must not direct root's writes elsewhere. */
+	/* A service's user may own the folder, and must not be able to redirect root's writes with a link. */
 	if (link.st_uid != 0 && link.st_uid != geteuid() && link.st_uid != found.st_uid)
 		return clog_error_set(err, -EACCES, "%s: refusing to follow a symbolic link to another user's file",
 		                      path);
@@ -61,7 +61,7 @@ static int inherit_access(int fd, const struct file *file, const struct stat *ol
 	if ((made.st_uid != old->st_uid || made.st_gid != old->st_gid) && fchown(fd, old->st_uid, old->st_gid) != 0)
 		return -errno;
 	if (file->key != NULL && tls_secret_check(old, file->path, NULL) != 0)
-		return 0; /* nobody would load a key with the old mode */
+		return 0; /* keep mode 0600: clog would refuse a key with the old mode */
 	const ssize_t size = getxattr(file->path, ACL_NAME, acl, sizeof acl);
 	if (size > 0 && fsetxattr(fd, ACL_NAME, acl, (size_t)size, 0) != 0)
 		return -errno;
@@ -89,7 +89,7 @@ static int stage_text(struct file *file, BIO *text, struct clog_error *err)
 	struct stat old;
 	const bool replaces = lstat(file->path, &old) == 0 && S_ISREG(old.st_mode);
 	snprintf(file->staged, sizeof file->staged, "%s" STAGED_SUFFIX, file->path);
-	unlink(file->staged); /* what an earlier try may have left */
+	unlink(file->staged); /* an earlier attempt may have left it */
 	const int fd = open(file->staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
 	                    file->certificates != NULL ? 0644 : 0600);
 	if (fd < 0)
@@ -142,7 +142,7 @@ static int replace(struct file *files, size_t count, const char *folder, bool fo
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = stage(&files[i], folder, follow, err);
-	/* Nothing slow comes between a key and its certificate. */
+	/* Rename all files before any sync, so that a key and its certificate change almost at once. */
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (rename(files[i].staged, files[i].path) != 0)
 			rc = clog_error_set(err, -errno, "%s: cannot write the file: %s", files[i].path,

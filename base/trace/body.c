@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Those of the settings, and the service's name, this process's own and clog's version. */
+/* The resource attributes from the settings, plus the six that fill_resource adds. */
 #define RESOURCE_MAX (TRACE_VALUES_MAX + 6)
 
 struct resource {
@@ -12,7 +12,7 @@ struct resource {
 	size_t count;
 };
 
-/* What was named before counts. */
+/* Adds a resource attribute, unless one with that name exists: the first value wins. */
 static void tell(struct resource *resource, const char *name, const char *value)
 {
 	for (size_t i = 0; i < resource->count; i++)

@@ -7,8 +7,8 @@
 #include <sys/random.h>
 
 #define PARENT_LENGTH (TRACE_PARENT_SIZE - 1)
-#define SAMPLED 1u  /* among the flags */
-#define RELAY 0x55u /* makes the id of a relay's span from that above it */
+#define SAMPLED 1u  /* the "sampled" bit in a traceparent's flags */
+#define RELAY 0x55u /* trace_relay XORs each byte of the parent's span id with this */
 
 static struct sampler sampler;
 
@@ -24,7 +24,7 @@ bool trace_on(void)
 
 /* ---- traceparent ---- */
 
-/* Lower case alone: W3C's Trace Context refuses the other. */
+/* The value of a hex digit, or -1. W3C Trace Context allows only lower case. */
 static int digit(char byte)
 {
 	if (byte >= '0' && byte <= '9')
@@ -32,7 +32,7 @@ static int digit(char byte)
 	return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
 }
 
-/* Reads size bytes and the dash or the end behind them. False for what is none, or all 0. */
+/* Decodes `size` bytes from hex. Returns false if the text is not lower-case hex, or if all bytes are 0. */
 static bool read_bytes(const char *text, unsigned char *bytes, size_t size)
 {
 	unsigned char any = 0;
@@ -52,7 +52,7 @@ int trace_parse(const char *text, size_t size, struct trace_context *context)
 	*context = (struct trace_context){0};
 	if (size < PARENT_LENGTH || text[2] != '-' || text[35] != '-' || text[52] != '-')
 		return -EINVAL;
-	/* Version and flags may be 0. Later versions may have more behind another dash. */
+	/* The version and the flags may be 0. Later versions may add fields after another dash. */
 	const bool first = !read_bytes(text, &version, 1);
 	if (first ? strncmp(text, "00", 2) != 0 || size != PARENT_LENGTH
 	          : version == 0xff || (size > PARENT_LENGTH && text[PARENT_LENGTH] != '-'))
@@ -87,12 +87,12 @@ void trace_print(const struct trace_context *context, char text[static TRACE_PAR
 	to[-1] = '\0';
 }
 
-/* ---- New ones ---- */
+/* ---- New spans ---- */
 
-/* Random bytes, of which the kernel is asked for many at once. */
+/* Gives random bytes from a pool, which saves system calls. */
 static void draw(unsigned char *bytes, size_t size)
 {
-	static unsigned char pool[256]; /* as much as is always given whole */
+	static unsigned char pool[256]; /* getrandom never returns short for up to 256 bytes */
 	static size_t left;
 	if (left < size) {
 		while (getrandom(pool, sizeof pool, 0) != sizeof pool)
@@ -103,7 +103,7 @@ static void draw(unsigned char *bytes, size_t size)
 	memcpy(bytes, pool + left, size);
 }
 
-/* The same traces are recorded by all that have the same share: the trace's id decides. */
+/* Whether to sample a trace. Its id decides, so all processes with the same sampling ratio record the same traces. */
 static bool is_in_share(const struct trace_context *context)
 {
 	uint64_t number = 0;

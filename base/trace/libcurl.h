@@ -1,4 +1,4 @@
-/* libcurl, loaded when tracing starts. It needs 26 libraries that clogd has no other use for. */
+/* libcurl is loaded only when tracing starts, because it needs 26 libraries that clogd has no other use for. */
 #ifndef CLOG_BASE_TRACE_LIBCURL_H
 #define CLOG_BASE_TRACE_LIBCURL_H
 
@@ -21,7 +21,7 @@ extern struct libcurl {
 	LIBCURL_FUNCTIONS(LIBCURL_FIELD)
 } libcurl;
 
-/* Loads the library for the rest of the process's life. -ELIBACC with a sentence. Blocks. */
+/* Loads libcurl for the rest of the process's life. Fails with -ELIBACC and a message. Blocks. */
 int libcurl_load(struct clog_error *err);
 
 #endif

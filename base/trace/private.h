@@ -1,4 +1,4 @@
-/* private: what the files of trace/ share. A span goes from span.c, where it is encoded, through queue.c to send.c. */
+/* The private parts of trace/. A span goes from span.c, where it is encoded, through queue.c to send.c. */
 #ifndef CLOG_BASE_TRACE_PRIVATE_H
 #define CLOG_BASE_TRACE_PRIVATE_H
 
@@ -7,11 +7,11 @@
 
 /* ---- context.c ---- */
 
-/* Which new traces are recorded from here on; all 0: none, whatever their callers say. */
+/* Decides which traces are recorded from now on. A zeroed sampler records none, whatever callers ask for. */
 struct sampler {
 	bool on;
 	bool parent_based;
-	uint64_t share; /* of 2^63 */
+	uint64_t share; /* the sampling ratio, multiplied by 2^63 */
 };
 void context_sample(const struct sampler *chosen);
 
@@ -22,22 +22,22 @@ struct encoded {
 	size_t size;
 };
 
-/* Makes room for so many. wake(arg) is called when there are as many as go at once, and when the first one has come.
- * -ENOMEM. */
+/* Allocates a queue for `capacity` spans. It calls `wake` when the first span arrives, and when `batch` spans wait.
+ * Fails with -ENOMEM. */
 int queue_open(uint32_t capacity, uint32_t batch, void (*wake)(void *arg, bool full), void *arg);
-/* Frees it with what is in it, which is lost. */
+/* Frees the queue. Spans that are still in it count as lost. */
 void queue_close(void);
 bool queue_has_room(void);
 void queue_add(struct encoded span);
 uint32_t queue_count(void);
-/* Takes up to capacity of them out; they are the caller's. Returns how many. */
+/* Removes up to `capacity` spans from the queue, and returns how many. The caller frees their bytes. */
 size_t queue_take(struct encoded *spans, size_t capacity);
-/* So many spans will never arrive. */
+/* Adds `count` to the metric of lost spans. */
 void queue_lose(uint64_t count);
 
-/* ---- body.c: what is sent ---- */
+/* ---- body.c: the request to the collector ---- */
 
-/* Gives the request with these spans, from malloc; false without memory. */
+/* Encodes an OTLP request with these spans into *body, whose bytes the caller frees. Returns false if out of memory. */
 bool body_encode(const struct trace_settings *settings, const char *instance, const struct encoded *spans, size_t count,
                  struct encoded *body);
 

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* A ring. */
+/* A ring buffer of the spans that wait to be sent. */
 static struct {
 	struct encoded *spans;
 	uint32_t capacity, first, count;

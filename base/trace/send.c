@@ -1,4 +1,4 @@
-/* send: takes batches out of the queue and posts them, one at a time, by libcurl on the loop. */
+/* send: takes batches of spans from the queue and posts them, one at a time, with libcurl on the event loop. */
 #include "base/trace/private.h"
 
 #include "base/error/error.h"
@@ -17,13 +17,13 @@
 #include <unistd.h>
 #include <uv.h>
 
-#define ANSWER_SIZE 4096u  /* bytes of an answer that are looked at */
+#define ANSWER_SIZE 4096u  /* the most bytes of the collector's response that are parsed */
 #define INSTANCE_SIZE 128u /* bytes of this process's name, its NUL included */
-#define WAIT_MS 1000u      /* after a first failure; then twice as long each time, */
-#define WAIT_MAX_MS 16000u /* up to that */
-#define TELL_MS 60000u     /* between two events about lost spans */
-#define LOOK_MS 1000u      /* between two looks at the files */
-#define FILE_COUNT 3u      /* the collector's authority, and the certificate and key for it */
+#define WAIT_MS 1000u      /* the wait before the first retry; it doubles with each failure */
+#define WAIT_MAX_MS 16000u /* the longest wait before a retry */
+#define TELL_MS 60000u     /* the least interval between events about lost spans */
+#define LOOK_MS 1000u      /* the interval between checks of the TLS files for changes */
+#define FILE_COUNT 3u      /* the collector's CA, and our client certificate and key */
 
 static struct {
 	uv_loop_t *loop;
@@ -32,19 +32,19 @@ static struct {
 	CURLM *multi;
 	CURL *easy;
 	struct curl_slist *headers;
-	X509_STORE *authorities; /* the system's; NULL: others sign the collector's certificate, or it has none */
+	X509_STORE *authorities; /* the system's CAs; NULL if a CA file is configured, or without TLS */
 	struct fileset_watch files[FILE_COUNT];
-	uv_timer_t look;         /* at those */
-	uv_timer_t curl;         /* libcurl's */
-	uv_timer_t timer;        /* for the next batch, or the next try */
-	struct encoded body;     /* of the batch under way; NULL: there is none */
-	size_t count;            /* spans in it */
+	uv_timer_t look;     /* checks `files` for changes */
+	uv_timer_t curl;     /* runs libcurl's timeouts */
+	uv_timer_t timer;    /* starts the next batch, or the next retry */
+	struct encoded body; /* the request for the current batch; its bytes are NULL between batches */
+	size_t count;        /* spans in the current batch */
 	uint64_t begun_ms;
 	uint32_t wait_ms;
-	bool posted; /* libcurl has it */
+	bool posted; /* libcurl is sending the current batch */
 	bool stopping;
-	uint64_t stop_ms; /* until when */
-	struct observe_limit lost_limit; /* of the event spans_lost */
+	uint64_t stop_ms;                /* while stopping: the deadline for sending the remaining spans */
+	struct observe_limit lost_limit; /* limits how often the event spans_lost is written */
 	char error[CURL_ERROR_SIZE];
 	unsigned char answer[ANSWER_SIZE];
 	size_t answer_size;
@@ -116,7 +116,7 @@ static size_t take_answer(char *data, size_t one, size_t size, void *arg)
 	return size;
 }
 
-/* ---- Its end ---- */
+/* ---- Stopping ---- */
 
 static void finish(void)
 {
@@ -148,7 +148,7 @@ void trace_stop(void)
 	uv_update_time(sender.loop);
 	sender.stopping = true;
 	sender.stop_ms = uv_now(sender.loop) + TRACE_STOP_MS;
-	/* What is under way has that long; what waits is tried at once. */
+	/* A running request gets TRACE_STOP_MS to finish. Otherwise send the waiting spans at once. */
 	uv_timer_start(&sender.timer, on_timer, sender.posted ? TRACE_STOP_MS : 0, 0);
 }
 
@@ -165,7 +165,7 @@ static void on_queue(void *arg, bool full)
 		start_timer(full ? 0 : sender.settings->delay_ms);
 }
 
-/* The batch is done with: the next one may begin. */
+/* Frees the current batch, and schedules the next one. */
 static void end_batch(void)
 {
 	free(sender.body.bytes);
@@ -232,7 +232,7 @@ static void on_timer(uv_timer_t *timer)
 		start_timer(WAIT_MS);
 }
 
-/* A collector may take a part, and say why not the rest. */
+/* Reports the spans that the collector rejected in a partial success, with its reason. */
 static void take_rejected(void)
 {
 	Otlp__Answer *const answer = otlp__answer__unpack(NULL, sender.answer_size, sender.answer);
@@ -244,14 +244,14 @@ static void take_rejected(void)
 	otlp__answer__free_unpacked(answer, NULL);
 }
 
-/* What failed for a reason that may pass is tried again until the batch's time is over. */
+/* Retries a batch after a temporary failure, until its export timeout. Otherwise counts its spans as lost. */
 static void take_failure(CURLcode result, long status)
 {
 	const bool passes = result != CURLE_OK || status == 429 || status == 502 || status == 503 || status == 504;
 	curl_off_t after_s = 0;
 	char reason[CURL_ERROR_SIZE + 64];
 	libcurl.easy_getinfo(sender.easy, CURLINFO_RETRY_AFTER, &after_s);
-	/* Not all at the same time. */
+	/* Add jitter, so that members do not all retry at the same time. */
 	const uint64_t drawn_ms = sender.wait_ms / 2 + uv_hrtime() % sender.wait_ms;
 	const uint64_t told_s = after_s < TRACE_TIME_MAX_MS ? (uint64_t)after_s : TRACE_TIME_MAX_MS;
 	const uint64_t wait_ms = after_s > 0 ? 1000 * told_s : drawn_ms;
@@ -291,7 +291,7 @@ static void take_results(void)
 	}
 }
 
-/* ---- Its beginning ---- */
+/* ---- Starting ---- */
 
 static bool add_header(const char *name, const char *value)
 {
@@ -308,8 +308,8 @@ static CURLcode use_authorities(CURL *easy, void *context, void *arg)
 	return CURLE_OK;
 }
 
-/* The system's authorities take tens of milliseconds to read: that is done here, before the loop runs, and not by
- * libcurl for each connection. Without a file for them the collector is not trusted, which is told then. */
+/* Loads the system's CAs once, before the loop runs: libcurl would spend tens of milliseconds on them for each
+ * connection. If their file is missing, connections to the collector fail, and report that. */
 static bool load_authorities(void)
 {
 	const char *const path = libcurl.version_info(CURLVERSION_NOW)->cainfo;
@@ -322,14 +322,14 @@ static bool load_authorities(void)
 	return libcurl.easy_setopt(sender.easy, CURLOPT_SSL_CTX_FUNCTION, use_authorities) == CURLE_OK;
 }
 
-/* libcurl gets copies: it would read the files on the loop, for each connection. */
+/* Gives libcurl a copy of a TLS file. Given a path, it would read the file on the loop for each connection. */
 static void take_file(void *arg, const struct fileset *set)
 {
 	static const CURLoption options[FILE_COUNT] = {CURLOPT_CAINFO_BLOB, CURLOPT_SSLCERT_BLOB, CURLOPT_SSLKEY_BLOB};
 	struct fileset_watch *const watch = arg;
 	const struct fileset_file *file;
 	if (sender.posted)
-		watch->stamp = 0; /* libcurl is using the old copy: the next look brings this one again */
+		watch->stamp = 0; /* libcurl is using the old copy, so make the next check deliver the file again */
 	else if (fileset_find(set, "", &file) == 0)
 		libcurl.easy_setopt(sender.easy, options[watch - sender.files],
 		                    &(struct curl_blob){(void *)file->text, file->size, CURL_BLOB_COPY});
@@ -368,13 +368,13 @@ static bool set_options(const struct trace_settings *settings)
 		right = right && load_authorities();
 	watch_files(settings);
 	libcurl.easy_setopt(easy, CURLOPT_CAINFO, NULL);
-	libcurl.easy_setopt(easy, CURLOPT_CAPATH, NULL); /* the same authorities again, in Debian */
+	libcurl.easy_setopt(easy, CURLOPT_CAPATH, NULL); /* on Debian this folder repeats the same CAs */
 	libcurl.easy_setopt(easy, CURLOPT_HTTPHEADER, sender.headers);
 	libcurl.easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	libcurl.easy_setopt(easy, CURLOPT_ERRORBUFFER, sender.error);
 	libcurl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_answer);
 	libcurl.easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	/* Names are looked up in a thread, which is otherwise waited for when a request ends before it. */
+	/* Do not wait for libcurl's resolver thread when a request ends before its DNS lookup does. */
 	libcurl.easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
 	libcurl.multi_setopt(sender.multi, CURLMOPT_SOCKETFUNCTION, watch_socket);
 	libcurl.multi_setopt(sender.multi, CURLMOPT_TIMERFUNCTION, set_timer);

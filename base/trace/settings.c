@@ -1,5 +1,5 @@
-/* settings: the OTEL_* variables, as OpenTelemetry's specification has them: a value that is not supported causes a
- * warning, and the variable counts as unset. A wrong option is an error. */
+/* settings: reads the OTEL_* variables as OpenTelemetry specifies: an unsupported value causes a warning, and the
+ * variable counts as unset. An invalid option of clogd is an error. */
 #include "base/trace/private.h"
 
 #include "base/error/error.h"
@@ -22,17 +22,17 @@ struct environment {
 	void *arg;
 };
 
-/* An empty one is as good as none. */
+/* Returns a variable's value, or NULL if it is unset or empty. */
 static const char *look_up(struct environment *environment, const char *name)
 {
 	const char *const value = environment->lookup(name, environment->arg);
 	return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
-/* Puts the text of a variable into what to points at. After an error that is as it was. */
+/* Parses a variable's text into *to. After an error, *to is unchanged. */
 typedef int (*parse_cb)(void *to, const char *name, const char *text, struct clog_error *err);
 
-/* Returns whether the variable has a supported value. */
+/* Parses a variable into *to, and returns whether it has a supported value. An unsupported one causes a warning. */
 static bool take(struct environment *environment, const char *name, parse_cb parse, void *to)
 {
 	struct clog_error err = {0};
@@ -45,7 +45,7 @@ static bool take(struct environment *environment, const char *name, parse_cb par
 	return false;
 }
 
-/* A variable of the exporter: the one for traces overrides that for all signals. */
+/* Reads one of the exporter's variables. The one for traces overrides the one for all signals. */
 static void take_exporter(struct environment *environment, const char *what, parse_cb parse, void *to)
 {
 	char own[VARIABLE_SIZE], common[VARIABLE_SIZE];
@@ -55,15 +55,15 @@ static void take_exporter(struct environment *environment, const char *what, par
 		take(environment, common, parse, to);
 }
 
-/* ---- Where to ---- */
+/* ---- The endpoint ---- */
 
-/* Takes a URL; path is added to one that has none, or to any if always is true. */
+/* Validates and stores the collector's URL. Appends `path` if the URL has no path, or if `always` is set. */
 static int take_url(struct trace_settings *settings, const char *name, const char *text, const char *path, bool always,
                     struct clog_error *err)
 {
 	const size_t scheme = strncasecmp(text, "http://", 7) == 0 ? 7 : strncasecmp(text, "https://", 8) == 0 ? 8 : 0;
 	const size_t host = strcspn(text + scheme, "/?#");
-	/* It is shown in events and in the mount. */
+	/* Refuse credentials, because the URL is shown in events and in the mount. */
 	if (memchr(text + scheme, '@', scheme == 0 ? strlen(text) : host) != NULL)
 		return clog_error_set(
 			err, -EINVAL,
@@ -92,8 +92,8 @@ static int parse_endpoint(void *settings, const char *name, const char *text, st
 
 /* ---- Lists of names and values ---- */
 
-/* Copies a text without the blanks around it, and with what %XX stands for. Returns where it ends; NULL: there is a
- * control byte in it. */
+/* Copies a text, trimming blanks and decoding %XX escapes. Returns the position after the copy's NUL, or NULL if the
+ * text has a control character. */
 static char *decode(char *to, const char *from, size_t size)
 {
 	while (size > 0 && from[0] == ' ')
@@ -113,7 +113,7 @@ static char *decode(char *to, const char *from, size_t size)
 	return to;
 }
 
-/* A collector refuses all spans that come with one text that is not UTF-8. */
+/* A collector refuses a whole batch of spans if one string in it is not UTF-8. */
 static bool is_utf8(const char *text)
 {
 	uint32_t character;
@@ -125,7 +125,7 @@ static bool is_utf8(const char *text)
 	return true;
 }
 
-/* NAME=VALUE,NAME=VALUE */
+/* Parses a list of the form NAME=VALUE,NAME=VALUE. */
 static int take_values(struct trace_values *values, const char *name, const char *text, struct clog_error *err)
 {
 	char *to = values->text;
@@ -154,7 +154,7 @@ static int take_values(struct trace_values *values, const char *name, const char
 	}
 }
 
-/* One wrong element discards the whole list. */
+/* Parses a list of names and values. One invalid element discards the whole list. */
 static int parse_values(void *to, const char *name, const char *text, struct clog_error *err)
 {
 	struct trace_values *const values = to;
@@ -174,7 +174,7 @@ static int parse_service(void *to, const char *name, const char *text, struct cl
 	return 0;
 }
 
-/* What is told of this process. */
+/* Reads the resource attributes and the service name, which describe this process to the collector. */
 static void take_resource(struct trace_settings *settings, struct environment *environment)
 {
 	const char *service = "clogd";
@@ -186,7 +186,7 @@ static void take_resource(struct trace_settings *settings, struct environment *e
 	take(environment, "OTEL_SERVICE_NAME", parse_service, settings);
 }
 
-/* ---- Which ---- */
+/* ---- Sampling ---- */
 
 static int parse_share(void *to, const char *name, const char *text, struct clog_error *err)
 {
@@ -230,7 +230,7 @@ static void take_sampler(struct trace_settings *settings, struct environment *en
 		take(environment, "OTEL_TRACES_SAMPLER_ARG", parse_share, &settings->share);
 }
 
-/* ---- How ---- */
+/* ---- Timeouts, batches and transport ---- */
 
 static int take_number(uint32_t *number, const char *name, const char *text, uint32_t most, struct clog_error *err)
 {
@@ -254,7 +254,7 @@ static int parse_time(void *to, const char *name, const char *text, struct clog_
 	return take_number(to, name, text, TRACE_TIME_MAX_MS, err);
 }
 
-/* 0 means no limit, for which the longest time stands here. */
+/* Parses a timeout. 0 means no limit, which becomes TRACE_TIME_MAX_MS. */
 static int parse_timeout(void *to, const char *name, const char *text, struct clog_error *err)
 {
 	if (strcmp(text, "0") != 0)
@@ -282,7 +282,7 @@ static int parse_path(void *to, const char *name, const char *text, struct clog_
 	return 0;
 }
 
-/* For a setting of which one value is supported: to points at that word. */
+/* Parses a setting that has only one supported value; `to` points to that value. */
 static int parse_only(void *to, const char *name, const char *text, struct clog_error *err)
 {
 	const char *const only = to;
@@ -301,7 +301,7 @@ static int parse_disabled(void *off, const char *name, const char *text, struct 
 	return 0;
 }
 
-/* It may be a list. With otlp in it or without, spans then go by OTLP, which is the default. */
+/* Parses OTEL_TRACES_EXPORTER. Any value but "none", even a list without otlp, leaves the OTLP exporter on. */
 static int parse_exporter(void *off, const char *name, const char *text, struct clog_error *err)
 {
 	if (strcasecmp(text, "none") == 0)
@@ -340,7 +340,7 @@ int trace_settings_read(struct trace_settings *settings, const struct trace_told
 	if (told->url == NULL)
 		take_exporter(&environment, "ENDPOINT", parse_endpoint, settings);
 	const int rc = told->url == NULL ? 0 : take_url(settings, "trace", told->url, TRACES_PATH, false, err);
-	/* Without a collector the rest does not matter: it may be meant for other programs. */
+	/* Without a collector, ignore the other variables: they may be meant for other programs. */
 	if (rc != 0 || settings->url[0] == '\0')
 		return rc;
 	take_way(settings, &environment);

@@ -8,7 +8,7 @@
 
 #define STATUS_ERROR 2u
 
-/* The parts of a span that its message points to. */
+/* Storage for the parts that a span's protobuf message points to. */
 struct parts {
 	Otlp__Attribute attributes[TRACE_ATTRIBUTES_MAX], *attribute_list[TRACE_ATTRIBUTES_MAX];
 	Otlp__Value values[TRACE_ATTRIBUTES_MAX];
@@ -77,7 +77,7 @@ void trace_add(const struct trace_span *span)
 	message.kind = span->kind;
 	message.start_ns = scope->begun_ns;
 	message.end_ns = span->ended_ns != 0 ? span->ended_ns : clock_ns(CLOCK_REALTIME);
-	/* The clock was set back meanwhile. */
+	/* The clock may have been set back during the span. */
 	if (message.end_ns < message.start_ns)
 		message.end_ns = message.start_ns;
 	fill_attributes(span, &parts, &message);

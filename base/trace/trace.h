@@ -1,12 +1,12 @@
-/* trace: OpenTelemetry spans of an append's way, sent to a collector by OTLP over HTTP (docs/reference/tracing.md).
+/* trace: OpenTelemetry spans of an append's path, sent to a collector by OTLP over HTTP (docs/reference/tracing.md).
  *
- * A span has a context: the trace it is in, and its own id. A request brings that of its caller's span in a W3C
- * traceparent; whoever takes a request in begins a span under it (trace_enter) and tells how it went at its end
- * (trace_add). The context goes with the request, so that others add what happens below.
+ * A span's context is its trace's id and its own. A request carries its caller's context in a W3C traceparent. The
+ * receiver begins a child span (trace_enter), and records it with the outcome when the request ends (trace_add). The
+ * context travels with the request, so that other modules can add child spans.
  *
- * While tracing is off, or the sampler says no, contexts are all zero: nothing is added, and nothing costs more than a
- * look at them. Finished spans wait in a queue of the process; what it has no room for is dropped and counted
- * (clog_lost_spans_total). Nothing here waits for the collector. Everything belongs to the loop's thread. */
+ * While tracing is off, or a trace is not sampled, contexts are all zero: nothing is recorded, and the only cost is to
+ * check them. Finished spans wait in one queue; when it is full they are dropped and counted (clog_lost_spans_total).
+ * No call waits for the collector. Only the loop's thread may call. */
 #ifndef CLOG_BASE_TRACE_TRACE_H
 #define CLOG_BASE_TRACE_TRACE_H
 
@@ -22,22 +22,22 @@ struct uv_loop_s;
 #define TRACE_ID_SIZE 16  /* bytes of a trace's id */
 #define TRACE_SPAN_SIZE 8 /* bytes of a span's id */
 
-/* Which span; all 0: none. */
+/* Identifies a span; all zeros means no span. */
 struct trace_context {
 	unsigned char trace[TRACE_ID_SIZE];
 	unsigned char span[TRACE_SPAN_SIZE];
-	bool sampled; /* it is recorded */
+	bool sampled; /* the span is being recorded */
 };
 
 #define TRACE_PARENT_SIZE 56 /* bytes of a traceparent as text, its NUL included */
-/* Reads the value of a traceparent, also of a later version than 00. -EINVAL, and no context, for a malformed one. */
+/* Parses a traceparent header, even of a version after 00. If it is malformed, returns -EINVAL and zeroes *context. */
 int trace_parse(const char *text, size_t size, struct trace_context *context);
-/* Writes it. */
+/* Formats a context as a traceparent header. */
 void trace_print(const struct trace_context *context, char text[static TRACE_PARENT_SIZE]);
 
 /* ---- Spans ---- */
 
-/* A span under way: which, under which other one (all 0: none), and since when, in ns since 1970. */
+/* A span in progress: its context, its parent's span id (all zeros for a root), and its start in ns since 1970. */
 struct trace_scope {
 	struct trace_context context;
 	unsigned char parent[TRACE_SPAN_SIZE];
@@ -46,19 +46,19 @@ struct trace_scope {
 
 /* Whether spans are recorded at all. */
 bool trace_on(void);
-/* Begins the span of a request that its caller sent under parent; all 0: it names none, and a new trace begins. All 0
- * when it is not recorded. */
+/* Begins the span of a request, as a child of the caller's span `parent`. If that is all zeros, a new trace begins.
+ * Returns all zeros if the span is not sampled. */
 struct trace_scope trace_enter(const struct trace_context *parent);
-/* A span under another one, which is recorded; NULL: in a trace of its own. */
+/* Begins a child of `parent`, which must be sampled. If `parent` is NULL, the span begins a new trace. */
 struct trace_scope trace_under(const struct trace_context *parent, uint64_t begun_ns);
-/* The same with an id that follows from its parent's, for the one child that another process has to know of before it
- * has ended: nobody needs to keep the id. */
+/* As trace_under, but derives the span's id from its parent's, so nobody needs to store it. Use it for the one child
+ * whose id another process must know before the span ends. */
 struct trace_scope trace_relay(const struct trace_context *parent, uint64_t begun_ns);
 
-/* What it is to who caused it: OTLP's numbers. */
+/* A span's role in its request, with OTLP's numbers. */
 enum trace_kind { TRACE_INTERNAL = 1, TRACE_SERVER = 2, TRACE_CLIENT = 3 };
 
-/* A key with its value: text when text is not NULL, else number. */
+/* A key with its value, which is `text` unless that is NULL, and otherwise `number`. */
 struct trace_attribute {
 	const char *key;
 	const char *text;
@@ -67,80 +67,78 @@ struct trace_attribute {
 #define TRACE_TEXT(name, value) ((struct trace_attribute){.key = (name), .text = (value)})
 #define TRACE_NUMBER(name, value) ((struct trace_attribute){.key = (name), .number = (int64_t)(value)})
 
-#define TRACE_ATTRIBUTES_MAX 8 /* of a span */
-#define TRACE_LINKS_MAX 32     /* of a span; the rest are counted */
+#define TRACE_ATTRIBUTES_MAX 8 /* attributes of one span */
+#define TRACE_LINKS_MAX 32     /* links of one span; further ones are only counted */
 
 /* A finished span. Everything is copied; texts are UTF-8. */
 struct trace_span {
 	struct trace_scope scope;
-	uint64_t ended_ns; /* 0: now */
+	uint64_t ended_ns; /* ns since 1970; 0 means now */
 	enum trace_kind kind;
 	const char *name;
-	struct trace_attribute attributes[TRACE_ATTRIBUTES_MAX]; /* up to the first without a key */
-	const struct trace_context *links;                       /* other spans that it belongs to */
+	struct trace_attribute attributes[TRACE_ATTRIBUTES_MAX]; /* the first NULL key ends the list */
+	const struct trace_context *links;                       /* related spans besides the parent */
 	size_t link_count;
-	const char *error; /* what went wrong; NULL: nothing did */
+	const char *error; /* the error's message; NULL on success */
 };
-/* Records it, if its context is sampled. */
+/* Queues a finished span for sending, if its context is sampled. */
 void trace_add(const struct trace_span *span);
 
 /* ---- Settings ---- */
 
 #define TRACE_URL_SIZE 512u       /* bytes of a URL, its NUL included */
 #define TRACE_PATH_SIZE 4096u     /* bytes of a file's path, its NUL included */
-#define TRACE_VALUES_MAX 32       /* headers, or attributes of the process */
-#define TRACE_VALUES_SIZE 4096u   /* bytes of all of them, with their NULs */
-#define TRACE_QUEUE_MAX 65536u    /* spans that a setting may let wait */
-#define TRACE_TIME_MAX_MS 600000u /* that a setting may have */
+#define TRACE_VALUES_MAX 32       /* entries in a list of HTTP headers or of resource attributes */
+#define TRACE_VALUES_SIZE 4096u   /* bytes of such a list's names and values, with their NULs */
+#define TRACE_QUEUE_MAX 65536u    /* the largest queue of spans that can be configured */
+#define TRACE_TIME_MAX_MS 600000u /* the longest timeout or delay that can be configured */
 
-/* Names with values. */
+/* A list of names with values. */
 struct trace_values {
 	struct {
-		const char *name, *value; /* in text */
+		const char *name, *value; /* they point into `text` */
 	} all[TRACE_VALUES_MAX];
 	size_t count;
 	char text[TRACE_VALUES_SIZE];
 };
 
-/* Where spans go, and which. Not copied: it points into itself. */
+/* Where spans are sent, and which traces are sampled. Do not copy the struct: it points into itself. */
 struct trace_settings {
-	char url[TRACE_URL_SIZE]; /* that is posted to; empty: tracing is off */
+	char url[TRACE_URL_SIZE]; /* the collector's endpoint; empty: tracing is off */
 	struct trace_values headers;
 	struct trace_values resource; /* attributes of this process, besides its service's name */
 	char service[TRACE_URL_SIZE];
-	char certificate[TRACE_PATH_SIZE]; /* of who signs the collector's; empty: the system's */
-	char client_certificate[TRACE_PATH_SIZE], client_key[TRACE_PATH_SIZE]; /* empty: none */
-	bool parent_based;             /* a caller's decision counts for more than the next */
-	uint64_t share;                /* of 2^63 traces so many are recorded */
-	uint32_t timeout_ms;           /* of a request */
-	uint32_t export_ms;            /* and of a batch with all tries */
-	uint32_t delay_ms;             /* how long a span waits for others */
-	uint32_t queue_max, batch_max; /* spans that wait, that go at once */
+	char certificate[TRACE_PATH_SIZE]; /* the path of the collector's CA; empty: the system's CAs */
+	char client_certificate[TRACE_PATH_SIZE], client_key[TRACE_PATH_SIZE]; /* paths, or empty */
+	bool parent_based;             /* a caller's sampling decision overrides `share` */
+	uint64_t share;                /* the sampling ratio, multiplied by 2^63 */
+	uint32_t timeout_ms;           /* the time limit for one HTTP request */
+	uint32_t export_ms;            /* the time limit for one batch, including retries */
+	uint32_t delay_ms;             /* how long a span waits for others to fill a batch */
+	uint32_t queue_max, batch_max; /* the most spans in the queue, and in one batch */
 };
 
-/* Options, which override the environment; NULL where they are not given. */
+/* clogd's options for tracing, which override the environment; NULL if not given. */
 struct trace_told {
-	const char *url;    /* of the collector: without a path /v1/traces is added */
+	const char *url;    /* the collector's URL; /v1/traces is added if it has no path */
 	const char *sample; /* the share of new traces that is recorded, from 0 to 1 */
 };
-/* Gives the value of a variable of the environment, or NULL. */
+/* Returns the value of an environment variable, or NULL. */
 typedef const char *(*trace_lookup_cb)(const char *variable, void *arg);
 /* Reads the OTEL_* variables (docs/reference/tracing.md), and the options. A variable with an unsupported value counts
- * as unset, and the event trace_setting_ignored names it. -EINVAL, with a sentence, for a wrong option. */
+ * as unset, and the event trace_setting_ignored names it. -EINVAL, with a message, for an invalid option. */
 int trace_settings_read(struct trace_settings *settings, const struct trace_told *told, trace_lookup_cb lookup,
                         void *arg, struct clog_error *err);
 
 /* ---- Sending ---- */
 
-/* Checks, as trace_start does, that the settings' files can be read, and loads libcurl. An error comes with a
- * sentence. */
+/* Checks, as trace_start does, that the configured TLS files can be read, and loads libcurl. An error has a message. */
 int trace_check(const struct trace_settings *settings, struct clog_error *err);
-/* Turns tracing on: spans are sent to where the settings say, which stay in place until trace_stop is done. instance:
- * this process among others of its service, borrowed for the call. -ENOMEM, -EINVAL for a file that cannot be read,
- * with a sentence. */
+/* Turns tracing on. The settings must stay in place until trace_stop is done. `instance` names this process among
+ * others of its service, and is borrowed for the call. Fails with -ENOMEM, or as trace_check, with a message. */
 int trace_start(struct uv_loop_s *loop, const struct trace_settings *settings, const char *instance,
                 struct clog_error *err);
-/* Turns it off: what waits is sent, for at most TRACE_STOP_MS; then its handles are closed, and the loop may end. */
+/* Turns tracing off. Waiting spans are sent for at most TRACE_STOP_MS; then the handles close, so the loop can end. */
 void trace_stop(void);
 #define TRACE_STOP_MS 1000u
 
