@@ -13,7 +13,7 @@ static_assert(CLOG_KEY_ANY == SERVICE_VERSION_ANY && CLOG_KEY_ABSENT == SERVICE_
                       CLOG_KEY_PRESENT == SERVICE_VERSION_SOME,
               "conditions are passed on");
 
-/* Ends a call. A reason replaces the client's sentence, which may be about an earlier request. */
+/* Ends a library call. `reason`, or a known error's text, replaces the client's message, which may be out of date. */
 static int leave(struct clog_log *log, const struct signals *signals, int status, const char *reason)
 {
 	lib_leave(log, signals, status);
@@ -41,7 +41,8 @@ int clog_key_get(struct clog_log *log, struct clog_bytes key, unsigned flags, st
 	return leave(log, &signals, status, NULL);
 }
 
-/* A whole call. After 0 the page needs service_read_end; it is not log->read, so other calls leave it alone. */
+/* Fetches a page of keys, as a complete library call. After success the page needs service_read_end. It is moved out of
+ * log->read, so that other calls do not overwrite it. */
 static int fetch_page(struct clog_log *log, struct service_read *page)
 {
 	struct signals signals;

@@ -1,4 +1,4 @@
-/* private: what the files of lib/ share. */
+/* private: declarations that the files of lib/ share. */
 #ifndef CLOG_CLIENT_LIB_PRIVATE_H
 #define CLOG_CLIENT_LIB_PRIVATE_H
 
@@ -15,9 +15,9 @@ struct clog_log {
 	struct client *client;
 	struct service *service;
 	uint32_t id;
-	struct service_read read; /* the last one, whose bytes the caller may still look at */
+	struct service_read read; /* the last read; the caller may still be using its bytes */
 	bool read_open;
-	/* The attributes of the last record that the caller got; and the same decoded, once it asks. */
+	/* The attributes of the last record returned: encoded, and decoded once the caller asks for them. */
 	struct service_bytes encoded;
 	struct clog_attributes attributes;
 	struct clog_header headers[CLOG_HEADERS_MAX];
@@ -26,8 +26,8 @@ struct clog_log {
 	char sentence[CLOG_SENTENCE_SIZE];
 };
 
-/* A connection that is gone gives SIGPIPE, of which the process shall not know. It is kept from this thread during a
- * call, and what came then is taken off, unless one waited before. */
+/* Hides the SIGPIPE of a closed connection from the application. A library call blocks the signal in its thread, and
+ * discards one that arrives meanwhile, unless one was already pending (`waited`). */
 struct signals {
 	sigset_t before;
 	bool waited;
@@ -35,25 +35,26 @@ struct signals {
 
 void lib_begin_signals(struct signals *signals);
 void lib_end_signals(const struct signals *signals);
-/* Begins a call; ends it, and gives its status. */
+/* Every library call runs between these two. lib_leave returns `status`. */
 void lib_enter(struct clog_log *log, struct signals *signals);
 int lib_leave(struct clog_log *log, const struct signals *signals, int status);
-/* Within a call: runs the loop until log->done. */
+/* Between lib_enter and lib_leave: runs the loop until log->done is set. */
 void lib_wait(struct clog_log *log);
-/* Within a call: reads into log->read, whose bytes stay until the next call. */
+/* Between lib_enter and lib_leave: reads into log->read, whose bytes stay valid until the next library call. */
 int lib_read(struct clog_log *log, const struct service_read *read);
-/* Borrow the caller's bytes and attributes. A size that does not fit stays too large. -EINVAL (the flags), -E2BIG. */
+/* Convert the caller's bytes and attributes to the service's types, without copying. A size over 32 bits is capped, so
+ * it is still refused. lib_attributes fails with -EINVAL for invalid flags, or -E2BIG. */
 struct service_bytes lib_bytes(struct clog_bytes bytes);
 int lib_attributes(struct service_attributes *attributes, const struct clog_attributes *from);
-/* Describes a record for the caller, and remembers its attributes, which stay borrowed. */
+/* Fills in the caller's struct clog_record, and remembers the record's borrowed attributes for clog_read_attributes. */
 void lib_give(struct clog_log *log, const struct service_record *found, const void *data, struct clog_record *record);
-/* A whole call that is one append. */
+/* Performs one append as a complete library call, including lib_enter and lib_leave. */
 int lib_append(struct clog_log *log, uint64_t expected, const struct service_batch *batch, uint64_t *first_offset);
-/* A whole call that is one command. */
+/* Performs one command as a complete library call, including lib_enter and lib_leave. */
 int lib_command(struct clog_log *log, struct service_command *command);
-/* A whole call that gives a log's reader: -ENOENT. */
+/* Looks up a log's reader by name, as a complete library call. -ENOENT if it does not exist. */
 int lib_find_reader(struct clog_log *log, const char *name, struct service_reader *reader);
-/* Closes a log on which a reader or worker could not be opened, and gives the reason, unless sentence is NULL. */
+/* Closes a log on which a reader or worker failed to open. Copies the message to `sentence` unless it is NULL. */
 void lib_give_up(struct clog_log *log, int status, char sentence[CLOG_SENTENCE_SIZE]);
 
 #endif

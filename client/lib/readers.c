@@ -12,7 +12,7 @@
 #include <string.h>
 
 struct clog_reader {
-	struct clog_log *log; /* its own, whose loop the consumer has */
+	struct clog_log *log; /* the reader's own handle; the consumer runs on its loop */
 	struct client_consumer *consumer;
 	int deadline_ms;
 };
@@ -20,7 +20,7 @@ struct clog_reader {
 int clog_seek(struct clog_log *log, uint64_t time_ns, uint64_t *offset)
 {
 	struct signals signals;
-	int status = clog_ends(log, NULL, NULL); /* so that a member that lags catches up first */
+	int status = clog_ends(log, NULL, NULL); /* makes a lagging member catch up first */
 	if (status != 0)
 		return status;
 	lib_enter(log, &signals);

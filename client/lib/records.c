@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#define ATTRIBUTES_OVERHEAD 4u /* bytes of a message for each record of a batch with attributes, besides these */
+#define ATTRIBUTES_OVERHEAD 4u /* the message's extra bytes for each record, in a batch with attributes */
 
 _Static_assert(CLOG_HEADERS_MAX == SERVICE_HEADERS_MAX, "all headers fit");
 _Static_assert(CLOG_ANYWHERE == SERVICE_ANYWHERE, "it is passed on");
@@ -98,7 +98,7 @@ void lib_give(struct clog_log *log, const struct service_record *found, const vo
 const struct clog_attributes *clog_read_attributes(struct clog_log *log)
 {
 	struct service_attributes from;
-	if (service_attributes_decode(&from, log->encoded) != 0) /* members store only what they can decode */
+	if (service_attributes_decode(&from, log->encoded) != 0) /* cannot fail: members store only valid attributes */
 		service_attributes_init(&from);
 	for (uint32_t i = 0; i < from.header_count; i++) {
 		const struct service_header *const header = &from.headers[i];

@@ -51,7 +51,7 @@ static int find_flag(struct clog_log *log, const char *reader, const char *flag,
 
 int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *on)
 {
-	/* Its answer also describes the log. */
+	/* The answer to this command also refreshes the log's flags. */
 	struct service_command refresh = {.kind = SERVICE_FIND_READERS, .log = log->id};
 	struct service_reader found_reader = {0};
 	struct service_log found_log;
@@ -77,7 +77,7 @@ int clog_set_flag(struct clog_log *log, const char *reader, const char *flag, in
 	return status != 0 ? status : lib_command(log, &command);
 }
 
-/* Completes and gives a SERVICE_DELIVERY. dead_letter may be NULL. */
+/* Fills in and sends a SERVICE_DELIVERY command, after looking up the dead-letter log, whose name may be NULL. */
 static int deliver(struct clog_log *log, const struct service_reader *reader, struct service_command *command,
                    const char *dead_letter)
 {
@@ -103,7 +103,8 @@ int clog_reader_set_delivery(struct clog_log *log, const char *name, const struc
 	const int status = lib_find_reader(log, name, &reader);
 	if (status != 0)
 		return status;
-	/* The struct has no room for these. A member of 0.3.0 has none either, and would refuse to keep them. */
+	/* Preserve the newer settings, which struct clog_delivery lacks. Ask for that only if some are set, because a
+	 * member of 0.3.0 would refuse it. */
 	if (service_delivery_level(&reader.delivery) > SERVICE_QUEUE_LEVEL)
 		command.kept = service_delivery_above(SERVICE_QUEUE_LEVEL);
 	return deliver(log, &reader, &command, delivery->dead_letter);

@@ -14,10 +14,10 @@
 
 struct clog_worker {
 	struct keeper *keeper;
-	struct clog_log *log; /* its own, whose loop the keeper has */
+	struct clog_log *log; /* the worker's own handle; the keeper thread runs its loop */
 	struct service_take take;
-	struct service_cursor cursor; /* has the record's bytes */
-	bool taking;                  /* the take is not ended */
+	struct service_cursor cursor; /* holds the bytes of the record that was taken */
+	bool taking;                  /* `take` is active, and needs service_take_end */
 };
 
 static void on_take(struct service_take *take, void *arg)
@@ -25,7 +25,7 @@ static void on_take(struct service_take *take, void *arg)
 	struct clog_worker *worker = arg;
 	if (take->state == SERVICE_TAKE_IN_HAND) {
 		worker->cursor.offset = take->offset;
-		service_cursor_peek(&worker->cursor, 1); /* now, while the client has the bytes at hand */
+		service_cursor_peek(&worker->cursor, 1); /* read the record now, while the client still has its bytes */
 	}
 	keeper_wake(worker->keeper);
 }
@@ -130,7 +130,7 @@ static int take_one(struct clog_worker *worker, int timeout_ms)
 			return -EAGAIN;
 	while (worker->cursor.waiting)
 		uv_run(&worker->log->loop, UV_RUN_ONCE);
-	if (take->attempt != 0) /* if it is lost already, the next call says so */
+	if (take->attempt != 0) /* a record arrived; if the worker has already lost it, the next call reports that */
 		return service_cursor_peek(&worker->cursor, 0) == SERVICE_DONE ? 0 : -EIO;
 	return take->status == -ENODATA ? -EAGAIN : take->status;
 }
