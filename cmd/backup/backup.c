@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CHUNK_SIZE (256u << 10) /* bytes of records at which a stream's chunk is written */
+#define CHUNK_SIZE (256u << 10) /* a stream's chunk is written once it holds this many bytes of records */
 
 /* ---- The folder ---- */
 
@@ -56,7 +56,7 @@ static int take_folder(struct backup *backup, struct clog_error *err)
 	                     &backup->lock, err);
 }
 
-/* A lost pack may have a copy elsewhere, which no new pack of the same name must overwrite. */
+/* If packs are lost, numbers new ones by the clock: a lost pack may be copied back later, and its name must be free. */
 static void avoid_lost_names(const struct backup *backup)
 {
 	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++) {
@@ -66,7 +66,7 @@ static void avoid_lost_names(const struct backup *backup)
 	}
 }
 
-/* A run without the state would delete the records that only the folder has. */
+/* Fails if the folder once had a state and lost it: a run would then delete records that only the folder has. */
 static int load_state(struct backup *backup, struct clog_error *err)
 {
 	char checked[PATH_MAX];
@@ -125,7 +125,7 @@ static int write_chunk(int handle, const struct backup_chunk *chunk, uint64_t po
 	return rc == 0 ? disk->write(disk, handle, chunk->data, chunk->size, position + sizeof head) : rc;
 }
 
-/* Writes the slips, then these chunks. The second may be NULL. */
+/* Replaces the file with the slips followed by the two chunks, and syncs it. `second` may be NULL. */
 static int write_file(const char *path, const struct buffer *slips, const struct backup_chunk *first,
                       const struct backup_chunk *second)
 {
@@ -144,7 +144,7 @@ static int write_file(const char *path, const struct buffer *slips, const struct
 	return rc;
 }
 
-/* Turns the copy into the state. */
+/* Renames the state's copy to the state file, durably. */
 static int promote(const struct backup *backup, const char *copy, const char *path)
 {
 	struct log_disk *const disk = log_disk_posix();
@@ -152,7 +152,7 @@ static int promote(const struct backup *backup, const char *copy, const char *pa
 	return rc == 0 ? disk->sync_folder(disk, backup->path) : rc;
 }
 
-/* At each moment one of the two files is whole. */
+/* Writes the state file and its copy, in such an order that one of the two is complete at every moment. */
 static int write_state(const struct backup *backup, const struct backup_chunk *first, const struct backup_chunk *second,
                        struct clog_error *err)
 {
@@ -199,7 +199,8 @@ int backup_begin(struct backup *backup, const struct cluster_saved *saved, struc
 	return rc == 0 && backup->streams ? backup_put_chunk(&plan, err) : rc;
 }
 
-/* Older versions read a folder's first chunk only. They would delete fragments, so these come first, and stop them. */
+/* Writes the final state. Older versions read only the first chunk of a folder's state, and would delete fragments. So
+ * if there are any, their chunk comes first, which makes those versions refuse the folder. */
 static int put_end(struct backup *backup, struct clog_error *err)
 {
 	struct backup_chunk end = {.kind = BACKUP_END}, origins = {.data = backup->chunk};
@@ -260,7 +261,7 @@ static int extend_by(void *arg, const struct fill_record *item, struct clog_erro
 	return 0;
 }
 
-/* Each one is read, since the state has to know whether any has attributes. */
+/* Reads every record, because the state must know whether any of them has attributes. */
 void backup_take_over(struct backup *backup, const struct service_log *log, uint64_t reach)
 {
 	const struct log_span span = {.log = log->id, .offset = log->next_offset, .next_offset = reach};
@@ -283,7 +284,7 @@ int backup_end_chunk(struct backup *backup, struct clog_error *err)
 int backup_break(struct backup *backup, struct clog_error *err)
 {
 	struct backup_chunk origins = {.data = backup->chunk};
-	/* The stream of a single log is restored as frames, which leave no room for a gap. */
+	/* A single log's stream is restored as frames, which cannot have a gap. So switch to the form for many logs. */
 	if (!backup->streams || backup->state.many || backup->last.record.entry == 0)
 		return 0;
 	backup->state.many = true;
@@ -348,7 +349,7 @@ struct fragments {
 	size_t count;
 };
 
-/* What the state names of a log in the packs, from the first record to the last. Nothing begins at UINT64_MAX. */
+/* The range that covers a log's records in the state, including its fragments. Its offset is UINT64_MAX if absent. */
 static struct log_span extent(const struct backup_state *state, const struct fragments *fragments, uint32_t id)
 {
 	struct log_span span = {.log = id, .offset = UINT64_MAX};
@@ -384,7 +385,7 @@ void backup_trim_packs(struct log *packs, const struct backup_state *state)
 	}
 }
 
-/* Deletes dead packs, and merges some that are small or mostly dead. Damage that it meets stays where it is. */
+/* Deletes dead packs, and merges some that are small or mostly dead. Damaged records stay in their packs. */
 static int merge(struct backup *backup, const struct fragments *fragments, struct clog_error *err)
 {
 	const struct backup_reader reader = {backup->path, backup->state, backup->fill.log, .salvages = true};

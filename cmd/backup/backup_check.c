@@ -1,8 +1,8 @@
 /* Finds damage in a folder's packs, and repairs it from the cluster.
  *
- * Each run checks the next part of the packs, and again those that had damage, so every run reports what is lost. A
- * repair only adds a pack, whose records count instead of the damaged ones, so it may be interrupted anywhere. What
- * cannot be repaired stays as it is: the disk may read it again, or a copy of the pack may come back. */
+ * Each run checks the next part of the packs, and rechecks those that were damaged, so every run reports the losses. A
+ * repair only adds a pack, whose records supersede the damaged ones, so it may be interrupted anywhere. A pack that
+ * cannot be repaired stays as it is: the disk may read it later, or the operator may put a copy of it back. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -15,20 +15,20 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#define PARTS 100U                         /* runs that check a folder, within these limits: */
-#define PART_SIZE_MIN (UINT64_C(64) << 20) /* bytes that a run checks */
+#define PARTS 100U                         /* a full check of a folder is spread over this many runs */
+#define PART_SIZE_MIN (UINT64_C(64) << 20) /* bounds on the bytes that one run checks */
 #define PART_SIZE_MAX (UINT64_C(4) << 30)
-#define SUSPECTS_MAX 16U /* damaged packs that the next run checks again */
+#define SUSPECTS_MAX 16U /* the most damaged packs that the next run checks again */
 
-/* The value of BACKUP_CHECKED, little-endian. It is only a hint: without it, a new pass begins. */
+/* The content of the file BACKUP_CHECKED, little-endian. It is only a hint: if it is lost, the check starts over. */
 struct note {
 	uint64_t next_pack, last_pack;
-	uint64_t suspects[SUSPECTS_MAX]; /* as places; UINT64_MAX: unused */
+	uint64_t suspects[SUSPECTS_MAX]; /* the numbers of damaged packs; UINT64_MAX: unused */
 };
 
 /* ---- Checking ---- */
 
-/* Checks the pack at a scrub's place, and moves that on. */
+/* Checks the pack at scrub->place, and advances to the next one. */
 static int scrub_next(struct copy *copy, struct log_scrub *scrub)
 {
 	struct log *const packs = copy->fetch.backup.fill.log;
@@ -63,7 +63,8 @@ static int check_next(struct copy *copy, struct log_scrub *scrub)
 	               : clog_error_set(copy->fetch.err, -ENOMEM, "out of memory");
 }
 
-/* Copies of kept records have offsets of the backup's own, so they can only be replaced all together. */
+/* If a companion has lost records, marks its log's kept records to be copied again. They can only be replaced all
+ * together, because the backup gives the copies offsets of its own. */
 static int check_kept(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	const struct backup *const backup = &copy->fetch.backup;
@@ -111,7 +112,7 @@ int backup_check(struct copy *copy)
 
 /* ---- Repairing ---- */
 
-/* Copies what the cluster has of a span of a log, around its own damage. Returns as backup_fetch_records. */
+/* Copies a lost span again, skipping records that are damaged in the cluster too. Returns as backup_fetch_records. */
 static int copy_again(struct backup_fetch *fetch, const struct service_log *log, struct service_log *kept,
                       struct log_span lost)
 {
@@ -181,7 +182,7 @@ static int report_log(struct copy *copy, struct source *source, struct service_l
 	return CLOG_OK;
 }
 
-/* Rewrites the packs in which only a head or a directory is damaged, and notes those that stay damaged. */
+/* Rewrites packs in which only a header or a directory is damaged, and lists those that stay damaged in *note. */
 static int repair_packs(struct copy *copy, struct note *note)
 {
 	const uint64_t *const places = copy->checking.suspects.data;

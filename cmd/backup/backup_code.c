@@ -1,4 +1,4 @@
-/* The bytes of a backup's chunks, and of the records in them. */
+/* Encodes and decodes a backup's chunks, and the records in them. */
 #include "cmd/backup/backup_code.h"
 
 #include "base/error/error.h"
@@ -13,9 +13,9 @@
 #include <zstd.h>
 
 #define MAGIC "CLOGBACK"
-#define STAMPED (1u << 31) /* in a record's size: a stamp follows; else it continues the record before */
-#define ATTRIBUTED (1u << 30) /* likewise: the size of its attributes and these follow its bytes */
-#define COPY (1u << 29)       /* likewise: these end with the origin of a kept record */
+#define STAMPED (1u << 31) /* flag in a record's size: a struct stamp follows; else it continues the previous record */
+#define ATTRIBUTED (1u << 30) /* flag in a record's size: the attributes, preceded by their size, follow its bytes */
+#define COPY (1u << 29)       /* flag in a record's size: the attributes end with the origin of a kept record */
 
 struct stamp {
 	uint64_t log, offset, position, entry, term, time_ns;
@@ -39,26 +39,26 @@ int backup_fail(const char *path, int rc, struct clog_error *err)
 
 /* ---- Chunks ---- */
 
-/* Of a state with work queues. Older versions then say that it is newer, not that it is damaged. */
+/* The chunk version for a state with work queues. Older programs then report it as newer, instead of as damaged. */
 #define QUEUES_VERSION 3u
-/* Of records with attributes, and of the state of a backup that has some: older versions would lose them. */
+/* The chunk version for records with attributes, and for the state of such a backup. Older programs would lose them. */
 #define ATTRIBUTES_VERSION 4u
-/* Of a state that needs SERVICE_JOBS_LEVEL, without attributes and with them. */
+/* The chunk versions for a state that needs SERVICE_JOBS_LEVEL, without and with attributes. */
 #define JOBS_VERSION 5u
 #define JOBS_ATTRIBUTES_VERSION 6u
-/* Of compressed records or slips: the checksum of the plain bytes, then a frame of zstd. */
+/* The chunk version for compressed records or slips: the checksum of the plain bytes, then a zstd frame. */
 #define COMPRESSED_VERSION 7U
-/* Of a state that needs SERVICE_CONFIGS_LEVEL, without attributes and with them. */
+/* The chunk versions for a state that needs SERVICE_CONFIGS_LEVEL, without and with attributes. */
 #define CONFIGS_VERSION 8U
 #define CONFIGS_ATTRIBUTES_VERSION 9U
-#define SLIPS_VERSION 10U /* unless they are compressed */
-/* Of a state that ends with a count of slips, without attributes and with them. */
+#define SLIPS_VERSION 10U /* the chunk version for uncompressed slips */
+/* The chunk versions for a state that ends with a count of slips, without and with attributes. */
 #define AGENDAS_VERSION 11U
 #define AGENDAS_ATTRIBUTES_VERSION 12U
-#define BLOCK_VERSION 13U /* of records that are one block of log/blocks.h */
+#define BLOCK_VERSION 13U /* the chunk version for records stored as one block of log/blocks.h */
 #define ZSTD_LEVEL 1
 
-/* The version that introduced a kind. */
+/* The format version that introduced this kind of chunk. */
 static uint16_t version_of(enum backup_kind kind)
 {
 	return kind == BACKUP_SLIPS ? SLIPS_VERSION : kind == BACKUP_ORIGINS ? 2 : 1;
@@ -135,7 +135,7 @@ void backup_chunk_carry(struct backup_chunk *chunk, const struct log_block *bloc
 	chunk->is_block = true;
 }
 
-/* Replaces a compressed block by its records, which take at most twice its plain size. */
+/* Replaces a chunk's compressed block by the encoded records, which need at most twice the block's plain size. */
 static int unblock(struct backup_chunk *chunk)
 {
 	struct buffer room = {0};
@@ -180,7 +180,7 @@ static int take_slip_count(struct backup_chunk *chunk)
 	return 0;
 }
 
-/* Sets whether the chunk may have attributes. False if its kind has no such version. */
+/* Sets chunk->attributes from the format version. Returns false if this kind of chunk has no such version. */
 static bool take_version(struct backup_chunk *chunk, uint16_t version)
 {
 	const bool is_state = chunk->kind == BACKUP_PLAN || chunk->kind == BACKUP_END;
@@ -281,7 +281,7 @@ static bool take(const struct backup_chunk *chunk, size_t *at, void *to, size_t 
 	return true;
 }
 
-/* They must be valid, and fit the record's bytes: members rely on that. */
+/* Decodes a record's attributes, and checks that they are valid and agree with its bytes: members rely on that. */
 static int take_attributes(struct fill_record *item, const struct backup_chunk *chunk, size_t *at)
 {
 	struct service_attributes decoded;

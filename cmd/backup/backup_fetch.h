@@ -6,7 +6,7 @@
 
 struct remote;
 
-#define BACKUP_FAILURES_MAX 6U /* one after the other, each of which takes a client 10 s at most */
+#define BACKUP_FAILURES_MAX 6U /* consecutive failures before giving up; each takes at most 10 s */
 
 struct backup_fetch {
 	struct remote *remote;
@@ -16,24 +16,24 @@ struct backup_fetch {
 	uint64_t count;      /* records that were copied */
 };
 
-/* Whether a call with this status may succeed next time: under another leader, say. */
+/* Whether this status is transient, so that a retry may succeed, for example under a new leader. */
 bool backup_fetch_passes(int status);
-/* Compares a record of the backup with that of its origin: 0, -EEXIST when that is another one, or the status of the
- * read. Of a record without a term, only the time is known. */
+/* Compares a record of the backup with the cluster's at the same offset. Returns 0 if they match, -EEXIST if they
+ * differ, or the status of a failed read. If the record's term is 0, only the times are compared. */
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item);
-/* Finds where a record of the cluster begins in its log's stream. Returns 0, or the status of the read. */
+/* Asks the cluster for a record's byte position in its log's stream. Returns 0, or the status of the read. */
 int backup_fetch_position(struct backup_fetch *fetch, uint32_t log, uint64_t offset, uint64_t *position);
-/* Copies records from the end of a log of the backup up to an offset. Returns CLOG_OK, CLOG_FAILED with a sentence, or
- * the negative status of the read that failed; after -EIO the very next record is damaged. */
+/* Copies the cluster's records from the end of the backup's log up to `end`. Returns CLOG_OK, CLOG_FAILED with a
+ * message, or the negative status of a failed read. -EIO means that the next record to copy is damaged. */
 int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *log, uint64_t end);
-/* Narrows a span of a cluster's log, which begins with a damaged record, to the damaged ones there. Returns 0, or the
- * status of a read: -EPROTONOSUPPORT from members of the first version. */
+/* Shortens a span that begins with a damaged record of the cluster to the consecutive damaged records at its start.
+ * Returns 0, or the status of a read: -EPROTONOSUPPORT if the members run the first version. */
 int backup_fetch_damage(struct backup_fetch *fetch, struct log_span *span);
-/* Adds copies of a cluster's log's records, kept ones included, to a companion, from *offset up to the end, and moves
- * *offset. Returns as backup_fetch_records; after -EIO the first record from *offset on is damaged. */
+/* Copies a log's records from *offset up to `end`, including kept ones, into a companion, and advances *offset. Returns
+ * as backup_fetch_records. -EIO means that the first record at or after *offset is damaged. */
 int backup_fetch_kept(struct backup_fetch *fetch, uint32_t log, const struct service_log *companion, uint64_t *offset,
                       uint64_t end);
-/* Then moves *offset past the damage, at most to the end. Returns 0, or the status of a read. */
+/* After -EIO from backup_fetch_kept: moves *offset past the damage, at most to `end`. Returns 0 or a read's status. */
 int backup_fetch_kept_damage(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end);
 
 #endif

@@ -1,5 +1,5 @@
-/* Copies a log around its gaps. The log goes on behind each one, at its true offsets; what it had until then becomes a
- * fragment. */
+/* Copies a log despite gaps. After each gap the log continues at its true offsets, and the records before the gap
+ * become a fragment. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -12,7 +12,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define IDS_AHEAD (SERVICE_LOG_SLOTS / 2) /* of the cluster's, so that it rarely needs a fragment's id or slot */
+#define IDS_AHEAD (SERVICE_LOG_SLOTS / 2) /* fragment ids begin this far above the cluster's, to avoid collisions */
 
 void backup_gap_report(struct copy *copy, const char *format, ...)
 {
@@ -52,7 +52,7 @@ static bool has_name(const struct copy *copy, const char *name)
 	return false;
 }
 
-/* Adds a fragment with a log's ends. NULL: no slot is free. */
+/* Adds a fragment with the offset range of `like`. Returns NULL if no slot is free. */
 static struct service_log *add(struct copy *copy, const struct service_log *like, bool rename)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
@@ -103,7 +103,7 @@ static void begin_at(struct service_log *log, uint64_t offset, uint64_t position
 	log->stream_begin = log->stream_end = position;
 }
 
-/* A stream has the records of a new fragment under their log's id: it needs them once more. */
+/* Copies a new fragment's records into a stream again, because the stream so far has them under the old log's id. */
 static int repeat(struct copy *copy, struct service_log *fragment)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
@@ -120,8 +120,8 @@ static int repeat(struct copy *copy, struct service_log *fragment)
 	return CLOG_OK;
 }
 
-/* Goes on at a higher offset, in *kept: the cluster's log stays that, and a fragment is followed by another. -EMLINK,
- * reported. */
+/* Continues *dest at a higher offset, after a gap. If *dest is the cluster's log, its earlier records move to a new
+ * fragment. If it is a fragment, a new one follows it and becomes *dest. -EMLINK, already reported: too many logs. */
 static int skip(struct copy *copy, const struct source *source, struct service_log **kept, uint64_t offset,
                 uint64_t position)
 {
@@ -152,7 +152,7 @@ int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_
 	const struct service_log *const log = &source->log;
 	if (source->continues && !copy->trim)
 		backup_gap_report_trim(copy, kept, log->first_offset);
-	else /* no history is asked for: the backup is that of a later moment */
+	else /* the trimmed records are not wanted, so drop the older ones too */
 		begin_at(kept, kept->next_offset, kept->stream_end);
 	const int rc = skip(copy, source, &kept, log->first_offset, log->stream_begin);
 	if (rc == -EMLINK)
@@ -164,8 +164,8 @@ int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_
 
 /* ---- Damaged records ---- */
 
-/* As backup_fetch_records, but skips damage, at most to the end of the limit, and goes on as skip does. -EMLINK and
- * -EIO: it could not, and has reported that. */
+/* As backup_fetch_records, but continues after damaged records by calling skip, at most to the end of `limit`. Returns
+ * -EMLINK or -EIO, already reported, if it could not get past them. */
 static int copy_around(struct copy *copy, struct source *source, struct service_log **kept, uint64_t end,
                        const struct log_span *limit)
 {
@@ -177,7 +177,7 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 		rc = backup_fetch_damage(&copy->fetch, &lost);
 		if (rc != 0 && rc != -EPROTONOSUPPORT && rc != -EIO)
 			return rc;
-		/* A fragment would take the older keys away from the log. Among kept records a hole does no harm. */
+		/* Do not split a compacted log, or it loses its older keys. Its companion can have holes. */
 		if (rc == 0 && backup_is_compacted(&source->log)) {
 			rc = backup_kept_follow(copy, source, *kept, lost.next_offset, lost.next_position);
 			if (rc != CLOG_OK)
@@ -198,7 +198,8 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 	return rc;
 }
 
-/* Finds what the backup has of a log around an offset: what reaches it, or NULL, and what begins next above it. */
+/* Returns the fragment of log `id` that contains `offset` or ends at it, or NULL. Sets *above to the next fragment that
+ * begins above `offset`, or else to the log itself. */
 static struct service_log *find_around(const struct backup_state *state, uint32_t id, uint64_t offset,
                                        struct service_log **above)
 {
@@ -221,7 +222,7 @@ static int retry(struct copy *copy, struct source *source, struct service_log *k
 	struct service_log start = source->log, *above;
 	int rc = CLOG_OK;
 	begin_at(&start, start.first_offset, start.stream_begin);
-	/* An unclean member may know of fewer records than the backup has. */
+	/* A damaged member may know of fewer records than the backup has. */
 	while (rc == CLOG_OK && start.name[0] != '\0' && start.first_offset < kept->first_offset &&
 	       kept->first_offset <= source->log.next_offset) {
 		struct service_log *below = find_around(&copy->fetch.backup.state, kept->id, start.first_offset,
@@ -232,7 +233,7 @@ static int retry(struct copy *copy, struct source *source, struct service_log *k
 		const struct log_span limit = {
 			.log = kept->id, .next_offset = above->first_offset, .next_position = above->stream_begin};
 		rc = copy_around(copy, source, &below, limit.next_offset, &limit);
-		if (rc == CLOG_OK) { /* the two have met */
+		if (rc == CLOG_OK) { /* the gap is closed: merge `below` into `above` */
 			above->time_ns = above->first_offset < above->next_offset ? above->time_ns : below->time_ns;
 			above->first_offset = below->first_offset;
 			above->stream_begin = below->stream_begin;
@@ -251,7 +252,7 @@ static int retry(struct copy *copy, struct source *source, struct service_log *k
 
 /* ---- New records ---- */
 
-/* Retention or a pass was faster than the copy. Returns as backup_kept_follow does. */
+/* Recovers after retention or compaction deleted records before they were copied. Returns as backup_kept_follow. */
 static int overtaken(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	const struct service_log *const log = &source->log;
@@ -264,7 +265,7 @@ static int overtaken(struct copy *copy, struct source *source, struct service_lo
 	return backup_gap_trimmed(copy, source, kept);
 }
 
-/* Handles the status with which the copy of a log has ended. */
+/* Handles rc, the result of copying a log. After a read error the run skips the rest of the log, or fails. */
 static int conclude(struct copy *copy, struct source *source, struct service_log *kept, int rc)
 {
 	char what[2 * SERVICE_LOG_NAME_SIZE];
@@ -301,7 +302,7 @@ int backup_gap_copy(struct copy *copy, struct source *source, struct service_log
 {
 	const uint64_t end = copy->fetch.last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
 	int rc;
-	if (source->log.name[0] != '\0') /* its listing is no older than the records to come */
+	if (source->log.name[0] != '\0') /* the listing is at least as new as the records to be copied */
 		kept->has_due = kept->has_due || source->log.has_due;
 	do {
 		const struct log_span limit = {.log = kept->id,

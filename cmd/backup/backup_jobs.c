@@ -1,12 +1,12 @@
-/* What workers have done to a log's jobs: first its readers' marks, then their slips. Both come in pages, each as of
- * its own moment, while the workers go on.
+/* Saves the progress of a log's work queues: first its readers' marks, then their slips. Both are listed in pages, each
+ * from a different moment, while the workers keep running.
  *
- * No job is lost by that. The backup calls a job done only if some page did, by a mark or by the reader's place. A job
- * that is finished behind the paging comes again. A move back during the backup is not in it: the place stays the
- * highest one seen. Such a move does drop the slips, so jobs that were waiting then come early.
+ * This loses no job. The backup counts a job as done only if some page did, by a mark or by the reader's offset. A job
+ * that finishes after its page was read is delivered again after a restore. If a reader moves back during the backup,
+ * the backup keeps the highest offset seen. Such a move drops the slips, so jobs that were waiting run early.
  *
- * Otherwise no job comes early, since the slips are read last: one that waited all along is listed, and one that is no
- * longer listed has had its turn. */
+ * Otherwise no job runs early, because the slips are read last: a job that waited all along is listed, and one that has
+ * left the list was already due. */
 #include "cmd/backup/backup_copy.h"
 
 #include "cmd/tool/remote.h"
@@ -22,7 +22,7 @@ static int ask(struct copy *copy, struct service_command *command)
 	}
 }
 
-/* A later page has no marks below the place of its moment, so that place must be saved with it. */
+/* Advances a saved reader to its current offset. That is needed because a later page omits the marks below it. */
 static void follow(struct copy *copy, struct service_reader *saved)
 {
 	struct service_reader now;
@@ -33,7 +33,7 @@ static void follow(struct copy *copy, struct service_reader *saved)
 		return;
 	saved->offset = now.offset;
 	saved->skipped = now.skipped;
-	saved->metadata = NULL; /* it was that of the old place */
+	saved->metadata = NULL; /* the metadata belonged to the old offset */
 }
 
 static int list_marks(struct copy *copy, struct service_command *command, size_t first)
@@ -70,7 +70,7 @@ static int list_slips(struct copy *copy, const struct service_reader *reader)
 			                      command.failing_count);
 	} while (rc == 0 && service_next_page(&command));
 	if (rc != -EIO && rc != -EUCLEAN)
-		return rc == -EIDRM || rc == -ENOENT ? 0 : rc; /* it was removed */
+		return rc == -EIDRM || rc == -ENOENT ? 0 : rc; /* the log or reader was removed */
 	backup_gap_report(copy,
 	                  "reader '%s' of the log '%s': cannot back up the list of waiting jobs because it is corrupt "
 	                  "on disk; those jobs may run early after a restore",
@@ -81,7 +81,7 @@ static int list_slips(struct copy *copy, const struct service_reader *reader)
 int backup_jobs_list(struct copy *copy, struct service_command *command, size_t first)
 {
 	int rc = list_marks(copy, command, first);
-	/* Asking about any other reader would make the leader read ahead for it, and give it an agenda. */
+	/* Ask only about readers with an agenda: for another, the leader would read ahead and create one. */
 	for (size_t i = first; rc == 0 && i < copy->fetch.backup.state.reader_count; i++)
 		rc = copy->readers[i].has_agenda ? list_slips(copy, &copy->readers[i]) : 0;
 	return rc;

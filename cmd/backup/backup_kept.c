@@ -1,10 +1,10 @@
-/* The backup of a compacted log follows its passes: it has the cluster's kept records, as copies in a companion, and
- * the log from the cluster's first record on.
+/* The backup of a compacted log mirrors its compaction: a companion holds copies of the cluster's kept records, and the
+ * log itself begins at the cluster's first offset.
  *
- * A pass drops a record because of a later one, which may lie past the end that the run meant to stop at. So after it
- * has read kept records, the run takes the ends of all logs anew (copy.outdated). If a pass then overtakes it, it adds
- * the further kept records to the companion, like a consumer. It never adds to the companion of an earlier run, because
- * the tombstones of those values may have gone since. */
+ * Compaction drops a record because of a later one, which may lie beyond the end at which the run meant to stop. So
+ * after reading kept records, the run lists the ends of all logs again (copy.outdated). If compaction then overtakes
+ * the run, it appends the further kept records to the companion, like a consumer. It never appends to the companion of
+ * an earlier run, because the tombstones for those values may have expired since. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -15,7 +15,7 @@
 #include <sys/param.h>
 #include <time.h>
 
-#define READING_HOURS_MAX 12 /* for a log's kept records: half of the time that tombstones stay */
+#define READING_HOURS_MAX 12 /* time limit for copying a log's kept records: half the lifetime of tombstones */
 
 /* ---- Companions ---- */
 
@@ -24,7 +24,7 @@ static uint32_t *origin_of(const struct copy *copy, const struct service_log *co
 	return &copy->fetch.backup.state.fragments[companion->id % SERVICE_LOG_SLOTS].origin;
 }
 
-/* Whether a companion has this origin, or may get it back. Its packs may be lost. */
+/* Whether a companion's records are stored under this id, or would be after a rollback, even if its packs are lost. */
 static bool is_origin(const struct copy *copy, uint32_t id)
 {
 	for (size_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
@@ -33,7 +33,7 @@ static bool is_origin(const struct copy *copy, uint32_t id)
 	return false;
 }
 
-/* An id under which the packs have nothing. It is from the top of the range, which a cluster's ids do not reach. */
+/* Returns an id that the packs do not use. It comes from the top of the range, which a cluster's ids never reach. */
 static uint32_t unused_origin(struct copy *copy)
 {
 	const struct backup *const backup = &copy->fetch.backup;
@@ -46,7 +46,7 @@ static uint32_t unused_origin(struct copy *copy)
 	return id;
 }
 
-/* Finds or adds the log's companion, and gives the log the flags of its source. NULL, reported: there is no room. */
+/* Finds or adds dest's companion, and copies the source's flags. Returns NULL, with a report, if the backup is full. */
 static struct service_log *equip(struct copy *copy, const struct source *source, struct service_log *kept)
 {
 	struct service_log *companion = backup_companion(&copy->fetch.backup.state, kept);
@@ -94,7 +94,8 @@ static void move_first(struct service_log *kept, uint64_t offset, uint64_t posit
 	kept->stream_begin = position;
 }
 
-/* The folder keeps what was trimmed from an ordinary log, but those keys must not come back. False: no room. */
+/* For a log that is now compacted: moves the trimmed records that the folder still has into a fragment, so that a
+ * restore does not bring their keys back. Returns false if the backup has too many logs. */
 static bool split_history(struct copy *copy, const struct service_log *log, struct service_log *kept)
 {
 	const uint64_t start = service_log_start(log);
@@ -124,7 +125,7 @@ void backup_kept_prepare(struct copy *copy, struct source *source, struct servic
 bool backup_kept_is_behind(const struct source *source, const struct service_log *kept)
 {
 	const struct service_log *const log = &source->log;
-	/* An unclean member may know of fewer records than the backup has. */
+	/* A damaged member may know of fewer records than the backup has. */
 	return log->name[0] != '\0' && backup_is_compacted(log) && log->next_offset >= kept->next_offset &&
 	       (log->first_offset != kept->first_offset || log->compacted != kept->compacted || source->lacks_kept);
 }
@@ -151,7 +152,7 @@ void backup_kept_give_up(struct copy *copy, struct source *source, struct servic
 	*origin_of(copy, companion) = following->origin;
 }
 
-/* Moves *offset past damage, unless the folder may have the record from an earlier run: -ECANCELED. */
+/* Moves *offset past damaged records. Returns -ECANCELED instead if an earlier run may have saved an intact copy. */
 static int pass_damage(struct copy *copy, const struct source *source, uint64_t *offset, uint64_t end)
 {
 	const uint64_t damaged = *offset;
@@ -171,7 +172,7 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 	return rc;
 }
 
-/* As backup_fetch_kept, around trims and damage. -ECANCELED: an earlier run's records are the better backup. */
+/* As backup_fetch_kept, but skips trimmed and damaged records. -ECANCELED: the earlier run's copy is better. */
 static int copy_kept(struct copy *copy, struct source *source, const struct service_log *companion, uint64_t offset,
                      uint64_t end)
 {

@@ -1,4 +1,4 @@
-/* What the cluster has for a backup: its logs and their readers. */
+/* Lists the cluster's logs and their readers for a backup. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define ANY_LOG "any-log-at-all.clog-backup" /* a name that only rules for all logs cover */
+#define ANY_LOG "any-log-at-all.clog-backup" /* a probe name, which only access rules for all logs match */
 
 bool backup_wants(const struct copy *copy, const char *name)
 {
@@ -32,7 +32,7 @@ int backup_each(struct copy *copy, backup_step_cb step)
 
 /* ---- Logs ---- */
 
-/* A listing leaves out, without a sign, the logs on which the caller has no right. */
+/* Fails unless the client has access to all logs or wants only some, because a listing silently omits the others. */
 static int check_rights(struct copy *copy)
 {
 	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = ANY_LOG};
@@ -47,7 +47,8 @@ static int check_rights(struct copy *copy)
 	return CLOG_FAILED;
 }
 
-/* Lists the logs, and gives the default one. Members of the first version tell only its end by the leader's word. */
+/* Lists the logs, and sets *log to the default one. Asks for its end first: with members of the first version, only
+ * that answer comes from the leader. */
 static int list_default(struct copy *copy, struct service_log *log)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
@@ -93,7 +94,7 @@ static int list_ends(struct copy *copy)
 			source->log = first;
 		else if (service_log(copy->fetch.remote->service, source->log.id, &log) == 0)
 			source->log = log;
-		else /* the next read finds out what has become of it */
+		else /* the log is not listed: force a read, which will find out why */
 			source->early_end = ++source->log.next_offset;
 	}
 	return CLOG_OK;
@@ -135,8 +136,8 @@ static int add_configs(struct copy *copy, struct source *source, const char *tex
 	return 0;
 }
 
-/* Before the logs' ends are taken: what a reader's process has written for the records below its place is then in the
- * backup. */
+/* Saves a log's readers. This runs before the logs' ends are listed, so that the backup includes all output that a
+ * consumer wrote for the records below its saved offset. */
 static int list_readers(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct remote *const remote = copy->fetch.remote;
@@ -155,7 +156,7 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 		rc = add_configs(copy, source, configs);
 	while (rc == 0 && service_reader_next(remote->service, command.log, reader.name, &reader)) {
 		if (state->reader_count == SERVICE_READERS_MAX)
-			rc = -EAGAIN; /* some were replaced meanwhile */
+			rc = -EAGAIN; /* readers were replaced during the listing */
 		else
 			add_reader(copy, reader);
 	}
@@ -167,7 +168,7 @@ static int list_readers(struct copy *copy, struct source *source, struct service
 	return remote_fail(remote, rc, what, copy->fetch.err);
 }
 
-/* The readers of logs that the cluster does not show stay as the folder has them, as far as there is room. */
+/* Carries over the folder's readers of logs that this run did not list, as far as they fit. */
 static int keep_readers(void *arg, const struct cluster_saved *saved)
 {
 	struct copy *const copy = arg;
@@ -197,7 +198,7 @@ int backup_list(struct copy *copy)
 	state->readers = copy->readers;
 	copy->earlier_slips = state->slips;
 	state->slips = (struct backup_slips){0};
-	if (state->size == 0 && !backup_wants(copy, SERVICE_DEFAULT_LOG_NAME)) /* every cluster has it */
+	if (state->size == 0 && !backup_wants(copy, SERVICE_DEFAULT_LOG_NAME)) /* every cluster has the default log */
 		*state->logs = (struct service_log){.name = SERVICE_DEFAULT_LOG_NAME};
 	if (list_logs(copy) != CLOG_OK || check_rights(copy) != CLOG_OK || backup_each(copy, list_readers) != CLOG_OK)
 		return CLOG_FAILED;

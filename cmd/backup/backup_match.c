@@ -1,5 +1,5 @@
-/* Lines up what a folder has with the cluster's logs. Nothing is written yet, so a refusal leaves the folder as it
- * was. */
+/* Matches the logs in a backup's folder to the cluster's logs. Nothing is written yet, so a refusal leaves the folder
+ * unchanged. */
 #include "cmd/backup/backup_copy.h"
 
 #include "base/error/error.h"
@@ -34,7 +34,7 @@ static int refuse_record(const struct copy *copy, const struct service_log *kept
 	return CLOG_FAILED;
 }
 
-/* Gives a log's last record. If that is damaged, the state still has its time. */
+/* Reads a log's last record from the folder. If it is damaged, *last gets only its offset and time, from the state. */
 static int read_last(struct copy *copy, const struct service_log *kept, struct fill_record *last)
 {
 	struct backup *const backup = &copy->fetch.backup;
@@ -50,7 +50,7 @@ static int read_last(struct copy *copy, const struct service_log *kept, struct f
 	return backup_is_damage(rc) ? 0 : clog_error_set(copy->fetch.err, rc, "%s", unread.text);
 }
 
-/* The cluster must have the log's last record as the folder has it, unless that is trimmed, removed or damaged. */
+/* Checks that the cluster has the same last record as the folder's log, unless it is trimmed, removed or damaged. */
 static int check_log(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
@@ -81,7 +81,8 @@ static int check_log(struct copy *copy, struct source *source, struct service_lo
 	return remote_fail(fetch->remote, rc, "cannot compare the backup's last record with the cluster's", fetch->err);
 }
 
-/* That nothing contradicts the folder is not enough: a cluster that has trimmed its logs contradicts nothing. */
+/* Demands evidence that the folder backs up this cluster. Finding no conflicting record is not enough, because another
+ * cluster that has trimmed its logs has none either. */
 static int check_cluster(struct copy *copy)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
@@ -97,7 +98,7 @@ static int check_cluster(struct copy *copy)
 	backup_count(state, &records);
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++)
 		copy->log_count += state->logs[i].name[0] != '\0';
-	/* Folders of older versions have no ids. */
+	/* Backups written by older versions have no ids. */
 	bool same = copy->same_cluster || copy->recognized || (state->ids[0] == 0 && (records == 0 || copy->adjoins));
 	for (size_t i = 0; i < count; i++)
 		same = same || backup_knows(state, ids[i]);
@@ -111,9 +112,9 @@ static int check_cluster(struct copy *copy)
 	return CLOG_FAILED;
 }
 
-/* ---- What the cluster no longer has ---- */
+/* ---- Logs and records that the cluster has deleted ---- */
 
-/* Only the leader's word counts: the client may lack the right to see a log, and damage may hide it. */
+/* Asks the leader whether the log was removed. A listing cannot prove that: missing rights or damage also hide logs. */
 static bool is_removed(struct copy *copy, const struct service_log *kept)
 {
 	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = kept->name};
@@ -121,13 +122,13 @@ static bool is_removed(struct copy *copy, const struct service_log *kept)
 	return rc == -ENOENT || (rc == 0 && command.id != kept->id);
 }
 
-/* A log that the cluster has removed stays, as trimmed records do. */
+/* Drops a log that the cluster has removed, but only if it is empty or the run trims. Otherwise it stays. */
 static int drop_removed(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	if (kept->name[0] == '\0' || source->continues || backup_is_fragment(&copy->fetch.backup.state, kept) ||
 	    !backup_wants(copy, kept->name))
 		return CLOG_OK;
-	/* With a source it is an empty log that a recovery has undone. */
+	/* If a source still has this id, the backup's log is an empty one whose creation a recovery has undone. */
 	if (backup_match_source(copy, kept) != NULL ||
 	    ((backup_trims(copy, kept->name) || is_empty(kept)) && is_removed(copy, kept)))
 		backup_gap_drop(copy, kept);
@@ -160,7 +161,7 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 	return CLOG_OK;
 }
 
-/* ---- What it has now ---- */
+/* ---- The cluster's current logs ---- */
 
 static void leave_out(struct copy *copy, struct source *source)
 {
@@ -171,7 +172,7 @@ static void leave_out(struct copy *copy, struct source *source)
 	source->log.name[0] = '\0';
 }
 
-/* Moves a log that only the backup has, if one of the cluster's needs its name or its slot. */
+/* Moves a log that only the backup has to a fragment, if a log of the cluster needs its name or its slot. */
 static int make_way(struct copy *copy, struct source *source, struct service_log *kept)
 {
 	const struct service_log was = *kept;
@@ -181,7 +182,7 @@ static int make_way(struct copy *copy, struct source *source, struct service_log
 	const bool renames = backup_wants(copy, kept->name) &&
 	                     service_log_find(copy->fetch.remote->service, kept->name, &namesake) == 0;
 	if (renames && namesake.id == kept->id && namesake.next_offset == kept->next_offset) {
-		source->log.name[0] = '\0'; /* a restore made it of this very fragment */
+		source->log.name[0] = '\0'; /* the cluster's log was restored from this very fragment */
 		return CLOG_OK;
 	}
 	if (!renames && source->log.name[0] == '\0')
@@ -199,7 +200,7 @@ static int make_way(struct copy *copy, struct source *source, struct service_log
 	return CLOG_OK;
 }
 
-/* Takes over what an interrupted run has copied, if that was from this cluster. */
+/* Adopts the records that an interrupted run has copied, if the last of them matches this cluster's. */
 static void resume(struct copy *copy, const struct source *source, const struct service_log *kept)
 {
 	struct backup *const backup = &copy->fetch.backup;
@@ -222,7 +223,7 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 		kept->next_offset = kept->first_offset;
 		kept->stream_end = kept->stream_begin;
 		kept->compacted = 0;
-		kept->compact = false; /* until it has a companion */
+		kept->compact = false; /* set again once the log has a companion */
 		copy->log_count++;
 	}
 	kept->retain_bytes = log->retain_bytes;
@@ -248,7 +249,7 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 	return CLOG_OK;
 }
 
-/* Sees to it that the state has a reader's dead-letter log, or an earlier log of that name. False if it cannot. */
+/* Ensures that the state has a reader's dead-letter log, or an earlier log of that name. Returns false if it cannot. */
 static bool add_dead_letter(struct copy *copy, struct service_delivery *delivery)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;

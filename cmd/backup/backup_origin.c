@@ -1,4 +1,4 @@
-/* Where a backup's records are from: which cluster, and for each fragment which log. */
+/* Tracks where a backup's records came from: which cluster, and for each fragment which log. */
 #include "cmd/backup/backup_code.h"
 
 #include <endian.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 
 #define STEM_SIZE_MAX ((int)(SERVICE_NAME_SIZE - sizeof ".old-4294967295"))
-#define HALF_BITS 24 /* of a member's id */
+#define HALF_BITS 24 /* half the bits of a member's id */
 #define HALF_MASK 0xffffffu
 
 /* ---- The cluster ---- */
@@ -39,7 +39,7 @@ struct service_log backup_fragment_like(const struct service_log *like, uint32_t
 	service_log_set_flags(&made, ~0u, 0);
 	if (rename)
 		snprintf(made.name, sizeof made.name, "%.*s.old-%" PRIu32, STEM_SIZE_MAX, like->name, id);
-	if (rename && strchr(made.name, '@') != NULL) /* only a partition's number may follow it */
+	if (rename && strchr(made.name, '@') != NULL) /* '@' is valid only before a partition number */
 		*strchr(made.name, '@') = '-';
 	return made;
 }

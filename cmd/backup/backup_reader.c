@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PIPE_SIZE (1 << 20) /* bytes that a stream's sender may be ahead */
+#define PIPE_SIZE (1 << 20) /* the size of stdin's pipe buffer, so that the sender can run ahead */
 
 /* ---- A stream ---- */
 
@@ -26,26 +26,27 @@ static int open_stream(struct backup_reader *reader, struct clog_error *err)
 	return rc == 0 || (reader->salvages && rc == -EBADMSG) ? 0 : backup_fail(reader->path, rc, err);
 }
 
-/* A log's latest records that came without a gap. */
+/* The latest run of consecutive records that the stream has delivered for one log. */
 struct seen {
 	struct log_span span;
 	bool copies;
 };
 
-/* While the final state is not known, the logs end where their records do. */
+/* Extends the item's log to include it, if the state has that log. Salvage needs this if the final state is lost. */
 static void follow(struct backup_state *state, const struct fill_record *item)
 {
 	struct service_log unknown, *const log = backup_log(state, item->log);
 	backup_state_extend(state, log->id == item->log ? log : &unknown, item);
 }
 
-/* The search for a head can end inside a record that holds a backup itself. Then the chunks contradict each other. */
+/* While skipping damage, the search for a header can land in a record that itself contains a backup. The chunks then
+ * contradict each other, and this reports it. */
 static int refuse_foreign(struct clog_error *err)
 {
 	return clog_error_set(err, -EBADMSG, "stdin: cannot salvage the backup: it contains parts of another one");
 }
 
-/* seen is by slot. */
+/* Decodes a chunk's records and calls cb for each. `seen` is an array, indexed by the slot of the log. */
 static int give_chunk(struct backup_reader *reader, const struct backup_chunk *chunk, struct seen *seen, backup_cb cb,
                       void *arg, struct clog_error *err)
 {
@@ -90,7 +91,7 @@ static int end_stream(struct backup_reader *reader, const struct backup_chunk *c
 	                        : clog_error_set(err, -EBADMSG, "stdin: unexpected data after the end of the backup");
 }
 
-/* Reads the next whole chunk. False at the stream's end, or with an error in *rc. */
+/* Reads the next intact chunk from stdin, skipping damage. Returns false at the end, or with an error in *rc. */
 static bool salvage_chunk(struct backup_chunk *chunk, int *rc)
 {
 	chunk->searches = true;
@@ -191,7 +192,7 @@ static int give_followed(void *arg, const struct fill_record *item, struct clog_
 	return giving->cb(giving->arg, item, err);
 }
 
-/* Without a state, gives whatever the packs have. */
+/* For a folder whose state is lost: calls cb for every record in the packs. */
 static int run_packs(struct backup_reader *reader, backup_cb cb, void *arg, struct clog_error *err)
 {
 	struct log_span span;
@@ -245,7 +246,7 @@ int backup_walk(const struct backup_reader *reader, const struct log_span *span,
 	return rc;
 }
 
-/* ---- Both ---- */
+/* ---- Streams and folders ---- */
 
 bool backup_reader_finds(const char *path)
 {

@@ -1,7 +1,7 @@
-/* Makes logs without holes of the records that a restore has saved from a damaged backup.
+/* Turns the records that a restore has rescued from a damaged backup into logs without holes.
  *
- * A log begins behind its last hole. The records before each hole are copied to a fragment, as a backup does at a gap.
- * Those of a compacted log join its kept records instead, so that it loses no keys but the damaged ones. */
+ * Each log begins after its last hole. The records before each hole are copied to a fragment, as a backup does at a
+ * gap. In a compacted log they join the kept records instead, so that it loses only the damaged keys. */
 #include "cmd/backup/backup_code.h"
 
 #include "base/error/error.h"
@@ -12,18 +12,18 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define ORIGINS_FROM (UINT32_MAX / 4 * 3) /* ids above this are those of a folder's companions */
+#define ORIGINS_FROM (UINT32_MAX / 4 * 3) /* a folder stores its companions under ids above this */
 
 struct salvage {
 	struct backup_state *state;
-	struct backup_reader archive; /* reads what the restore has saved */
+	struct backup_reader archive; /* reads back the records that the restore has rescued */
 	struct fill *fill;
 	struct clog_error *err;
-	uint32_t last_id;   /* that a log or a record has */
-	uint32_t log_count; /* with companions */
+	uint32_t last_id;   /* the highest log id in use, in the state or in the packs */
+	uint32_t log_count; /* including companions */
 	int losses;
-	struct service_log *target;      /* of the records that are being copied */
-	const struct service_log *owner; /* if that is a companion */
+	struct service_log *target;      /* the log that receives the records being copied */
+	const struct service_log *owner; /* if `target` is a companion: the compacted log that it belongs to */
 };
 
 __attribute__((format(printf, 2, 3))) static void report(struct salvage *salvage, const char *format, ...)
@@ -46,7 +46,7 @@ static bool has_name(const struct backup_state *state, const char *name)
 	return false;
 }
 
-/* Makes an empty log the target. */
+/* Adds an empty log with an unused id to the state, and makes it salvage->target. */
 static void add_target(struct salvage *salvage, const struct service_log *like, bool rename)
 {
 	struct service_log made;
@@ -71,7 +71,7 @@ static int note_position(void *arg, const struct fill_record *item, struct clog_
 	return 0;
 }
 
-/* Lets a log begin at an offset: that of a record which was saved, or its end. */
+/* Makes a log begin at `offset`, which is that of a rescued record or the log's end, and looks up its position. */
 static int begin_at(struct salvage *salvage, struct service_log *log, uint32_t id, uint64_t offset)
 {
 	const struct log_span first = {.log = id, .offset = offset, .next_offset = MIN(offset + 1, log->next_offset)};
@@ -86,7 +86,7 @@ static int add_to_fragment(void *arg, const struct fill_record *item, struct clo
 {
 	struct fill_record moved = *item;
 	struct service_bytes own = {item->attributes.data, item->attributes.size};
-	if (item->record.time_ns == 1 && cluster_copy_decode(&own)) /* a kept record, whose log is not known */
+	if (item->record.time_ns == 1 && cluster_copy_decode(&own)) /* a kept record of an unknown log */
 		moved.attributes.size = own.size;
 	return append(arg, &moved);
 }
@@ -111,7 +111,8 @@ static int save_fragment(struct salvage *salvage, const struct service_log *log,
 	return rc == 0 ? begin_at(salvage, made, span->log, span->offset) : rc;
 }
 
-/* Reports a log's holes, and moves the beginning of *rest, its records, past the last one. */
+/* Reports each hole in *rest, and advances *rest past the last one. If `saves`, the records before each hole become a
+ * fragment. */
 static int pass_holes(struct salvage *salvage, const struct service_log *log, bool saves, struct log_span *rest)
 {
 	int rc = 0;
@@ -127,7 +128,7 @@ static int pass_holes(struct salvage *salvage, const struct service_log *log, bo
 	return rc;
 }
 
-/* Without a state, the records of each id become a log of their own. */
+/* For a backup whose state is lost: saves the records of one log id under a made-up name. */
 static int save_unknown(struct salvage *salvage, struct log_span rest)
 {
 	struct service_log log = {.id = rest.log};
@@ -151,7 +152,7 @@ static int add_to_companion(void *arg, const struct fill_record *item, struct cl
 	if (item->log == salvage->owner->id)
 		attributes = cluster_copy_encode(&original, room);
 	else if (cluster_copy_offset(attributes) >= salvage->owner->first_offset)
-		return 0; /* a stream has followed a pass, but the state that says so is lost */
+		return 0; /* the owner still has this record: the state that records its compaction is lost */
 	struct fill_record copy = {.position = salvage->target->stream_end,
 	                           .record = {salvage->target->next_offset, 1, 1, 1, item->record.size},
 	                           .data = item->data,
@@ -159,7 +160,7 @@ static int add_to_companion(void *arg, const struct fill_record *item, struct cl
 	return append(salvage, &copy);
 }
 
-/* Replaces a companion by one that has its records without the holes, and then those of its owner below an offset. */
+/* Replaces a companion by a new one with its surviving records, followed by its owner's records below `offset`. */
 static int renew_companion(struct salvage *salvage, struct service_log *old, struct service_log *owner, uint64_t offset)
 {
 	const struct log_span copies = {old->id, old->first_offset, old->next_offset};

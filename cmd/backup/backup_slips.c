@@ -1,11 +1,11 @@
-/* The slips of a backup. They are no log of its own: each run replaces them, so a folder does not grow by them. In
- * memory they stay compressed chunks, as they are written. */
+/* The slips of a backup. They are not stored as a log: each run replaces them, so they do not accumulate in a folder.
+ * In memory they stay in the compressed chunks in which they are written. */
 #include "cmd/backup/backup_code.h"
 
 #include <assert.h>
 #include <errno.h>
 
-/* Bytes of a chunk's plain contents, which are slips with a size (1) before each. */
+/* The largest uncompressed chunk of slips, in bytes. Each slip is preceded by one byte with its size. */
 #define PAGE_SIZE_MAX ((size_t)SERVICE_FAILING_MAX * (1 + SERVICE_SLIP_SIZE_MAX))
 static_assert(SERVICE_SLIP_SIZE_MAX <= UINT8_MAX, "a slip's size takes one byte");
 static_assert(2 * PAGE_SIZE_MAX <= BACKUP_CHUNK_SIZE_MAX, "there is room to compress it");
@@ -56,7 +56,7 @@ int backup_slips_add(struct backup_slips *slips, uint32_t reader, const struct s
 		                                  .cause = row->cause,
 		                                  .reason = row->reason,
 		                                  .reason_size = strlen(row->reason)};
-		if (row->since_ns == 0) /* its failed mark says all that the leader knows */
+		if (row->since_ns == 0) /* the job has no slip, only the mark that counts its failures */
 			continue;
 		const size_t size = service_slip_encode(&slip, chunk.data + chunk.size + 1);
 		chunk.data[chunk.size] = (unsigned char)size;
@@ -67,7 +67,7 @@ int backup_slips_add(struct backup_slips *slips, uint32_t reader, const struct s
 	return rc;
 }
 
-/* Calls cb with each chunk, plain, until it returns an error. */
+/* Calls cb with each chunk, decompressed, until cb returns an error. */
 static int each_chunk(const struct backup_slips *slips, int (*cb)(void *arg, const struct backup_chunk *chunk),
                       void *arg)
 {

@@ -53,7 +53,7 @@ void backup_state_extend(struct backup_state *state, struct service_log *log, co
 	state->term = item->record.term > state->term ? item->record.term : state->term;
 }
 
-/* Whether the first version's formats cannot hold it. */
+/* Whether the state needs more than the first version's formats can hold: other logs, or later features. */
 static bool needs_table(const struct backup_state *state, const struct cluster_saved *saved)
 {
 	return saved->log_count > 1 || service_log_flags(state->logs) != 0 || state->logs->cap != 0 ||
@@ -202,7 +202,7 @@ static int take_logs(void *arg, const struct cluster_saved *saved)
 
 int backup_state_decode(struct backup_state *state, const struct backup_chunk *chunk)
 {
-	if (chunk->kind == BACKUP_END && chunk->slip_count != state->slips.count) /* they come before it */
+	if (chunk->kind == BACKUP_END && chunk->slip_count != state->slips.count) /* all slips precede the end chunk */
 		return -EBADMSG;
 	state->term = chunk->term;
 	state->attributes = chunk->attributes;
@@ -212,7 +212,7 @@ int backup_state_decode(struct backup_state *state, const struct backup_chunk *c
 
 static int read_state(struct backup_state *state, struct backup_chunk *chunk, FILE *file)
 {
-	unsigned seen = 0; /* kinds, as bits */
+	unsigned seen = 0; /* a bit for each kind of chunk read so far */
 	for (int next; (next = getc(file)) != EOF;) {
 		ungetc(next, file);
 		int rc = backup_chunk_read(chunk, file);

@@ -1,4 +1,4 @@
-/* A digest as text. Version 2 has the default log alone; version 3 counts the other logs, and lists them after it. */
+/* Reads and writes a digest as text. Version 2 has only the default log; version 3 counts and lists the others too. */
 #include "cmd/backup/digest.h"
 
 #include "base/error/error.h"
@@ -13,13 +13,13 @@
 #define NUMBER_FORMAT "%s %" PRIu64 "\n"
 #define RANGE_FORMAT "%" PRIu64 " %" PRIu64 " %08" PRIx32 " %" PRIu32 "\n"
 #define NAME_PREFIX "name "
-#define LINE_SIZE (SERVICE_LOG_NAME_SIZE + 16) /* bytes of a line at most, its NUL included */
+#define LINE_SIZE (SERVICE_LOG_NAME_SIZE + 16) /* the longest line in bytes, including its NUL */
 
 enum { ONE_LOG = 2, MANY_LOGS = 3 };
 
 /* ---- Reading ---- */
 
-/* A line is what digest_print would have written, or it is none. */
+/* Reads one complete line. Returns false if it is too long or has no newline: digest_print writes no such line. */
 static bool read_line(FILE *file, char line[LINE_SIZE])
 {
 	if (fgets(line, LINE_SIZE, file) == NULL)
@@ -55,7 +55,7 @@ static bool read_head(FILE *file, struct digest *digest, uint64_t *logs)
 	       (version == MANY_LOGS && read_number(file, "logs", logs) && *logs <= SERVICE_LOGS_MAX);
 }
 
-/* The name ends with a newline. A companion's is two names with a slash between them, but the first may be cut. */
+/* Validates a log name that ends with a newline. A companion's is two names and a slash; the first may be truncated. */
 static bool is_name(const char *name)
 {
 	const size_t size = strlen(name) - 1, stem = strcspn(name, "/");
@@ -91,7 +91,7 @@ static bool read_range(FILE *file, struct digest_range *range)
 	return strcmp(line, again) == 0;
 }
 
-/* Offsets have no gaps, and each stretch of DIGEST_RANGE has one range. *count is of all logs. */
+/* Reads a log's ranges, which must cover its offsets in aligned steps of DIGEST_RANGE. *count totals all logs'. */
 static int read_ranges(FILE *file, struct digest_log *log, size_t *count)
 {
 	struct digest_range read;

@@ -21,25 +21,25 @@ static int await(struct fill *fill, struct fill_work *work, struct clog_error *e
 	work->job = NULL;
 	pthread_join(work->thread, NULL);
 	const int rc = log_job_end(fill->log, job, err);
-	/* What waits for room on the disk would wait for ever. */
+	/* Fail if writes are waiting for disk space, because nothing here would retry them. */
 	return rc == 0 ? log_waits(fill->log, err) : rc;
 }
 
-/* Lets a job that was taken out of the log run; rc is what became of that. */
+/* Runs work->job on a new thread. rc is the result of the call that created the job; if it failed, so does this. */
 static int start(struct fill *fill, struct fill_work *work, int rc, struct clog_error *err)
 {
 	if (rc != 0)
 		return clog_error_set(err, rc, "cannot write the log: %s", strerror(-rc));
 	if (work->job == NULL || pthread_create(&work->thread, NULL, run, work->job) == 0)
 		return 0;
-	/* Without a thread it takes longer. */
+	/* No thread is available, so run the job on this one. */
 	struct log_job *const job = work->job;
 	work->job = NULL;
 	log_job_run(job);
 	return log_job_end(fill->log, job, err);
 }
 
-/* Begins to write what was appended, when what was begun before is done. */
+/* Waits for the previous write, then starts to write the frames appended since. */
 static int write_next(struct fill *fill, bool idle, struct clog_error *err)
 {
 	const int rc = await(fill, &fill->write, err);
@@ -47,7 +47,7 @@ static int write_next(struct fill *fill, bool idle, struct clog_error *err)
 	return rc == 0 ? start(fill, &fill->write, log_write_begin(fill->log, idle, &fill->write.job), err) : rc;
 }
 
-/* The same with the index of a segment that is full. */
+/* Waits for the previous chore, then starts the next one: writing the index of a full segment. */
 static int seal_next(struct fill *fill, struct clog_error *err)
 {
 	const int rc = await(fill, &fill->chore, err);
@@ -62,7 +62,7 @@ static int end_frame(struct fill *fill, struct clog_error *err)
 	if (fill->frame == NULL)
 		return 0;
 	log_tail(fill->log, &tail);
-	fill->header.commit = tail.entry + 1; /* all that was saved was committed */
+	fill->header.commit = tail.entry + 1; /* a backup holds only committed records */
 	log_frame_close(fill->frame, &tail, &fill->header);
 	int rc = log_append(fill->log, fill->frame, err);
 	fill->size += log_frame_size(fill->frame);
@@ -74,7 +74,7 @@ static int end_frame(struct fill *fill, struct clog_error *err)
 	return rc == 0 ? seal_next(fill, err) : rc;
 }
 
-/* Begins the frame of the next entry: the record's, or a barrier. */
+/* Begins the frame of the next entry: the record's own, or a barrier if the record belongs to a later entry. */
 static int next_frame(struct fill *fill, const struct log_record *record, struct clog_error *err)
 {
 	struct log_tail tail;

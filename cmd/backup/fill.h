@@ -1,4 +1,4 @@
-/* fill: many records into a log at once, as frames or as packs, as fast as the disk takes them. */
+/* fill: bulk-loads records into a log, as frames or as packs, at the speed of the disk. */
 #ifndef CLOG_CMD_BACKUP_FILL_H
 #define CLOG_CMD_BACKUP_FILL_H
 
@@ -10,44 +10,44 @@
 
 struct clog_error;
 
-#define FILL_PACK_SIZE (4u << 20) /* plain bytes at which a pack is written */
+#define FILL_PACK_SIZE (4u << 20) /* a pack is written once it holds this many uncompressed bytes */
 
-/* A record with its place. */
+/* A record, with its log and its byte position. */
 struct fill_record {
 	uint32_t log;
 	uint64_t position; /* in that log's stream */
 	struct log_record record;
-	const void *data;            /* the stored bytes, with the newline that the attributes may name */
-	struct log_bytes attributes; /* only packs can have them */
-	bool is_copy;                /* in a stream: of a kept record, with its origin after the attributes */
+	const void *data;            /* the bytes as stored, including any newline that the attributes say was added */
+	struct log_bytes attributes; /* only records in packs can have attributes */
+	bool is_copy; /* in a backup stream: a copy of a kept record, whose origin follows the attributes */
 };
 
-/* In the caller's memory; all zero but for the first two fields. */
+/* The caller provides the memory, sets the first two fields, and zeroes the rest. */
 struct fill {
 	struct log *log; /* opened with `bulk` */
-	bool compresses; /* its packs */
+	bool compresses; /* compress the packs */
 	/* Private. */
-	struct log_frame *frame; /* that is being filled, with its header */
+	struct log_frame *frame; /* the frame being filled; `header` is its header */
 	struct log_header header;
-	struct log_pack *pack; /* likewise */
-	size_t size;           /* bytes that were appended since the last write was begun */
-	/* Jobs, each on a thread of its own: one that writes frames, and one that writes a pack or an index. */
+	struct log_pack *pack; /* the pack being filled */
+	size_t size;           /* bytes appended since the last write began */
+	/* Background work, each on its own thread: `write` writes frames, and `chore` writes a pack or an index. */
 	struct fill_work {
-		struct log_job *job; /* NULL: none */
+		struct log_job *job; /* NULL: idle */
 		pthread_t thread;
 	} write, chore;
 };
 
-/* Appends the default log's next record under its own entry, after barriers for the entries between. Blocks while the
- * disk is behind. Returns 0, or an error of log_append's or log_job_end's, with a sentence. */
+/* Appends the default log's next record with its original entry number, and fills skipped entries with barriers. Blocks
+ * while the disk is behind. Returns 0, or an error of log_append or log_job_end, with a message. */
 int fill_append(struct fill *fill, const struct fill_record *item, struct clog_error *err);
-/* The same, but puts a record of any log into the archive. */
+/* As fill_append, but adds a record of any log to a pack of the archive. */
 int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_error *err);
-/* The same with a whole block, as it is stored. */
+/* As fill_archive, for a whole block in its stored form. */
 int fill_archive_block(struct fill *fill, const struct log_block *block, const void *stored, struct clog_error *err);
-/* Makes all of it durable, and known to be: what is opened read-only later has it. */
+/* Makes all records durable and marks them as synced, so that a later read-only open sees them. */
 int fill_finish(struct fill *fill, struct clog_error *err);
-/* Waits for what is under way, whatever becomes of it, and frees the rest; once, before the log is closed. */
+/* Waits for running writes, ignoring their errors, and frees unwritten data. Call it once, before closing the log. */
 void fill_abandon(struct fill *fill);
 
 #endif
