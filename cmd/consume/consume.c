@@ -19,12 +19,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FLUSH_SIZE (48u << 10) /* bytes that are printed before they are acknowledged */
-#define ECHO_MS 250            /* a signal that comes again within this time was sent to clog and to its group */
+#define FLUSH_SIZE (48u << 10) /* flush and acknowledge the output after this many bytes */
+#define ECHO_MS 250            /* a repeat within this time is one signal, sent to both clog and its process group */
 
 static volatile sig_atomic_t stop_signal;
 
-/* The second signal of a kind ends the process at once. */
+/* Asks for a clean stop. A second signal of the same kind ends the process at once. */
 static void note_signal(int number)
 {
 	static int64_t first_ms[NSIG];
@@ -116,7 +116,7 @@ static int hold(struct jobs_source *source)
 	return goes_on ? CLOG_OK : CLOG_FAILED;
 }
 
-/* Whether the takes have failed because the cluster's level is too low, and a hold can stand in for them. */
+/* Whether takes have failed because the cluster's level is too low, and holding the reader can replace them. */
 static bool may_hold_instead(const struct jobs_source *source)
 {
 	return (source->error == -EPROTONOSUPPORT || source->error == -EACCES) && source->options->jobs == 0 &&
@@ -124,7 +124,7 @@ static bool may_hold_instead(const struct jobs_source *source)
 	       service_delivery_level(&source->reader.delivery) < SERVICE_JOBS_LEVEL;
 }
 
-/* Leaves the source's error set if the reader is to be held instead. */
+/* Consumes by takes. Returns CLOG_OK with source->error still set if the caller should hold the reader instead. */
 static int take(struct jobs_source *source)
 {
 	const uint64_t jobs = source->options->jobs;
@@ -146,7 +146,7 @@ static int take(struct jobs_source *source)
 	return CLOG_OK;
 }
 
-/* The first take raises the cluster's level, so only what needs takes gets them. */
+/* Whether to use takes instead of a hold. The first take raises the cluster's level, so avoid them if possible. */
 static bool needs_takes(const struct jobs_source *source)
 {
 	const struct consume_options *options = source->options;
@@ -154,7 +154,7 @@ static bool needs_takes(const struct jobs_source *source)
 	                                    service_reader_needs_takes(source->remote->service, source->reader.id));
 }
 
-/* A hold gives way to takes when the reader needs them, and takes give way to a hold once, if they are refused. */
+/* Switches from a hold to takes when the reader needs them, and back to a hold, once, if the cluster refuses takes. */
 static int hold_or_take(struct jobs_source *source)
 {
 	if (source->options->command == NULL && source->reader.delivery.delay_ns != 0)
@@ -212,7 +212,7 @@ int consume_run(const struct target *target, const struct consume_options *optio
 	                             .dead_letter = *target,
 	                             .stop_signal = &stop_signal,
 	                             .err = err};
-	/* Ignored before remote_open, a broken pipe is an error, and the reader can still be released. */
+	/* Ignore SIGPIPE before remote_open, so that after a broken pipe the reader can still be released. */
 	const bool pipe_ends = signal(SIGPIPE, SIG_IGN) != SIG_IGN;
 	source.dead_letter.log = options->dead_letter;
 	const int status = options->command != NULL ? consume_with_handlers(&source) : consume(&source);

@@ -1,4 +1,4 @@
-/* The log of --dead-letter. */
+/* Moves records that have failed all attempts to the log that --dead-letter names. */
 #include "cmd/consume/job.h"
 
 #include "base/error/error.h"
@@ -18,7 +18,7 @@ int jobs_check_dead_letter(const struct jobs_source *source)
 	int status = remote_open(&remote, &source->dead_letter, 1, source->err);
 	if (status != CLOG_OK)
 		return status;
-	/* No log reaches that offset: the append only tries the right. */
+	/* No log reaches the offset INT64_MAX, so the append below only tests the right to write. */
 	if (remote.log == source->reader.log)
 		status = clog_refuse(source->err, "--dead-letter cannot be the log that is being read");
 	else if (remote_append(&remote, INT64_MAX, (struct service_bytes){0}, NULL, &offset) == -EACCES)
@@ -40,8 +40,8 @@ static int set_delivery(struct jobs *jobs, struct service_delivery delivery)
 	return remote_command(jobs->source->remote, &command);
 }
 
-/* A full disk refuses our append, but takes the dead letters that the cluster makes. Sees to it that the reader has
- * such a log. */
+/* Gives the reader a dead-letter log, unless it has one, so that the cluster moves failed records itself. A full disk
+ * refuses this process's appends, but still accepts the cluster's dead letters. */
 static int delegate(struct jobs *jobs, uint32_t log)
 {
 	struct service_delivery delivery;
@@ -60,7 +60,7 @@ static int delegate(struct jobs *jobs, uint32_t log)
 	return rc;
 }
 
-/* Undoes delegate, unless somebody has changed the two settings since. */
+/* Removes the reader's temporary `attempts` and `dead_letter`, unless somebody has changed them since. */
 void dead_letter_finish(struct jobs *jobs)
 {
 	struct service_delivery delivery;
@@ -75,7 +75,7 @@ void dead_letter_finish(struct jobs *jobs)
 		        remote_meaning(rc));
 }
 
-/* Headers would raise a cluster to the level of takes, which a process that holds the reader must not do. */
+/* Whether the dead letter may get headers. They raise the cluster to SERVICE_QUEUE_LEVEL, which a hold must not do. */
 static bool may_label(const struct job *job, const struct remote *remote)
 {
 	struct service_state state;
@@ -112,7 +112,7 @@ static int append(struct job *job, struct remote *remote, uint64_t attempts, boo
 	return CLOG_OK;
 }
 
-/* A consumer owns the connection of a held reader, and keeps its lease in another thread. */
+/* Appends over a new connection, because the consumer owns the other one and renews its lease on another thread. */
 static int append_beside_hold(struct job *job, uint64_t attempts, bool *delegated)
 {
 	const struct jobs_source *source = job->jobs->source;
@@ -125,8 +125,8 @@ static int append_beside_hold(struct job *job, uint64_t attempts, bool *delegate
 	return status;
 }
 
-/* Over the connection of the takes, which keep their leases only while its loop runs. The log is looked up each time,
- * because it may have been created again. */
+/* Appends over the connection of the takes, because their leases are renewed only while its loop runs. Looks the log up
+ * each time, because it may have been recreated. */
 static int append_beside_takes(struct job *job, uint64_t attempts, bool *delegated)
 {
 	const struct jobs_source *source = job->jobs->source;

@@ -18,11 +18,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define OWN_FILES_MAX 128u /* descriptors that clog needs beside two for each handler */
+#define OWN_FILES_MAX 128u /* descriptors that clog needs in addition to two for each handler */
 #define WORDS_VARIABLE_SIZE 40u
-#define GENERATIONS_MAX 64u /* of a handler's descendants that are killed with it */
+#define GENERATIONS_MAX 64u /* how many levels of a handler's descendants are killed with it */
 
-/* ---- What handlers share ---- */
+/* ---- State that all handlers share ---- */
 
 static int child_events = -1; /* an eventfd that counts SIGCHLD */
 
@@ -38,7 +38,7 @@ static int watch(const struct handlers *handlers, int fd)
 	return epoll_ctl(handlers->news, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN | EPOLLET});
 }
 
-/* Handlers inherit the limit, so it is raised no further than needed. */
+/* Raises the limit on open files to `count`, and no further, because handlers inherit it. */
 static void allow_files(rlim_t count)
 {
 	struct rlimit files;
@@ -82,8 +82,8 @@ bool handlers_take_news(struct handlers *handlers)
 	return eventfd_read(child_events, &count) == 0;
 }
 
-/* Starts a shell that fails if the program that the command begins with is missing or not executable. It may wait for
- * any file system in PATH, so it takes the handler's place, and clog goes on meanwhile. */
+/* Starts a shell that tests whether the command's first word is an executable program. The test may block on any file
+ * system in PATH, so it runs as handler->child, and clog continues meanwhile. */
 static void look_for_program(struct handler *handler, const struct handlers *handlers)
 {
 	static const char test[] =
@@ -103,7 +103,7 @@ static void look_for_program(struct handler *handler, const struct handlers *han
 		handler->child = 0;
 }
 
-/* ---- Starting one ---- */
+/* ---- Starting a handler ---- */
 
 static bool is_own(const char *variable)
 {
@@ -114,8 +114,8 @@ static bool is_own(const char *variable)
 	return false;
 }
 
-/* Joins the own variables that are not NULL and the inherited ones. The caller frees the array. setenv would keep every
- * value for ever. */
+/* Builds an environment from the entries of `own` that are not NULL and the inherited variables. The caller frees the
+ * array. setenv is not used because it never frees old values. */
 static char **make_environment(char *const own[], size_t own_count)
 {
 	size_t count = 0, used = 0;
@@ -149,7 +149,7 @@ static int spawn(pid_t *child, const char *command, int input, int errors, int w
 	if (rc == 0)
 		rc = posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
 	if (rc == 0)
-		rc = posix_spawn_file_actions_adddup2(&actions, word_pipe, word_pipe); /* keeps it open */
+		rc = posix_spawn_file_actions_adddup2(&actions, word_pipe, word_pipe); /* keeps it open after exec */
 	if (rc == 0)
 		rc = posix_spawn(child, "/bin/sh", &actions, &attributes, words, variables);
 	posix_spawn_file_actions_destroy(&actions);
@@ -157,8 +157,8 @@ static int spawn(pid_t *child, const char *command, int input, int errors, int w
 	return -rc;
 }
 
-/* A failure to spawn is the result of a handler that has exited at once, so that its stream ends as any other.
- * `words` is among the variables, and gets its text here. */
+/* Opens the handler's stdin, reply pipe and stderr, and spawns it. If the spawn fails, the handler counts as exited
+ * with that error, so the usual cleanup applies. Fills in `words`, the entry of `variables` for CLOG_WORDS. */
 static int connect_and_spawn(struct handler *handler, struct handlers *handlers, const struct service_read *read,
                              char *const variables[], char words[static WORDS_VARIABLE_SIZE])
 {
@@ -203,7 +203,7 @@ int handler_start(struct handler *handler, struct handlers *handlers, const stru
 	return rc;
 }
 
-/* ---- Its end ---- */
+/* ---- Ending a handler ---- */
 
 static void reap(struct handler *handler, const struct handlers *handlers)
 {
@@ -230,11 +230,11 @@ bool handler_ended(struct handler *handler, struct handlers *handlers, bool reap
 		return false;
 	const int rc = relay_finish(&handlers->relay, handler->stream, handler->line);
 	if (rc == -EPIPE && handler->result != 0)
-		handler->result = rc; /* it may have failed because its stderr broke */
+		handler->result = rc; /* the command may have failed only because the relay died */
 	return rc != -EAGAIN;
 }
 
-/* The parent of the process with that name in /proc; 0 if there is none. Its `stat` would wait for its execve. */
+/* The parent of the process /proc/NAME, or 0. Reads `status`, because reading `stat` blocks during an execve. */
 static pid_t parent_of(const char *name)
 {
 	char text[512];
@@ -248,8 +248,8 @@ static pid_t parent_of(const char *name)
 	return line != NULL ? (pid_t)strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
 }
 
-/* Handlers stay in clog's process group, so that they get Ctrl-C and can use the terminal. A process that is stopped
- * first starts no more children, and keeps those that it has. */
+/* Kills a process and its descendants one by one: handlers share clog's process group, so that they get Ctrl-C and can
+ * use the terminal. Each process is stopped first, so that it neither forks nor orphans its children. */
 static void kill_tree(pid_t pid, unsigned generations) /* NOLINT(misc-no-recursion): generations bounds it */
 {
 	kill(pid, SIGSTOP);

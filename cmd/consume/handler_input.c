@@ -16,9 +16,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* ---- Words ---- */
+/* ---- Replies ---- */
 
-/* The length of the name of a word with which the text begins, or 0. */
+/* If the text begins with the name of a reply, sets *kind and returns the name's length. Otherwise returns 0. */
 static size_t name_size(const char *text, size_t size, enum service_word_kind *kind)
 {
 	const char *const *const names = service_word_names;
@@ -28,7 +28,7 @@ static size_t name_size(const char *text, size_t size, enum service_word_kind *k
 	return 0;
 }
 
-/* A handler that tries to say that it has failed must not get its record acknowledged. */
+/* Parses one reply. A malformed `release`, `retry` or `fail` becomes a retry, so the record is not acknowledged. */
 static void take_line(struct handler_words *words, const char *line, size_t size)
 {
 	struct clog_error err = {0};
@@ -44,7 +44,7 @@ static void take_line(struct handler_words *words, const char *line, size_t size
 	service_failure_copy(words->word.reason, sentence, strlen(sentence));
 }
 
-/* Returns how many bytes it has used. `working` needs no newline, as a pipe or a file does not keep writes apart. */
+/* Parses replies, and returns the bytes consumed. `working` needs no newline: pipes and files join separate writes. */
 static size_t take_text(struct handler_words *words, const char *text, size_t size, bool complete)
 {
 	size_t at = 0;
@@ -79,7 +79,7 @@ static void take_file(struct handler_input *input, uint64_t end, bool ended)
 	}
 }
 
-/* Reads only what is there now, because a handler may write without end. */
+/* Parses the replies in the pipe. Reads only the bytes that are there now, because a handler may never stop writing. */
 static void take_pipe(struct handler_input *input, bool ended)
 {
 	int left = 0;
@@ -95,7 +95,7 @@ static void take_pipe(struct handler_input *input, bool ended)
 	} while (left > 0);
 }
 
-/* ---- A plain input ---- */
+/* ---- Plain inputs: the memfd itself is stdin ---- */
 
 static void take_events(struct handler_inputs *inputs)
 {
@@ -120,8 +120,8 @@ static bool was_written(const struct handler_input *input)
 	return input->modified.tv_sec != 0;
 }
 
-/* Sets the position to what the handler has written first, and gives the end of what it has written. Returns whether
- * the record is as it was. A word may have letters in common with the bytes that it has replaced. */
+/* Compares the file with the record to find the handler's writes, and sets input->position and *end to their bounds.
+ * Returns whether the record is intact. A reply may begin with the same letters as the bytes that it overwrote. */
 static bool find_writes(struct handler_input *input, uint64_t *end)
 {
 	char *const copy = malloc(input->size + HANDLER_INPUT_WORD_SIZE_MAX);
@@ -144,9 +144,10 @@ static bool find_writes(struct handler_input *input, uint64_t *end)
 	return intact;
 }
 
-/* The words are read only at the end, as inotify would report clog's own reads. `working` has done no harm if the
- * handler had come to the record's end, and has read nothing since. Before Linux 6.5 inotify does not report splice(2),
- * which may have passed over words that came by /dev/stdin. */
+/* After the handler has ended, parses the replies in a plain stdin and decides whether they corrupted its input. Not
+ * earlier, because inotify would report clog's own reads. `working` was harmless if the handler had reached the end of
+ * the record and read nothing afterwards. Before Linux 6.5 inotify does not report splice(2), which may have consumed
+ * replies that were written through /dev/stdin. */
 static void judge_plain(struct handler_input *input, uint64_t end)
 {
 	struct handler_words *words = &input->words;
@@ -158,7 +159,7 @@ static void judge_plain(struct handler_input *input, uint64_t end)
 	*words = (struct handler_words){.stray = piped.stray};
 	take_file(input, end, true);
 	words->garbled = (words->working && !finished) || ((words->working || words->decided) && input->read_after);
-	/* A `working` that has replaced the same text leaves no trace. */
+	/* If the record contains "working", a reply may have overwritten just that text without a trace. */
 	words->garbled |= intact && end == input->size &&
 	                  memmem(input->record, input->size, "working", strlen("working"));
 	words->stray &= !words->garbled;
@@ -177,7 +178,7 @@ static void listen_to_plain(struct handler_input *input, const struct stat *stat
 		judge_plain(input, (uint64_t)status->st_size);
 }
 
-/* It is opened anew, because inotify may ignore the descriptor that memfd_create has given. */
+/* Makes the memfd itself the handler's stdin. Reopens it, because inotify may ignore memfd_create's descriptor. */
 static int open_plain(struct handler_input *input)
 {
 	char path[32];
@@ -198,7 +199,7 @@ static int open_plain(struct handler_input *input)
 	return fd < 0 ? -errno : fd;
 }
 
-/* ---- Any input ---- */
+/* ---- All inputs ---- */
 
 void handler_inputs_open(struct handler_inputs *inputs)
 {
@@ -228,7 +229,7 @@ int handler_input_open(struct handler_input *input, struct handler_inputs *input
 	int ends[2];
 	if (pipe2(ends, O_CLOEXEC) != 0)
 		return -errno;
-	fchmod(ends[1], 0622); /* a handler that changes its user may open it */
+	fchmod(ends[1], 0622); /* so that a handler that changes its user can open it */
 	fcntl(ends[0], F_SETFL, O_NONBLOCK);
 	*input = (struct handler_input){
 		.inputs = inputs, .position = size, .pipe = ends[0], .record = record, .size = size, .watch = -1};

@@ -1,13 +1,13 @@
-/* handler_input: a handler's stdin, from which it reads its record, and the words that it writes there or to the pipe
- * CLOG_WORDS.
+/* handler_input: a handler's stdin, from which it reads its record, and the replies (*words*, such as `ok` or
+ * `working`) that it writes to stdin or to the pipe CLOG_WORDS.
  *
  * Stdin is a file, not a pipe or a socket: handlers seek in it, map it and ask for its size, need not read it, and
- * never see half a record if clog dies. A memory file has the record. The handler gets that file through input_fs.h,
- * which hides the words behind the record.
+ * never see half a record if clog dies. The record is in a memfd. If possible, the handler gets that file through
+ * input_fs.h, which stores replies after the record and hides them.
  *
- * Otherwise it gets the memory file itself: a *plain* input. A word then changes the file and its position, which is
- * harmless only once the handler has read all. So clog watches the order of reads and writes, and distrusts the run
- * unless it can prove that. */
+ * Otherwise it gets the memfd itself: a *plain* input. A reply then changes the file and its position, which is
+ * harmless only if the handler has read everything. So clog watches the order of reads and writes, and discards the
+ * result of the run unless it can prove that. */
 #ifndef CLOG_CMD_CONSUME_HANDLER_INPUT_H
 #define CLOG_CMD_CONSUME_HANDLER_INPUT_H
 
@@ -16,55 +16,55 @@
 
 #include <time.h>
 
-#define HANDLER_INPUT_WORD_SIZE_MAX 4096u /* bytes of a word with its arguments; the rest is cut off */
+#define HANDLER_INPUT_WORD_SIZE_MAX 4096u /* the longest reply in bytes, with arguments; the rest is cut off */
 
-/* What all inputs share. */
+/* The state that the stdin files of all handlers share. */
 struct handler_inputs {
 	struct input_fs fs;
-	int inotify;                   /* -1: there is none */
-	struct handler_input *watched; /* the plain ones */
+	int inotify;                   /* watches the plain inputs; -1: not open */
+	struct handler_input *watched; /* the list of plain inputs */
 };
 
-/* What a handler has written. */
+/* The replies that a handler has written. */
 struct handler_words {
-	bool working; /* since the last call */
-	bool stray;   /* text that is no word */
-	bool garbled; /* it may have read something else than its record, so its result means nothing */
+	bool working; /* it wrote `working` since the last handler_input_listen */
+	bool stray;   /* it wrote text that is not a valid reply */
+	bool garbled; /* its replies may have corrupted the record that it read, so ignore its result */
 	bool decided;
-	/* Then: the first word other than `working`. An invalid `release`, `retry` or `fail` counts as `retry later`,
-	 * with a reason that says so. */
+	/* If `decided`: the first reply other than `working`. An invalid `release`, `retry` or `fail` counts as `retry
+	 * later`, with a reason that says so. */
 	struct service_word word;
 };
 
 struct handler_input {
 	struct handler_inputs *inputs;
 	int memory;
-	uint64_t position; /* in the memory file: of the first word that is not read yet */
+	uint64_t position; /* where the first unread reply begins in the file `memory` */
 	int pipe;
-	char piped[HANDLER_INPUT_WORD_SIZE_MAX]; /* the beginning of a line from it */
+	char piped[HANDLER_INPUT_WORD_SIZE_MAX]; /* an incomplete line read from `pipe` */
 	size_t piped_size;
 	struct handler_words words;
 	bool plain;
-	/* Of a plain one. */
+	/* Only for a plain input, where the handler's stdin is the memfd itself. */
 	struct handler_input *next, **place;
 	const char *record;
 	size_t size;
-	int watch;                /* -1: there is none */
-	struct timespec modified; /* 0: never */
+	int watch;                /* the inotify watch, or -1 */
+	struct timespec modified; /* the file's last seen mtime; 0: never written */
 	bool written, read, read_after, reopened;
 };
 
-/* As sidecar_start and sidecar_stop. */
+/* Start and stop the sidecar that serves stdin files. Start it before clog starts a thread. */
 void handler_inputs_open(struct handler_inputs *inputs);
 void handler_inputs_close(struct handler_inputs *inputs);
 
-/* Gives the handler's stdin and its end of the pipe, which the caller closes. The record is borrowed until
- * handler_input_close. 0 or a negative errno. */
+/* Creates a handler's stdin and its end of the reply pipe; the caller closes both. The record must stay valid until
+ * handler_input_close. Returns 0 or a negative errno. */
 int handler_input_open(struct handler_input *input, struct handler_inputs *inputs, const void *record, size_t size,
                        int *stdin_fd, int *pipe_fd);
 void handler_input_close(struct handler_input *input);
-/* Reads the words so far. Until the handler has `ended`, a word without a newline may be incomplete, and any write to
- * a plain input counts as `working`. */
+/* Reads the handler's replies so far. Until it has `ended`, a reply without a newline may be incomplete, and any write
+ * to a plain input counts as `working`. */
 struct handler_words handler_input_listen(struct handler_input *input, bool ended);
 
 #endif

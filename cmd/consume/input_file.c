@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define UNCACHED_SIZE_MAX 64u /* bytes of a record that are cheap to read one by one */
-#define UNCACHED_READS 16u    /* before stdin is cached, beside one for each page */
+#define UNCACHED_SIZE_MAX 64u /* records up to this size are never cached: reading them bytewise is cheap */
+#define UNCACHED_READS 16u    /* stdin is cached after this many reads, plus one for each page */
 #define PAGE 4096u
 
 static bool bytewise; /* a handler has made many small reads. Until then, records of up to a page are uncached */
@@ -38,7 +38,7 @@ static void tell_clog(const struct input_file *file)
 {
 	*file->caching = false;
 	struct stat status = {0};
-	fstat(file->memory, &status); /* its other bits may be sealed */
+	fstat(file->memory, &status); /* keep the other mode bits: they may be sealed */
 	fchmod(file->memory, (status.st_mode & ACCESSPERMS) | (file->doubted || file->raised ? INPUT_FS_DOUBTED : 0));
 }
 
@@ -50,13 +50,13 @@ static void doubt_if(struct input_file *file, bool overlap)
 	}
 }
 
-/* An appended word raises the kernel's size until it asks again. A read that ends in that moment goes on in the last
- * page of the cache, and may find zeros there. */
+/* Checks a read that fills the page cache, and doubts the run if it may see wrong bytes. An appended reply raises the
+ * kernel's cached size until the kernel asks again. A read at that moment continues into the zeros of the last page. */
 static void note_fill(struct input_file *file, bool last_page, uint32_t thread)
 {
 	const bool continues_read = file->extended && thread == file->finisher && thread != file->checker;
 	const bool beside_writer = file->writers > 0 && (file->cached_readers > 0 || file->finisher != 0);
-	file->reads_left = 0; /* a mapping would show a word that goes through the cache */
+	file->reads_left = 0; /* never cache stdin now: a mapping would show replies written through the cache */
 	doubt_if(file, file->overwritten || (last_page && (continues_read || beside_writer)));
 }
 
@@ -66,7 +66,7 @@ static void note_stdin_read(struct input_file *file, bool finished, uint32_t thr
 		file->finisher = thread;
 	if (file->raised) {
 		file->raised = false;
-		doubt_if(file, file->first.shift == 0); /* it was a pread(2) elsewhere */
+		doubt_if(file, file->first.shift == 0); /* the read was a pread(2) at another position */
 		tell_clog(file);
 	}
 	if (file->reads_left > 0 && --file->reads_left == 0) {
@@ -75,7 +75,7 @@ static void note_stdin_read(struct input_file *file, bool finished, uint32_t thr
 	}
 }
 
-/* A mapping sends no request if its pages are cached, but the stat(2) before it does. */
+/* Uncaches stdin at a stat(2), which may precede an mmap(2). A mapping of cached pages sends no request itself. */
 static void note_stat(struct input_file *file)
 {
 	if (file->cached) {
@@ -84,7 +84,7 @@ static void note_stat(struct input_file *file)
 	}
 }
 
-/* The cache may split a word at the end of a page. */
+/* Checks a write to stdin, and doubts the run if the page cache may have split the reply or shown it to a reader. */
 static void note_stdin_write(struct input_file *file, const struct fuse_write_in *write, const char *bytes)
 {
 	const bool cached = file->cacheable && !(write->flags & O_DIRECT);
@@ -101,7 +101,8 @@ bool input_file_size_varies(const struct input_file *file)
 	return file->cacheable && file->first.shift > 0 && file->first.end >= file->size;
 }
 
-/* lseek(2) would wait for the call that is being served. The fdinfo of a regular file of one's own waits for nobody. */
+/* Reads a file position from /proc/self/fdinfo, which never blocks here. lseek(2) would wait for the FUSE call that
+ * this process is serving. */
 static bool find_position(int fd, uint64_t *position)
 {
 	char path[40], text[32] = "";
@@ -115,8 +116,9 @@ static bool find_position(int fd, uint64_t *position)
 	return found;
 }
 
-/* The kernel asks in the same way for a read and for SEEK_END, and a stat(2) may overtake the answer. So the run is in
- * doubt until the read has come. sendfile(2) asks once more before it moves the position. */
+/* After a reply, reports a larger size so that the kernel lets the handler read the record's last bytes. The kernel
+ * asks in the same way for a read and for SEEK_END, and a stat(2) may overtake the answer. So the run stays in doubt
+ * until the read arrives. sendfile(2) asks once more before it moves the position. */
 uint64_t input_file_size(struct input_file *file, const struct input_opening *opening, uint32_t thread)
 {
 	uint64_t position;
@@ -136,7 +138,7 @@ uint64_t input_file_size(struct input_file *file, const struct input_opening *op
 	return end;
 }
 
-/* ---- Any file ---- */
+/* ---- All files ---- */
 
 struct input_file *input_file_create(int memory, uint64_t size, bool *caching)
 {
@@ -160,7 +162,7 @@ void input_file_destroy(struct input_file *file)
 	free(file);
 }
 
-/* FOPEN_NOFLUSH keeps the sidecar from waiting for itself here. */
+/* The close would send a FUSE flush to this very process and deadlock, but FOPEN_NOFLUSH prevents that. */
 void input_file_drop_copy(struct input_file *file)
 {
 	set_cached(file, false);
@@ -221,7 +223,7 @@ int input_file_write(struct input_file *file, struct input_opening *opening, con
 {
 	const size_t size = MIN(write->size, HANDLER_INPUT_WORD_SIZE_MAX - 1);
 	if (write->write_flags & FUSE_WRITE_CACHE)
-		return 0; /* no word: the handler has changed its shared mapping */
+		return 0; /* not a reply: the handler has changed its shared mapping */
 	if (opening == &file->first)
 		note_stdin_write(file, write, bytes);
 	file->extended |= write->offset + write->size > file->size;

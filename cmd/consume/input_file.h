@@ -1,18 +1,19 @@
-/* input_file: a file of input_fs.h, inside its sidecar. It shows a record, and hides the words that are written to it.
+/* input_file: a handler's stdin, as the sidecar of input_fs.h serves it. Reads return the record, and replies that are
+ * written to the file stay hidden.
  *
- * A write moves the kernel's position as a read does, and the handler must not miss as many bytes. So later positions
- * are shifted, by the same rule as for `take`. That works only if every read is a request. But a shell's `read` asks
- * for one byte at a time, and needs the page cache. FUSE has no open file that caches reads and leaves writes out of
- * the cache, so there are two kinds:
+ * A write advances the kernel's file position as a read does, and the handler must not miss that many bytes. So later
+ * positions are shifted back, by the same rule as for the mount's `take`. That works only if every read reaches the
+ * sidecar. But a shell's `read` asks for one byte at a time, and needs the page cache. FUSE cannot cache an open file's
+ * reads without caching its writes, so there are two kinds of file:
  *
- * - An *uncached* file has FOPEN_DIRECT_IO, which cannot be taken back.
- * - A *cacheable* file has O_DIRECT instead. The sidecar keeps a copy of stdin, and clears that flag from many small
- *   reads until the first word. Until then a read-only /dev/stdin is cached, too.
+ * - An *uncached* file has FOPEN_DIRECT_IO, which cannot be undone.
+ * - A *cacheable* file has O_DIRECT instead. The sidecar keeps a duplicate of stdin, and clears that flag after many
+ *   small reads, until the first reply. Until then a read-only /dev/stdin is cached, too.
  *
- * The kernel ends the reads of a cacheable file at its own idea of the size. A word can raise that for a moment, and
- * the sidecar must raise it for the last bytes of a shifted record. If requests show that another call may have met
- * such a size, or a word in the cache, the run is *doubted*, and clog repeats it. Once a handler has read after a
- * word, all later files are uncached. */
+ * The kernel ends the reads of a cacheable file at the size that it has cached. A reply can raise that size for a
+ * moment, and the sidecar must raise it for the last bytes of a shifted record. If requests show that another call may
+ * have seen such a size, or a reply in the cache, the run is *doubted*, and clog repeats it. Once a handler has read
+ * after a reply, all later files are uncached. */
 #ifndef CLOG_CMD_CONSUME_INPUT_FILE_H
 #define CLOG_CMD_CONSUME_INPUT_FILE_H
 
@@ -21,57 +22,58 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* An open file. Positions are shifted for as long as they stay between the end of the last write and the end of the
- * reads since. */
+/* One open of the file. Writes advance the kernel's position, so reads subtract `shift` from it. That holds while the
+ * position stays between `begin`, the end of the last write, and `end`, the end of the reads since. */
 struct input_opening {
 	uint64_t shift;
 	uint64_t begin, end;
-	uint64_t last;   /* where the last read began */
-	unsigned *count; /* the file's `writers` or `cached_readers`, if it is among them */
+	uint64_t last;   /* the position at which the last read began */
+	unsigned *count; /* the counter that includes this open: the file's `writers` or `cached_readers`, or NULL */
 };
 
 struct input_file {
 	int memory;
-	uint64_t size;              /* of the record */
-	uint64_t end;               /* of the words behind it */
+	uint64_t size;              /* of the record, which begins the memfd `memory` */
+	uint64_t end;               /* where the replies end, which are stored after the record */
 	uint64_t created;           /* in seconds since 1970 */
-	struct input_opening first; /* stdin */
-	bool *caching;              /* shared by all files: new ones are cacheable */
+	struct input_opening first; /* the first open, which is the handler's stdin */
+	bool *caching;              /* shared by all files: whether new ones may be cacheable */
 	bool cacheable;
-	/* Of a cacheable one. */
-	struct input_file *next, **place; /* among those that have a copy */
-	int name;                         /* clog's descriptor of the memory file */
-	int copy;                         /* of stdin; -1: there is none */
-	uint64_t reads_left;              /* until stdin is cached; 0: it is, or never will be */
-	unsigned writers;                 /* other openings that can write */
-	unsigned cached_readers;          /* other openings that use the page cache */
-	uint32_t finisher;                /* the thread that has last read stdin to its end, or 0 */
-	uint32_t checker; /* the thread that has last asked for the size, if no word can have raised it since; or 0 */
-	bool cached;      /* stdin is */
-	bool extended;    /* a word has ended behind the record */
-	bool overwritten; /* a word has gone through the page cache */
-	bool raised;      /* the size was raised for a read that has not come yet */
+	/* Only for a cacheable file. */
+	struct input_file *next, **place; /* in the list of files that have a `copy` */
+	int name;                /* the number of clog's descriptor for the memfd; identifies the file in messages */
+	int copy;                /* a duplicate of the handler's stdin, or -1 */
+	uint64_t reads_left;     /* reads until stdin switches to the page cache; 0: it has, or never will */
+	unsigned writers;        /* opens for writing, other than stdin */
+	unsigned cached_readers; /* opens that use the page cache, other than stdin */
+	uint32_t finisher;       /* the last thread that read stdin to its end, or 0 */
+	uint32_t checker;        /* the last thread that asked for the size; 0 if a reply may have raised it since */
+	bool cached;             /* stdin uses the page cache now */
+	bool extended;           /* a reply was written past the end of the record */
+	bool overwritten;        /* a reply has overwritten a part of the record in the page cache */
+	bool raised;             /* a larger size was reported, for a read that has not arrived yet */
 	bool doubted;
 };
 
-/* Takes over the memory file. NULL if there is no memory. */
+/* Creates a file that owns the memfd `memory`. Returns NULL if out of memory. */
 struct input_file *input_file_create(int memory, uint64_t size, bool *caching);
 void input_file_destroy(struct input_file *file);
-/* Closes `copy`, which would keep the file system alive. Stdin is not cached from then on. */
+/* Closes the duplicate of stdin, which would keep the file system alive. Stdin is uncached from then on. */
 void input_file_drop_copy(struct input_file *file);
 
-/* Opens the file again with the flags of open(2). *cached: it may use the page cache. NULL if there is no memory. */
+/* Opens the file again with the flags of open(2), and sets *cached if it may use the page cache. NULL: no memory. */
 struct input_opening *input_file_open(struct input_file *file, uint32_t flags, bool *cached);
 void input_file_close(struct input_file *file, struct input_opening *opening);
 
-/* Returns the number of bytes, or a negative errno. */
+/* Serves a FUSE read of the record into `bytes`. Returns the number of bytes, or a negative errno. */
 ssize_t input_file_read(struct input_file *file, struct input_opening *opening, const struct fuse_read_in *read,
                         uint32_t thread, char *bytes);
-/* Appends one line to the memory file. It changes `bytes`, which has room for a word. 0 or a negative errno. */
+/* Serves a FUSE write by appending it to the memfd as one line. Modifies `bytes`, which must have space for the longest
+ * reply. Returns 0 or a negative errno. */
 int input_file_write(struct input_file *file, struct input_opening *opening, const struct fuse_write_in *write,
                      char *bytes);
 
-/* The size to report. `opening` is NULL for stat(2). */
+/* Returns the size to report to the kernel. `opening` is NULL for stat(2). */
 uint64_t input_file_size(struct input_file *file, const struct input_opening *opening, uint32_t thread);
 /* Whether the kernel must ask for the size before each read. */
 bool input_file_size_varies(const struct input_file *file);

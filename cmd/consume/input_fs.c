@@ -1,4 +1,4 @@
-/* It speaks the kernel's protocol itself: libfuse mounts only on a folder, and Debian 12's has no FUSE_TMPFILE. */
+/* Speaks the FUSE protocol directly: libfuse mounts only on a folder, and Debian 12's has no FUSE_TMPFILE. */
 #include "cmd/consume/input_fs.h"
 
 #include "base/chain/chain.h"
@@ -18,18 +18,18 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define TRANSFER_SIZE_MAX (128u << 10) /* bytes of one read or write: FUSE's default of 32 pages */
+#define TRANSFER_SIZE_MAX (128u << 10) /* the most bytes in one read or write: FUSE's default of 32 pages */
 #define ALLOW_MMAP (1u << (36 - 32))   /* FUSE_DIRECT_IO_ALLOW_MMAP in flags2, which older headers lack */
-#define TRUSTED_S 3600u                /* for which the kernel may keep attributes */
+#define TRUSTED_S 3600u                /* how long the kernel may cache attributes */
 
-/* From clog, about one file. */
+/* A message from clog to the sidecar about one file. */
 struct message {
 	enum {
-		MESSAGE_MEMORY, /* with the memory file, before clog creates the file */
-		MESSAGE_STDIN,  /* after that; with the file if it may be cached */
-		MESSAGE_END,    /* its handler has ended */
+		MESSAGE_MEMORY, /* carries the memfd; sent before clog creates the file */
+		MESSAGE_STDIN,  /* sent after the creation; carries the file if it may be cached */
+		MESSAGE_END,    /* the file's handler has ended */
 	} kind;
-	int name; /* clog's descriptor of the memory file */
+	int name; /* identifies the file: the number of clog's descriptor for the memfd */
 	uint64_t size;
 };
 
@@ -48,13 +48,13 @@ struct request {
 	};
 };
 
-/* The address of a file is its node's id, and that of an opening its handle. */
+/* The FUSE server. Node ids are addresses of struct input_file, and file handles those of struct input_opening. */
 struct server {
 	int device;
 	int socket; /* -1: clog has ended */
 	bool caching;
-	struct input_file *newest; /* from MESSAGE_MEMORY to MESSAGE_STDIN */
-	struct input_file *copied; /* those that have a copy of stdin */
+	struct input_file *newest; /* the file being set up, between MESSAGE_MEMORY and MESSAGE_STDIN */
+	struct input_file *copied; /* the list of files for which the server has a duplicate of stdin */
 	struct request request;
 };
 
@@ -65,7 +65,7 @@ static void send_to_kernel(const struct server *server, uint64_t unique, int cod
 	struct fuse_out_header head = {.len = (uint32_t)(sizeof head + size), .error = code, .unique = unique};
 	const struct iovec parts[] = {{&head, sizeof head}, {(void *)data, size}};
 	if (writev(server->device, parts, 2) < 0 && errno != ENOENT && errno != ENODEV)
-		_exit(1); /* the caller would wait for ever */
+		_exit(1); /* otherwise the requesting process would wait forever */
 }
 
 static void reply(const struct server *server, int error, const void *data, size_t size)
@@ -78,7 +78,8 @@ static void *address(uint64_t number)
 	return (void *)(uintptr_t)number; /* NOLINT(performance-no-int-to-ptr): the kernel returns what we gave it */
 }
 
-/* Another mtime makes the kernel drop its pages. It does that in the caller: the sidecar would wait for their locks. */
+/* The mtime changes once a reply has overwritten cached pages, which makes the kernel drop them. It does so in the
+ * requesting process; if the sidecar invalidated the pages, it would wait for their locks. */
 static struct fuse_attr attributes(uint64_t node)
 {
 	const struct input_file *file = node == FUSE_ROOT_ID ? &(struct input_file){0} : address(node);
@@ -157,7 +158,7 @@ static void write_word(struct server *server, struct input_file *file)
 	reply(server, rc, &written, sizeof written);
 }
 
-/* A file is looked up once, when it is created, so the first FORGET is its end. */
+/* Destroys a file at its first FUSE_FORGET: the kernel looks each file up only once, when it is created. */
 static void forget(uint64_t node)
 {
 	if (node != FUSE_ROOT_ID)
@@ -188,7 +189,7 @@ static void serve(struct server *server)
 		open_again(server, address(node));
 		break;
 	case FUSE_GETATTR:
-	case FUSE_SETATTR: /* `> /dev/stdin` truncates nothing */
+	case FUSE_SETATTR: /* ignored, so that `> /dev/stdin` does not truncate */
 		show_attributes(server, node);
 		break;
 	case FUSE_STATFS:
@@ -210,7 +211,7 @@ static void serve(struct server *server)
 	case FUSE_BATCH_FORGET:
 		forget_many(&server->request);
 		break;
-	case FUSE_INTERRUPT: /* every request is answered at once */
+	case FUSE_INTERRUPT: /* nothing to interrupt: every request is answered at once */
 		break;
 	default:
 		reply(server, server->request.head.opcode == FUSE_IOCTL ? -ENOTTY : -ENOSYS, NULL, 0);
@@ -219,7 +220,7 @@ static void serve(struct server *server)
 
 /* ---- Messages ---- */
 
-/* Of all files if the name is -1. */
+/* Closes the duplicate of stdin of the file with this name, or of all files if the name is -1. */
 static void drop_copies(struct server *server, int name)
 {
 	for (struct input_file *file = server->copied; file != NULL; file = file->next)
@@ -277,7 +278,8 @@ static bool set_number(int context, const char *option, unsigned number)
 	return fsconfig(context, FSCONFIG_SET_STRING, option, text, 0) == 0;
 }
 
-/* Returns the descriptor of the root, or -1. *for_all: it serves every user that a handler can become. */
+/* Mounts the file system without a mount point. Returns the descriptor of its root, or -1. Sets *for_all if every user
+ * that a handler can become may access it. */
 static int mount_nowhere(struct server *server, bool *for_all)
 {
 	int context = fsopen("fuse", 0), root = -1;
@@ -296,7 +298,8 @@ static int mount_nowhere(struct server *server, bool *for_all)
 	return root;
 }
 
-/* False once the file system has ended. poll(2) looks at the socket last, so no request overtakes a message. */
+/* Waits for the next FUSE request, and handles clog's messages meanwhile. Returns false once the file system has ended.
+ * poll(2) checks the socket last, so no request overtakes an earlier message. */
 static bool receive(struct server *server)
 {
 	for (;;) {
@@ -329,7 +332,7 @@ static void run(int socket)
 	                                     .flags2 = offer->flags2 & ALLOW_MMAP,
 	                                     .max_write = TRANSFER_SIZE_MAX};
 	as_good &= choice.flags2 != 0;
-	server.caching = as_good; /* otherwise it serves only handlers that read after a word */
+	server.caching = as_good; /* otherwise only handlers that read after a reply use it */
 	reply(&server, 0, &choice, sizeof choice);
 	sidecar_send(socket, &as_good, sizeof as_good, root);
 	close(root);
@@ -345,7 +348,8 @@ void input_fs_start(struct input_fs *fs)
 	if (sidecar_start(&fs->sidecar, "exec-stdin", run, false) == 0)
 		sidecar_receive(fs->sidecar.socket, &fs->used, sizeof fs->used, &fs->root, true);
 	fs->caches = fs->used;
-	/* Until it has asked, the kernel takes the folder for root's, whom a user namespace does not know. */
+	/* The fstat is needed: until then the kernel takes the folder for root's, whom a user namespace does not
+	 * map. */
 	if (fs->root < 0 || fstat(fs->root, &(struct stat){0}) != 0)
 		input_fs_stop(fs);
 }
@@ -369,14 +373,14 @@ static int tell(const struct input_fs *fs, struct message message, int fd)
 	return sidecar_send(fs->sidecar.socket, &message, sizeof message, fd);
 }
 
-/* Without O_DIRECT, sendfile(2) would read the page cache, where positions are not shifted. O_TMPFILE takes
- * Linux 6.1. */
+/* Creates a file without a name. Without O_DIRECT, sendfile(2) would read the page cache, where positions are not
+ * shifted past replies. O_TMPFILE on FUSE needs Linux 6.1. */
 static int create_unnamed(int root)
 {
 	const int flags = O_RDWR | O_DIRECT | O_CLOEXEC;
 	int fd = openat(root, ".", O_TMPFILE | flags, 0600);
 	if (fd < 0 && errno == EOPNOTSUPP && (fd = openat(root, "record", O_CREAT | O_EXCL | flags, 0600)) >= 0)
-		unlinkat(root, "record", 0); /* if that fails, so does the next open */
+		unlinkat(root, "record", 0); /* if this fails, so does the next open */
 	return fd < 0 ? -errno : fd;
 }
 
@@ -388,7 +392,7 @@ int input_fs_open(struct input_fs *fs, int memory, uint64_t size)
 	if (rc == 0)
 		rc = create_unnamed(fs->root);
 	if (rc < 0)
-		input_fs_stop(fs); /* the next file must not get a memory file that is left in the socket */
+		input_fs_stop(fs); /* or the next file would get the memfd that is left in the socket */
 	else
 		tell(fs, (struct message){MESSAGE_STDIN, memory, size}, fs->caches ? rc : -1);
 	return rc;

@@ -1,4 +1,4 @@
-/* When a worker that takes and does not follow the log is done. It waits for records that other workers have, for
+/* Decides when a worker that uses takes without --follow is done. It waits for records that other workers have, for
  * retries and for the reader's delay. It does not wait for a due time or for the end of a `release TIME`. */
 #include "cmd/consume/job.h"
 
@@ -14,7 +14,8 @@ static bool is_for_later(const struct service_failing *row, uint64_t now_ns)
 	                                 row->cause == SERVICE_CAUSE_DUE_AT);
 }
 
-/* Counts the waiting records from an offset up to the end. False if they cannot be listed, or one is not for later. */
+/* Counts the waiting records between `from` and source->end. Returns false if the listing fails, or if one of them is
+ * worth waiting for because it is not postponed to a future time. */
 static bool count_later(struct jobs *jobs, struct service_failing *rows, uint64_t from, uint64_t *count)
 {
 	const struct jobs_source *source = jobs->source;
@@ -48,11 +49,11 @@ static bool none_is_in_hand(const struct jobs_source *source, struct service_hol
 	       (command.holder_count == 0 || rows[0].offset >= source->end);
 }
 
-/* The listing begins at the record that the last one stopped at, which most likely still is not for later. It does not
- * depend on the reader's `waiting`, which a full disk may keep at 0.
+/* Whether all unfinished records below source->end are postponed. First checks from the record that blocked the last
+ * check, which most likely still does. Ignores the reader's count `waiting`, which a full disk may keep at 0.
  *
- * `handled` may include records past the end. New records go out in order, so all below the end have gone out then, and
- * one that is neither done nor waiting is in a worker's hand. */
+ * `handled` may include records past the end. But new records are delivered in order, so then all below the end have
+ * been delivered, and any that is neither done nor waiting is with a worker. */
 static bool is_rest_for_later(struct jobs *jobs, union service_rows *rows, uint64_t handled, uint64_t span)
 {
 	uint64_t later;

@@ -1,4 +1,4 @@
-/* Records under a hold. This process counts the attempts, and waits between them. */
+/* Gets records by holding the reader. This process itself counts the attempts, and waits between them. */
 #include "cmd/consume/job.h"
 
 #include "base/error/error.h"
@@ -27,18 +27,18 @@ int jobs_next_held(struct jobs_source *source, int timeout_ms, struct service_re
 	return rc;
 }
 
-/* A skip, a move, a trim or a new delivery ends the pause early. */
+/* Whether the pause before a retry still lasts. A skip, a seek, a trim or new delivery settings end it early. */
 static bool is_pausing(struct job *job)
 {
 	struct jobs_source *source = job->jobs->source;
 	if (jobs_now_ms() >= job->again_ms || !client_consumer_stays_at(source->consumer, source->answer.offset))
 		job->again_ms = 0;
 	else if (source->answer.word.pause_ns != 0)
-		client_consumer_working(source->consumer); /* or the timeout would cut the pause short */
+		client_consumer_working(source->consumer); /* or the reader's timeout would cut the pause short */
 	return job->again_ms != 0;
 }
 
-/* The server that renews the hold may not know yet that the log has due times. */
+/* Checks the record itself, because the server that renews the hold may not know yet that the log has due times. */
 static bool has_due_time(const struct service_record *record)
 {
 	struct service_due due;
@@ -89,13 +89,13 @@ static void say(struct job *job, const struct service_word *word)
 	if (word->kind == SERVICE_WORD_OK)
 		client_consumer_acknowledge(source->consumer);
 	else
-		client_consumer_repeat(source->consumer); /* it comes again only if the reader is still ours */
+		client_consumer_repeat(source->consumer); /* redelivered only if we still hold the reader */
 	job->again_ms = jobs_now_ms() + pause_ms(job, word);
 	source->answer = (struct jobs_answer){.offset = job->read.record.offset,
 	                                      .attempt = job->attempt + !releases,
 	                                      .word = *word,
 	                                      .until_ms = job->again_ms};
-	/* Only takes let later records pass this one. */
+	/* Switch to takes: only they let later records overtake a postponed one. */
 	if (releases && word->pause_ns != 0 && !source->lacks_takes)
 		source->error = JOBS_NEED_TAKES;
 }
@@ -110,7 +110,7 @@ static bool tend(struct job *job)
 	return false;
 }
 
-/* Over a connection of its own: the consumer owns the other one. */
+/* Opens a separate connection, because the consumer owns the main one. */
 static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
 {
 	struct clog_error err = {0};
@@ -125,7 +125,7 @@ static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
 	return status == CLOG_OK ? 0 : -EHOSTUNREACH;
 }
 
-/* A job that has no command and no pause waits in fetch. */
+/* Waits while a command runs or a pause lasts. Otherwise returns at once, because fetch waits for the next record. */
 static void wait_for_news(struct jobs *jobs, bool busy)
 {
 	const uint64_t now_ms = jobs_now_ms(), again_ms = jobs->all[0].again_ms;

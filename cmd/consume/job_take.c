@@ -1,4 +1,4 @@
-/* Records by takes. The cluster counts the attempts, and waits between them. */
+/* Gets records by takes from the work queue. The cluster counts the attempts, and waits between them. */
 #include "cmd/consume/job.h"
 
 #include "cmd/tool/remote.h"
@@ -10,10 +10,10 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#define DAMAGE_PAUSE_MS 3000u /* of a job that was given a record that cannot be read */
-#define REPEAT_MS 3000u       /* between two tries of a `release TIME` that the cluster does not obey */
-#define LOOK_SHARE 4u         /* the time between two looks for the end, as a multiple of what one takes */
-#define LOOK_MAX_MS 10000u    /* and at most */
+#define DAMAGE_PAUSE_MS 3000u /* how long a slot pauses after getting a record that cannot be read */
+#define REPEAT_MS 3000u       /* the interval for repeating a `release TIME` that the cluster has not stored */
+#define LOOK_SHARE 4u         /* the interval between checks for the end, as a multiple of one check's duration */
+#define LOOK_MAX_MS 10000u    /* the upper bound for the interval between checks for the end */
 
 static struct service *service_of(const struct jobs *jobs)
 {
@@ -34,7 +34,7 @@ static void on_take(struct service_take *take, void *arg)
 	if (take->state == SERVICE_TAKE_IN_HAND) {
 		service_cursor_drop(cursor);
 		cursor->offset = take->offset;
-		service_cursor_peek(cursor, 1); /* from here it needs no round trip */
+		service_cursor_peek(cursor, 1); /* reading inside this callback saves a round trip */
 	}
 	wake(job->jobs);
 }
@@ -46,8 +46,8 @@ static void end_take(struct job *job)
 	job->taking.asked = job->taking.seen = job->taking.repeats = false;
 }
 
-/* Leaves the record, if there is one, to others, and asks again later. An error that will not pass ends all jobs. A
- * worker that follows the log outlasts a damaged record, which the cluster may repair or an operator skip. */
+/* Ends the take, which leaves its record to other workers, and pauses the slot. A permanent error stops all slots. With
+ * --follow, a damaged record is not permanent: the cluster may repair it, or an operator skip it. */
 static void pause_job(struct job *job, int error)
 {
 	static const int passing[] = {0,          -EAGAIN, -ECANCELED, -EHOSTUNREACH, -ENOENT,
@@ -95,7 +95,7 @@ static void report(const struct job *job)
 		                : remote_meaning(take->status));
 }
 
-/* Ends a take that is over. */
+/* Cleans up a take that the cluster has ended, and reports a failure. */
 static void close_take(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
@@ -134,7 +134,7 @@ static bool has_record(const struct job *job)
 	return job->taking.asked && job->taking.take.state == SERVICE_TAKE_IN_HAND;
 }
 
-/* A take that refuses the word is over, and close_take reports that. */
+/* Sends a reply for the record. The result is ignored: only a take that is over refuses, and close_take reports it. */
 static void say(struct job *job, const struct service_word *word)
 {
 	const uint64_t now_ms = jobs_now_ms();
@@ -147,7 +147,7 @@ static void say(struct job *job, const struct service_word *word)
 	service_take_say(service_of(job->jobs), &job->taking.take, word);
 }
 
-/* Copies to the job what any job owes for its record. Returns whether there is such an answer. */
+/* Copies into this slot the latest unsaved answer that any slot has for its record. Returns whether there is one. */
 static bool collect_owed(struct job *job, uint64_t now_ms)
 {
 	const struct jobs *jobs = job->jobs;
@@ -162,7 +162,8 @@ static bool collect_owed(struct job *job, uint64_t now_ms)
 	return last != NULL;
 }
 
-/* A record that comes because the cluster lacks its last answer gets that answer again, in place of a command. */
+/* If the record came back because the cluster did not store its last answer, repeats that answer instead of running the
+ * command, and returns true. */
 static bool repeats_answer(struct job *job)
 {
 	static const struct service_word working = {.kind = SERVICE_WORD_WORKING};
@@ -207,7 +208,7 @@ static bool fetch(struct job *job)
 	return true;
 }
 
-/* A take that is over stays while its command runs, for a late `ok`. */
+/* Ends finished takes. A take that is over stays until its command has answered, since a late `ok` may still count. */
 static bool tend(struct job *job)
 {
 	if (job->taking.asked && job->taking.take.state == SERVICE_TAKE_OVER && !job->open)
@@ -227,7 +228,7 @@ static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
 	return rc;
 }
 
-/* A look that lists many waiting records takes a while, and is repeated less often. */
+/* Checks whether all records are done. A check that lists many waiting records is slow, and so runs less often. */
 static void look_for_end(struct jobs *jobs)
 {
 	const uint64_t begun_ms = jobs_now_ms();
@@ -241,7 +242,7 @@ static void on_time(uv_timer_t *timer)
 	wake(timer->data);
 }
 
-/* It stays readable until the loop looks at the jobs, which a call that runs the loop meanwhile does not. */
+/* Stops polling: the descriptor stays readable until jobs_loop drains it, so a nested run of the loop would spin. */
 static void on_news(uv_poll_t *news, int status, int events)
 {
 	uv_poll_stop(news);
@@ -260,7 +261,7 @@ static void wait_for_news(struct jobs *jobs, bool busy)
 	uv_run(&jobs->source->remote->loop, UV_RUN_ONCE);
 }
 
-/* A record that was failing or put off under the hold keeps its pause and its reason. */
+/* After the switch from a hold to takes, carries over the pause and reason of a failed or postponed record. */
 static void inherit_answer(struct jobs *jobs)
 {
 	const struct jobs_answer *answer = &jobs->source->answer;
@@ -270,7 +271,7 @@ static void inherit_answer(struct jobs *jobs)
 	jobs->all[0].taking.owed.forget_ms = MAX(answer->until_ms, jobs_now_ms()) + REPEAT_MS;
 }
 
-/* Without a consumer nobody else runs the loop. */
+/* Runs the event loop on this thread: with takes, there is no consumer thread to do it. */
 static void run(struct jobs *jobs)
 {
 	struct jobs_source *source = jobs->source;

@@ -1,4 +1,4 @@
-/* The loop, and a job's way through its states. */
+/* The loop of clog read --exec, and the states of its slots. */
 #include "cmd/consume/job.h"
 
 #include "cmd/tool/clog.h"
@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-/* A stop of a whole group or cgroup may reach a command first. Its failure waits so long for clog's own signal. */
+/* A signal to a whole process group or cgroup may kill a command first. So a failure counts only after this delay. */
 #define STOP_LAG_MS 250u
-#define CHECK_MS 1000u      /* after which a command is first checked for hanging, and then while it has its record */
-#define GRACE_MAX_MS 10000u /* a command may outlast the timeout by that time again, up to this */
+#define CHECK_MS 1000u      /* the interval between checks for a hanging command that still has its record */
+#define GRACE_MAX_MS 10000u /* a command may overrun the timeout by the timeout again, but at most by this */
 
 static const struct service_word working = {.kind = SERVICE_WORD_WORKING};
 
@@ -54,7 +54,7 @@ static void start(struct job *job)
 	job->due_ms = job->heard_ms + CHECK_MS;
 }
 
-/* The first word other than `working` decides. Later ones are still read, so that the command can write them. */
+/* Handles the command's replies. The first other than `working` decides; later ones are drained so it cannot block. */
 static void listen_to(struct job *job, bool ended)
 {
 	struct jobs *jobs = job->jobs;
@@ -75,8 +75,8 @@ static void listen_to(struct job *job, bool ended)
 		jobs->kind->say(job, &working);
 }
 
-/* Kills a command that has no record any more and has outlasted the timeout, which would occupy its job for ever. The
- * timeout is looked up each time, because it may have been raised. */
+/* Kills a command that has lost or answered its record and has overrun the reader's timeout: it could occupy its slot
+ * forever. The timeout is fetched each time, because it may have been raised. */
 static void check_for_hang(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
@@ -120,7 +120,7 @@ static void watch_command(struct job *job, bool reaps, bool listens)
 	}
 }
 
-/* Returns whether the job is busy with a command or a record. */
+/* Moves a slot through its states. Returns whether it is busy with a command or a record. */
 static bool advance(struct job *job, bool reaps, bool listens)
 {
 	struct jobs *jobs = job->jobs;
@@ -151,7 +151,7 @@ void jobs_loop(struct jobs *jobs)
 		}
 		if (ending && !busy)
 			return;
-		/* A command that has exited may have found the relay busy with a later job's, which is done now. */
+		/* Do not wait if an exited command found the relay busy with another slot, and it is free now. */
 		if (ending == jobs_are_ending(jobs) && !(exited && relay->asked == 0))
 			jobs->kind->wait(jobs, busy);
 	}

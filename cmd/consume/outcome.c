@@ -1,4 +1,4 @@
-/* What a command's words and exit status mean for its record. */
+/* Turns a command's replies and exit status into an answer for its record. */
 #include "cmd/consume/job.h"
 
 #include "base/error/error.h"
@@ -30,7 +30,7 @@ static bool is_last_attempt(const struct job *job)
 	return attempts != 0 && job->attempt >= attempts;
 }
 
-/* `otherwise` answers for the record if it cannot be moved. */
+/* Moves the record to the dead-letter log and acknowledges it. If that fails, answers with `otherwise`. */
 static void set_aside(struct job *job, uint64_t attempts, const struct service_word *otherwise)
 {
 	bool delegated;
@@ -70,7 +70,7 @@ void outcome_of_used_up(struct job *job)
 	set_aside(job, job->attempt - 1, &release);
 }
 
-/* ---- Words ---- */
+/* ---- Replies ---- */
 
 static void note_run(struct jobs *jobs)
 {
@@ -112,7 +112,7 @@ void outcome_of_garbled(struct job *job)
 
 /* ---- Exit statuses ---- */
 
-/* Whether the queue goes on past a record that fails for ever. The settings may have changed since the start. */
+/* Whether the queue continues past a record that always fails. Fetches the settings, as they may have changed. */
 static bool gets_past_failures(struct jobs *jobs)
 {
 	struct jobs_source *source = jobs->source;
@@ -124,10 +124,10 @@ static bool gets_past_failures(struct jobs *jobs)
 	return delivery.attempts != 0 || (source->options->follow && delivery.in_flight > 1);
 }
 
-/* A shell gives 126 and 127 if a program cannot be run. If that is so for every record, counting it would move all of
- * them aside. If it is so for one, not counting it would stop the workers for good. So it counts for one record at a
- * time, and a second one in a row shows that the command is broken. Retries prove nothing, as a quiet queue has only
- * those. */
+/* Whether exit status 126 or 127 (the shell cannot run a program) counts as the record's failure. If the command is
+ * broken, counting it would make every record a dead letter. If one record causes it, not counting it would stop the
+ * workers for good. So it counts for one record at a time, and a second record in a row shows that the command is
+ * broken. Retries prove nothing, because a quiet queue delivers nothing else. */
 static bool blames_record(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
@@ -141,7 +141,7 @@ static bool blames_record(struct job *job)
 	return jobs->suspect == offset;
 }
 
-/* Whether a failure would hit every record. Then it has set the sentence with which clog ends. */
+/* Whether this failure would hit every record. If so, sets the error message with which clog exits. */
 static bool is_general(struct job *job, int result)
 {
 	struct clog_error *err = job->jobs->source->err;

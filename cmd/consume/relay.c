@@ -11,25 +11,25 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define CHUNK_SIZE (64u << 10) /* all that a pipe holds, so that the lines of two handlers do not mix */
+#define CHUNK_SIZE (64u << 10) /* a whole pipe's capacity, so that the lines of two handlers do not mix */
 
 /* ---- The sidecar ----
  *
- * A message is a stream's number. With a pipe it begins that stream, and without one it asks for the last line. */
+ * Each message is a stream's number. With a pipe attached, it opens that stream; without, it requests the last line. */
 
-/* Lives until its pipe has ended and clog has asked for its line. */
+/* One handler's stderr. It is freed once its pipe has ended and clog has asked for its last line. */
 struct stream {
-	struct stream *next, **place; /* among those that clog has not asked for */
+	struct stream *next, **place; /* in the list of streams whose last line clog has not requested yet */
 	uint64_t number;
-	int pipe;                        /* -1: it has ended */
-	char line[SERVICE_FAILURE_SIZE]; /* the beginning of the last one, from its first visible byte */
+	int pipe;                        /* -1 after end of file */
+	char line[SERVICE_FAILURE_SIZE]; /* the start of the last line, without leading white space */
 	size_t line_size;
 	bool line_ended;
 };
 
 struct streams {
 	int epoll;
-	size_t open; /* pipes, and the socket */
+	size_t open; /* descriptors being watched: the pipes and the socket */
 	struct stream *unasked;
 };
 
@@ -46,7 +46,7 @@ static void note_line(struct stream *stream, const char *bytes, size_t size)
 	}
 }
 
-/* What a broken stderr refuses is dropped: that is no reason for a handler to fail. */
+/* Writes to stderr, and drops the bytes on an error: a broken stderr is no reason for a handler to fail. */
 static void write_all(const char *bytes, size_t size)
 {
 	for (size_t done = 0; done < size;) {
@@ -60,7 +60,7 @@ static void write_all(const char *bytes, size_t size)
 	}
 }
 
-/* The pipe must be readable. Returns the number of bytes; 0 at its end. */
+/* Copies one chunk from a readable pipe to stderr. Returns the number of bytes, or 0 at end of file. */
 static int copy(struct stream *stream)
 {
 	static char chunk[CHUNK_SIZE];
@@ -104,7 +104,7 @@ static void end(struct streams *streams, struct stream *stream)
 		free(stream);
 }
 
-/* Copies only what is in the pipe now, because a background child may write without end. */
+/* Sends clog a stream's last line. Copies only the bytes now in the pipe, as a background child may write forever. */
 static void answer(struct streams *streams, int socket, uint64_t number)
 {
 	char line[SERVICE_FAILURE_SIZE] = "";
@@ -113,7 +113,7 @@ static void answer(struct streams *streams, int socket, uint64_t number)
 	while (stream != NULL && stream->number != number)
 		stream = stream->next;
 	if (stream == NULL)
-		_exit(1); /* its pipe did not arrive, for want of descriptors */
+		_exit(1); /* the stream's pipe never arrived, because descriptors ran out */
 	if (stream->pipe >= 0)
 		ioctl(stream->pipe, FIONREAD, &left);
 	for (int copied = 1; left > 0 && copied > 0; left -= copied)
@@ -166,7 +166,7 @@ int relay_open(struct relay *relay, uint64_t *stream)
 	int ends[2];
 	if (pipe2(ends, O_CLOEXEC) != 0)
 		return -errno;
-	fchmod(ends[1], 0622); /* a handler that changes its user may open /dev/stderr */
+	fchmod(ends[1], 0622); /* so that a handler that changes its user can open /dev/stderr */
 	*stream = ++relay->count;
 	const int rc = sidecar_send(relay->sidecar.socket, stream, sizeof *stream, ends[0]);
 	close(ends[0]);
@@ -175,7 +175,7 @@ int relay_open(struct relay *relay, uint64_t *stream)
 	return rc != 0 ? rc : ends[1];
 }
 
-/* One question at a time, so that the two processes never both wait for room in the socket. */
+/* Only one request is outstanding at a time, so that the two processes never both block on a full socket. */
 int relay_finish(struct relay *relay, uint64_t stream, char line[SERVICE_FAILURE_SIZE])
 {
 	int rc = 0, none;

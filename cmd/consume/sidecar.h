@@ -7,21 +7,21 @@
 #include <sys/types.h>
 
 struct sidecar {
-	pid_t pid;  /* 0: none is running */
-	int socket; /* to it; keeps messages apart */
+	pid_t pid;  /* 0: not running */
+	int socket; /* connected to the process; preserves message boundaries */
 };
 
-/* Forks a process with that name, which calls run with its end of the socket and then exits. It has no other
- * descriptor but stderr, if it keeps that, and it ignores the signals that stop clog. Call it before clog starts a
- * thread. 0 or a negative errno. */
+/* Forks a process with that name, which calls run with its end of the socket and then exits. The process closes all
+ * other descriptors, except stderr if keeps_stderr, and ignores the signals that stop clog. Call this before clog
+ * starts a thread. Returns 0 or a negative errno. */
 int sidecar_start(struct sidecar *sidecar, const char *name, void (*run)(int socket), bool keeps_stderr);
-/* Closes the socket, and reaps the process if it ends at once. Does nothing if none is running. */
+/* Closes the socket, and reaps the process if it exits promptly. Does nothing if it is not running. */
 void sidecar_stop(struct sidecar *sidecar);
 
-/* Sends a message, with a copy of the descriptor unless that is -1. 0 or a negative errno. */
+/* Sends a message, and with it the descriptor fd unless that is -1. Returns 0 or a negative errno. */
 int sidecar_send(int socket, const void *message, size_t size, int fd);
-/* Receives a message of exactly that size, and in *fd its descriptor or -1. -EAGAIN: there is none, and it does not
- * wait. -EPIPE: the other side has closed. */
+/* Receives a message of exactly that size, and sets *fd to its descriptor or -1. Returns -EAGAIN if no message is there
+ * and `waits` is false, and -EPIPE if the other side has closed. */
 int sidecar_receive(int socket, void *message, size_t size, int *fd, bool waits);
 
 #endif
