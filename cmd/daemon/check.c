@@ -32,7 +32,7 @@ static int check(const struct options *options, struct places *places, pid_t ask
 	return status;
 }
 
-/* Reads the options as the next program of that process will. */
+/* Reads the options that process `pid` would have after a reload, using its arguments, environment and folder. */
 static int read_options_of(pid_t pid, struct options *options, struct clog_error *err)
 {
 	int argc = 0;

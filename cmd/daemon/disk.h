@@ -1,4 +1,4 @@
-/* disk: how much room there is on the data folder's disk, for the metrics. */
+/* disk: measures the size and free space of the data folder's disk, for the metrics. */
 #ifndef CLOG_CMD_DAEMON_DISK_H
 #define CLOG_CMD_DAEMON_DISK_H
 
@@ -6,22 +6,22 @@
 
 #include <uv.h>
 
-/* In the caller's memory, and in place until the loop has ended. */
+/* The caller provides the memory, which must not move until the loop has ended. */
 struct disk {
 	/* Private. */
 	uv_timer_t timer;
 	uv_work_t work;
 	const char *folder;
 	bool working;
-	int64_t free, size; /* bytes; OBSERVE_UNKNOWN: not known */
+	int64_t free, size; /* in bytes, or OBSERVE_UNKNOWN */
 };
 
 #define DISK_LOOK_MS 1000u
 
-/* Looks now and every DISK_LOOK_MS, in the loop's pool, since a disk may take its time to answer. The folder's name is
- * borrowed. Keeps no loop running. */
+/* Measures the disk now and every DISK_LOOK_MS, in the loop's thread pool, because a disk may be slow to answer.
+ * Borrows `folder`. The timer does not keep the loop alive. */
 void disk_watch(struct disk *disk, uv_loop_t *loop, const char *folder);
-/* Looks no more. A disk that was not watched is allowed. */
+/* Stops measuring. Safe to call even if disk_watch was never called. */
 void disk_unwatch(struct disk *disk);
 
 #endif

@@ -20,7 +20,7 @@ static bool mounts_itself(void)
 	       (sets[CAP_TO_INDEX(CAP_SYS_ADMIN)].effective & CAP_TO_MASK(CAP_SYS_ADMIN)) != 0;
 }
 
-/* True also where only fusermount3 can read the file. */
+/* Whether fuse.conf has user_allow_other. Also true if we may not read the file, since fusermount3 still can. */
 static bool others_are_allowed(void)
 {
 	char line[256], word[32];

@@ -1,4 +1,4 @@
-/* leave: a leader that is to stop hands over first, so that the others need not find out that it is gone. */
+/* leave: a leader transfers its leadership before it stops, so that the others need not wait for a timeout. */
 #ifndef CLOG_CMD_DAEMON_LEAVE_H
 #define CLOG_CMD_DAEMON_LEAVE_H
 
@@ -8,7 +8,7 @@
 
 struct cluster;
 
-/* In the caller's memory, and in place until done is called. */
+/* A transfer of leadership. The caller provides the memory, which must not move until `done` is called. */
 struct leave {
 	uv_timer_t timer;
 	struct cluster *cluster;
@@ -16,8 +16,8 @@ struct leave {
 	void *arg;
 };
 
-/* Hands over. True: done(arg) is called once another member leads, or that has come to nothing; within about a second.
- * False: there is nothing to wait for. */
+/* Starts to transfer leadership. Returns false if there is nothing to wait for. Otherwise calls done(arg) within about
+ * a second, once another member leads or the transfer has failed. */
 bool leave_start(struct leave *leave, uv_loop_t *loop, struct cluster *cluster, void (*done)(void *arg), void *arg);
 
 #endif

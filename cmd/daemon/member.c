@@ -16,10 +16,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* What is done with the member's options: it is opened, or only inspected. */
+/* An action to run with the member's options: either opening the member, or only inspecting it. */
 typedef int (*step_cb)(const struct cluster_options *options, void *arg, struct clog_error *err);
 
-/* Without --name a member keeps the name that its data folder has, and a new one takes the host's. */
+/* Runs the step. If neither the options nor the data folder name the member, runs it again with the host's name. */
 static int run_named(struct cluster_options options, step_cb step, void *arg, struct clog_error *err)
 {
 	int status = step(&options, arg, err);
@@ -35,7 +35,7 @@ static int run_named(struct cluster_options options, step_cb step, void *arg, st
 	return step(&options, arg, err);
 }
 
-/* Its name, and the cluster's, are those of its certificate, where it has one. */
+/* Sets the names of the member and the cluster from the certificate, after checking that it is this member's. */
 static int take_certificate(const struct tls_context *tls, const char *folder, struct cluster_options *options,
                             struct clog_error *err)
 {
@@ -54,8 +54,8 @@ static int take_certificate(const struct tls_context *tls, const char *folder, s
 	return 0;
 }
 
-/* For tests only, and so no option: leases are counted in election timeouts, so all members of a cluster must have the
- * same. Gives 0, the default, unless the variable holds a number from the default to a minute. */
+/* The election timeout from a variable for tests, or 0 for the default unless it is between that and a minute. It is
+ * not an option because leases are counted in election timeouts, so all members must use the same. */
 static uint32_t election_ms_of_tests(void)
 {
 	const char *const text = getenv("CLOG_TEST_ELECTION_MS");
@@ -63,8 +63,8 @@ static uint32_t election_ms_of_tests(void)
 	return election_ms >= CLUSTER_ELECTION_MS && election_ms <= 60000 ? (uint32_t)election_ms : 0;
 }
 
-/* For tests only: a new member fills two segments with zeros, and the tests start more than a thousand members. Gives
- * 0, the default, unless the variable holds a smaller number of MiB. */
+/* The segment size from a variable for tests, or 0 for the default unless it is smaller. A new member fills two
+ * segments with zeros, and the tests start more than a thousand members. */
 static uint32_t segment_size_of_tests(void)
 {
 	const char *const text = getenv("CLOG_TEST_SEGMENT_MIB");
@@ -105,7 +105,7 @@ static int open_step(const struct cluster_options *options, void *host, struct c
 
 static struct log_disk *choose_disk(const char *data)
 {
-	static struct log_cow_disk cow; /* a process has one member */
+	static struct log_cow_disk cow; /* static is safe: a process has only one member */
 	char folder[PATH_MAX];
 	struct log_disk *disk = log_disk_path(folder, data, "log", NULL) == 0 ? log_disk_for(folder, &cow)
 	                                                                      : log_disk_posix();
@@ -133,7 +133,7 @@ int member_open(struct cluster **cluster, const struct options *told, const stru
 
 /* ---- Checking ---- */
 
-/* What a start writes to first. */
+/* Checks access to the files that a start writes first, or that the data folder can be created. */
 static int check_rights(const char *data, struct clog_error *err)
 {
 	static const char *const names[] = {"", "/lock", "/vote", "/log"};
@@ -166,7 +166,7 @@ static int inspect_step(const struct cluster_options *options, void *arg, struct
 int member_check(const struct options *told, struct tls_context *tls, struct sockaddr_storage *listener,
                  struct clog_error *err)
 {
-	/* A start is about to read the log anyway, and applies the same rules then. */
+	/* Only --check inspects the log: a real start reads it next anyway, and applies the same rules. */
 	struct inspection inspection = {
 		.network = {.listen = told->peer, .address = told->advertise, .tls_folder = told->tls, .tls = tls},
 		.with_log = told->action == OPTIONS_CHECK,

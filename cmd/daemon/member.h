@@ -1,4 +1,4 @@
-/* member: which member of which cluster a clogd is, by its options, its certificate and its data folder. */
+/* member: determines a clogd's name and cluster from its options, its certificate and its data folder. */
 #ifndef CLOG_CMD_DAEMON_MEMBER_H
 #define CLOG_CMD_DAEMON_MEMBER_H
 
@@ -9,12 +9,12 @@ struct options;
 struct sockaddr_storage;
 struct tls_context;
 
-/* Opens the member. tls NULL: it has no certificate. Errors: cluster_open's; -EACCES for a certificate that is not a
- * member's, or another one's; -EINVAL where neither an option nor the host's name gives it one; each with a
- * sentence. */
+/* Opens the member; `tls` is NULL if it has no certificate. Fails, with a message, as cluster_open does; with -EACCES
+ * if the certificate is a client's or another member's; or with -EINVAL if neither an option nor the host name gives
+ * the member a name. */
 int member_open(struct cluster **cluster, const struct options *told, const struct tls_context *tls,
                 struct cluster_host *host, struct clog_error *err);
-/* Tells whether the member would open and connect, and changes nothing; *listener is as in cluster_inspect. Blocks. */
+/* Checks, changing nothing, that the member could open and connect. Sets *listener as cluster_inspect does. Blocks. */
 int member_check(const struct options *told, struct tls_context *tls, struct sockaddr_storage *listener,
                  struct clog_error *err);
 

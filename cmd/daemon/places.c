@@ -96,7 +96,7 @@ int places_mount(struct places *places, struct uv_loop_s *loop, struct service *
 	for (size_t i = 0; i < options->mount_count && status == 0; i++)
 		status = mount_at(places, i, loop, service, options, auth, err);
 	handover_drop(&places->handover, places->mounted);
-	handover_store_applied(&places->handover); /* last: a store that is too small keeps the mounts */
+	handover_store_applied(&places->handover); /* last, so that the mounts win if systemd's store is too small */
 	return status;
 }
 

@@ -1,4 +1,4 @@
-/* places: the folders where a member's log is mounted. */
+/* places: a member's mount points. */
 #ifndef CLOG_CMD_DAEMON_PLACES_H
 #define CLOG_CMD_DAEMON_PLACES_H
 
@@ -17,33 +17,33 @@ struct uv_loop_s;
 
 struct place {
 	struct places *places;
-	struct fs *fs; /* NULL: nothing is mounted, or it is on its way out */
-	bool ended;    /* from outside */
+	struct fs *fs; /* NULL: not mounted, or being unmounted */
+	bool ended;    /* the mount was ended from outside clogd, for example by umount */
 };
 
 struct places {
 	struct place all[CONFIG_MOUNTS_MAX];
 	struct handover handover;
-	size_t mounted; /* mounts that are there, or on their way out */
-	char *config;   /* the options in effect, as text */
-	/* Something has changed: a mount was ended from outside, or has ended. */
+	size_t mounted; /* the number of mounts, including those still being unmounted */
+	char *config;   /* the effective options, as the text of a configuration file */
+	/* Called when somebody else has unmounted a mount, or when clogd has finished with one. */
 	void (*changed)(void *arg);
 	void *arg;
 };
 
-/* Whether the folders may be mounted on, as folders_check_all. Of mounts that are left there it was found out before,
- * and they are not touched: nobody serves them. Those that are left elsewhere are taken off first. */
+/* Checks the mount points with folders_check_all. Skips mounts inherited from the previous process: they were checked
+ * before, and nothing serves them yet. First unmounts inherited mounts that the options do not list. */
 int places_check(struct places *places, const struct options *options, struct clog_error *err);
-/* Mounts the log at all folders of the options, or goes on with the mounts that were left there. Errors, with a
- * sentence, as fs_mount's; what is mounted then stays so. auth must outlive the mounts. Blocks. */
+/* Mounts all folders of the options, or resumes the inherited mounts there. Fails as fs_mount, with a message; earlier
+ * mounts then stay. auth must outlive the mounts. Blocks. */
 int places_mount(struct places *places, struct uv_loop_s *loop, struct service *service, const struct options *options,
                  const struct auth_policy *auth, struct clog_error *err);
-/* Takes off the mounts that were ended from outside, unless they are the last. True: they are. */
+/* Cleans up the mounts that were unmounted from outside. If no other mount remains, returns true instead. */
 bool places_look(struct places *places);
-/* Takes all off, or leaves them to the next program, which gets them by places->handover. */
+/* Unmounts all mounts or, with `leave`, puts them into places->handover for the next program. */
 void places_end(struct places *places, bool leave);
 
-/* Whether a hand-over now would make writes fail (fs_awaits_outage_end). */
+/* Whether a hand-over now would fail writes that are waiting for the cluster to recover (fs_awaits_outage_end). */
 bool places_await_outage_end(const struct places *places);
 
 #endif

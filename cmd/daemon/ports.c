@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* An address of either family as IPv6, so that they can be compared. */
+/* An IPv4 or IPv6 address in IPv6 form, so that any two can be compared. */
 struct endpoint {
 	struct in6_addr host;
 	uint16_t port;
@@ -31,7 +31,7 @@ static struct endpoint endpoint_of(const struct sockaddr_storage *address)
 	                                     : (struct endpoint){v6->sin6_addr, ntohs(v6->sin6_port)};
 }
 
-/* [::] includes every address, 0.0.0.0 those of IPv4. */
+/* Whether a listener on `wide` also covers `other`: [::] covers every address, and 0.0.0.0 all of IPv4. */
 static bool includes(const struct endpoint *wide, const struct endpoint *other)
 {
 	const struct in6_addr all_v4 = mapped(INADDR_ANY);
@@ -45,10 +45,10 @@ static bool collide(const struct endpoint *one, const struct endpoint *other)
 	return includes(one, other) || includes(other, one);
 }
 
-/* ---- Who listens now ---- */
+/* ---- Existing listeners ---- */
 
-/* Reads a line of /proc/net/tcp or tcp6: number, HOST:PORT, remote, state, five more, inode. False unless it is a
- * listener. */
+/* Parses a line of /proc/net/tcp or tcp6: number, HOST:PORT, remote, state, five more fields, inode. Returns false
+ * unless it is a listener. */
 static bool parse_listener(char *line, struct endpoint *endpoint, const char **inode)
 {
 	char *fields[10], *rest = NULL;
@@ -68,10 +68,10 @@ static bool parse_listener(char *line, struct endpoint *endpoint, const char **i
 	return true;
 }
 
-/* Of the listeners that collide with an endpoint. */
+/* A summary of the existing listeners that collide with a wanted address. */
 struct rivals {
-	bool own;      /* the running process has one, */
-	bool covering; /* which includes the whole endpoint */
+	bool own;      /* one of them belongs to the running clogd */
+	bool covering; /* one of the running clogd's covers the whole wanted address */
 	bool foreign;
 };
 
@@ -83,7 +83,7 @@ static void find_rivals(const char *table, const struct endpoint *wanted, pid_t 
 	FILE *const stream = fopen(table, "re");
 	if (stream == NULL)
 		return;
-	/* The heading, the listeners, and then the connections. */
+	/* The file has a heading, then the listeners, and then the connections. */
 	const bool headed = fgets(line, sizeof line, stream) != NULL;
 	while (headed && fgets(line, sizeof line, stream) != NULL && parse_listener(line, &found, &inode)) {
 		if (!collide(&found, wanted))
@@ -102,13 +102,13 @@ static bool will_be_free(const struct endpoint *wanted, pid_t running)
 	struct rivals rivals = {0};
 	find_rivals("/proc/net/tcp", wanted, running, &rivals);
 	find_rivals("/proc/net/tcp6", wanted, running, &rivals);
-	/* The table does not tell which listeners on [::] leave IPv4 to others. */
+	/* If ours covers the address, ignore others: they may be IPv6-only, which /proc does not show. */
 	return rivals.covering || (rivals.own && !rivals.foreign);
 }
 
 /* ---- Checking ---- */
 
-/* Binds as libuv does. Without listen(2) the socket is in nobody's way. */
+/* Tries to bind with the same options as libuv. The socket never listens, so it disturbs no other process. */
 static int try_bind(const struct sockaddr_storage *address)
 {
 	const int yes = 1, no = 0;

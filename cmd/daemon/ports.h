@@ -9,12 +9,12 @@
 struct clog_error;
 
 struct port {
-	const char *option;              /* for sentences, such as "--grpc" */
-	struct sockaddr_storage address; /* AF_UNSPEC: there is no such listener */
+	const char *option;              /* for error messages, such as "--grpc" */
+	struct sockaddr_storage address; /* AF_UNSPEC: this listener is not configured */
 };
 
-/* Checks that no two of them collide, and that each can be bound once the process running (0: none) has closed its
- * listeners. Takes no connection. Errors are bind's, with a sentence. Blocks. */
+/* Checks that no two ports collide, and that each can be bound once the process `running` (0: none) has closed its
+ * listeners. Accepts no connection. Returns bind's error, with a message. Blocks. */
 int ports_check(const struct port *ports, size_t count, pid_t running, struct clog_error *err);
 
 #endif

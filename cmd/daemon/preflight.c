@@ -45,7 +45,7 @@ static int check_keys(const struct options *options, const struct tls_context *t
 	if (issuer.folder == NULL)
 		return 0;
 	if (options->action != OPTIONS_CHECK)
-		issuer.skipped = NULL; /* a start warns when it takes the keys */
+		issuer.skipped = NULL; /* a real start warns later, when it loads the keys */
 	if (auth_access_create(&access) < 0)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	const int status = auth_access_keys(access, &issuer, err);
@@ -73,16 +73,16 @@ static int check_listener(const char *service, const char *listen, const struct 
 static int check_mount(const struct options *options, const char *folder, pid_t running, struct clog_error *err)
 {
 	char *const path = realpath(folder, NULL);
-	const bool served = path != NULL && running_has_open(running, path); /* the folder under its mount */
+	const bool served = path != NULL && running_has_open(running, path); /* clogd keeps the covered folder open */
 	free(path);
 	const int status = fs_check(folder, served, err);
-	/* A start finds out by mounting. */
+	/* A real start needs no prediction: it simply tries to mount. */
 	if (status < 0 || options->action != OPTIONS_CHECK)
 		return status;
 	return fusermount_check(folder, served, options->allow_other, err);
 }
 
-/* A start would accept these, but the member that runs would be lost by them. */
+/* Refuses options that a fresh start would accept, but with which a reload would lose the running member. */
 static int check_successor(const struct options *options, pid_t asker, pid_t running, const struct port *peer,
                            struct clog_error *err)
 {
@@ -130,7 +130,7 @@ int preflight_run(const struct options *options, struct handover *handover, pid_
 		status = check_successor(options, asker, running, &ports[PEER], err);
 	if (status == 0)
 		status = ports_check(ports, PORT_COUNT, running, err);
-	/* A mount that was left to this process must not be touched: nobody serves it. */
+	/* Skip inherited mounts: nothing serves them yet, so any access would block. */
 	for (size_t i = 0; i < options->mount_count && status == 0; i++)
 		if (handover_at(handover, options->mounts[i]) == NULL)
 			status = check_mount(options, options->mounts[i], running, err);

@@ -32,7 +32,7 @@ int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err)
 	snprintf(path, sizeof path, "/proc/%d", (int)pid);
 	if (stat(path, &attr) != 0)
 		return refuse(pid, err);
-	/* Another user would be checked for other rights, and must not go by that process's environment. */
+	/* A check by another user would test the wrong permissions, and must not trust that process's environment. */
 	if (attr.st_uid != geteuid())
 		return clog_error_set(err, -EPERM, "process %d belongs to user %u: run --reload as that user", (int)pid,
 		                      (unsigned)attr.st_uid);
@@ -48,7 +48,7 @@ int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err)
 	return 0;
 }
 
-/* The file stays with the memory that the process had when it was opened, and is empty after an exec or an exit. */
+/* Opens /proc/PID/maps to detect an exec or an exit: it refers to the old address space, and then reads as empty. */
 static int open_maps(pid_t pid)
 {
 	char path[PROC_PATH_SIZE];
@@ -79,7 +79,7 @@ static int await_next(pid_t pid, int process, int maps, const char *data, struct
 
 int reload_replace(pid_t pid, const char *data, struct clog_error *err)
 {
-	const int process = (int)syscall(SYS_pidfd_open, pid, 0); /* readable once it has ended */
+	const int process = (int)syscall(SYS_pidfd_open, pid, 0); /* readable once the process has exited */
 	if (process < 0)
 		return refuse(pid, err);
 	const int maps = open_maps(pid);

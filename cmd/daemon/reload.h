@@ -1,5 +1,5 @@
-/* reload: clogd --reload PID, which replaces a running clogd as SIGUSR2 does, but tells whether that worked. It needs
- * nothing from that clogd but the signal, so it works with older ones, too. */
+/* reload: clogd --reload PID, which replaces a running clogd as SIGUSR2 does, but reports whether that worked. The
+ * running clogd only has to handle the signal, so this also works with older versions. */
 #ifndef CLOG_CMD_DAEMON_RELOAD_H
 #define CLOG_CMD_DAEMON_RELOAD_H
 
@@ -7,13 +7,13 @@
 
 struct clog_error;
 
-#define RELOAD_WAIT_S 60 /* for the check by the running clogd, and for its requests under way */
+#define RELOAD_WAIT_S 60 /* time for the running clogd to run its check and finish its requests */
 
-/* Takes on the environment and the working directory of a process of the same user, and gives its arguments, which stay
- * for the rest of this process's life. An error comes with its sentence. */
+/* Adopts the environment and working directory of another process of the same user, and returns its arguments, which
+ * are never freed. Errors come with a message. */
 int reload_imitate(pid_t pid, int *argc, char ***argv, struct clog_error *err);
-/* Sends SIGUSR2, and waits until the process has become the next program, and that has passed its checks and locked the
- * data folder. -ESRCH: it has ended instead; -ETIMEDOUT: not after RELOAD_WAIT_S; each with a sentence. */
+/* Sends SIGUSR2, and waits until the process has executed the new program, which has passed its checks and locked the
+ * data folder. Returns -ESRCH if it exits instead, or -ETIMEDOUT after RELOAD_WAIT_S; each with a message. */
 int reload_replace(pid_t pid, const char *data, struct clog_error *err);
 
 #endif

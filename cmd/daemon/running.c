@@ -19,7 +19,7 @@
 #define PROC_PATH_SIZE 64u
 #define LOOK_MS 10
 
-/* Makes a list of size bytes of words, each of which ends with a NUL. */
+/* Splits `size` bytes of NUL-terminated strings into a NULL-terminated list, in a single allocation. */
 static char **split(const char *text, size_t size)
 {
 	size_t count = 0;
@@ -57,7 +57,7 @@ char **running_words(pid_t pid, const char *file)
 	return words;
 }
 
-/* Whether the arguments are the parent's with one more. */
+/* Whether this process's arguments are its parent's plus one more, as when the parent adds --check. */
 static bool is_parents_check(char *const *arguments)
 {
 	char **const parents = running_words(getppid(), "cmdline");
@@ -77,7 +77,7 @@ pid_t running_asker(char *const *arguments)
 	return service == NULL ? 0 : (pid_t)strtol(service, NULL, 10);
 }
 
-/* A line is "1: FLOCK  ADVISORY  WRITE 1234 fe:01:5678 0 EOF". Returns its process if it locks that inode, else 0. */
+/* Returns the pid in a line of /proc/locks, "1: FLOCK ADVISORY WRITE 1234 fe:01:5678 0 EOF", if it locks the inode. */
 static pid_t locker_of(char *line, ino_t inode)
 {
 	char *fields[6], *rest = NULL;
@@ -90,8 +90,7 @@ static pid_t locker_of(char *line, ino_t inode)
 	return (pid_t)strtol(fields[4], NULL, 10);
 }
 
-/* Calls is(path, arg) with the link of each descriptor of a process until that is true. As running_has_open
- * otherwise. */
+/* Whether is(link, arg) holds for the /proc link of any descriptor of a process. Also true if /proc denies access. */
 static bool any_descriptor(pid_t pid, bool (*is)(const char *link, const void *arg), const void *arg)
 {
 	char folder[PROC_PATH_SIZE], link[PROC_PATH_SIZE + NAME_MAX + 1];
@@ -116,7 +115,7 @@ static bool is_file(const char *link, const void *arg)
 	return stat(link, &attr) == 0 && attr.st_dev == wanted->st_dev && attr.st_ino == wanted->st_ino;
 }
 
-/* Taking the lock to find out would keep a clogd that starts at that moment from getting it. */
+/* Reads /proc/locks instead of trying the lock, which could keep a clogd that is just starting from getting it. */
 pid_t running_holder(const char *data)
 {
 	char path[PATH_MAX], line[256];
@@ -126,7 +125,7 @@ pid_t running_holder(const char *data)
 	FILE *const locks = fopen("/proc/locks", "re");
 	pid_t holder = 0;
 	while (locks != NULL && holder == 0 && fgets(line, sizeof line, locks) != NULL) {
-		/* On btrfs and overlayfs the line's device is not that of stat. */
+		/* Compare only inodes, then verify: on Btrfs and overlayfs the device differs from stat's. */
 		const pid_t pid = locker_of(line, lock.st_ino);
 		holder = pid > 0 && any_descriptor(pid, is_file, &lock) ? pid : 0;
 	}
@@ -147,7 +146,7 @@ bool running_has_open(pid_t pid, const char *target)
 	return pid > 0 && any_descriptor(pid, has_target, target);
 }
 
-/* It asks the lock itself, since a listing of /proc/locks may miss a line while other locks change. */
+/* Polls the lock itself, because /proc/locks may omit a line while other locks change. */
 void running_await_stop(const char *data, const char *mount)
 {
 	char path[PATH_MAX];

@@ -1,4 +1,4 @@
-/* tracing: clogd's settings for traces, and their beginning and end (base/trace/trace.h). */
+/* tracing: reads clogd's settings for traces, and starts tracing (base/trace/trace.h). */
 #ifndef CLOG_CMD_DAEMON_TRACING_H
 #define CLOG_CMD_DAEMON_TRACING_H
 
@@ -6,11 +6,11 @@ struct clog_error;
 struct options;
 struct uv_loop_s;
 
-/* Reads the settings from the options and the environment. -EINVAL with a sentence. */
+/* Reads the settings from the options and the environment. May return -EINVAL, with a message. */
 int tracing_read(const struct options *options, struct clog_error *err);
-/* Checks the files that the settings name. An error comes with its sentence. */
+/* Checks the files that the settings name. Errors come with a message. */
 int tracing_check(struct clog_error *err);
-/* Begins to trace, if that is asked for; name: the member's. An error comes with its sentence. */
+/* Starts tracing, if it is configured. `name` is the member's. Errors come with a message. */
 int tracing_start(struct uv_loop_s *loop, const char *name, struct clog_error *err);
 
 #endif

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CANNOT_RUN 127 /* as a shell's exit status */
+#define CANNOT_RUN 127 /* the exit status that a shell would give */
 
 static int fail(const char *path, const char *remedy)
 {
@@ -28,7 +28,7 @@ int main(int argc, char **argv)
 	snprintf(loader, sizeof loader, "%s/%s", libraries, name);
 	snprintf(program, sizeof program, "%s.bin", loader);
 
-	/* $ORIGIN is the program's folder. Unlike that folder's path, it has no colon for the loader to split at. */
+	/* $ORIGIN is the program's folder. The actual path may contain a colon, at which the loader would split it. */
 	const char *first[] = {loader, "--inhibit-cache", "--library-path", "$ORIGIN", "--argv0", self, program};
 	const size_t count = sizeof first / sizeof first[0];
 	char **words = calloc(count + (size_t)argc, sizeof *words);

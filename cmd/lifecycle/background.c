@@ -15,7 +15,7 @@
 
 #include <systemd/sd-journal.h>
 
-static int parent = -1; /* a pipe to it, until the child is ready */
+static int parent = -1; /* a pipe to the waiting parent process, until the child is ready */
 static FILE *journal;
 
 /* Waits in the parent. Returns the child's exit status if it has ended, or -1 once it is ready. */
@@ -31,7 +31,7 @@ static int await_child(pid_t child, int from)
 	return WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : EXIT_FAILURE;
 }
 
-/* Forks. Returns 0 in the child, or an error. In the parent it returns the child's id, with await_child's *status. */
+/* Forks. Returns 0 in the child, or an error. The parent waits in await_child, sets *status, and returns the pid. */
 static pid_t split(int *status, struct clog_error *err)
 {
 	int ends[2];
@@ -66,7 +66,7 @@ int background_begin(int *kept, struct clog_error *err)
 		*kept = unused++;
 	}
 	closefrom(unused);
-	unsetenv("NOTIFY_SOCKET"); /* that of a service which calls mount(8) */
+	unsetenv("NOTIFY_SOCKET"); /* it would be that of the service that ran mount(8) */
 	const pid_t child = split(&status, err);
 	if (child < 0)
 		return child;
@@ -80,7 +80,7 @@ int background_begin(int *kept, struct clog_error *err)
 	return 0;
 }
 
-/* As systemd does for a service, so that events get their priorities. */
+/* Sets JOURNAL_STREAM as systemd does for a service, so that events are logged with their priorities. */
 static void name_journal(void)
 {
 	char name[48];
@@ -95,8 +95,8 @@ void background_ready(void)
 {
 	if (parent < 0)
 		return;
-	/* Not earlier: Ctrl-C must end a mount that waits, and an automounter knows its own mounts by their process
-	 * group. */
+	/* Not earlier: Ctrl-C must be able to end a mount that is still waiting, and an automounter recognizes its own
+	 * mounts by their process group. */
 	setsid();
 	const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
 	dup2(nothing, STDIN_FILENO);

@@ -20,12 +20,12 @@
 #include <systemd/sd-login.h>
 #include <uv.h>
 
-/* The names of a mount's descriptors are these words and its number. */
+/* A mount's descriptors are named by one of these words and the mount's number, such as "device-0". */
 static const char *const words[] = {"device", "kept", "folder"};
 #define WORD_COUNT (sizeof words / sizeof words[0])
 #define APPLIED "applied" /* the name of the shared word's descriptor */
 #define NAME_SIZE 32u
-#define STEP_MS (HANDOVER_ASK_MS / 4) /* for getting in, and for each of three questions */
+#define STEP_MS (HANDOVER_ASK_MS / 4) /* for connecting to D-Bus, and for each of three queries */
 
 static int *place_of(struct fs_left *left, size_t word)
 {
@@ -33,7 +33,7 @@ static int *place_of(struct fs_left *left, size_t word)
 	return places[word];
 }
 
-/* Puts a descriptor where its name says; false when it says nothing. */
+/* Stores an inherited descriptor in the field that its name denotes. Returns false for an unknown or repeated name. */
 static bool place(struct handover *handover, const char *name, int fd)
 {
 	if (strcmp(name, APPLIED) == 0 && handover->applied < 0) {
@@ -130,11 +130,11 @@ _Atomic uint64_t *handover_applied(struct handover *handover)
 	return word == MAP_FAILED ? NULL : word;
 }
 
-/* ---- To the next ---- */
+/* ---- Handing over to the next process ---- */
 
 struct handover_check {
 	uv_process_t process;
-	struct handover *handover; /* NULL: cancelled */
+	struct handover *handover; /* NULL: the check was cancelled */
 	void (*accepted)(void *arg);
 	void *arg;
 };
@@ -163,7 +163,7 @@ static void exited(uv_process_t *process, int64_t status, int signal_number)
 		refuse(check->handover, "the new binary rejected the configuration; see stderr for the reason");
 }
 
-/* The arguments with --check as the last option, in a list that the caller frees. NULL: no memory. */
+/* Returns a copy of the arguments with --check as the last option, or NULL if out of memory. The caller frees it. */
 static char **with_check(char *const *arguments)
 {
 	static char option[] = "--check";
@@ -244,7 +244,7 @@ void handover_forget(size_t number)
 void handover_store(size_t number, const struct fs_left *descriptors)
 {
 	struct fs_left left = *descriptors;
-	handover_forget(number); /* systemd keeps several of one name */
+	handover_forget(number); /* or systemd would keep both old and new under one name */
 	for (size_t word = 0; word < WORD_COUNT; word++)
 		tell("FDSTORE", word, number, *place_of(&left, word));
 }
@@ -257,8 +257,8 @@ void handover_store_applied(const struct handover *handover)
 	notify_send("FDSTORE=1\nFDNAME=" APPLIED, handover->applied, 0);
 }
 
-/* Gives the type of the job that systemd has for a unit, which the caller frees. NULL: there is none, it keeps no
- * descriptors, or that cannot be known. */
+/* Returns the type of systemd's pending job for a unit, such as "restart"; the caller frees it. Returns NULL if there
+ * is no such job, the unit has no stored descriptors, or a query fails. */
 static char *job_of(sd_bus *bus, const char *unit)
 {
 	static const char systemd[] = "org.freedesktop.systemd1";
@@ -280,7 +280,7 @@ static char *job_of(sd_bus *bus, const char *unit)
 	return type;
 }
 
-/* Waits until the bus has let this process in. libsystemd alone would wait for a minute and a half. */
+/* Waits up to STEP_MS until the bus has accepted the connection. libsystemd by itself would wait for 90 s. */
 static bool is_ready(sd_bus *bus)
 {
 	const uint64_t end_ns = uv_hrtime() + STEP_MS * UINT64_C(1000000);
@@ -313,7 +313,7 @@ void handover_add(struct handover *handover, const struct fs_left *left)
 		handover->mounts[handover->count++] = *left;
 }
 
-/* Puts the descriptors where the next process looks for them, from 3 on, and names them in the environment. */
+/* Moves the descriptors to the numbers from 3 on and names them in the environment, as sd_listen_fds(3) expects. */
 static int lay_out(struct handover *handover)
 {
 	char names[(CONFIG_MOUNTS_MAX * WORD_COUNT + 1) * NAME_SIZE] = "", number[NAME_SIZE];
@@ -326,7 +326,7 @@ static int lay_out(struct handover *handover)
 	}
 	fds[total++] = &handover->applied;
 	snprintf(names + size, sizeof names - size, APPLIED);
-	/* Out of the way of one another first. */
+	/* First move them all above the target range, so that none overwrites another. */
 	for (int i = 0; i < total; i++) {
 		const int fd = fcntl(*fds[i], F_DUPFD_CLOEXEC, SD_LISTEN_FDS_START + total);
 		if (fd < 0)

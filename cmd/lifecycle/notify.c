@@ -8,7 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define LOOK_MS 2000u /* at the health */
+#define LOOK_MS 2000u /* how often the health is checked */
 
 bool notify_send(const char *lines, int fd, int flags)
 {
@@ -40,7 +40,7 @@ bool notify_send(const char *lines, int fd, int flags)
 	return sent >= 0;
 }
 
-/* In what time systemd wants a sign of life from this process; 0: it does not. */
+/* The timeout of systemd's watchdog for this process, or 0 if there is none. */
 static uint64_t watchdog_ms(void)
 {
 	const char *const time_us = getenv("WATCHDOG_USEC"), *const pid = getenv("WATCHDOG_PID");
@@ -49,7 +49,7 @@ static uint64_t watchdog_ms(void)
 	return strtoull(time_us, NULL, 10) / 1000;
 }
 
-/* A line's end would begin another message to systemd. */
+/* Copies text with blanks in place of newlines, because systemd would read each further line as another command. */
 static void write_line(char line[static SERVICE_HEALTH_SIZE], const char *text)
 {
 	snprintf(line, SERVICE_HEALTH_SIZE, "%s", text);

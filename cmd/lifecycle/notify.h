@@ -1,5 +1,5 @@
-/* notify: tells systemd how a member or a clog mount is, where systemd has started it (Type=notify). Elsewhere these
- * calls do nothing. */
+/* notify: reports the status of a member or a clog mount to systemd (Type=notify). These calls do nothing unless
+ * systemd started the process. */
 #ifndef CLOG_CMD_LIFECYCLE_NOTIFY_H
 #define CLOG_CMD_LIFECYCLE_NOTIFY_H
 
@@ -11,24 +11,23 @@
 
 struct notify {
 	uv_timer_t timer;
-	struct service *service;          /* whose health is reported; NULL: none */
-	bool watched;                     /* systemd waits for signs of life */
-	char status[SERVICE_HEALTH_SIZE]; /* as systemd knows it */
+	struct service *service;          /* the service whose health is reported; NULL: none */
+	bool watched;                     /* systemd expects watchdog pings */
+	char status[SERVICE_HEALTH_SIZE]; /* the last status that was sent to systemd */
 };
 
-/* Makes the timer, which alone does not keep the loop running. */
+/* Initializes the timer, which does not keep the loop alive. */
 void notify_init(struct notify *notify, uv_loop_t *loop);
-/* The process serves. From here on systemd hears the sentence about its health when that changes, and gets signs of
- * life, at least two in the time of WatchdogSec=, for as long as the loop runs. Without a service, the caller reports
- * the health. */
+/* Tells systemd that the process is ready. From then on, while the loop runs, sends the health text when it changes,
+ * and at least two watchdog pings in each WatchdogSec=. If `service` is NULL, the caller reports the health. */
 void notify_ready(struct notify *notify, struct service *service);
-/* Reports the sentence about a state's health, if it has changed. */
+/* Sends the health text for this state to systemd, if it has changed. */
 void notify_health(struct notify *notify, const struct service_state *state);
-/* The process begins to stop, or, with next, to become another program. The signs of life go on. */
+/* Tells systemd that the process is stopping or, with `next`, reloading. The watchdog pings continue. */
 void notify_stopping(struct notify *notify, bool next);
-/* Sends lines to systemd, as sd_notify(3) describes them, with a descriptor unless that is -1. sd_notify itself would
- * block the loop while systemd is busy, and for ever once that has crashed; this one does not with MSG_DONTWAIT in
- * flags. False: nobody waits for them. */
+/* Sends lines to systemd as sd_notify(3) describes, with a descriptor unless fd is -1. With MSG_DONTWAIT in flags it
+ * never blocks, whereas sd_notify blocks while systemd is busy, and forever once it has crashed. Returns false if the
+ * lines were not sent, for example because systemd is not listening. */
 bool notify_send(const char *lines, int fd, int flags);
 /* Closes the timer. */
 void notify_close(struct notify *notify);

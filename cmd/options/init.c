@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define STACK_SIZE (8u << 20) /* as a first thread has; without a limit on stacks, other threads get only 2 MiB */
-#define LOOK_MS 100           /* for orphans, while there is none to wait for; SIGCHLD belongs to the program */
+#define STACK_SIZE (8u << 20) /* the same as a main thread; with an unlimited stack, other threads get only 2 MiB */
+#define LOOK_MS 100           /* how often to poll for orphans while there is no child; the program owns SIGCHLD */
 
 struct call {
 	int (*program)(int argc, char *argv[]);
@@ -55,7 +55,7 @@ int init_run(int (*program)(int argc, char *argv[]), int argc, char *argv[])
 	if (getpid() != 1)
 		return program(argc, argv);
 	catch_signals();
-	/* Only the program's thread takes signals. */
+	/* Only the program's thread receives signals. */
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &before);
 	pthread_attr_init(&attributes);

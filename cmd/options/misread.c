@@ -26,10 +26,10 @@ static const struct {
 	{"\u201a", FIRST, QUOTES},
 	{"\u00ab", FIRST, QUOTES},
 	{"\u00bb", FIRST, QUOTES},
-	{"\u00a0", ANYWHERE, INVISIBLE}, /* a blank that does not break lines */
-	{"\u202f", ANYWHERE, INVISIBLE}, /* a narrow one */
-	{"\u200b", ANYWHERE, INVISIBLE}, /* one without width */
-	{"\ufeff", ANYWHERE, INVISIBLE}, /* a byte-order mark */
+	{"\u00a0", ANYWHERE, INVISIBLE}, /* no-break space */
+	{"\u202f", ANYWHERE, INVISIBLE}, /* narrow no-break space */
+	{"\u200b", ANYWHERE, INVISIBLE}, /* zero-width space */
+	{"\ufeff", ANYWHERE, INVISIBLE}, /* byte-order mark */
 	{";", LAST, "the line ends with a semicolon; remove it, or quote the value if the semicolon is part of it"},
 	{"~/", FIRST, "~ is not expanded here; write the full path"},
 	{"$", FIRST, "shell variables are not expanded here; write out the value"},
@@ -56,7 +56,7 @@ static int check_value(const char *path, const yaml_event_t *event, struct clog_
 	return 0;
 }
 
-/* Where YAML stops in a line that begins with a tab, that is because it may not indent. */
+/* After a parse error: if the failing line is indented with a tab, reports that as the cause. */
 static int check_tab(const char *path, const yaml_parser_t *parser, const char *text, size_t size,
                      struct clog_error *err)
 {
@@ -98,14 +98,14 @@ int misread_check(const char *path, const char *text, size_t size, struct clog_e
 unsigned misread_line(const char *text, size_t size, const char *key, unsigned nth)
 {
 	yaml_parser_t parser;
-	size_t line = 0, depth = 0, items = 0; /* at the top, keys and values in turn */
+	size_t line = 0, depth = 0, items = 0; /* items counts top-level nodes: keys and values alternate */
 	if (!yaml_parser_initialize(&parser))
 		return 0;
 	yaml_parser_set_input_string(&parser, (const unsigned char *)text, size);
 	for (bool more = true; more && line == 0;) {
 		yaml_event_t event;
 		if (!yaml_parser_parse(&parser, &event)) {
-			/* The scanner notices a missing quote or colon only later, and says where the token began. */
+			/* The scanner notices a missing quote or colon late, so use the line where the token began. */
 			const bool begun = parser.error == YAML_SCANNER_ERROR && parser.context != NULL;
 			line = parser.error == YAML_READER_ERROR
 			               ? 0

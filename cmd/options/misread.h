@@ -1,4 +1,4 @@
-/* misread: what YAML understands in another way than whoever typed it. */
+/* misread: detects text in a YAML file that probably does not mean what its author intended. */
 #ifndef CLOG_CMD_OPTIONS_MISREAD_H
 #define CLOG_CMD_OPTIONS_MISREAD_H
 
@@ -6,12 +6,11 @@
 
 struct clog_error;
 
-/* Refuses a value that is not in quotes and has what hardly belongs to it, such as typographic quotes, and a tab that
- * indents: -EINVAL with a sentence that names the file, the line and the cause. Whether the rest is YAML is for others
- * to say. */
+/* Refuses tabs used for indentation, and unquoted values with likely typing mistakes, such as curly quotes. Returns
+ * -EINVAL with a message that names the file, the line and the cause. Other syntax errors are left to the parser. */
 int misread_check(const char *path, const char *text, size_t size, struct clog_error *err);
-/* The line, from 1, of the first of these: what is not YAML, an alias, or a key at the top for the nth time. key may be
- * NULL. 0: there is none. */
+/* Returns the line, from 1, of whichever comes first: a syntax error, an alias, or the nth occurrence of the top-level
+ * `key`, which may be NULL. Returns 0 if there is none of these. */
 unsigned misread_line(const char *text, size_t size, const char *key, unsigned nth);
 
 #endif

@@ -1,4 +1,4 @@
-/* The addresses that clients are told, where a member listens at all of its own. */
+/* Chooses the addresses to advertise to clients when a member listens on all interfaces. */
 #include "cmd/options/options.h"
 
 #include <limits.h>

@@ -1,4 +1,4 @@
-/* The options as a configuration file. */
+/* Renders the options as the text of a configuration file. */
 #include "cmd/options/options.h"
 
 #include "service/text/retention.h"
@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes a text as YAML: plain where that is a path for certain, else in double quotes. */
+/* Writes a string as a YAML value: unquoted if it is a simple absolute path, otherwise in double quotes. */
 static void write_value(FILE *stream, const char *before, const char *text)
 {
 	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-";
@@ -21,7 +21,7 @@ static void write_value(FILE *stream, const char *before, const char *text)
 			fprintf(stream, "\\%c", *byte);
 		else if (*byte < ' ' || *byte == 0x7f)
 			fprintf(stream, "\\x%02x", *byte);
-		else if (*byte == 0xc2 && byte[1] >= 0x80 && byte[1] <= 0x9f) /* U+0080 to U+009F: controls too */
+		else if (*byte == 0xc2 && byte[1] >= 0x80 && byte[1] <= 0x9f) /* C1 controls, U+0080 to U+009F */
 			fprintf(stream, "\\x%02x", *++byte);
 		else
 			fputc(*byte, stream);
@@ -84,7 +84,7 @@ char *options_render(const struct options *options)
 	fprintf(stream, "guard: %s\n", options->guard ? "yes" : "no");
 	fprintf(stream, "allow-other: %s\n", options->allow_other ? "yes" : "no");
 	write_text(stream, "owner", options->owner);
-	/* A file's 420 would be taken for 0644 in decimal. */
+	/* Write 0420 with four digits, because 420 in a file would be taken for the decimal form of 0644. */
 	fprintf(stream, options->mode == 0420 ? "mode: %04o\n" : "mode: %03o\n", (unsigned)options->mode);
 	write_text(stream, "append-timeout", options->append_timeout);
 	write_text(stream, "long-lines", options->split_long_lines ? "split" : NULL);

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define MAPPED_SIZE (4 << 20) /* bytes from which a block is mapped by itself */
-#define KEPT_SIZE (16 << 20)  /* free bytes at the heap's end */
+#define MAPPED_SIZE (4 << 20) /* malloc uses mmap only for blocks of at least this size */
+#define KEPT_SIZE (16 << 20)  /* malloc retains this many free bytes at the end of the heap */
 
 char *process_path(void)
 {
@@ -19,7 +19,7 @@ char *process_path(void)
 
 void process_drop_loader(char **words)
 {
-	enum { FIRST_OPTION = 1, ARGV0 = 5, ARGUMENTS = 7 }; /* as cmd/launcher/launcher.c has them */
+	enum { FIRST_OPTION = 1, ARGV0 = 5, ARGUMENTS = 7 }; /* indexes in the argv of cmd/launcher/launcher.c */
 	size_t count = 0;
 	while (words[count] != NULL)
 		count++;
@@ -32,7 +32,7 @@ void process_drop_loader(char **words)
 void process_occupy(void)
 {
 	errand_limit_lookups();
-	/* What is opened instead can be neither read from nor written to. */
+	/* Open /dev/null in the wrong direction, so that reads and writes still fail. */
 	for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
 		if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY) < 0)
 			exit(EXIT_FAILURE);

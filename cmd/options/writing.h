@@ -9,11 +9,11 @@ struct clog_error;
 
 #define WRITING_TIMEOUT_MIN_MS 1000u
 
-/* Reads the value of append-timeout: a time such as "90s" or "2h", or "never", which gives SERVICE_NEVER. Returns
- * -EINVAL with a sentence that begins with the label, such as "--append-timeout". */
+/* Parses the value of append-timeout: a time such as "90s" or "2h", or "never", which gives SERVICE_NEVER. Returns
+ * -EINVAL with a message that begins with the label, such as "--append-timeout". */
 int writing_parse_timeout(const char *text, const char *label, uint64_t *timeout_ms, struct clog_error *err);
 
-/* Reads the value of long-lines: "refuse" or "split". Fails likewise. */
+/* Parses the value of long-lines: "refuse" or "split". Returns -EINVAL with a message that begins with the label. */
 int writing_parse_long_lines(const char *text, const char *label, bool *split, struct clog_error *err);
 
 #endif
