@@ -8,11 +8,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define ESCAPE_GROWTH_MAX 6u /* bytes of output for one of input */
+#define ESCAPE_GROWTH_MAX 6u /* the most bytes of output for one byte of input */
 
-/* Escapes bytes into `to`, which has room for ESCAPE_GROWTH_MAX times as many, and returns how many it wrote. *used is
- * the count of those that it took. That is all of them if `last` is true. Otherwise it leaves up to three whose meaning
- * depends on what follows. */
+/* Escapes `text` into `to`, which must have space for ESCAPE_GROWTH_MAX times its size, and returns the bytes written.
+ * Sets *used to the bytes consumed: all of them if `last` is true, otherwise all but up to three at the end whose
+ * meaning depends on the bytes that follow. */
 size_t escape_text(const char *text, size_t size, bool last, char *to, size_t *used);
 
 #endif

@@ -28,8 +28,8 @@ static void find(struct found *found)
 	found->count = MIN(count, LOCAL_MEMBERS_MAX);
 }
 
-/* Whether a table of /proc/net has a trusted user's listener for TARGET_SERVERS. A line is: number, HOST:PORT, remote,
- * state, three more, uid. The listeners come first. */
+/* Whether a TCP table in /proc/net shows a trusted user's listener at TARGET_SERVERS. A line is: number, HOST:PORT,
+ * remote, state, three more fields, uid. Listeners come first. */
 static bool has_listener(const char *path, const struct local_address *trusted)
 {
 	char line[256], host[33], port[5], state[3], uid[11];
@@ -55,12 +55,13 @@ static bool prefers_port(const struct found *found, bool starting)
 	for (size_t i = 0; i < found->count; i++)
 		if (found->members[i].tls_port == TARGET_PORT)
 			return false;
-	/* A member's restart must not be the moment at which another user's listener gets the command. */
+	/* Do not fall back to the port while a member restarts: another user's listener could get the command. */
 	return has_listener("/proc/net/tcp", &found->trusted) || has_listener("/proc/net/tcp6", &found->trusted) ||
 	       (found->count == 0 && !starting);
 }
 
-/* Whether a process is a live clogd in this network namespace, and neither one that serves nor its child. */
+/* Whether a process is a trusted user's live clogd in this network namespace that does not serve yet. Children of a
+ * serving clogd do not count. */
 static bool is_starting(const char *pid, const struct stat *own_table, const struct found *found)
 {
 	static const char program[] = " (clogd) ";
@@ -72,7 +73,7 @@ static bool is_starting(const char *pid, const struct stat *own_table, const str
 		return false;
 	const char *const name = fgets(line, sizeof line, file) != NULL ? strstr(line, program) : NULL;
 	fclose(file);
-	/* Each network namespace has its own files there, and a zombie has none. */
+	/* The inode of this file differs between network namespaces, and a zombie has no such file. */
 	snprintf(path, sizeof path, "/proc/%s/net/unix", pid);
 	if (name == NULL || stat(path, &table) != 0 || table.st_ino != own_table->st_ino)
 		return false;
@@ -107,7 +108,7 @@ unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE])
 	find(&found);
 	const bool starting = found.count == 0 && nearby_starting();
 	if (found.count == 0)
-		find(&found); /* it may have got ready meanwhile */
+		find(&found); /* the member may have become ready meanwhile */
 	if (prefers_port(&found, starting)) {
 		snprintf(servers, NEARBY_SERVERS_SIZE, TARGET_SERVERS);
 		return 1;

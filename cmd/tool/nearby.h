@@ -1,4 +1,4 @@
-/* nearby: the server that a command uses when none is named, from what /proc shows of this machine. All calls block. */
+/* nearby: uses /proc to find a server on this machine for a command that names none. All calls block. */
 #ifndef CLOG_CMD_TOOL_NEARBY_H
 #define CLOG_CMD_TOOL_NEARBY_H
 
@@ -8,11 +8,11 @@ struct clog_error;
 
 #define NEARBY_SERVERS_SIZE 1200u /* bytes of a list of LOCAL_MEMBERS_MAX local addresses */
 
-/* Gives the addresses of the trusted members that run here, with commas between them, and returns how many there are.
- * It gives TARGET_SERVERS instead if none runs or is starting, or if a trusted user's server listens there and is not a
- * member under TLS. 0: members are only starting, so ask again. */
+/* Writes the comma-separated addresses of the trusted members on this machine, and returns their number. Writes the
+ * default TARGET_SERVERS instead if no member is running or starting, or if a trusted user's server listens at that
+ * address and is not a member with TLS. Returns 0 if members are still starting: call it again. */
 unsigned nearby_servers(char servers[NEARBY_SERVERS_SIZE]);
-/* Sets the sentence for a search that found nothing. */
+/* Fills *err with the reason why no server was found on this machine. */
 void nearby_explain(struct clog_error *err);
 
 #endif

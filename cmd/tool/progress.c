@@ -14,7 +14,7 @@
 #define LINE_SIZE 80u
 
 static struct progress {
-	const char *what; /* NULL: nothing is shown */
+	const char *what; /* the line's label; NULL: nothing is shown */
 	uint64_t expected, records, bytes;
 	uint64_t begun_ms, due_ms;
 	bool drawn;
@@ -40,7 +40,7 @@ static void draw(uint64_t elapsed_ms)
 	const pid_t foreground = tcgetpgrp(STDERR_FILENO);
 	if (foreground > 0 && foreground != getpgrp())
 		return;
-	if (job.expected > 0) /* a log may grow meanwhile */
+	if (job.expected > 0) /* capped at 100, as a log may grow meanwhile */
 		snprintf(share, sizeof share, "%" PRIu64 "%%, ",
 		         job.records < job.expected ? 100 * job.records / job.expected : 100);
 	if (job.records > 0)
@@ -48,7 +48,7 @@ static void draw(uint64_t elapsed_ms)
 	if (elapsed_ms >= INTERVAL_MS)
 		snprintf(rate, sizeof rate, ", %" PRIu64 " MB/s", job.bytes / 1000 / elapsed_ms);
 	snprintf(line, sizeof line, "%.32s: %s%s%" PRIu64 " MB%s", job.what, share, records, job.bytes / 1000000, rate);
-	/* A line that wraps cannot be erased. */
+	/* Cut the line to the terminal's width, because a wrapped line cannot be erased. */
 	const bool sized = ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
 	fprintf(stderr, "\r%.*s\033[K", (sized ? window.ws_col : (int)LINE_SIZE) - 1, line);
 	job.drawn = true;

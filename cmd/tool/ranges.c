@@ -5,10 +5,9 @@
 
 #include <errno.h>
 
-#define OVERLAP                                                                                                        \
-	32u /* ranges that are asked for in advance overlap by one part in so many, as their records may be larger */
+#define OVERLAP 32u /* read-ahead ranges overlap by 1/OVERLAP, because their records may be larger than expected */
 
-/* The reads under way, oldest first. */
+/* A ring of the reads in flight. */
 struct window {
 	struct remote_question questions[RANGES_AHEAD];
 	uint64_t asked, taken;
@@ -19,7 +18,7 @@ static struct remote_question *oldest(struct window *window)
 	return &window->questions[window->taken % RANGES_AHEAD];
 }
 
-/* The place of one more read. */
+/* Allocates the ring's slot for one more read. */
 static struct remote_question *newest(struct window *window)
 {
 	return &window->questions[window->asked++ % RANGES_AHEAD];
@@ -43,7 +42,7 @@ static enum service_read_kind kind_of(const struct ranges *ranges)
 	return ranges->take_block != NULL ? SERVICE_BLOCK : SERVICE_RANGE;
 }
 
-/* As take_range. -EBADMSG also for a block that brings nothing although it should. */
+/* As take_range, for a block. Returns -EBADMSG also if the block should have advanced the offset but did not. */
 static int take_block(struct ranges *ranges, const struct service_read *read, uint64_t *count)
 {
 	struct ranges_block block;
@@ -63,7 +62,7 @@ static int take_block(struct ranges *ranges, const struct service_read *read, ui
 	return status == CLOG_OK && ranges->offset == offset && offset < ranges->end ? -EBADMSG : status;
 }
 
-/* Hands over the records of an answer from offset on, if it has any. Gives the number of all its records. */
+/* Passes an answer's records from ranges->offset on to the callback. Sets *count to all records in the answer. */
 static int take_range(struct ranges *ranges, const struct service_read *read, uint64_t *count)
 {
 	struct service_read rest = *read;
@@ -84,7 +83,7 @@ static int take_range(struct ranges *ranges, const struct service_read *read, ui
 	return status;
 }
 
-/* Reads the range at offset, and waits for it. */
+/* Reads one range at ranges->offset, waits for it, and passes it to the callback. */
 static int take_next(struct ranges *ranges, uint32_t size, uint64_t *count)
 {
 	struct remote_question question;
@@ -96,12 +95,12 @@ static int take_next(struct ranges *ranges, uint32_t size, uint64_t *count)
 	return status;
 }
 
-/* Only its answer tells where a range ends. So the next ones begin where the last answer suggests, and a gap is read on
- * its own. */
+/* Reads ahead by guessing. A range is limited in bytes, so its last offset is known only from its answer. Further reads
+ * begin where the last answer's record count suggests, and any gap is read separately. */
 static int run(struct ranges *ranges)
 {
 	struct window window = {0};
-	uint64_t count = 0, ahead = 0, unused; /* records in a full range; where the next one begins */
+	uint64_t count = 0, ahead = 0, unused; /* records in a full range; the offset of the next read-ahead */
 	int status = CLOG_OK;
 	while (status == CLOG_OK && ranges->offset < ranges->end) {
 		ahead = ahead > ranges->offset ? ahead : ranges->offset;
@@ -123,7 +122,7 @@ static int run(struct ranges *ranges)
 			status = remote_await(ranges->remote, oldest(&window));
 			if (status == 0)
 				status = take_range(ranges, read, &count);
-			else if (read->offset < ranges->offset) /* the cause may lie before offset */
+			else if (read->offset < ranges->offset) /* the failed record may be one we already have */
 				status = take_next(ranges, RANGES_SIZE, &count);
 			drop_oldest(ranges->remote, &window);
 		}
@@ -132,7 +131,7 @@ static int run(struct ranges *ranges)
 	return status;
 }
 
-/* Only ranges tell which record is the damaged one. */
+/* If reading blocks fails, retries with ranges: old members have no blocks, and only ranges locate a damaged record. */
 int ranges_run(struct ranges *ranges)
 {
 	const int status = run(ranges);

@@ -66,7 +66,7 @@ static void report_retention(const struct service_retention *limits, const char 
 static void report_trim(const struct service_log *before, const struct service_log *after, const char *subject)
 {
 	const uint64_t count = after->first_offset - before->first_offset + before->kept_count - after->kept_count;
-	if (after->name[0] == '\0') /* it was removed meanwhile */
+	if (after->name[0] == '\0') /* the log was removed meanwhile */
 		report_change("trimmed %s", subject);
 	else if (count == 0)
 		report_change("nothing to trim: %s starts at offset %" PRIu64, subject, service_log_start(after));
@@ -140,7 +140,7 @@ void report_request(const struct service_topic_request *request, const struct se
 		         request->topic);
 	else
 		snprintf(subject, sizeof subject, "the topic '" NAME "'", request->topic);
-	/* CREATE also grows a topic, or finds it as it should be. */
+	/* CREATE may also add partitions to an existing topic, or change nothing. */
 	if (request->kind == SERVICE_TOPIC_CREATE && request->partitions > 0)
 		report_change("%s now has %" PRIu64 " partition%s", subject, request->partitions,
 		              request->partitions == 1 ? "" : "s");

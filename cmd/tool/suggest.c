@@ -8,8 +8,8 @@
 #include <strings.h>
 
 #define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
-#define FAR 3u        /* mistakes, or more */
-#define SHORT_SIZE 4u /* letters of a word that may have only one mistake */
+#define FAR 3u        /* words at this edit distance or more are not suggested */
+#define SHORT_SIZE 4u /* a word of up to this many letters may have only one mistake */
 #define PREFIX_SIZE_MIN 3u
 
 enum kind { KIND_COMMON, KIND_COMMAND, KIND_FORM, KIND_OPTION };
@@ -35,7 +35,7 @@ static const struct row {
 };
 #define ROWS_END (rows + sizeof rows / sizeof rows[0])
 
-/* What other programs call the same thing. */
+/* Pairs of a word that other programs use and clog's word for the same thing. */
 static const char *const synonyms[][2] = {
 	{"ls", "list"},    {"rm", "remove"}, {"delete", "remove"},    {"rm", "revoke"},      {"delete", "revoke"},
 	{"add", "create"}, {"cat", "read"},  {"consume", "read"},     {"produce", "append"}, {"write", "append"},
@@ -104,7 +104,7 @@ static void consider(struct search *search, const char *text, size_t size)
 	}
 }
 
-/* Considers the rows of a kind that belong to a command, or with NULL all of that kind. */
+/* Compares the typed word with the table's rows of one kind: those of `command`, or all if that is NULL. */
 static void consider_rows(struct search *search, enum kind kind, const char *command)
 {
 	const char *owner = "";
@@ -146,7 +146,7 @@ bool suggest_command(const char *typed, char nearest[SUGGEST_SIZE])
 const char *suggest_verb(const char *command, int count, char *const words[], char nearest[SUGGEST_SIZE])
 {
 	const char *typed = NULL;
-	/* The value of an option may come before it. */
+	/* Try every word, because the value of an option may come before the verb. */
 	for (int i = 0; i < count; i++) {
 		struct search search = begin(words[i], words[i][0] == '-' ? 0 : strlen(words[i]));
 		consider_rows(&search, KIND_FORM, command);

@@ -26,7 +26,7 @@ static const int rows[] = {
 #include "cmd/tool/commands.def"
 	COMMAND_COUNT};
 #define ROW_COUNT (sizeof rows / sizeof rows[0])
-#define OPERAND 1 /* what getopt_long returns for a word that is not an option, if its short options begin with - */
+#define OPERAND 1 /* getopt_long's result for a word that is not an option, if its short options begin with - */
 
 bool syntax_on;
 
@@ -40,7 +40,7 @@ static bool is_switch(int option)
 	return option > OPTION_NONE && strstr(options[option].argument, "yes|no") != NULL;
 }
 
-/* Calls getopt_long once. `mode` begins its short options. */
+/* Calls getopt_long once with the command's options. `mode` is the prefix for its string of short options. */
 static int scan(enum syntax_command command, int argc, char *argv[], const char *mode)
 {
 	struct option names[ROW_COUNT] = {{"quiet", no_argument, NULL, OPTION_NONE}}, *name = names + 1;
@@ -66,8 +66,8 @@ static int scan(enum syntax_command command, int argc, char *argv[], const char 
 	return found;
 }
 
-/* If a switch has no value yet, takes the next word if that is one. `spare` counts the words that the command can do
- * without; commands.def explains it. */
+/* If a switch has no value yet, consumes the next word if that means yes or no. A [yes|no] switch does so only while
+ * *spare, the number of operands that the command does not need, is positive. */
 static void take_value(int option, int argc, char *argv[], int *spare)
 {
 	bool on;
@@ -77,7 +77,7 @@ static void take_value(int option, int argc, char *argv[], int *spare)
 		optarg = argv[optind++];
 }
 
-/* Counts the operands beyond those of `log create NAME` or `mount DIR`, without reordering the words. */
+/* Counts the operands beyond those that `log create NAME` or `mount DIR` needs, without reordering argv. */
 static int count_spare(enum syntax_command command, int argc, char *argv[])
 {
 	int count = 0;

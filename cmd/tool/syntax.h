@@ -13,20 +13,20 @@ enum syntax_command {
 };
 
 enum syntax_option {
-	OPTION_NONE = 256, /* All options are above it, and all that getopt_long returns for a mistake is below. */
+	OPTION_NONE = 256, /* all options are above this value, and all of getopt_long's error codes below it */
 #define OPTION(id, ...) OPTION_##id,
 #include "cmd/tool/commands.def"
 	OPTION_END
 };
 
-#define SYNTAX_BAD_SWITCH '=' /* a mistake: the value in --SWITCH=VALUE is neither yes nor no */
+#define SYNTAX_BAD_SWITCH '=' /* an error code: the value in --SWITCH=VALUE is neither yes nor no */
 
 /* The value of the switch that syntax_next has just returned. */
 extern bool syntax_on;
 
 /* Calls getopt_long with the command's options; set optind to 0 before the first call. Returns the next option, whether
- * its name or its letter was used, or -1 after the last. For a mistake it returns what clog_refuse_option takes. It
- * handles --quiet itself. */
+ * its name or its letter was used, or -1 after the last. For a wrong option it returns a code for clog_refuse_option.
+ * It handles --quiet itself. */
 int syntax_next(enum syntax_command command, int argc, char *argv[]);
 /* Returns an option's long name without the dashes, or "" if it has only a letter. */
 const char *syntax_name(enum syntax_option option);

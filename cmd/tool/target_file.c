@@ -1,4 +1,4 @@
-/* The user's file with the server and the credentials: one mapping in YAML. */
+/* Reads the user's configuration file, a YAML mapping with the server and the credentials. */
 #include "cmd/tool/target.h"
 
 #include "base/error/error.h"
@@ -16,7 +16,7 @@ static const char *const keys[KEY_COUNT] = {"server", "tls", "token-file"};
 
 struct file {
 	const char *path;
-	const char *home; /* NULL: unknown */
+	const char *home; /* the user's home folder; NULL: unknown */
 	char values[KEY_COUNT][PATH_MAX];
 };
 
@@ -26,7 +26,7 @@ static int refuse(const struct file *file, yaml_mark_t mark, const char *what, c
 	return clog_error_set(err, -EINVAL, "%s, line %zu: %s %s", file->path, mark.line + 1, what, fault);
 }
 
-/* NULL unless the node is a text that is not empty. */
+/* Returns a node's string, or NULL if it is not a scalar, is empty or contains a NUL. */
 static const char *text_of(const yaml_node_t *node)
 {
 	const char *const text = node->type == YAML_SCALAR_NODE ? (const char *)node->data.scalar.value : NULL;
@@ -60,7 +60,7 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 	return size < PATH_MAX ? 0 : refuse(file, key->start_mark, name, "is too long", err);
 }
 
-/* Takes the parser's next document. Returns 1 at the end of the text. */
+/* Parses the next YAML document into *file. Returns 0, a negative errno, or 1 at the end of the text. */
 static int take_document(struct file *file, yaml_parser_t *parser, struct clog_error *err)
 {
 	yaml_document_t document;
@@ -83,7 +83,7 @@ static int read_file(struct file *file, struct clog_error *err)
 	unsigned char text[TARGET_FILE_SIZE_MAX + 1];
 	yaml_parser_t parser;
 	FILE *const stream = fopen(file->path, "re");
-	/* After setpriv or su, HOME may still be the folder of another user. */
+	/* Ignore an unreachable file: after setpriv or su, HOME may still be another user's folder. */
 	if (stream == NULL &&
 	    (errno == ENOENT || errno == ENOTDIR || (errno == EACCES && access(file->path, F_OK) != 0)))
 		return 0;
@@ -118,7 +118,7 @@ int target_complete(struct target *target, target_lookup_cb lookup, void *arg, s
 	file.path = NULL;
 	if (rc != 0)
 		return rc;
-	/* The file's token was not meant to travel in the clear to a server that the file does not name. */
+	/* Never send the file's token unencrypted to a server that was named outside the file. */
 	const bool foreign = target->servers_told &&
 	                     strncmp(target->servers, CLIENT_PLAINTEXT, strlen(CLIENT_PLAINTEXT)) == 0;
 	if (!target->servers_told && file.values[SERVER][0] != '\0') {

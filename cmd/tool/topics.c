@@ -96,7 +96,7 @@ int topics_ask(struct remote *remote, const struct service_topic_request *reques
 
 /* ---- Hints ---- */
 
-/* A number of the answer to a request; 0 without an answer. */
+/* Sends a request, and returns the number at `key` in its answer, or 0 if the request fails. */
 static uint64_t ask_number(struct remote *remote, struct service_topic_request request, const char *key)
 {
 	json_t *answer;

@@ -7,33 +7,33 @@
 
 #include <jansson.h>
 
-#define TOPICS_PAGE_ROWS 1000u /* that are asked for at once */
+#define TOPICS_PAGE_ROWS 1000u /* rows requested in one page */
 
-/* A request with these names, which may be NULL. They must be valid, or at least short enough. */
+/* Builds a request with these names, which may be NULL. Names that are too long are truncated. */
 struct service_topic_request topics_request(enum service_topic_kind kind, const char *topic, const char *group);
-/* Gives the answer, which the caller releases. Without a limit it joins all pages. Returns CLOG_OK, or CLOG_FAILED with
- * a sentence. */
+/* Sends the request, and sets *answer, which the caller releases. If the request has no limit, fetches and joins all
+ * pages. Returns CLOG_OK, or CLOG_FAILED with a message. */
 int topics_ask(struct remote *remote, const struct service_topic_request *request, json_t **answer,
                struct clog_error *err);
-/* A number in an answer's object; 0 if it is missing. */
+/* Returns the integer at `key` in a JSON object, or 0 if it is missing. */
 uint64_t topics_number(const json_t *object, const char *key);
 
-/* What a command does to its log. */
+/* How a command uses its log. This selects the text of topics_hint. */
 enum topics_use {
 	TOPICS_READ,
 	TOPICS_STATUS,
-	TOPICS_KEYED,   /* it uses or compacts its keys, which no command does for a whole topic */
-	TOPICS_READERS, /* it shows them */
+	TOPICS_KEYED,   /* uses or compacts the log's keys; no command does that for a whole topic */
+	TOPICS_READERS, /* shows the log's readers */
 	TOPICS_CHANGE_READER,
 	TOPICS_TRIM,
 	TOPICS_RETAIN,
 	TOPICS_REMOVE,
 };
 
-/* If the remote's log is one of several partitions, says so on stderr, and names the command for the whole topic. A
- * user who only looks at NAME@N knows that already. It says nothing if the server does not tell. */
+/* If the remote's log is one of several partitions, says so on stderr, and names the command for the whole topic.
+ * Prints nothing if the user only inspects an explicit NAME@N, or if the server does not give the partition count. */
 void topics_hint(struct remote *remote, const struct target *target, enum topics_use use);
-/* Warns on stderr if the reader belongs to a Kafka group that is running, and will undo a change of its place. */
+/* Warns on stderr if the reader belongs to an active Kafka group, which will undo a change of its offset. */
 void topics_warn_of_members(struct remote *remote, const struct service_reader *reader);
 
 #endif
