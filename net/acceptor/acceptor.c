@@ -115,7 +115,7 @@ const char *acceptor_address_for(const struct acceptor_client *client, const str
 	if (client->principal.kind != AUTH_ANONYMOUS || !client->acceptor->options.any_host || port == NULL ||
 	    channel == NULL)
 		return address;
-	/* Any other host is another member's own choice. */
+	/* Leave any other host alone: another member has chosen to advertise it. */
 	if (strncmp(address, client->acceptor->address, (size_t)(port + 1 - address)) != 0 &&
 	    strncmp(address, "127.", 4) != 0)
 		return address;
@@ -134,7 +134,7 @@ const char *acceptor_address_for(const struct acceptor_client *client, const str
 
 /* ---- Accepting ---- */
 
-/* Applies the table in acceptor.h to a TCP connection that was just accepted, if there are plaintext networks. */
+/* Chooses a new TCP connection's transport by its address, if there are plaintext networks; see acceptor.h's table. */
 static enum acceptor_transport judge_address(const struct acceptor_options *options, struct channel *channel)
 {
 	static const struct acceptor_networks loopback = {2, {{AF_INET, 8, {127}}, {AF_INET6, 128, {[15] = 1}}}};
@@ -168,7 +168,7 @@ static void admit(struct acceptor *acceptor, struct acceptor_client *client, str
 	}
 }
 
-/* libuv reports no further connection at a socket until this one is accepted, so `waiting` must record a delay. */
+/* Accepts one connection, or sets `waiting` to retry later: libuv reports no more until this one is accepted. */
 static void accept_at(struct acceptor *acceptor, uv_stream_t *socket)
 {
 	const struct acceptor_protocol *protocol = acceptor->protocol;
@@ -302,7 +302,7 @@ int acceptor_listen_locally(struct acceptor *acceptor, const char *member, const
 	uv_pipe_init(acceptor->loop, local, 0);
 	local->data = acceptor;
 	acceptor->local = (uv_stream_t *)local;
-	/* The name tells clog which port does not identify local users. */
+	/* The socket's name includes this port, to tell clog that it does not identify local users. */
 	const char *const port = is_guarded(&acceptor->options) ? strrchr(acceptor->address, ':') : NULL;
 	return local_listen(local, member, port != NULL ? (unsigned)strtoul(port + 1, NULL, 10) : 0,
 	                    acceptor->protocol->backlog, on_connection);
@@ -324,7 +324,7 @@ static void close_sockets(struct acceptor *acceptor)
 
 void acceptor_stop(struct acceptor *acceptor)
 {
-	acceptor->stop_ms = acceptor->loop != NULL ? uv_now(acceptor->loop) : 0; /* NULL: it was never started */
+	acceptor->stop_ms = acceptor->loop != NULL ? uv_now(acceptor->loop) : 0; /* loop is NULL if never started */
 	close_sockets(acceptor);
 }
 

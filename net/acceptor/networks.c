@@ -1,4 +1,4 @@
-/* networks: the list of --plaintext-from. */
+/* networks: parses and matches the list of --plaintext-from. */
 #include "net/acceptor/acceptor.h"
 
 #include "base/error/error.h"
@@ -12,12 +12,12 @@
 #include <sys/param.h>
 
 #define BLANKS " \t\r\n"
-#define TEXT_SIZE (INET6_ADDRSTRLEN + sizeof "/128") /* of one network */
-#define MAPPED_BITS 96u                              /* before the IPv4 address in ::ffff:1.2.3.4 */
+#define TEXT_SIZE (INET6_ADDRSTRLEN + sizeof "/128") /* the longest text of one network */
+#define MAPPED_BITS 96u                              /* bits before the IPv4 address in ::ffff:1.2.3.4 */
 #define IPV4_PREFIX_MIN 8u
 #define IPV6_PREFIX_MIN 32u
 
-/* Writes an IPv4 address that is mapped into IPv6 as IPv4, so that it has only one form. */
+/* Converts an IPv4-mapped IPv6 network to IPv4, so that each network has only one form. */
 static struct acceptor_network unmap(struct acceptor_network network)
 {
 	static const unsigned char mapped[MAPPED_BITS / 8] = {[10] = 0xff, 0xff};
@@ -29,7 +29,7 @@ static struct acceptor_network unmap(struct acceptor_network network)
 	return four;
 }
 
-/* The same address with only its first bits. */
+/* Shortens the prefix to `bits`, and clears the address bits after it. */
 static struct acceptor_network widen(struct acceptor_network network, unsigned bits)
 {
 	network.bits = bits;
@@ -70,7 +70,7 @@ static bool is_too_wide(const struct acceptor_network *network)
 	return network->bits < IPV6_PREFIX_MIN && !includes(&unique_local, network) && !includes(&link_local, network);
 }
 
-/* Returns what is wrong with the form of ADDRESS[/BITS], or NULL. */
+/* Parses ADDRESS[/BITS]. Returns a description of the syntax error, or NULL on success. */
 static const char *read_network(struct acceptor_network *network, const char *text, size_t size)
 {
 	static const char expected[] = "is not an IP address or network (such as 10.88.0.5, 10.88.0.0/16 or fd00::/64)";

@@ -63,7 +63,7 @@ static void take_sight(void *arg, int status, const struct buffer *answer)
 		let_in(client);
 }
 
-/* Whether there is something to wait for. */
+/* Gets the peer's credentials. Returns whether the connection must wait for a check or a lookup of the user's name. */
 static bool find_peer(const struct acceptor_client *client, int socket, struct ucred *peer)
 {
 	const struct auth_policy *const auth = client->acceptor->options.auth;

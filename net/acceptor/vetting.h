@@ -1,13 +1,13 @@
-/* vetting: keeps a local user's connection from opening until errands have found out whether its process sees the
- * member's folder, and what the user is called. It stays a stranger meanwhile, which limits the wait. */
+/* vetting: holds a local user's connection back until errands have checked whether its process can see the member's
+ * data folder, and have looked up the user's name. The handshake's timeout limits the wait. */
 #ifndef CLOG_NET_ACCEPTOR_VETTING_H
 #define CLOG_NET_ACCEPTOR_VETTING_H
 
 #include "net/acceptor/acceptor.h"
 
-/* For each client that was just accepted. Sets its `sight` before the channel opens. */
+/* Call this for each newly accepted client. For a local socket, it sets client->sight before the channel opens. */
 void vetting_start(struct acceptor_client *client, struct channel *channel);
-/* The client leaves. */
+/* Cancels any checks that are still running for the client. */
 void vetting_stop(struct acceptor_client *client);
 
 #endif
