@@ -1,5 +1,5 @@
-/* lookup: from the name in a request to a log that the caller may use. Access is judged first, so that nobody learns
- * whether a log exists without a right on it. */
+/* lookup: resolves the name in a request to a log that the caller may use. Access is checked first, so that nobody
+ * learns whether a log exists without a right on it. */
 #include "net/rpc/private.h"
 
 #include <errno.h>
@@ -109,7 +109,7 @@ static void on_found(struct service_command *command, void *arg)
 	call->log.synced = command->kind == SERVICE_FIND_READERS;
 	if (status == 0 || status == -ENOENT)
 		call_resume(call);
-	else /* the request itself was never begun, so its outcome is not unknown */
+	else /* only the lookup failed, so do not report the request's own outcome as unknown */
 		call_fail(call, service_unknown(status) ? -EHOSTUNREACH : status);
 	call_release(call);
 }

@@ -14,7 +14,7 @@
 #define RECYCLES 1
 #endif
 
-/* Lies before the caller's bytes. */
+/* The header that precedes the caller's bytes in each block. */
 struct pool_block {
 	alignas(max_align_t) struct pool_block *next;
 	size_t steps;

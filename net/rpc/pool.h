@@ -5,17 +5,17 @@
 
 #include <stddef.h>
 
-#define POOL_STEP 32u            /* bytes between two sizes */
-#define POOL_SIZES 96u           /* larger blocks are not kept */
-#define POOL_SIZE_MAX (4u << 20) /* bytes of all free blocks */
+#define POOL_STEP 32u            /* bytes between two size classes */
+#define POOL_SIZES 96u           /* the number of size classes; larger blocks are not recycled */
+#define POOL_SIZE_MAX (4u << 20) /* the most bytes in all free blocks together */
 
-/* All zero at first. */
+/* Free lists by size class. Initialize it with zeros. */
 struct pool {
 	struct pool_block *unused[POOL_SIZES];
 	size_t size;
 };
 
-/* As libc's, with the pool as the last argument, which is how nghttp2 calls them. */
+/* Like libc's functions, with the pool as the last argument, which is how nghttp2 calls them. */
 void *pool_malloc(size_t size, void *arg);
 void *pool_calloc(size_t count, size_t size, void *arg);
 void *pool_realloc(void *data, size_t size, void *arg);

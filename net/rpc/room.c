@@ -1,5 +1,5 @@
-/* room: a call's memory: what it keeps of its request, whether it may make more for its client, and whose turn it is
- * when there is room again. */
+/* room: a call's memory: the saved parts of its request, backpressure on its output, and the order in which calls
+ * resume once there is space again. */
 #include "net/rpc/private.h"
 
 #include <assert.h>
@@ -50,7 +50,7 @@ bool call_may_keep(struct call *call)
 	return service_share_keep(&call->connection->share) && call_room(call);
 }
 
-/* Tells the calls with streams from first to last. */
+/* Calls method->more for each call that waits for output space and has a stream id from `first` to `last`. */
 static void tell_more(struct connection *connection, int32_t first, int32_t last)
 {
 	for (struct call *call = connection->calls; call != NULL; call = call->next) {
@@ -67,7 +67,7 @@ void calls_more(struct connection *connection)
 	const int32_t served = connection->served_stream;
 	if (connection->output_size >= output_size_max(connection) / 2)
 		return;
-	/* The list has the highest stream first, so this goes round. */
+	/* Round robin: the list has the highest stream first, so start below the one served last. */
 	tell_more(connection, 0, served - 1);
 	tell_more(connection, served, INT32_MAX);
 }

@@ -1,5 +1,5 @@
-/* sending: how a call's output becomes DATA frames. A client that accepts large frames gets large answers straight from
- * there, which spares two copies. */
+/* sending: turns a call's output into DATA frames. If a client accepts large frames, large answers are written directly
+ * from the output buffer, which saves two copies. */
 #include "net/rpc/private.h"
 
 #include <string.h>
@@ -8,10 +8,11 @@
 #define FRAME_HEAD_SIZE 9U
 #define USUAL_FRAME_SIZE (16U << 10)
 #define LARGE_FRAME_SIZE (CHANNEL_BUSY_SIZE + CHANNEL_CHUNK_SIZE)
-/* Bytes with which a frame fills one record of TLS, and needs no second one. */
+/* The largest payload with which a frame still fits into one TLS record. */
 #define DATA_SIZE_MAX (USUAL_FRAME_SIZE - FRAME_HEAD_SIZE)
 
-/* nghttp2 keeps a buffer of the largest size that it was told, so that is told only when it pays. */
+/* Chooses the size of the next DATA frame. nghttp2 retains a buffer of the largest size ever returned, so return a
+ * large one only when there is enough output to justify it. */
 ssize_t call_frame_size(nghttp2_session *session, uint8_t type, int32_t stream, int32_t session_window,
                         int32_t stream_window, uint32_t size_max, void *arg)
 {
@@ -30,7 +31,7 @@ ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_
 		call->deferred = true;
 		return NGHTTP2_ERR_DEFERRED;
 	}
-	/* The last byte takes the usual way, which frees the output and ends the call. */
+	/* Leave the last byte to the copying path below, which frees the output and ends the call. */
 	if (capacity > USUAL_FRAME_SIZE && size > USUAL_FRAME_SIZE) {
 		*flags |= NGHTTP2_DATA_FLAG_NO_COPY;
 		return (ssize_t)MIN(size - 1, capacity);

@@ -10,7 +10,7 @@ static bool refuse(struct call *call, const char *sentence)
 	return false;
 }
 
-/* Keeps those of all the command's settings that the request neither sets nor lifts. */
+/* Sets command->kept to the settings that stay unchanged: those in `all` that the request neither sets nor lifts. */
 static bool take_kept(struct call *call, char *const *lift, size_t count, unsigned all, unsigned set,
                       struct service_command *command)
 {
@@ -36,7 +36,7 @@ bool change_take_retention(struct call *call, const Clog__V1__LogRequest *reques
 	return take_kept(call, request->lift, request->n_lift, SERVICE_RETAIN_ALL, set, command);
 }
 
-/* The bits of the settings whose fields are not 0. */
+/* Returns the mask of the delivery settings that are not 0. */
 static unsigned settings_in(const struct service_delivery *delivery)
 {
 	unsigned set = 0;

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The table is compared with the service's at no more than this rate: a small one after each commit, a full one each
- * tick. */
+/* Limits the rate of comparing the shared table with the service's: a small table is compared after each commit, and a
+ * full one on each tick. */
 #define SLOTS_PER_MS 256u
 
 struct changes_table {
@@ -15,9 +15,9 @@ struct changes_table {
 	size_t users;
 	bool stale;
 	uint64_t compared_ms;
-	uint64_t version, access_version; /* of the last change, and of the last one to the access rules */
+	uint64_t version, access_version; /* the version of the last change, and of the last change of access rules */
 	uint64_t logs_entry, settings_entry;
-	uint32_t top; /* the highest slot that has had a log */
+	uint32_t top; /* the highest slot that has ever had a log */
 	uint64_t versions[SERVICE_LOG_SLOTS];
 	struct service_log logs[SERVICE_LOG_SLOTS]; /* id 0: vacant */
 };
@@ -78,7 +78,7 @@ void changes_tick(struct rpc *rpc)
 		return;
 	if (table->stale)
 		compare(rpc);
-	/* Not in on_more, which may run before the new rules are loaded. */
+	/* Check the access rules here: on_more may run before the new ones are loaded. */
 	service_state(rpc->service, &state);
 	if (table->settings_entry != state.settings_entry)
 		table->access_version = ++table->version;

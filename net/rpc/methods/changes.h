@@ -1,24 +1,24 @@
-/* changes: what a Watch has yet to report of the logs besides the default one.
+/* changes: tracks the changes that a Watch call has yet to report, for logs other than the default one.
  *
- * Watches of all logs share one copy of the table, in which each row has the version of its last change. A watch goes
- * over it in passes, a page per message, and itself keeps only a bit per slot. */
+ * Watches of all logs share one copy of the table of logs, in which each row has the version of its last change. A
+ * watch scans it in passes, one page per message, and itself stores only one bit per slot. */
 #ifndef CLOG_NET_RPC_METHODS_CHANGES_H
 #define CLOG_NET_RPC_METHODS_CHANGES_H
 
 #include "net/rpc/methods/list.h"
 #include "net/rpc/private.h"
 
-/* All zero: no log is watched. */
+/* One watch's progress. All zeros means that it watches no log. */
 struct changes {
-	bool begun;     /* something was reported */
-	uint64_t entry; /* logs_entry when the last pass began */
-	/* One log. */
+	bool begun;     /* the first report was made */
+	uint64_t entry; /* the service's logs_entry when the last pass began */
+	/* For a watch of one log. */
 	char name[SERVICE_LOG_NAME_SIZE];
-	struct service_log told; /* id 0: it does not exist, or is hidden */
-	/* All logs. */
+	struct service_log told; /* the log as last reported; id 0: it does not exist, or is hidden from the caller */
+	/* For a watch of all logs. */
 	bool all, long_names;
-	uint32_t slot;         /* where the pass goes on; 0: none is under way */
-	uint64_t since, until; /* the table's versions when the last complete pass and this one began */
+	uint32_t slot;         /* the slot at which the current pass continues; 0: no pass is running */
+	uint64_t since, until; /* the table's version at the start of the last complete pass, and of this one */
 	uint8_t shown[SERVICE_LOG_SLOTS / 8];
 };
 
@@ -28,14 +28,14 @@ struct changes_report {
 	uint32_t vacated[LIST_PAGE_COUNT];
 };
 
-/* Whether a watcher that knows one needs no report of the other. */
+/* Whether two states of a log are equal in every field whose change a watcher must be sent. */
 bool changes_same_log(const struct service_log *a, const struct service_log *b);
-/* Begins to watch what the request names. False: the call was finished. */
+/* Begins to watch the logs that the request names. Returns false if it has finished the call with an error. */
 bool changes_start(struct changes *changes, struct call *call, const Clog__V1__WatchRequest *request);
 void changes_stop(struct changes *changes, struct rpc *rpc);
-/* Makes the next report, which the caller must send. False: there is nothing new. */
+/* Builds the next report, which the caller must send. Returns false if there is nothing new. */
 bool changes_next(struct changes *changes, const struct call *call, struct changes_report *report);
-/* Catches up on changes that came too fast, and on those of the access rules. */
+/* Updates the shared table with changes that the rate limit has delayed, and notes changes to the access rules. */
 void changes_tick(struct rpc *rpc);
 
 #endif

@@ -5,25 +5,25 @@
 #include "net/rpc/private.h"
 #include "service/cursor.h"
 
-/* The first thing in call->state. */
+/* The state of a call that sends records. It must be the first member of call->state. */
 struct consume {
 	struct service_cursor cursor;
 	struct service_command command;
 	struct service_watch watch;
-	uint64_t credit;     /* how many more may be sent */
-	uint64_t skipped_to; /* where it last went on after a trim */
-	/* The cursor has moved past a record that was sent, or past trimmed ones. It may be moved further. Optional. */
+	uint64_t credit;     /* how many more records may be sent */
+	uint64_t skipped_to; /* the offset at which the cursor last resumed after a trim */
+	/* Optional. Called after the cursor has passed a sent record, or trimmed ones. May advance it further. */
 	void (*moved)(struct call *call, bool sent);
 	bool streams;
-	bool skips;    /* trimmed records are no error */
-	bool waits;    /* for an answer of the service */
-	bool watching; /* for more records */
-	bool awaited;  /* of Consume: the log's end is past the offset, by the leader's word; it will be here soon */
+	bool skips;    /* skip trimmed records instead of failing */
+	bool waits;    /* waiting for an answer from the service */
+	bool watching; /* waiting for more records */
+	bool awaited;  /* Consume only: the leader confirmed that the record exists; it will reach this member soon */
 };
 
-/* Sets the cursor up, once the call's log is found. */
+/* Sets up the cursor. Call it after the call's log was looked up. */
 void consume_start(struct call *call, uint64_t offset);
-/* Sends records while there is credit and room, and waits for more. */
+/* Sends records while there is credit and output space, and then waits for more. */
 void consume_serve(struct call *call);
 void consume_stop(struct call *call);
 

@@ -1,5 +1,5 @@
-/* hold: HoldReader of clog.v1.Clog, which is service_hold. A hold outlives the short calls that renew it, so a client
- * can have more holds than a connection has streams. */
+/* hold: HoldReader of clog.v1.Clog, which wraps service_hold. A hold outlives the short calls that renew it, so a
+ * client can have more holds than a connection has streams. */
 #include "net/rpc/methods/methods.h"
 
 #include "base/chain/chain.h"
@@ -10,17 +10,17 @@
 #include <search.h>
 #include <stdlib.h>
 
-#define WAIT_MS 250u   /* a call waits so long for a grant or a commit */
-#define LAPSE_MS 1000u /* after its last call a hold is dropped */
+#define WAIT_MS 250u   /* how long a call waits for a grant or a commit before it is answered */
+#define LAPSE_MS 1000u /* a hold is dropped this long after its last call */
 
 struct hold {
-	struct service_hold hold; /* first: the key */
+	struct service_hold hold; /* must be first: it is the key in rpc->hold_tree */
 	struct rpc *rpc;
 	struct hold *next, **place;
-	struct call *call; /* that waits; its state points here */
-	struct connection *connection; /* of the last call; NULL: it has ended */
+	struct call *call;             /* the call that waits for an answer, or NULL; its state points here */
+	struct connection *connection; /* that of the last call; NULL if it has closed */
 	uint64_t called_ms;
-	uint64_t grant, acknowledged, progress, handled_from; /* by the last call, as are the next five */
+	uint64_t grant, acknowledged, progress, handled_from; /* copied from the last request, like the flags below */
 	bool release, stay, lazy, pauses, pages;
 };
 
@@ -34,15 +34,15 @@ static int compare(const void *left, const void *right)
 
 static void drop(struct hold *hold)
 {
-	/* A client that has not released it may be going on at another member. */
+	/* Unless the client has released the hold, keep its lease: it may be continuing at another member. */
 	service_release(hold->rpc->service, &hold->hold, !hold->release || hold->stay);
 	tdelete(hold, &hold->rpc->hold_tree, compare);
 	CHAIN_LEAVE(hold, next, place);
 	free(hold);
 }
 
-/* Fills in a page of the ranges that workers have acknowledged; the caller frees them. -ENOMEM, or -EOVERFLOW if the
- * client would miss the other pages, and so run finished jobs again. */
+/* Fills response->handled with a page of the ranges that workers have acknowledged; the caller frees it. Returns
+ * -ENOMEM, or -EOVERFLOW if there are more pages and the client cannot fetch them: it would run finished jobs again. */
 static int list_handled(struct hold *hold, uint64_t at, Clog__V1__HoldResponse *response)
 {
 	struct service *service = hold->rpc->service;
@@ -63,7 +63,8 @@ static int list_handled(struct hold *hold, uint64_t at, Clog__V1__HoldResponse *
 	return response->handled_next == 0 || hold->pages ? 0 : -EOVERFLOW;
 }
 
-/* A client that ignores `paused` stops only if it does not hold the reader. On an empty log it keeps its lock. */
+/* Whether to tell an old client, which ignores `paused`, that it does not hold the paused reader: only that stops it.
+ * On an empty log the hold serves as a lock, so the client keeps it. */
 static bool must_stop(const struct hold *hold)
 {
 	struct service_log log;
@@ -154,7 +155,7 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 		call_fail(call, rc);
 		return;
 	}
-	reply(hold); /* to a call that its client has given up */
+	reply(hold); /* finish any earlier call, which the client has abandoned */
 	call->state = hold;
 	hold->call = call;
 	hold->connection = call->connection;
@@ -200,7 +201,8 @@ static int begin(struct call *call)
 	return 0;
 }
 
-/* Only takes obey a delay. Before 0.4.0 `clog read --exec` cannot see that setting, so it asks for a hold. */
+/* Whether this is `clog read --exec` from before 0.4.0, which cannot see the reader's delay. It asks for a hold, but
+ * only takes obey a delay. */
 static bool would_run_early(const struct call *call, const Clog__V1__HoldRequest *request,
                             const struct service_reader *reader)
 {

@@ -1,4 +1,4 @@
-/* key_change: PutKey, DeleteKey and RenameKey, which are service_key_change. */
+/* key_change: PutKey, DeleteKey and RenameKey, which wrap service_key_change. */
 #include "net/rpc/methods/methods.h"
 
 #include "base/observe/observe.h"
@@ -13,7 +13,7 @@
 struct key_call {
 	struct service_key_change change;
 	struct service_attributes *attributes; /* NULL: the request has no headers */
-	bool waits;                            /* the service has the change */
+	bool waits; /* the change was submitted to the service and did not complete at once */
 };
 
 /* ---- Answers ---- */
@@ -63,7 +63,7 @@ static void on_changed(struct service_key_change *change, void *arg)
 
 /* ---- Requests ---- */
 
-/* False: the call is finished. */
+/* Converts a condition into the version that the change requires. Returns false if it has refused the call. */
 static bool take_condition(struct call *call, const Log__V1__KeyCondition *condition, uint64_t *version)
 {
 	*version = SERVICE_VERSION_ANY;
@@ -87,7 +87,7 @@ static bool take_condition(struct call *call, const Log__V1__KeyCondition *condi
 	return !call->done;
 }
 
-/* Starts a change whose other fields are set, and still point into the message. */
+/* Adds the key and condition to the change, copies the fields that point into the request, and submits it. */
 static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__KeyCondition *condition)
 {
 	struct key_call *own = call->state;
@@ -118,7 +118,7 @@ static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__Key
 		answer(call, rc < 0 ? rc : change->status);
 }
 
-/* False: the call is finished. */
+/* Sets the change's attributes from the request's headers. Returns false if it has failed the call. */
 static bool take_headers(struct call *call, const Log__V1__PutKeyRequest *request)
 {
 	struct key_call *own = call->state;
@@ -199,7 +199,8 @@ static int begin(struct call *call)
 	return call->state == NULL ? -ENOMEM : 0;
 }
 
-/* A change that the service has may yet happen, or has happened and finds no room for its answer. */
+/* Sets the outcome of a failed call. Once the service has the change, that is unknown: it may still commit, or may have
+ * committed without space for the answer. */
 static void stop(struct call *call)
 {
 	const struct key_call *own = call->state;

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define PAGE_SIZE (256u << 10) /* bytes of a listing, unless the client says otherwise */
-#define LISTED_KEY_SIZE 512u   /* bytes that are fetched for each key of a limit; longer keys make a page shorter */
+#define PAGE_SIZE (256u << 10) /* the default size of a listing, in bytes */
+#define LISTED_KEY_SIZE 512u   /* bytes fetched per requested key; longer keys make a page shorter */
 
 /* ---- GetKey ---- */
 
@@ -71,7 +71,7 @@ static void give_keys(struct call *call)
 	response.more = read->more || position < read->data_size;
 	response.as_of = read->as_of;
 	response.key_count = read->key_count;
-	const size_t places_size = response.n_keys * sizeof(uint64_t); /* keeps the rows behind the pointers aligned */
+	const size_t places_size = response.n_keys * sizeof(uint64_t); /* aligns the rows after the pointers */
 	response.keys = malloc(1 + places_size + response.n_keys * sizeof(Log__V1__KeyInfo));
 	if (response.keys == NULL) {
 		call_fail(call, -ENOMEM);

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* Looking for a log brings the member's table up to date, whether or not that log exists. */
+/* A dummy name. Looking any log up at the leader updates this member's table of logs, even if it does not exist. */
 #define ANY_NAME "-"
 
 void list_describe(struct service_log *log, Clog__V1__LogInfo *info)
@@ -111,7 +111,7 @@ int list_readers(const struct gate_caller *caller, const struct service_command 
 		count++;
 	if (count == 0)
 		return 0;
-	const size_t places_size = count * sizeof(uint64_t); /* keeps the rows behind the pointers aligned */
+	const size_t places_size = count * sizeof(uint64_t); /* aligns the rows after the pointers */
 	response->readers = malloc(places_size + count * sizeof(struct row));
 	if (response->readers == NULL)
 		return -ENOMEM;
@@ -132,7 +132,7 @@ int list_readers(const struct gate_caller *caller, const struct service_command 
 static int list_holders(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
 	const size_t count = MIN(command->holder_count, SERVICE_HOLDERS_MAX);
-	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
+	const size_t places_size = count * sizeof(uint64_t); /* aligns the rows after the pointers */
 	if (count == 0)
 		return 0;
 	response->holders = malloc(places_size + count * sizeof(Clog__V1__Holder));
@@ -156,7 +156,7 @@ static int list_holders(const struct service_command *command, Clog__V1__Command
 static int list_failing(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
 	const size_t count = MIN(command->failing_count, SERVICE_FAILING_MAX);
-	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
+	const size_t places_size = count * sizeof(uint64_t); /* aligns the rows after the pointers */
 	if (count == 0)
 		return 0;
 	response->failing = malloc(places_size + count * sizeof(Clog__V1__Failing));
@@ -180,7 +180,7 @@ static int list_failing(const struct service_command *command, Clog__V1__Command
 static int list_locks(const struct service_command *command, Clog__V1__CommandResponse *response)
 {
 	const size_t count = MIN(command->lock_count, SERVICE_LOCK_ROWS_MAX);
-	const size_t places_size = count * sizeof(uint64_t); /* as for readers */
+	const size_t places_size = count * sizeof(uint64_t); /* aligns the rows after the pointers */
 	if (count == 0)
 		return 0;
 	response->locks = malloc(places_size + count * sizeof(Clog__V1__LockInfo));

@@ -1,4 +1,4 @@
-/* lock: Lock of clog.v1.Clog, which is service_lock. One call has any number of locks, in any logs, as long as its
+/* lock: Lock of clog.v1.Clog, which wraps service_lock. One call has any number of locks, in any logs, as long as its
  * client answers HTTP/2 pings. When a call breaks, its locks stay for the rest of their lease, so that another call can
  * resume them. */
 #include "net/rpc/methods/methods.h"
@@ -17,18 +17,18 @@
 
 /* A lock that a call holds or waits for. */
 struct claim {
-	struct service_lock lock; /* first: the key */
+	struct service_lock lock; /* must be first: it is the key in rpc->lock_tree */
 	struct call *call;
 	struct claim *next, **place;
 	char key[];
 };
 
-/* The state of a call. Its call->log has no name, so the call itself needs only the right on some log. */
+/* The state of a Lock call. call->log has no name, so the call itself needs only the right to lock in some log. */
 struct locker {
 	struct claim *claims;
-	uint64_t clock;                    /* of the last request */
+	uint64_t clock;                    /* the client's clock value in its last request, echoed in responses */
 	uint64_t judged_ms;                /* when the rights on its locks were last checked */
-	char asked[SERVICE_LOG_NAME_SIZE]; /* the log that the leader is asked about */
+	char asked[SERVICE_LOG_NAME_SIZE]; /* storage for the name of a log that is being looked up at the leader */
 };
 
 /* ---- Claims ---- */
@@ -63,7 +63,7 @@ static void end_all(struct call *call, bool stay)
 	}
 }
 
-/* ---- Answers. Each may finish the call, and so end all its claims ---- */
+/* ---- Answers. Each function may finish the call, and so free all its claims ---- */
 
 static void reply(struct call *call, Clog__V1__LockResponse *response)
 {
@@ -78,13 +78,13 @@ static void report_end(struct call *call, uint64_t token, int status)
 	response.event = EVENT(ENDED);
 	response.token = token;
 	response.error = (char *)strerrorname_np(-status);
-	if (status == -ESHUTDOWN) /* another member can go on */
+	if (status == -ESHUTDOWN) /* fail the whole call, so that the client continues at another member */
 		call_fail(call, status);
 	else
 		reply(call, &response);
 }
 
-/* Ends a lock that its client has not ended. The lease gives that client time to hear of it. */
+/* Revokes a lock, and tells its client. The lock stays until its lease ends, so that the client has time to hear. */
 static void take_away(struct claim *claim, int status)
 {
 	struct call *call = claim->call;
@@ -140,8 +140,8 @@ static int create(struct claim **made, struct call *call, const Clog__V1__LockRe
 	return 0;
 }
 
-/* Asks for the request's lock, in place of any that this member has under its token. An UNLOCK does that, too, since
- * the leader may have the lock from another member. Returns the error that the lock ends with. */
+/* Requests a lock, replacing any that this member has under the same token. An UNLOCK does so too and then releases it,
+ * because the lock may have been taken through another member. Returns 0, or the error that ends the lock. */
 static int take_over(struct call *call, const Clog__V1__LockRequest *request, const char *name)
 {
 	struct claim *claim = find(call->rpc, request->token);
@@ -161,7 +161,7 @@ static int take_over(struct call *call, const Clog__V1__LockRequest *request, co
 	return rc;
 }
 
-/* -EACCES concerns one lock; any other refusal finishes the call. */
+/* Checks the right to lock in a log. -EACCES affects only one lock; any other refusal finishes the call. */
 static int judge(struct call *call, const char *name)
 {
 	const int rc = gate_check(&call->caller, GATE_LOCK, name);
@@ -170,7 +170,7 @@ static int judge(struct call *call, const char *name)
 	return rc;
 }
 
-/* False as for lookup_log. */
+/* Handles LOCK, or UNLOCK of a lock that this call lacks. Returns false if the call is done or awaits the leader. */
 static bool ask(struct call *call, const Clog__V1__LockRequest *request)
 {
 	struct locker *locker = call->state;
@@ -178,7 +178,7 @@ static bool ask(struct call *call, const Clog__V1__LockRequest *request)
 	int rc = judge(call, name);
 	if (rc == 0)
 		rc = take_over(call, request, name);
-	/* This member may not know yet of a new log. */
+	/* Ask the leader: the log may be so new that this member does not know it yet. */
 	if (rc == -EIDRM && !lookup_current(call, memcpy(locker->asked, name, strlen(name) + 1)))
 		return false;
 	call->log.current = false;
@@ -267,7 +267,7 @@ static void more(struct call *call)
 		call_resume(call);
 }
 
-/* The client has closed its side. */
+/* The client has closed its side of the stream: releases all its locks. */
 static void ended(struct call *call)
 {
 	end_all(call, false);

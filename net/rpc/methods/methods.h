@@ -11,19 +11,19 @@
 const struct method *method_find(const char *path);
 
 extern const struct method produce_one, produce_to, produce_attributed, produce_by_key, produce_fenced, produce_stream;
-/* Tries again what waits for room. */
+/* Retries the appends that wait for space in the service's queue. */
 void produce_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method consume_one, consume_stream;
 extern const struct method servers_list;
 extern const struct method read_one, read_from, read_compacted;
 extern const struct method keys_get, keys_list, key_change_put, key_change_delete, key_change_rename;
-/* Replies with the records of a read of SERVICE_RANGE. A client that knows no attributes gets no record that has
- * any. */
+/* Replies with the records of a SERVICE_RANGE read. Unless the client supports `attributes`, the reply stops before the
+ * first record that has any. */
 void range_reply(struct call *call, const struct service_read *read, bool attributes);
 extern const struct method watch_state;
 /* Sends watchers the changes that no callback reports. */
 void watch_tick(struct rpc *rpc);
-/* The same without looking at the members and the table of logs. table_only: just those who watch all logs. */
+/* As watch_tick, without refreshing the members and the table of logs. table_only: only for watchers of all logs. */
 void watch_tell(struct rpc *rpc, bool table_only);
 extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
 extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
@@ -31,24 +31,24 @@ extern const struct method command_parts, command_readers, command_create_reader
 	command_compression, command_failing, command_waiting, command_wake, command_skip, command_redrive;
 extern const struct method command_change_delivery, command_change_retention, command_compact;
 extern const struct method hold_reader, subscribe_reader;
-/* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed; at UINT64_MAX
- * all. */
+/* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed. With now_ms
+ * UINT64_MAX it drops all holds. */
 void hold_tick(struct rpc *rpc, uint64_t now_ms);
-/* The connection ends. */
+/* Clears the holds' pointers to a connection that is closing. */
 void hold_forget(const struct connection *connection);
 /* Ends the ConsumeReader calls whose clients do not answer pings. */
 void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method work_queue;
-/* The same for Work. */
+/* Ends the Work calls whose clients do not answer pings, or all of them if the member has long had no leader. */
 void work_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method lock_keys, command_locks;
-/* The same for Lock. It also ends the locks whose right was revoked. */
+/* Ends the Lock calls whose clients do not answer pings, and the locks whose right was revoked. */
 void lock_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method list_logs, topics_method;
 extern const struct method settings_list;
 extern const struct method reflect, reflect_alpha;
 extern const struct method health_check, health_watch;
-/* Tells those who watch of changes. */
+/* Sends changes of health to the clients that watch it. */
 void health_tick(struct rpc *rpc);
 
 #endif

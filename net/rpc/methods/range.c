@@ -1,5 +1,5 @@
-/* range: the answer to Read with many records, by their entries. It is encoded here, straight into the call's output:
- * protobuf-c would need arrays that describe every record, and would go through them twice. */
+/* range: encodes the answer to a Read of many records, grouped by Raft entry. It writes directly into the call's
+ * output, because protobuf-c would need arrays that describe every record, and would traverse them twice. */
 #include "net/rpc/methods/methods.h"
 
 #include "service/readers/letters.h"
@@ -11,7 +11,7 @@
 /* The tags of ReadResponse's entries, and of Entry's fields (proto/clog.proto). */
 enum {
 	TAG_ENTRIES = 8 << 3 | 2,
-	TAG_ENTRY = 1 << 3, /* the term, the time and the first offset have the next numbers */
+	TAG_ENTRY = 1 << 3, /* term, time and first offset have the next three field numbers */
 	TAG_VALUE = 5 << 3 | 2,
 	TAG_CHECKSUMS = 6 << 3 | 2,
 	TAG_ATTRIBUTES = 7 << 3 | 2,
@@ -19,11 +19,12 @@ enum {
 #define NUMBERS 4u
 #define VARINT_SIZE_MAX 10u
 
-/* Consecutive records of one entry. Kept records share an entry, and may still differ in time and leave gaps. */
+/* A run of consecutive records with the same Raft entry and time. Records that compaction has kept share an entry, but
+ * may differ in time and have gaps, and then form several runs. */
 struct entry {
 	uint64_t numbers[NUMBERS];
 	uint32_t count;
-	size_t values_size, attributes_size; /* bytes of those fields; 0 if no record has attributes */
+	size_t values_size, attributes_size; /* encoded bytes; attributes_size is 0 if no record has any */
 };
 
 static size_t field_size(size_t size)
@@ -38,7 +39,7 @@ static unsigned char *put_field(unsigned char *at, unsigned tag, const void *dat
 	return size > 0 ? mempcpy(at, data, size) : at;
 }
 
-/* Whether a client that knows no attributes would lose none that a producer has given. */
+/* Whether a record has no attributes from its producer, so that a client without support for them loses nothing. */
 static bool is_plain(const struct service_record *record)
 {
 	struct service_attributes attributes;
@@ -48,7 +49,7 @@ static bool is_plain(const struct service_record *record)
 	return service_attributes_size(&attributes) == 0;
 }
 
-/* Describes the entry at a position. False if there is no record that may be sent. */
+/* Measures the run of records that begins at `position`. Returns false if no record there may be sent. */
 static bool measure(struct entry *entry, const struct service_read *read, uint32_t position, bool attributes)
 {
 	struct service_record record;
@@ -71,7 +72,7 @@ static bool measure(struct entry *entry, const struct service_read *read, uint32
 	return entry->count > 0;
 }
 
-/* Writes it, and moves *position past its records. Returns the end of what it wrote. */
+/* Encodes a measured run at `at`, and advances *position past its records. Returns the end of the output. */
 static unsigned char *put_entry(unsigned char *at, const struct entry *entry, const struct service_read *read,
                                 uint32_t *position)
 {
@@ -105,7 +106,7 @@ static unsigned char *put_entry(unsigned char *at, const struct entry *entry, co
 void range_reply(struct call *call, const struct service_read *read, bool attributes)
 {
 	struct entry entry;
-	/* A record has 40 bytes besides its own in the range, and at most 64 here. */
+	/* Each record has 40 bytes of overhead in the read, and at most 64 here: hence 8/5. */
 	unsigned char *const begin = call_reply_begin(call, ((size_t)read->data_size + 4) / 5 * 8), *at = begin;
 	if (begin == NULL)
 		return;

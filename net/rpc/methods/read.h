@@ -1,32 +1,32 @@
-/* read: one service_read for a client, within the answers' budget. Read, GetKey and ListKeys share it. */
+/* read: does one service_read for a client, within the memory budget for answers. Read, GetKey and ListKeys use it. */
 #ifndef CLOG_NET_RPC_METHODS_READ_H
 #define CLOG_NET_RPC_METHODS_READ_H
 
 #include "net/rpc/private.h"
 
-/* call->state. */
+/* The call->state of Read, GetKey and ListKeys. */
 struct read {
 	/* Set by the method. */
 	struct service_read read;
-	uint64_t least_offset; /* up to where the log has to be here */
-	bool attributes;       /* the client knows them */
-	uint32_t limit;        /* of the keys in a listing */
-	/* Answers the call from a read that has succeeded, or has found that a key has no value. */
+	uint64_t least_offset; /* wait until this member has the log up to this offset */
+	bool attributes;       /* the client supports record attributes */
+	uint32_t limit;        /* ListKeys: the most keys to return */
+	/* Sends the answer, after the read has succeeded or has found that a key has no value. */
 	void (*give)(struct call *call);
 	/* Private. */
 	struct service_command command;
 	struct service_watch watch;
-	bool waits;    /* for an answer of the service */
-	bool watching; /* for more records */
-	bool told_end; /* least_offset is not past the log's end, by the leader's word */
+	bool waits;    /* waiting for an answer from the service */
+	bool watching; /* waiting for more records */
+	bool told_end; /* the leader has confirmed that least_offset is not past the log's end */
 };
 
-/* Replaces the read's key and prefix, which point into the message, with copies. False: the call is finished. */
+/* Copies the read's key and prefix, which point into the request. Returns false if it has failed the call. */
 bool read_save_keys(struct call *call);
-/* Reads as soon as there is room and the log is here, and answers. */
+/* Reads and answers, as soon as there is output space and this member has the log up to least_offset. */
 void read_serve(struct call *call);
 
-/* All of a method but its path and its message. */
+/* The fields of a struct method that all reads share: everything but `path` and `message`. */
 #define READ_METHOD                                                                                                    \
 	.leave = METHOD_LOG, .action = AUTH_READ, .timeout_ms = RPC_ANSWER_MS, .begin = read_begin,                    \
 	.more = read_more, .drain = read_drain, .stop = read_stop, .finish = read_finish

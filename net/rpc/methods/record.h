@@ -1,4 +1,4 @@
-/* record: a record's attributes in the messages of log.v1. */
+/* record: converts a record and its attributes to and from the messages of log.v1. */
 #ifndef CLOG_NET_RPC_METHODS_RECORD_H
 #define CLOG_NET_RPC_METHODS_RECORD_H
 
@@ -12,12 +12,13 @@ struct record_message {
 	Log__V1__Header headers[SERVICE_HEADERS_MAX], *places[SERVICE_HEADERS_MAX];
 };
 
-/* Makes the message of a record that was read; it borrows the value and the attributes. -EBADMSG: these are
- * malformed. */
+/* Builds the message for a record that was read, borrowing its value and attributes. Returns -EBADMSG if the attributes
+ * are malformed. */
 int record_describe(struct record_message *message, const struct service_record *record, const void *value);
-/* Borrows a field, or gives null. protobuf-c has no pointer for empty bytes, which would make them null, too. */
+/* Borrows a bytes field, or returns null if it is not `present`. protobuf-c has a NULL pointer for empty bytes, so this
+ * gives them a valid one. */
 struct service_bytes record_bytes(ProtobufCBinaryData field, bool present);
-/* Takes the attributes of a message, and borrows from it. -E2BIG: it has too many headers. */
+/* Fills *attributes from a message, borrowing its bytes. Returns -E2BIG if it has too many headers. */
 int record_attributes(struct service_attributes *attributes, const Log__V1__Attributes *message);
 
 #endif

@@ -7,11 +7,12 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define FETCH_MS 3000U /* after which no further reader is asked about, since the client has a deadline */
+#define FETCH_MS 3000U /* stop asking about further readers after this time: the client has a deadline */
 
 /* ---- Fetching ---- */
 
-/* A mark has no time, so its pause begins again at a restore. It gets what is left of it, and never comes early. */
+/* The pause to store in a job's mark: the time that remains of it. A mark has no start time, so the pause begins again
+ * at a restore, and the job never runs early. */
 static uint64_t pause_of(const struct service_failing *job)
 {
 	if (job->cause == SERVICE_CAUSE_FAILURE)
@@ -61,7 +62,7 @@ static void on_found(struct service_command *find, void *arg)
 
 /* ---- Adding ---- */
 
-/* By reader, then by offset; marks that overlap are equal. */
+/* Orders marks by reader, then by offset. Overlapping marks compare equal. */
 static int compare(const void *left, const void *right)
 {
 	const struct service_reader_mark *const a = left, *const b = right;
@@ -75,7 +76,7 @@ static void add(struct retries *retries, struct service_command *answer)
 	const struct service_reader_mark *const jobs = retries->marks.data;
 	const size_t count = answer->mark_count;
 	struct service_reader reader = {0};
-	size_t own = 0; /* marks of that reader */
+	size_t own = 0; /* how many marks the answer has for `reader` */
 	if (retries->marks.size == 0)
 		return;
 	qsort(answer->marks, count, sizeof *jobs, compare);

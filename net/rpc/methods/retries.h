@@ -1,7 +1,8 @@
-/* retries: the failed jobs of a log for a backup below SERVICE_AGENDA_LEVEL, which knows them only as failed marks.
+/* retries: adds a log's failed jobs to the backup of a client below SERVICE_AGENDA_LEVEL, which can store them only as
+ * marks.
  *
- * They are fetched from the leader first, and then added to an answer to SERVICE_FIND_READERS, whose places and marks
- * decide which of them are still open. The marks of that answer all stay, and the jobs get the room that is left. */
+ * The jobs are fetched from the leader first, and then added to an answer to SERVICE_FIND_READERS, whose offsets and
+ * marks show which are still unfinished. That answer keeps all its own marks, and the jobs fill the remaining space. */
 #ifndef CLOG_NET_RPC_METHODS_RETRIES_H
 #define CLOG_NET_RPC_METHODS_RETRIES_H
 
@@ -10,19 +11,19 @@
 
 struct call;
 
-/* Private, and all zeros at first. */
+/* The failed jobs that are being collected for an old client's backup. Private; initialize it with zeros. */
 struct retries {
-	bool incomplete;   /* some were not fetched, or found no room */
-	struct call *call; /* NULL until they are fetched */
+	bool incomplete;   /* some jobs were not fetched, or did not fit into the answer */
+	struct call *call; /* NULL until fetching begins */
 	void (*ask_again)(struct call *call);
 	struct service_command find;
-	struct service_reader reader; /* that is being asked about */
+	struct service_reader reader; /* the reader whose jobs are being fetched */
 	uint64_t until_ms;
-	struct buffer marks; /* as struct service_reader_mark */
+	struct buffer marks; /* the jobs fetched so far, as struct service_reader_mark */
 };
 
-/* Adds them to the marks of a call's answer, and warns of what the backup lacks. False if they have to be fetched
- * first: then it calls ask_again later, unless the call is done, and releases the call. */
+/* Adds the failed jobs to the marks of a call's answer, and warns if the backup is incomplete. Returns false if they
+ * must be fetched first. It then calls ask_again later, unless the call is done, and releases the call. */
 bool retries_complete(struct retries *retries, struct call *call, struct service_command *answer,
                       void (*ask_again)(struct call *call));
 void retries_finish(struct retries *retries);

@@ -1,4 +1,5 @@
-/* subscribe: ConsumeReader. The call holds a named reader for one grant, as long as its client answers HTTP/2 pings. */
+/* subscribe: ConsumeReader. The call holds a named reader until that is moved or taken over, and as long as its client
+ * answers HTTP/2 pings. */
 #include "net/rpc/methods/consume.h"
 
 #include "net/rpc/methods/methods.h"
@@ -8,16 +9,16 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#define WINDOW 100u /* records, by default */
+#define WINDOW 100u /* the default limit on unacknowledged records */
 
 struct subscription {
-	struct consume consume; /* first */
+	struct consume consume; /* must be first */
 	struct service_hold hold;
 	uint64_t grant, acknowledged;
-	uint64_t healthy_ms; /* when it was last held or, before its grant, last had a leader */
+	uint64_t healthy_ms; /* the last time it held the reader or, before the first grant, had a leader */
 	uint32_t window;
 	bool holding;
-	bool busy; /* the client has records in hand */
+	bool busy; /* the client has unacknowledged records */
 };
 
 /* How many records were sent and are not acknowledged. */

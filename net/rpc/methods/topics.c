@@ -9,15 +9,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define JSON_SIZE_MAX (FRAMING_SIZE_MAX - 16u) /* bytes: the rest frames it */
+#define JSON_SIZE_MAX (FRAMING_SIZE_MAX - 16u) /* leaves 16 bytes for the message around the JSON */
 
-/* False if the name is too long. */
+/* Copies a name. Returns false if it is too long. */
 static bool copy_name(char to[SERVICE_LOG_NAME_SIZE], const char *from)
 {
 	return memccpy(to, from, '\0', SERVICE_LOG_NAME_SIZE) != NULL;
 }
 
-/* Gives what is wrong with the message, or NULL. */
+/* Converts the message into a request. Returns an error message if it is invalid, otherwise NULL. */
 static const char *take_request(struct service_topic_request *request, const Clog__V1__TopicRequest *from)
 {
 	if (from == NULL || (unsigned)from->kind >= SERVICE_TOPIC_KINDS || (unsigned)from->place > SERVICE_AT_TIME)

@@ -1,6 +1,6 @@
-/* work: Work of log.v1.Log, which is service_take. One call has any number of takes from one reader, as long as its
- * client answers HTTP/2 pings. When a call breaks, its records stay with their receipts for the rest of the lease, so
- * that another call can go on. If none does, they count as failed only if the client was the cause. */
+/* work: Work of log.v1.Log, which wraps service_take. One call has any number of takes from one reader, as long as its
+ * client answers HTTP/2 pings. When a call breaks, its receipts stay valid for the rest of the lease, so that another
+ * call can resume them. If none does, their records count as failed only if the client caused the break. */
 #include "net/rpc/methods/work.h"
 
 #include "net/rpc/methods/methods.h"
@@ -10,8 +10,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define RANGE_SIZE (64u << 10)               /* bytes that are read at once */
-#define TOKEN_MASK ((UINT64_C(1) << 53) - 1) /* JavaScript's numbers keep these bits */
+#define RANGE_SIZE (64u << 10)               /* bytes of records fetched in one read */
+#define TOKEN_MASK ((UINT64_C(1) << 53) - 1) /* tokens must fit exactly into a JavaScript number */
 
 /* ---- Messages ---- */
 
@@ -38,7 +38,7 @@ static struct work_action action_of(const Log__V1__WorkRequest *request)
 	return action;
 }
 
-/* Whether it has a field that its action does not take. */
+/* Whether the request sets a field that does not apply to its action. */
 static bool has_stray_field(const Log__V1__WorkRequest *request)
 {
 	if (request->action_case == ACTION(FAILED))
@@ -52,7 +52,7 @@ static void settle(struct call *call, const Log__V1__WorkRequest *request)
 {
 	const struct work *work = call->state;
 	const struct work_action action = action_of(request);
-	const Log__V1__Receipt *receipt = request->ok; /* all actions share one pointer */
+	const Log__V1__Receipt *receipt = request->ok; /* `ok` is in a union with the other actions */
 	const struct service_take take = {.token = receipt->token,
 	                                  .offset = receipt->offset,
 	                                  .attempt = receipt->attempt,
@@ -91,7 +91,7 @@ static void on_fetched(void *arg)
 	call_release(arg);
 }
 
-/* False as for lookup_log. */
+/* Sets the call up from its first request. Returns false if the call is finished, or waits for the leader. */
 static bool start(struct call *call, const Log__V1__WorkRequest *request)
 {
 	struct work *work = call->state;
@@ -158,7 +158,7 @@ static bool message(struct call *call, const void *data, size_t size)
 
 /* ---- The method ---- */
 
-/* The time that a record or its answer spends on a slow link is not the worker's. */
+/* Marks the takes as delayed while the connection is slow, so that transfer time does not count against the worker. */
 static void note_slow(struct work *work, bool slow)
 {
 	for (struct job *job = work->jobs; job != NULL && slow != work->slow; job = job->next)
@@ -205,7 +205,7 @@ static void more(struct call *call)
 		call_resume(call);
 }
 
-/* The client has closed its side, so it will not settle what it still has. */
+/* The client has closed its side of the stream, so ends the takes for which it has sent no action. */
 static void ended(struct call *call)
 {
 	struct work *work = call->state;
@@ -229,7 +229,7 @@ static void stop(struct call *call)
 	struct work *work = call->state;
 	if (work == NULL)
 		return;
-	/* Without an error, the client has cancelled the call or closed the connection. */
+	/* No error means that the client has cancelled the call or closed the connection. */
 	const bool vanished = (call->error == 0 || call->error == -EACCES || work->hung) && !work->relays &&
 	                      !rpc_stopping(call->rpc);
 	for (struct job *job = work->jobs, *next; job != NULL; job = next) {

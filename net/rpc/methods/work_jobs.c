@@ -53,7 +53,7 @@ void work_jobs_end(struct job *job, enum service_take_end how)
 
 /* ---- Answers ---- */
 
-/* May finish the call, and so end all its jobs. */
+/* Sends a response with the take's receipt. May finish the call, and so free all its jobs. */
 static void reply(struct call *call, const struct service_take *take, Log__V1__WorkResponse response)
 {
 	Log__V1__Receipt receipt = LOG__V1__RECEIPT__INIT;
@@ -66,7 +66,7 @@ static void reply(struct call *call, const struct service_take *take, Log__V1__W
 	call_reply(call, &response.base);
 }
 
-/* after_ok: the status is the answer to an `ok`. */
+/* Tells the client how a take has ended. after_ok means that `status` is the result of an `ok`. */
 static void report_end(struct call *call, const struct service_take *take, int status, bool after_ok)
 {
 	const struct work *work = call->state;
@@ -120,7 +120,7 @@ static void send_record(struct job *job)
 	reply(job->call, &job->take, response);
 }
 
-/* A trim has taken the record before it was sent: the worker gets another one. */
+/* Replaces a take whose record was trimmed or revoked before it was sent, so that the worker gets another record. */
 static void take_again(struct job *job)
 {
 	struct call *call = job->call;
@@ -190,7 +190,7 @@ void work_jobs_act(struct job *job, const struct work_action *action)
 		if (in_hand)
 			say(job, &action->word);
 		if (in_hand && !action->answered && action->kind != ACTION(WORKING))
-			work_jobs_end(job, SERVICE_TAKE_STAY); /* the word is committed all the same */
+			work_jobs_end(job, SERVICE_TAKE_STAY); /* the reply is still committed */
 	} else if (action->kind == ACTION(FAILED)) {
 		work_jobs_end(job, SERVICE_TAKE_FAILED);
 	} else if (action->kind == ACTION(UNSEEN)) {
@@ -212,7 +212,7 @@ static void resumed(struct job *job)
 	reply(call, &take, response);
 }
 
-/* An `ok` whose take could not be resumed goes on as a late one. */
+/* Reports the end of a take, and frees its job. If it could not be resumed, a deferred `ok` is tried as a late one. */
 static void over(struct job *job)
 {
 	const struct service_take take = job->take;
@@ -253,7 +253,7 @@ void work_jobs_begin(struct call *call, const struct service_take *take, const s
 	struct work *work = call->state;
 	const bool says_ok = action->kind == ACTION(OK);
 	struct job *job = work_jobs_find(call, take->token);
-	if (job != NULL) /* its client has given up the call that has it, though this member may not know yet */
+	if (job != NULL) /* the client has abandoned the call that has this job, even if that still looks open */
 		work_jobs_end(job, SERVICE_TAKE_STAY);
 	job = work->count < WORK_TAKES_MAX ? malloc(sizeof *job) : NULL;
 	if (job == NULL) {
