@@ -380,8 +380,8 @@ void backup_trim_packs(struct log *packs, const struct backup_state *state)
 	struct log_span span;
 	list_fragments(state, &fragments);
 	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(packs, (uint32_t)id, &span); id = span.log + 1ull) {
-		const struct log_span kept = extent(state, &fragments, span.log);
-		log_archive_trim(packs, span.log, kept.offset, kept.position);
+		const struct log_span live = extent(state, &fragments, span.log);
+		log_archive_trim(packs, span.log, live.offset, live.position);
 	}
 }
 

@@ -65,14 +65,14 @@ static int check_next(struct copy *copy, struct log_scrub *scrub)
 
 /* If a companion has lost records, marks its log's kept records to be copied again. They can only be replaced all
  * together, because the backup gives the copies offsets of its own. */
-static int check_kept(struct copy *copy, struct source *source, struct service_log *kept)
+static int check_kept(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct backup *const backup = &copy->fetch.backup;
-	struct log_span span = backup_span(&backup->state, kept);
-	if (!cluster_is_companion(kept->name) || !log_archive_lacks(backup->fill.log, &span))
+	struct log_span span = backup_span(&backup->state, dest);
+	if (!cluster_is_companion(dest->name) || !log_archive_lacks(backup->fill.log, &span))
 		return CLOG_OK;
 	source = backup_match_source(copy,
-	                             backup_log(&backup->state, backup->state.owners[kept->id % SERVICE_LOG_SLOTS]));
+	                             backup_log(&backup->state, backup->state.owners[dest->id % SERVICE_LOG_SLOTS]));
 	if (source == NULL || !backup_is_compacted(&source->log))
 		return CLOG_OK;
 	source->lacks_kept = true;
@@ -113,68 +113,68 @@ int backup_check(struct copy *copy)
 /* ---- Repairing ---- */
 
 /* Copies a lost span again, skipping records that are damaged in the cluster too. Returns as backup_fetch_records. */
-static int copy_again(struct backup_fetch *fetch, const struct service_log *log, struct service_log *kept,
+static int copy_again(struct backup_fetch *fetch, const struct service_log *log, struct service_log *dest,
                       struct log_span lost)
 {
-	const struct service_log whole = *kept;
+	const struct service_log whole = *dest;
 	const uint64_t end = MIN(lost.next_offset, log->next_offset);
 	int rc = 0;
-	for (kept->next_offset = MAX(lost.offset, log->first_offset); rc == 0 && kept->next_offset < end;) {
-		rc = backup_fetch_position(fetch, log->id, kept->next_offset, &kept->stream_end);
+	for (dest->next_offset = MAX(lost.offset, log->first_offset); rc == 0 && dest->next_offset < end;) {
+		rc = backup_fetch_position(fetch, log->id, dest->next_offset, &dest->stream_end);
 		if (rc == 0)
-			rc = backup_fetch_records(fetch, kept, end);
+			rc = backup_fetch_records(fetch, dest, end);
 		if (rc != -EIO)
 			break;
-		lost = (struct log_span){.log = log->id, .offset = kept->next_offset, .next_offset = end};
+		lost = (struct log_span){.log = log->id, .offset = dest->next_offset, .next_offset = end};
 		rc = backup_fetch_damage(fetch, &lost);
-		kept->next_offset = lost.next_offset;
+		dest->next_offset = lost.next_offset;
 	}
-	*kept = whole;
+	*dest = whole;
 	return rc;
 }
 
-static int repair_log(struct copy *copy, struct source *source, struct service_log *kept)
+static int repair_log(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
 	const uint64_t count = fetch->count;
-	struct log_span rest = backup_span(&fetch->backup.state, kept);
+	struct log_span rest = backup_span(&fetch->backup.state, dest);
 	int rc = 0;
-	source = backup_match_source(copy, kept);
+	source = backup_match_source(copy, dest);
 	for (struct log_span lost = rest; rc == 0 && source != NULL && log_archive_lacks(fetch->backup.fill.log, &lost);
 	     lost = rest) {
-		rc = copy_again(fetch, &source->log, kept, lost);
+		rc = copy_again(fetch, &source->log, dest, lost);
 		rest.offset = lost.next_offset;
 	}
 	if (rc == CLOG_FAILED || (fetch->count > count && fill_finish(&fetch->backup.fill, fetch->err) != 0))
 		return CLOG_FAILED;
 	if (rc != 0)
-		backup_gap_report(copy, "cannot repair the backup of the log '%s': %s", kept->name, remote_meaning(rc));
+		backup_gap_report(copy, "cannot repair the backup of the log '%s': %s", dest->name, remote_meaning(rc));
 	if (fetch->count > count) {
 		progress_erase();
 		(void)fprintf(stderr,
 		              "clog: %s: repaired %" PRIu64
 		              " damaged or missing records of the log '%s' from the cluster\n",
-		              fetch->backup.path, fetch->count - count, kept->name);
+		              fetch->backup.path, fetch->count - count, dest->name);
 	}
 	fetch->count = count;
 	return CLOG_OK;
 }
 
-static int report_log(struct copy *copy, struct source *source, struct service_log *kept)
+static int report_log(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct backup *const backup = &copy->fetch.backup;
-	struct log_span rest = backup_span(&backup->state, kept);
-	char what[sizeof kept->name + 80];
+	struct log_span rest = backup_span(&backup->state, dest);
+	char what[sizeof dest->name + 80];
 	for (struct log_span lost = rest; log_archive_lacks(backup->fill.log, &lost); lost = rest) {
-		if (cluster_is_companion(kept->name))
+		if (cluster_is_companion(dest->name))
 			(void)snprintf(what, sizeof what, "%" PRIu64 " records in the compacted part",
 			               lost.next_offset - lost.offset);
 		else
 			(void)snprintf(what, sizeof what, "records %" PRIu64 " to %" PRIu64, lost.offset,
 			               lost.next_offset - 1);
-		const bool wanted = copy->only == NULL || backup_is_of(&backup->state, kept, copy->only);
+		const bool wanted = copy->only == NULL || backup_is_of(&backup->state, dest, copy->only);
 		backup_gap_report(copy, "%s: %s of the log '%.*s' are damaged or missing, and %s", backup->path, what,
-		                  (int)strcspn(kept->name, "/"), kept->name,
+		                  (int)strcspn(dest->name, "/"), dest->name,
 		                  wanted ? "could not be copied again; a restore needs --salvage"
 		                         : "only a backup of that log can repair them");
 		rest.offset = lost.next_offset;

@@ -66,7 +66,7 @@ struct copy {
 };
 
 /* One step of backup_each: gets the cluster's log and the backup's log of one slot. Either may be vacant. */
-typedef int (*backup_step_cb)(struct copy *copy, struct source *source, struct service_log *kept);
+typedef int (*backup_step_cb)(struct copy *copy, struct source *source, struct service_log *dest);
 
 /* ---- backup_list.c ---- */
 
@@ -91,7 +91,7 @@ int backup_jobs_list(struct copy *copy, struct service_command *command, size_t 
 /* ---- backup_match.c ---- */
 
 /* Returns the cluster's log from which a log of the backup was copied, or NULL if the cluster lists no such log. */
-struct source *backup_match_source(struct copy *copy, const struct service_log *kept);
+struct source *backup_match_source(struct copy *copy, const struct service_log *dest);
 /* Fails if the folder backs up another cluster. Otherwise gives each source a log in the state to append to. */
 int backup_match(struct copy *copy);
 
@@ -100,19 +100,19 @@ int backup_match(struct copy *copy);
 /* Prints on stderr that something is missing from the backup. The command will then exit with status 1. */
 __attribute__((format(printf, 2, 3))) void backup_gap_report(struct copy *copy, const char *format, ...);
 /* Reports that the records from the end of `dest` up to `offset` were trimmed before they could be copied. */
-void backup_gap_report_trim(struct copy *copy, const struct service_log *kept, uint64_t offset);
+void backup_gap_report_trim(struct copy *copy, const struct service_log *dest, uint64_t offset);
 /* Adds a fragment with like's offset range, renamed if asked. Returns NULL, with a report, if the backup is full. */
 struct service_log *backup_gap_add(struct copy *copy, const struct service_log *like, bool rename);
 /* Removes a log and its companion from the state. */
-void backup_gap_drop(struct copy *copy, struct service_log *kept);
+void backup_gap_drop(struct copy *copy, struct service_log *dest);
 /* Moves a log of the state to a new fragment, renamed if asked. Returns NULL if no slot is free. */
-struct service_log *backup_gap_move(struct copy *copy, struct service_log *kept, bool rename);
+struct service_log *backup_gap_move(struct copy *copy, struct service_log *dest, bool rename);
 /* Continues `dest` at the source's first offset, after the cluster has trimmed past the end of the backup. */
-int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_log *kept);
+int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_log *dest);
 /* Retries the records that earlier runs could not read. For a compacted log, copies the kept records instead. */
-int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *kept);
+int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *dest);
 /* Copies a log's new records. */
-int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *kept);
+int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *dest);
 
 /* ---- backup_check.c ---- */
 
@@ -124,18 +124,18 @@ int backup_check_repair(struct copy *copy);
 /* ---- backup_kept.c ---- */
 
 /* The first drops a log's kept records and clears its flag `compact`. The second moves both to another log. */
-void backup_kept_drop(struct copy *copy, struct service_log *kept);
+void backup_kept_drop(struct copy *copy, struct service_log *dest);
 void backup_kept_move(struct copy *copy, struct service_log *from, struct service_log *to);
 /* Gives `dest` a compacted source's flags and a companion. If the backup is full, reports that and skips the log. */
-void backup_kept_prepare(struct copy *copy, struct source *source, struct service_log *kept);
+void backup_kept_prepare(struct copy *copy, struct source *source, struct service_log *dest);
 /* Whether a source is compacted, and the backup's copy of its kept records is outdated or damaged. */
-bool backup_kept_is_behind(const struct source *source, const struct service_log *kept);
+bool backup_kept_is_behind(const struct source *source, const struct service_log *dest);
 /* Makes the backup of a compacted log begin at `offset` and `position`, and copies the cluster's records below that
  * into its companion. At damage it may roll back instead. Returns as backup_fetch_records; -EMLINK, already reported,
  * if the backup has too many logs; -ENODATA if this run has rolled back before. */
-int backup_kept_follow(struct copy *copy, struct source *source, struct service_log *kept, uint64_t offset,
+int backup_kept_follow(struct copy *copy, struct source *source, struct service_log *dest, uint64_t offset,
                        uint64_t position);
 /* Rolls the log back to the version that an earlier run saved, if this run has begun to replace its kept records. */
-void backup_kept_give_up(struct copy *copy, struct source *source, struct service_log *kept);
+void backup_kept_give_up(struct copy *copy, struct source *source, struct service_log *dest);
 
 #endif

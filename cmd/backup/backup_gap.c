@@ -26,20 +26,20 @@ void backup_gap_report(struct copy *copy, const char *format, ...)
 	copy->reports++;
 }
 
-void backup_gap_report_trim(struct copy *copy, const struct service_log *kept, uint64_t offset)
+void backup_gap_report_trim(struct copy *copy, const struct service_log *dest, uint64_t offset)
 {
 	backup_gap_report(
 		copy, "records %" PRIu64 " to %" PRIu64 " of the log '%s' were trimmed before they could be backed up",
-		kept->next_offset, offset - 1, kept->name);
+		dest->next_offset, offset - 1, dest->name);
 }
 
 /* ---- Fragments ---- */
 
-void backup_gap_drop(struct copy *copy, struct service_log *kept)
+void backup_gap_drop(struct copy *copy, struct service_log *dest)
 {
-	backup_kept_drop(copy, kept);
-	copy->fetch.backup.state.fragments[kept->id % SERVICE_LOG_SLOTS] = (struct backup_fragment){0};
-	*kept = (struct service_log){0};
+	backup_kept_drop(copy, dest);
+	copy->fetch.backup.state.fragments[dest->id % SERVICE_LOG_SLOTS] = (struct backup_fragment){0};
+	*dest = (struct service_log){0};
 	copy->log_count--;
 }
 
@@ -74,15 +74,15 @@ static struct service_log *add(struct copy *copy, const struct service_log *like
 	return NULL;
 }
 
-struct service_log *backup_gap_move(struct copy *copy, struct service_log *kept, bool rename)
+struct service_log *backup_gap_move(struct copy *copy, struct service_log *dest, bool rename)
 {
-	struct service_log *const moved = add(copy, kept, rename);
+	struct service_log *const moved = add(copy, dest, rename);
 	uint32_t *const owners = copy->fetch.backup.state.owners;
 	if (moved == NULL)
 		return NULL;
-	owners[moved->id % SERVICE_LOG_SLOTS] = owners[kept->id % SERVICE_LOG_SLOTS];
-	backup_kept_move(copy, kept, moved);
-	backup_gap_drop(copy, kept);
+	owners[moved->id % SERVICE_LOG_SLOTS] = owners[dest->id % SERVICE_LOG_SLOTS];
+	backup_kept_move(copy, dest, moved);
+	backup_gap_drop(copy, dest);
 	return moved;
 }
 
@@ -122,43 +122,43 @@ static int repeat(struct copy *copy, struct service_log *fragment)
 
 /* Continues *dest at a higher offset, after a gap. If *dest is the cluster's log, its earlier records move to a new
  * fragment. If it is a fragment, a new one follows it and becomes *dest. -EMLINK, already reported: too many logs. */
-static int skip(struct copy *copy, const struct source *source, struct service_log **kept, uint64_t offset,
+static int skip(struct copy *copy, const struct source *source, struct service_log **dest, uint64_t offset,
                 uint64_t position)
 {
 	struct backup *const backup = &copy->fetch.backup;
-	const bool fragment = backup_is_fragment(&backup->state, *kept);
+	const bool fragment = backup_is_fragment(&backup->state, *dest);
 	if (backup_break(backup, copy->fetch.err) != 0)
 		return CLOG_FAILED;
-	if ((*kept)->first_offset < (*kept)->next_offset) {
-		struct service_log *const made = backup_gap_add(copy, fragment ? &source->log : *kept, true);
+	if ((*dest)->first_offset < (*dest)->next_offset) {
+		struct service_log *const made = backup_gap_add(copy, fragment ? &source->log : *dest, true);
 		if (made == NULL)
 			return -EMLINK;
 		if (!fragment)
-			backup_kept_move(copy, *kept, made);
+			backup_kept_move(copy, *dest, made);
 		if (backup->streams && repeat(copy, made) != CLOG_OK)
 			return CLOG_FAILED;
-		*kept = fragment ? made : *kept;
+		*dest = fragment ? made : *dest;
 	}
-	if (backup_is_compacted(*kept))
-		backup_kept_drop(copy, *kept);
-	begin_at(*kept, offset, position);
+	if (backup_is_compacted(*dest))
+		backup_kept_drop(copy, *dest);
+	begin_at(*dest, offset, position);
 	return CLOG_OK;
 }
 
 /* ---- Trimmed records ---- */
 
-int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_log *kept)
+int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct service_log *const log = &source->log;
 	if (source->continues && !copy->trim)
-		backup_gap_report_trim(copy, kept, log->first_offset);
+		backup_gap_report_trim(copy, dest, log->first_offset);
 	else /* the trimmed records are not wanted, so drop the older ones too */
-		begin_at(kept, kept->next_offset, kept->stream_end);
-	const int rc = skip(copy, source, &kept, log->first_offset, log->stream_begin);
+		begin_at(dest, dest->next_offset, dest->stream_end);
+	const int rc = skip(copy, source, &dest, log->first_offset, log->stream_begin);
 	if (rc == -EMLINK)
 		source->log.name[0] = '\0';
 	else
-		kept->time_ns = log->time_ns;
+		dest->time_ns = log->time_ns;
 	return rc == -EMLINK ? CLOG_OK : rc;
 }
 
@@ -166,20 +166,20 @@ int backup_gap_trimmed(struct copy *copy, struct source *source, struct service_
 
 /* As backup_fetch_records, but continues after damaged records by calling skip, at most to the end of `limit`. Returns
  * -EMLINK or -EIO, already reported, if it could not get past them. */
-static int copy_around(struct copy *copy, struct source *source, struct service_log **kept, uint64_t end,
+static int copy_around(struct copy *copy, struct source *source, struct service_log **dest, uint64_t end,
                        const struct log_span *limit)
 {
 	int rc;
-	while ((rc = backup_fetch_records(&copy->fetch, *kept, end)) == -EIO) {
+	while ((rc = backup_fetch_records(&copy->fetch, *dest, end)) == -EIO) {
 		struct log_span lost = *limit;
 		char more[64] = "";
-		lost.offset = (*kept)->next_offset;
+		lost.offset = (*dest)->next_offset;
 		rc = backup_fetch_damage(&copy->fetch, &lost);
 		if (rc != 0 && rc != -EPROTONOSUPPORT && rc != -EIO)
 			return rc;
 		/* Do not split a compacted log, or it loses its older keys. Its companion can have holes. */
 		if (rc == 0 && backup_is_compacted(&source->log)) {
-			rc = backup_kept_follow(copy, source, *kept, lost.next_offset, lost.next_position);
+			rc = backup_kept_follow(copy, source, *dest, lost.next_offset, lost.next_position);
 			if (rc != CLOG_OK)
 				return rc;
 			continue;
@@ -191,7 +191,7 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 		backup_gap_report(copy,
 		                  "cannot read record %" PRIu64 " of the log '%s'%s: no member has an intact copy",
 		                  lost.offset, source->log.name, more);
-		rc = rc != 0 ? -EIO : skip(copy, source, kept, lost.next_offset, lost.next_position);
+		rc = rc != 0 ? -EIO : skip(copy, source, dest, lost.next_offset, lost.next_position);
 		if (rc != CLOG_OK)
 			return rc;
 	}
@@ -217,21 +217,21 @@ static struct service_log *find_around(const struct backup_state *state, uint32_
 	return below;
 }
 
-static int retry(struct copy *copy, struct source *source, struct service_log *kept)
+static int retry(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	struct service_log start = source->log, *above;
 	int rc = CLOG_OK;
 	begin_at(&start, start.first_offset, start.stream_begin);
 	/* A damaged member may know of fewer records than the backup has. */
-	while (rc == CLOG_OK && start.name[0] != '\0' && start.first_offset < kept->first_offset &&
-	       kept->first_offset <= source->log.next_offset) {
-		struct service_log *below = find_around(&copy->fetch.backup.state, kept->id, start.first_offset,
+	while (rc == CLOG_OK && start.name[0] != '\0' && start.first_offset < dest->first_offset &&
+	       dest->first_offset <= source->log.next_offset) {
+		struct service_log *below = find_around(&copy->fetch.backup.state, dest->id, start.first_offset,
 		                                        &above);
 		below = below != NULL ? below : backup_gap_add(copy, &start, true);
 		if (below == NULL)
 			break;
 		const struct log_span limit = {
-			.log = kept->id, .next_offset = above->first_offset, .next_position = above->stream_begin};
+			.log = dest->id, .next_offset = above->first_offset, .next_position = above->stream_begin};
 		rc = copy_around(copy, source, &below, limit.next_offset, &limit);
 		if (rc == CLOG_OK) { /* the gap is closed: merge `below` into `above` */
 			above->time_ns = above->first_offset < above->next_offset ? above->time_ns : below->time_ns;
@@ -246,38 +246,38 @@ static int retry(struct copy *copy, struct source *source, struct service_log *k
 	if (rc < 0 && rc != -EIO && rc != -EMLINK)
 		backup_gap_report(copy,
 		                  "cannot copy the older records of the log '%s' that are missing from the backup: %s",
-		                  kept->name, remote_meaning(rc));
+		                  dest->name, remote_meaning(rc));
 	return rc == CLOG_FAILED ? rc : CLOG_OK;
 }
 
 /* ---- New records ---- */
 
 /* Recovers after retention or compaction deleted records before they were copied. Returns as backup_kept_follow. */
-static int overtaken(struct copy *copy, struct source *source, struct service_log *kept)
+static int overtaken(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct service_log *const log = &source->log;
 	const int rc = backup_list_again(copy, source);
-	if (rc != 0 || log->first_offset <= kept->next_offset)
+	if (rc != 0 || log->first_offset <= dest->next_offset)
 		return rc != 0 ? rc : -ESTALE;
 	if (backup_is_compacted(log))
-		return backup_kept_follow(copy, source, kept, log->first_offset, log->stream_begin);
-	backup_kept_give_up(copy, source, kept);
-	return backup_gap_trimmed(copy, source, kept);
+		return backup_kept_follow(copy, source, dest, log->first_offset, log->stream_begin);
+	backup_kept_give_up(copy, source, dest);
+	return backup_gap_trimmed(copy, source, dest);
 }
 
 /* Handles rc, the result of copying a log. After a read error the run skips the rest of the log, or fails. */
-static int conclude(struct copy *copy, struct source *source, struct service_log *kept, int rc)
+static int conclude(struct copy *copy, struct source *source, struct service_log *dest, int rc)
 {
 	char what[2 * SERVICE_LOG_NAME_SIZE];
 	if (rc >= 0)
 		return rc;
 	source->log.name[0] = '\0';
-	backup_kept_give_up(copy, source, kept);
+	backup_kept_give_up(copy, source, dest);
 	if (rc == -EIDRM && (!source->continues || copy->trim))
-		backup_gap_drop(copy, kept);
+		backup_gap_drop(copy, dest);
 	if (rc == -EIDRM || rc == -EIO || rc == -EMLINK)
 		return CLOG_OK;
-	snprintf(what, sizeof what, "cannot read record %" PRIu64 " of the log '%s'", kept->next_offset, kept->name);
+	snprintf(what, sizeof what, "cannot read record %" PRIu64 " of the log '%s'", dest->next_offset, dest->name);
 	if (rc != -ESTALE && rc != -EUCLEAN && rc != -ENODATA)
 		return remote_fail(copy->fetch.remote, rc, what, copy->fetch.err);
 	backup_gap_report(copy, "%s: %s; the rest of the log was not copied", what,
@@ -287,28 +287,28 @@ static int conclude(struct copy *copy, struct source *source, struct service_log
 	return CLOG_OK;
 }
 
-int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *kept)
+int backup_gap_retry(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct service_log *const log = &source->log;
 	if (!backup_is_compacted(log))
-		return retry(copy, source, kept);
-	if (!backup_kept_is_behind(source, kept))
+		return retry(copy, source, dest);
+	if (!backup_kept_is_behind(source, dest))
 		return CLOG_OK;
-	return conclude(copy, source, kept,
-	                backup_kept_follow(copy, source, kept, log->first_offset, log->stream_begin));
+	return conclude(copy, source, dest,
+	                backup_kept_follow(copy, source, dest, log->first_offset, log->stream_begin));
 }
 
-int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *kept)
+int backup_gap_copy(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const uint64_t end = copy->fetch.last_entry == UINT64_MAX ? source->early_end : source->log.next_offset;
 	int rc;
 	if (source->log.name[0] != '\0') /* the listing is at least as new as the records to be copied */
-		kept->has_due = kept->has_due || source->log.has_due;
+		dest->has_due = dest->has_due || source->log.has_due;
 	do {
-		const struct log_span limit = {.log = kept->id,
+		const struct log_span limit = {.log = dest->id,
 		                               .next_offset = source->log.next_offset,
 		                               .next_position = source->log.stream_end};
-		rc = source->log.name[0] == '\0' ? CLOG_OK : copy_around(copy, source, &kept, end, &limit);
-	} while (rc == -ESTALE && (rc = overtaken(copy, source, kept)) == CLOG_OK);
-	return conclude(copy, source, kept, rc);
+		rc = source->log.name[0] == '\0' ? CLOG_OK : copy_around(copy, source, &dest, end, &limit);
+	} while (rc == -ESTALE && (rc = overtaken(copy, source, dest)) == CLOG_OK);
+	return conclude(copy, source, dest, rc);
 }

@@ -47,28 +47,28 @@ static uint32_t unused_origin(struct copy *copy)
 }
 
 /* Finds or adds dest's companion, and copies the source's flags. Returns NULL, with a report, if the backup is full. */
-static struct service_log *equip(struct copy *copy, const struct source *source, struct service_log *kept)
+static struct service_log *equip(struct copy *copy, const struct source *source, struct service_log *dest)
 {
-	struct service_log *companion = backup_companion(&copy->fetch.backup.state, kept);
+	struct service_log *companion = backup_companion(&copy->fetch.backup.state, dest);
 	if (companion == NULL) {
 		struct service_log like = {.id = unused_origin(copy)};
-		snprintf(like.name, sizeof like.name, "%.200s/kept", kept->name);
+		snprintf(like.name, sizeof like.name, "%.200s/kept", dest->name);
 		companion = backup_gap_add(copy, &like, false);
 	}
 	if (companion == NULL)
 		return NULL;
-	copy->fetch.backup.state.owners[companion->id % SERVICE_LOG_SLOTS] = kept->id;
-	service_log_set_flags(kept, ~0U, service_log_flags(&source->log));
+	copy->fetch.backup.state.owners[companion->id % SERVICE_LOG_SLOTS] = dest->id;
+	service_log_set_flags(dest, ~0U, service_log_flags(&source->log));
 	return companion;
 }
 
-void backup_kept_drop(struct copy *copy, struct service_log *kept)
+void backup_kept_drop(struct copy *copy, struct service_log *dest)
 {
-	struct service_log *const companion = backup_companion(&copy->fetch.backup.state, kept);
+	struct service_log *const companion = backup_companion(&copy->fetch.backup.state, dest);
 	if (companion != NULL)
 		backup_gap_drop(copy, companion);
-	kept->compacted = 0;
-	kept->compact = false;
+	dest->compacted = 0;
+	dest->compact = false;
 }
 
 void backup_kept_move(struct copy *copy, struct service_log *from, struct service_log *to)
@@ -84,70 +84,70 @@ void backup_kept_move(struct copy *copy, struct service_log *from, struct servic
 
 /* ---- Before the records ---- */
 
-static void move_first(struct service_log *kept, uint64_t offset, uint64_t position)
+static void move_first(struct service_log *dest, uint64_t offset, uint64_t position)
 {
-	if (offset < kept->first_offset || offset > kept->next_offset) {
-		kept->next_offset = offset;
-		kept->stream_end = position;
+	if (offset < dest->first_offset || offset > dest->next_offset) {
+		dest->next_offset = offset;
+		dest->stream_end = position;
 	}
-	kept->first_offset = offset;
-	kept->stream_begin = position;
+	dest->first_offset = offset;
+	dest->stream_begin = position;
 }
 
 /* For a log that is now compacted: moves the trimmed records that the folder still has into a fragment, so that a
  * restore does not bring their keys back. Returns false if the backup has too many logs. */
-static bool split_history(struct copy *copy, const struct service_log *log, struct service_log *kept)
+static bool split_history(struct copy *copy, const struct service_log *log, struct service_log *dest)
 {
 	const uint64_t start = service_log_start(log);
-	if (kept->next_offset < start)
-		backup_gap_report_trim(copy, kept, start);
-	if (kept->first_offset >= MIN(kept->next_offset, log->first_offset))
+	if (dest->next_offset < start)
+		backup_gap_report_trim(copy, dest, start);
+	if (dest->first_offset >= MIN(dest->next_offset, log->first_offset))
 		return true;
-	struct service_log *const history = backup_gap_add(copy, kept, true);
+	struct service_log *const history = backup_gap_add(copy, dest, true);
 	if (history == NULL)
 		return false;
-	backup_kept_move(copy, kept, history);
-	history->next_offset = MIN(kept->next_offset, log->first_offset);
-	history->stream_end = MIN(kept->stream_end, log->stream_begin);
-	move_first(kept, log->first_offset, log->stream_begin);
+	backup_kept_move(copy, dest, history);
+	history->next_offset = MIN(dest->next_offset, log->first_offset);
+	history->stream_end = MIN(dest->stream_end, log->stream_begin);
+	move_first(dest, log->first_offset, log->stream_begin);
 	return true;
 }
 
-void backup_kept_prepare(struct copy *copy, struct source *source, struct service_log *kept)
+void backup_kept_prepare(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct service_log *const log = &source->log;
-	const bool splits = source->continues && !kept->compact && !backup_trims(copy, log->name) &&
-	                    service_log_start(kept) < service_log_start(log);
-	if ((splits && !split_history(copy, log, kept)) || equip(copy, source, kept) == NULL)
+	const bool splits = source->continues && !dest->compact && !backup_trims(copy, log->name) &&
+	                    service_log_start(dest) < service_log_start(log);
+	if ((splits && !split_history(copy, log, dest)) || equip(copy, source, dest) == NULL)
 		source->log.name[0] = '\0';
 }
 
-bool backup_kept_is_behind(const struct source *source, const struct service_log *kept)
+bool backup_kept_is_behind(const struct source *source, const struct service_log *dest)
 {
 	const struct service_log *const log = &source->log;
 	/* A damaged member may know of fewer records than the backup has. */
-	return log->name[0] != '\0' && backup_is_compacted(log) && log->next_offset >= kept->next_offset &&
-	       (log->first_offset != kept->first_offset || log->compacted != kept->compacted || source->lacks_kept);
+	return log->name[0] != '\0' && backup_is_compacted(log) && log->next_offset >= dest->next_offset &&
+	       (log->first_offset != dest->first_offset || log->compacted != dest->compacted || source->lacks_kept);
 }
 
 /* ---- Kept records ---- */
 
-static void empty_companion(struct copy *copy, struct source *source, const struct service_log *kept,
+static void empty_companion(struct copy *copy, struct source *source, const struct service_log *dest,
                             struct service_log *companion)
 {
-	source->following = (struct following){FOLLOWING, time(NULL), *kept, *companion, *origin_of(copy, companion)};
+	source->following = (struct following){FOLLOWING, time(NULL), *dest, *companion, *origin_of(copy, companion)};
 	*origin_of(copy, companion) = unused_origin(copy);
 	companion->first_offset = companion->next_offset = companion->stream_begin = companion->stream_end = 0;
 }
 
-void backup_kept_give_up(struct copy *copy, struct source *source, struct service_log *kept)
+void backup_kept_give_up(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	struct following *const following = &source->following;
-	struct service_log *const companion = backup_companion(&copy->fetch.backup.state, kept);
+	struct service_log *const companion = backup_companion(&copy->fetch.backup.state, dest);
 	if (following->stage != FOLLOWING || !source->continues || companion == NULL)
 		return;
 	following->stage = FOLLOWING_GIVEN_UP;
-	*kept = following->log;
+	*dest = following->log;
 	*companion = following->companion;
 	*origin_of(copy, companion) = following->origin;
 }
@@ -189,32 +189,32 @@ static int copy_kept(struct copy *copy, struct source *source, const struct serv
 	return rc == 0 && !backup_is_compacted(log) && source->continues ? -ECANCELED : rc;
 }
 
-int backup_kept_follow(struct copy *copy, struct source *source, struct service_log *kept, uint64_t offset,
+int backup_kept_follow(struct copy *copy, struct source *source, struct service_log *dest, uint64_t offset,
                        uint64_t position)
 {
 	const struct following *const following = &source->following;
-	const uint64_t from = following->stage == FOLLOWING ? kept->first_offset : 0;
+	const uint64_t from = following->stage == FOLLOWING ? dest->first_offset : 0;
 	if (following->stage == FOLLOWING_GIVEN_UP)
 		return -ENODATA;
 	if (backup_break(&copy->fetch.backup, copy->fetch.err) != 0)
 		return CLOG_FAILED;
-	struct service_log *const companion = equip(copy, source, kept);
+	struct service_log *const companion = equip(copy, source, dest);
 	if (companion == NULL)
 		return -EMLINK;
 	if (following->stage != FOLLOWING)
-		empty_companion(copy, source, kept, companion);
+		empty_companion(copy, source, dest, companion);
 	const int rc = copy_kept(copy, source, companion, from, offset);
 	if (rc == -ECANCELED)
-		backup_kept_give_up(copy, source, kept);
+		backup_kept_give_up(copy, source, dest);
 	if (rc != CLOG_OK)
 		return rc == -ECANCELED ? CLOG_OK : rc;
-	move_first(kept, offset, position);
-	kept->compacted = offset - MIN(offset, service_log_start(&source->log));
+	move_first(dest, offset, position);
+	dest->compacted = offset - MIN(offset, service_log_start(&source->log));
 	if (time(NULL) - following->since_s < (time_t)READING_HOURS_MAX * 3600)
 		return CLOG_OK;
 	clog_error_set(copy->fetch.err, -ETIMEDOUT,
 	               "backup aborted: copying the compacted log '%s' took more than %d hours, so the copy may have "
 	               "missed key deletions",
-	               kept->name, READING_HOURS_MAX);
+	               dest->name, READING_HOURS_MAX);
 	return CLOG_FAILED;
 }

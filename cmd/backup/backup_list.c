@@ -138,7 +138,7 @@ static int add_configs(struct copy *copy, struct source *source, const char *tex
 
 /* Saves a log's readers. This runs before the logs' ends are listed, so that the backup includes all output that a
  * consumer wrote for the records below its saved offset. */
-static int list_readers(struct copy *copy, struct source *source, struct service_log *kept)
+static int list_readers(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	struct remote *const remote = copy->fetch.remote;
 	struct backup_state *const state = &copy->fetch.backup.state;
@@ -174,7 +174,7 @@ static int keep_readers(void *arg, const struct cluster_saved *saved)
 	struct copy *const copy = arg;
 	struct backup_state *const state = &copy->fetch.backup.state;
 	bool listed[SERVICE_READER_SLOTS] = {false};
-	uint32_t kept[SERVICE_READER_SLOTS] = {0};
+	uint32_t carried[SERVICE_READER_SLOTS] = {0};
 	int rc = 0;
 	for (size_t i = 0; i < state->reader_count; i++)
 		listed[copy->readers[i].id % SERVICE_READER_SLOTS] = true;
@@ -183,13 +183,13 @@ static int keep_readers(void *arg, const struct cluster_saved *saved)
 		if (copy->sources[reader->log % SERVICE_LOG_SLOTS].has_readers ||
 		    listed[reader->id % SERVICE_READER_SLOTS])
 			continue;
-		kept[reader->id % SERVICE_READER_SLOTS] = reader->id;
+		carried[reader->id % SERVICE_READER_SLOTS] = reader->id;
 		add_reader(copy, *reader);
 	}
 	for (size_t i = 0; rc == 0 && i < saved->mark_count; i++)
-		if (kept[saved->marks[i].reader % SERVICE_READER_SLOTS] != 0)
+		if (carried[saved->marks[i].reader % SERVICE_READER_SLOTS] != 0)
 			rc = buffer_add(&copy->marks, &saved->marks[i], sizeof saved->marks[i]);
-	return rc == 0 ? backup_slips_keep(&state->slips, &copy->earlier_slips, kept) : rc;
+	return rc == 0 ? backup_slips_keep(&state->slips, &copy->earlier_slips, carried) : rc;
 }
 
 int backup_list(struct copy *copy)

@@ -16,68 +16,68 @@ static bool is_empty(const struct service_log *log)
 	return log->first_offset == log->next_offset;
 }
 
-struct source *backup_match_source(struct copy *copy, const struct service_log *kept)
+struct source *backup_match_source(struct copy *copy, const struct service_log *dest)
 {
-	const uint32_t id = backup_origin(&copy->fetch.backup.state, kept);
+	const uint32_t id = backup_origin(&copy->fetch.backup.state, dest);
 	struct source *const source = &copy->sources[id % SERVICE_LOG_SLOTS];
-	return kept->name[0] != '\0' && source->log.name[0] != '\0' && source->log.id == id ? source : NULL;
+	return dest->name[0] != '\0' && source->log.name[0] != '\0' && source->log.id == id ? source : NULL;
 }
 
 /* ---- Whether it is the same cluster ---- */
 
-static int refuse_record(const struct copy *copy, const struct service_log *kept)
+static int refuse_record(const struct copy *copy, const struct service_log *dest)
 {
 	clog_error_set(copy->fetch.err, -EINVAL,
 	               "%s: cannot update this backup: it has record %" PRIu64 " of the log '%s', but the cluster does "
 	               "not (wrong cluster, or records were lost); back up into another folder",
-	               copy->fetch.backup.path, kept->next_offset - 1, kept->name);
+	               copy->fetch.backup.path, dest->next_offset - 1, dest->name);
 	return CLOG_FAILED;
 }
 
 /* Reads a log's last record from the folder. If it is damaged, *last gets only its offset and time, from the state. */
-static int read_last(struct copy *copy, const struct service_log *kept, struct fill_record *last)
+static int read_last(struct copy *copy, const struct service_log *dest, struct fill_record *last)
 {
 	struct backup *const backup = &copy->fetch.backup;
 	struct clog_error unread = {0};
-	const int rc = backup_record(backup, kept, kept->next_offset - 1, last, &unread);
+	const int rc = backup_record(backup, dest, dest->next_offset - 1, last, &unread);
 	if (rc == 0) {
 		backup_extend(backup, last);
 		return 0;
 	}
-	*last = (struct fill_record){.log = kept->id,
-	                             .record = {.offset = kept->next_offset - 1, .time_ns = kept->time_ns}};
+	*last = (struct fill_record){.log = dest->id,
+	                             .record = {.offset = dest->next_offset - 1, .time_ns = dest->time_ns}};
 	backup->state.entry = MAX(backup->state.entry, copy->earlier_entry);
 	return backup_is_damage(rc) ? 0 : clog_error_set(copy->fetch.err, rc, "%s", unread.text);
 }
 
 /* Checks that the cluster has the same last record as the folder's log, unless it is trimmed, removed or damaged. */
-static int check_log(struct copy *copy, struct source *source, struct service_log *kept)
+static int check_log(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
-	const bool fragment = backup_is_fragment(&fetch->backup.state, kept);
+	const bool fragment = backup_is_fragment(&fetch->backup.state, dest);
 	struct fill_record last;
-	if (!is_empty(kept) && read_last(copy, kept, &last) != 0)
+	if (!is_empty(dest) && read_last(copy, dest, &last) != 0)
 		return CLOG_FAILED;
-	source = backup_match_source(copy, kept);
+	source = backup_match_source(copy, dest);
 	if (source == NULL)
 		return CLOG_OK;
 	const struct service_log *const log = &source->log;
-	const bool named = fragment || strcmp(log->name, kept->name) == 0;
-	if (!named || (log->next_offset < kept->next_offset && !copy->unclean))
-		return is_empty(kept) ? CLOG_OK : refuse_record(copy, kept);
+	const bool named = fragment || strcmp(log->name, dest->name) == 0;
+	if (!named || (log->next_offset < dest->next_offset && !copy->unclean))
+		return is_empty(dest) ? CLOG_OK : refuse_record(copy, dest);
 	source->continues = source->continues || !fragment;
-	if (log->next_offset == kept->next_offset && log->time_ns == kept->time_ns && log->time_ns != 0)
+	if (log->next_offset == dest->next_offset && log->time_ns == dest->time_ns && log->time_ns != 0)
 		copy->recognized = true;
-	if (is_empty(kept))
+	if (is_empty(dest))
 		return CLOG_OK;
-	if (log->first_offset == kept->next_offset && log->stream_begin == kept->stream_end)
+	if (log->first_offset == dest->next_offset && log->stream_begin == dest->stream_end)
 		copy->adjoins = true;
 	const int rc = backup_fetch_compare(fetch, &last);
 	copy->recognized = copy->recognized || rc == 0;
 	if (rc == 0 || rc == -ESTALE || rc == -EIDRM || rc == -EIO || rc == -EUCLEAN)
 		return CLOG_OK;
 	if (rc == -EEXIST)
-		return refuse_record(copy, kept);
+		return refuse_record(copy, dest);
 	return remote_fail(fetch->remote, rc, "cannot compare the backup's last record with the cluster's", fetch->err);
 }
 
@@ -115,49 +115,49 @@ static int check_cluster(struct copy *copy)
 /* ---- Logs and records that the cluster has deleted ---- */
 
 /* Asks the leader whether the log was removed. A listing cannot prove that: missing rights or damage also hide logs. */
-static bool is_removed(struct copy *copy, const struct service_log *kept)
+static bool is_removed(struct copy *copy, const struct service_log *dest)
 {
-	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = kept->name};
+	struct service_command command = {.kind = SERVICE_FIND_LOG, .name = dest->name};
 	const int rc = remote_command(copy->fetch.remote, &command);
-	return rc == -ENOENT || (rc == 0 && command.id != kept->id);
+	return rc == -ENOENT || (rc == 0 && command.id != dest->id);
 }
 
 /* Drops a log that the cluster has removed, but only if it is empty or the run trims. Otherwise it stays. */
-static int drop_removed(struct copy *copy, struct source *source, struct service_log *kept)
+static int drop_removed(struct copy *copy, struct source *source, struct service_log *dest)
 {
-	if (kept->name[0] == '\0' || source->continues || backup_is_fragment(&copy->fetch.backup.state, kept) ||
-	    !backup_wants(copy, kept->name))
+	if (dest->name[0] == '\0' || source->continues || backup_is_fragment(&copy->fetch.backup.state, dest) ||
+	    !backup_wants(copy, dest->name))
 		return CLOG_OK;
 	/* If a source still has this id, the backup's log is an empty one whose creation a recovery has undone. */
-	if (backup_match_source(copy, kept) != NULL ||
-	    ((backup_trims(copy, kept->name) || is_empty(kept)) && is_removed(copy, kept)))
-		backup_gap_drop(copy, kept);
+	if (backup_match_source(copy, dest) != NULL ||
+	    ((backup_trims(copy, dest->name) || is_empty(dest)) && is_removed(copy, dest)))
+		backup_gap_drop(copy, dest);
 	return CLOG_OK;
 }
 
-static void trim_to(struct copy *copy, struct service_log *kept, const struct service_log *log)
+static void trim_to(struct copy *copy, struct service_log *dest, const struct service_log *log)
 {
-	if (kept->compacted > 0 && log->first_offset >= kept->first_offset)
-		backup_kept_drop(copy, kept);
-	if (log->first_offset <= kept->first_offset)
+	if (dest->compacted > 0 && log->first_offset >= dest->first_offset)
+		backup_kept_drop(copy, dest);
+	if (log->first_offset <= dest->first_offset)
 		return;
-	kept->first_offset = log->first_offset;
-	kept->stream_begin = log->stream_begin;
+	dest->first_offset = log->first_offset;
+	dest->stream_begin = log->stream_begin;
 }
 
-static int trim_fragment(struct copy *copy, struct source *source, struct service_log *kept)
+static int trim_fragment(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct backup_state *const state = &copy->fetch.backup.state;
-	const uint32_t id = backup_origin(state, kept);
-	if (!copy->trim || !backup_is_fragment(state, kept) || cluster_is_companion(kept->name))
+	const uint32_t id = backup_origin(state, dest);
+	if (!copy->trim || !backup_is_fragment(state, dest) || cluster_is_companion(dest->name))
 		return CLOG_OK;
-	source = backup_match_source(copy, kept);
+	source = backup_match_source(copy, dest);
 	if (source == NULL ? copy->only != NULL : !backup_trims(copy, source->log.name))
 		return CLOG_OK;
-	if (source != NULL ? source->log.first_offset >= kept->next_offset : backup_log(state, id)->id != id)
-		backup_gap_drop(copy, kept);
+	if (source != NULL ? source->log.first_offset >= dest->next_offset : backup_log(state, id)->id != id)
+		backup_gap_drop(copy, dest);
 	else if (source != NULL)
-		trim_to(copy, kept, &source->log);
+		trim_to(copy, dest, &source->log);
 	return CLOG_OK;
 }
 
@@ -173,21 +173,21 @@ static void leave_out(struct copy *copy, struct source *source)
 }
 
 /* Moves a log that only the backup has to a fragment, if a log of the cluster needs its name or its slot. */
-static int make_way(struct copy *copy, struct source *source, struct service_log *kept)
+static int make_way(struct copy *copy, struct source *source, struct service_log *dest)
 {
-	const struct service_log was = *kept;
+	const struct service_log was = *dest;
 	struct service_log namesake;
-	if (kept->name[0] == '\0' || source->continues)
+	if (dest->name[0] == '\0' || source->continues)
 		return CLOG_OK;
-	const bool renames = backup_wants(copy, kept->name) &&
-	                     service_log_find(copy->fetch.remote->service, kept->name, &namesake) == 0;
-	if (renames && namesake.id == kept->id && namesake.next_offset == kept->next_offset) {
+	const bool renames = backup_wants(copy, dest->name) &&
+	                     service_log_find(copy->fetch.remote->service, dest->name, &namesake) == 0;
+	if (renames && namesake.id == dest->id && namesake.next_offset == dest->next_offset) {
 		source->log.name[0] = '\0'; /* the cluster's log was restored from this very fragment */
 		return CLOG_OK;
 	}
 	if (!renames && source->log.name[0] == '\0')
 		return CLOG_OK;
-	const struct service_log *const moved = backup_gap_move(copy, kept, renames);
+	const struct service_log *const moved = backup_gap_move(copy, dest, renames);
 	if (moved != NULL && renames)
 		backup_gap_report(
 			copy,
@@ -201,17 +201,17 @@ static int make_way(struct copy *copy, struct source *source, struct service_log
 }
 
 /* Adopts the records that an interrupted run has copied, if the last of them matches this cluster's. */
-static void resume(struct copy *copy, const struct source *source, const struct service_log *kept)
+static void resume(struct copy *copy, const struct source *source, const struct service_log *dest)
 {
 	struct backup *const backup = &copy->fetch.backup;
-	const uint64_t reach = backup_reach(backup, kept);
+	const uint64_t reach = backup_reach(backup, dest);
 	struct fill_record last;
-	if (reach > kept->next_offset && reach <= source->early_end &&
-	    backup_record(backup, kept, reach - 1, &last, NULL) == 0 && backup_fetch_compare(&copy->fetch, &last) == 0)
-		backup_take_over(backup, kept, reach);
+	if (reach > dest->next_offset && reach <= source->early_end &&
+	    backup_record(backup, dest, reach - 1, &last, NULL) == 0 && backup_fetch_compare(&copy->fetch, &last) == 0)
+		backup_take_over(backup, dest, reach);
 }
 
-static int prepare(struct copy *copy, struct source *source, struct service_log *kept)
+static int prepare(struct copy *copy, struct source *source, struct service_log *dest)
 {
 	const struct service_log *const log = &source->log;
 	if (log->name[0] != '\0' && !source->continues && copy->log_count > SERVICE_LOGS_MAX)
@@ -219,33 +219,33 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 	if (log->name[0] == '\0')
 		return CLOG_OK;
 	if (!source->continues) {
-		*kept = *log;
-		kept->next_offset = kept->first_offset;
-		kept->stream_end = kept->stream_begin;
-		kept->compacted = 0;
-		kept->compact = false; /* set again once the log has a companion */
+		*dest = *log;
+		dest->next_offset = dest->first_offset;
+		dest->stream_end = dest->stream_begin;
+		dest->compacted = 0;
+		dest->compact = false; /* set again once the log has a companion */
 		copy->log_count++;
 	}
-	kept->retain_bytes = log->retain_bytes;
-	kept->retain_ns = log->retain_ns;
-	kept->cap = log->cap;
+	dest->retain_bytes = log->retain_bytes;
+	dest->retain_ns = log->retain_ns;
+	dest->cap = log->cap;
 	if (source->has_readers)
-		kept->configs = source->configs;
-	resume(copy, source, kept);
+		dest->configs = source->configs;
+	resume(copy, source, dest);
 	if (backup_is_compacted(log)) {
-		backup_kept_prepare(copy, source, kept);
+		backup_kept_prepare(copy, source, dest);
 		return CLOG_OK;
 	}
-	if (kept->compact && kept->compacted == 0)
-		backup_kept_drop(copy, kept);
-	service_log_set_flags(kept, ~0u, service_log_flags(log));
-	if (log->first_offset > kept->next_offset) {
-		if (backup_gap_trimmed(copy, source, kept) != CLOG_OK)
+	if (dest->compact && dest->compacted == 0)
+		backup_kept_drop(copy, dest);
+	service_log_set_flags(dest, ~0u, service_log_flags(log));
+	if (log->first_offset > dest->next_offset) {
+		if (backup_gap_trimmed(copy, source, dest) != CLOG_OK)
 			return CLOG_FAILED;
-		resume(copy, source, kept);
+		resume(copy, source, dest);
 	}
 	if (backup_trims(copy, log->name))
-		trim_to(copy, kept, log);
+		trim_to(copy, dest, log);
 	return CLOG_OK;
 }
 
@@ -253,9 +253,9 @@ static int prepare(struct copy *copy, struct source *source, struct service_log 
 static bool add_dead_letter(struct copy *copy, struct service_delivery *delivery)
 {
 	struct backup_state *const state = &copy->fetch.backup.state;
-	const struct service_log *const kept = backup_log(state, delivery->dead_letter);
+	const struct service_log *const dest = backup_log(state, delivery->dead_letter);
 	struct service_log log;
-	if (delivery->attempts == 0 || kept->id == delivery->dead_letter)
+	if (delivery->attempts == 0 || dest->id == delivery->dead_letter)
 		return true;
 	if (service_log(copy->fetch.remote->service, delivery->dead_letter, &log) != 0)
 		return false;
@@ -265,7 +265,7 @@ static bool add_dead_letter(struct copy *copy, struct service_delivery *delivery
 			return true;
 		}
 	}
-	if (kept->name[0] != '\0' || copy->log_count > SERVICE_LOGS_MAX)
+	if (dest->name[0] != '\0' || copy->log_count > SERVICE_LOGS_MAX)
 		return false;
 	backup_stand_in(state, &log);
 	copy->log_count++;

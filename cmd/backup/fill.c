@@ -92,7 +92,7 @@ static int next_frame(struct fill *fill, const struct log_record *record, struct
 	return log_frame_create(&fill->frame) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
-static int not_kept(const struct fill_record *item, int rc, struct clog_error *err)
+static int fail_record(const struct fill_record *item, int rc, struct clog_error *err)
 {
 	return clog_error_set(err, rc, "cannot store record %" PRIu64 ": %s", item->record.offset, strerror(-rc));
 }
@@ -105,7 +105,7 @@ int fill_append(struct fill *fill, const struct fill_record *item, struct clog_e
 	if (rc != 0)
 		return rc;
 	rc = log_frame_add(fill->frame, item->data, item->record.size);
-	return rc == 0 ? 0 : not_kept(item, rc, err);
+	return rc == 0 ? 0 : fail_record(item, rc, err);
 }
 
 /* ---- Packs ---- */
@@ -144,7 +144,7 @@ int fill_archive_block(struct fill *fill, const struct log_block *block, const v
 	if (rc == 0)
 		rc = log_pack_add_block(fill->pack, block, stored);
 	if (rc != 0)
-		return not_kept(&(struct fill_record){.record.offset = block->offset}, rc, err);
+		return fail_record(&(struct fill_record){.record.offset = block->offset}, rc, err);
 	return log_pack_plain_size(fill->pack) < FILL_PACK_SIZE ? 0 : end_pack(fill, err);
 }
 
@@ -154,7 +154,7 @@ int fill_archive(struct fill *fill, const struct fill_record *item, struct clog_
 	if (rc == 0)
 		rc = log_pack_add(fill->pack, item->log, item->position, &item->record, item->data, item->attributes);
 	if (rc != 0)
-		return not_kept(item, rc, err);
+		return fail_record(item, rc, err);
 	return log_pack_plain_size(fill->pack) < FILL_PACK_SIZE ? 0 : end_pack(fill, err);
 }
 

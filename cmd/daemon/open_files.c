@@ -7,8 +7,8 @@
 #include <stdint.h>
 #include <sys/resource.h>
 
-#define KEPT (CLUSTER_LOG_DESCRIPTORS + CLUSTER_PEER_DESCRIPTORS)
-#define WANTED (KEPT + CHANNELS_DESCRIPTORS)
+#define RESERVED (CLUSTER_LOG_DESCRIPTORS + CLUSTER_PEER_DESCRIPTORS)
+#define WANTED (RESERVED + CHANNELS_DESCRIPTORS)
 
 static void tell_refused(uint64_t count)
 {
@@ -19,7 +19,7 @@ static void tell_refused(uint64_t count)
 void open_files_prepare(void)
 {
 	struct rlimit limit;
-	channels_spare(NULL, KEPT);
+	channels_spare(NULL, RESERVED);
 	channels_tell_refused(tell_refused);
 	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
 		return;

@@ -18,7 +18,7 @@ static struct progress {
 	uint64_t expected, records, bytes;
 	uint64_t begun_ms, due_ms;
 	bool drawn;
-} job;
+} task;
 
 static uint64_t now_ms(void)
 {
@@ -30,7 +30,7 @@ void progress_begin(const char *what, uint64_t records)
 	const char *const terminal = getenv("TERM");
 	progress_end();
 	if (isatty(STDERR_FILENO) && (terminal == NULL || strcmp(terminal, "dumb") != 0))
-		job = (struct progress){.what = what, .expected = records, .begun_ms = now_ms()};
+		task = (struct progress){.what = what, .expected = records, .begun_ms = now_ms()};
 }
 
 static void draw(uint64_t elapsed_ms)
@@ -40,42 +40,43 @@ static void draw(uint64_t elapsed_ms)
 	const pid_t foreground = tcgetpgrp(STDERR_FILENO);
 	if (foreground > 0 && foreground != getpgrp())
 		return;
-	if (job.expected > 0) /* capped at 100, as a log may grow meanwhile */
+	if (task.expected > 0) /* capped at 100, as a log may grow meanwhile */
 		snprintf(share, sizeof share, "%" PRIu64 "%%, ",
-		         job.records < job.expected ? 100 * job.records / job.expected : 100);
-	if (job.records > 0)
-		snprintf(records, sizeof records, "%" PRIu64 " records, ", job.records);
+		         task.records < task.expected ? 100 * task.records / task.expected : 100);
+	if (task.records > 0)
+		snprintf(records, sizeof records, "%" PRIu64 " records, ", task.records);
 	if (elapsed_ms >= INTERVAL_MS)
-		snprintf(rate, sizeof rate, ", %" PRIu64 " MB/s", job.bytes / 1000 / elapsed_ms);
-	snprintf(line, sizeof line, "%.32s: %s%s%" PRIu64 " MB%s", job.what, share, records, job.bytes / 1000000, rate);
+		snprintf(rate, sizeof rate, ", %" PRIu64 " MB/s", task.bytes / 1000 / elapsed_ms);
+	snprintf(line, sizeof line, "%.32s: %s%s%" PRIu64 " MB%s", task.what, share, records, task.bytes / 1000000,
+	         rate);
 	/* Cut the line to the terminal's width, because a wrapped line cannot be erased. */
 	const bool sized = ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0 && window.ws_col > 0;
 	fprintf(stderr, "\r%.*s\033[K", (sized ? window.ws_col : (int)LINE_SIZE) - 1, line);
-	job.drawn = true;
+	task.drawn = true;
 }
 
 void progress_add(uint64_t records, uint64_t bytes)
 {
-	if (job.what == NULL)
+	if (task.what == NULL)
 		return;
-	job.records += records;
-	job.bytes += bytes;
+	task.records += records;
+	task.bytes += bytes;
 	const uint64_t time_ms = now_ms();
-	if (time_ms < job.due_ms)
+	if (time_ms < task.due_ms)
 		return;
-	job.due_ms = time_ms + INTERVAL_MS;
-	draw(time_ms - job.begun_ms);
+	task.due_ms = time_ms + INTERVAL_MS;
+	draw(time_ms - task.begun_ms);
 }
 
 void progress_erase(void)
 {
-	if (job.drawn)
+	if (task.drawn)
 		fprintf(stderr, "\r\033[K");
-	job.drawn = false;
+	task.drawn = false;
 }
 
 void progress_end(void)
 {
 	progress_erase();
-	job.what = NULL;
+	task.what = NULL;
 }

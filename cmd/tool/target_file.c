@@ -42,8 +42,8 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 	if (found == KEY_COUNT)
 		return refuse(file, key->start_mark, name, "is not a known key: expected server, tls or token-file",
 		              err);
-	char *const kept = file->values[found];
-	if (kept[0] != '\0')
+	char *const stored = file->values[found];
+	if (stored[0] != '\0')
 		return refuse(file, key->start_mark, name, "is set twice", err);
 	if (text == NULL)
 		return refuse(file, key->start_mark, name,
@@ -51,11 +51,11 @@ static int take_pair(struct file *file, const yaml_node_t *key, const yaml_node_
 		                              : "must be a path",
 		              err);
 	if (found == SERVER || text[0] == '/')
-		size = snprintf(kept, PATH_MAX, "%s", text);
+		size = snprintf(stored, PATH_MAX, "%s", text);
 	else if (strncmp(text, "~/", 2) == 0 && file->home != NULL)
-		size = snprintf(kept, PATH_MAX, "%s%s", file->home, text + 1);
+		size = snprintf(stored, PATH_MAX, "%s%s", file->home, text + 1);
 	else
-		size = snprintf(kept, PATH_MAX, "%.*s/%s", (int)(strrchr(file->path, '/') - file->path), file->path,
+		size = snprintf(stored, PATH_MAX, "%.*s/%s", (int)(strrchr(file->path, '/') - file->path), file->path,
 		                text);
 	return size < PATH_MAX ? 0 : refuse(file, key->start_mark, name, "is too long", err);
 }

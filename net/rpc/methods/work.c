@@ -48,7 +48,7 @@ static bool has_stray_field(const Log__V1__WorkRequest *request)
 	return request->reason[0] != '\0' || request->pause_ns != 0 || request->final;
 }
 
-static void settle(struct call *call, const Log__V1__WorkRequest *request)
+static void act_on_receipt(struct call *call, const Log__V1__WorkRequest *request)
 {
 	const struct work *work = call->state;
 	const struct work_action action = action_of(request);
@@ -149,7 +149,7 @@ static bool message(struct call *call, const void *data, size_t size)
 		if (request->pid != 0)
 			work->worker.pid = request->pid;
 		if (request->action_case != ACTION(_NOT_SET))
-			settle(call, request);
+			act_on_receipt(call, request);
 		ask(call, request);
 		return true;
 	}
@@ -211,7 +211,7 @@ static void ended(struct call *call)
 	struct work *work = call->state;
 	for (struct job *job = work->jobs, *next; job != NULL; job = next) {
 		next = job->next;
-		if (!work_jobs_is_settling(job))
+		if (!work_jobs_is_pending(job))
 			work_jobs_end(job, work->relays ? SERVICE_TAKE_UNSEEN : SERVICE_TAKE_FAILED);
 	}
 	work_jobs_conclude(call);

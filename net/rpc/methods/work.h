@@ -56,7 +56,7 @@ void work_jobs_act(struct job *job, const struct work_action *action);
 /* Ends the take and frees the job. A record that was never sent is redelivered at once, whatever `how` says. */
 void work_jobs_end(struct job *job, enum service_take_end how);
 /* Whether the client's last action is still to be carried out or answered. */
-bool work_jobs_is_settling(const struct job *job);
+bool work_jobs_is_pending(const struct job *job);
 /* Tells the client that a receipt is not valid, so that it has lost the record. */
 void work_jobs_refuse(struct call *call, const struct service_take *take);
 /* Sends unsent records for as long as the call has output space. */

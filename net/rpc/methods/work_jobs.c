@@ -153,7 +153,7 @@ void work_jobs_send(struct call *call)
 	service_cursor_drop(&work->cursor);
 }
 
-bool work_jobs_is_settling(const struct job *job)
+bool work_jobs_is_pending(const struct job *job)
 {
 	return job->take.state == SERVICE_TAKE_CONFIRMING || job->action.kind != ACTION(_NOT_SET);
 }
@@ -164,7 +164,7 @@ void work_jobs_conclude(struct call *call)
 	if (!call->told_ended && !work->draining)
 		return;
 	for (const struct job *job = work->jobs; job != NULL; job = job->next)
-		if (work_jobs_is_settling(job))
+		if (work_jobs_is_pending(job))
 			return;
 	if (call->told_ended)
 		call_finish(call, STATUS_OK, NULL);
