@@ -129,7 +129,7 @@ bool service_flag_is_on(const struct service_command_row *row, const struct serv
 /* The lowest level that can store these flags of a log or of a reader, given as bits; 1 if none is on. */
 unsigned service_flags_level(enum service_subject subject, unsigned flags);
 
-/* How far a member has come with a survey (cluster/logs/survey.h). */
+/* How far a member has come with a survey (cluster/commands/survey.h). */
 struct service_survey {
 	uint64_t until_ms; /* 0: it has not begun */
 	uint64_t question; /* the number of its request to the leader; 0: none is open */
@@ -138,7 +138,7 @@ struct service_survey {
 	bool finished;
 };
 
-/* The fields that only the service uses, while a command is under way. cluster/request.h has the rules. */
+/* The fields that only the service uses, while a command is under way. cluster/core/request.h has the rules. */
 struct service_transit {
 	struct service_command *next;
 	uint64_t number; /* of its request */

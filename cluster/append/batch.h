@@ -39,7 +39,7 @@ enum batch_state {
 	BATCH_GATHERED,   /* It goes into the next frame. This state ends within append_propose. */
 	BATCH_PROPOSED,   /* It is in the log. The list has the order of the entries. */
 	BATCH_SETTLED,    /* Its answer is known, and is given once `entry` is applied. */
-	BATCH_CONFIRMING, /* Its answer holds if a majority confirms the term in the current echo (peers/echo.c). */
+	BATCH_CONFIRMING, /* Its answer holds if a majority confirms the term in the current echo (core/echo.c). */
 	BATCH_DOUBTFUL,   /* The same, but it has to wait for the next echo. */
 	BATCH_DONE,       /* It is answered in this turn of the event loop. */
 	BATCH_STATES

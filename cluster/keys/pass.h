@@ -18,7 +18,7 @@
  * A record goes only if the pass has read a later one with its key. A tombstone goes once it has been its key's only
  * record for PASS_TOMBSTONE_S, so that a consumer who has read an older value has that long to learn of the removal.
  *
- * On a full disk a step's copies are moves (retention/retention.h), since their originals go with the next entry. */
+ * On a full disk a step's copies are moves (storage/storage.h), since their originals go with the next entry. */
 #ifndef CLOG_CLUSTER_KEYS_PASS_H
 #define CLOG_CLUSTER_KEYS_PASS_H
 

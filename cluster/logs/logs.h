@@ -15,15 +15,15 @@
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
 
+#include "cluster/commands/survey.h"
+#include "cluster/core/lookup.h"
 #include "cluster/logs/ahead.h"
-#include "cluster/logs/groups.h"
-#include "cluster/logs/lease.h"
-#include "cluster/logs/lookup.h"
-#include "cluster/logs/redrive.h"
 #include "cluster/logs/timeline.h"
-#include "cluster/logs/survey.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
+#include "cluster/readers/groups.h"
+#include "cluster/readers/lease.h"
+#include "cluster/readers/redrive.h"
 
 #include <errno.h>
 

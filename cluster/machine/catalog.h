@@ -56,7 +56,7 @@ struct catalog_plan {
 };
 
 /* The range of a log's offsets, from `floor` to `end`, whose keys the leader has recorded to check conditional appends
- * (keys/guard.c). */
+ * (core/guard.c). */
 struct catalog_guard {
 	uint64_t epoch, floor, end;
 };

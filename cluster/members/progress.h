@@ -8,7 +8,7 @@
  * - Nobody stands for election while its own disk is at work, or while a voter that is not outpaced saves its vote:
  *   that election is still under way.
  * - A member that cannot keep up stops renewing the leases of its readers, unless it waits for a slow link
- *   (logs/hold.c), or its disk is full (logs/stranded.h).
+ *   (readers/hold.c), or its disk is full (readers/stranded.h).
  *
  * It also watches its reads and chores. One that hangs keeps no append waiting, but it holds up reclaim and repair, so
  * it shows in the member's health. */

@@ -1,4 +1,4 @@
-/* Dead letters. A record that cannot be read or appended stays where it is, and is tried again. retention/retention.h
+/* Dead letters. A record that cannot be read or appended stays where it is, and is tried again. storage/storage.h
  * says which ones a full disk takes. */
 #include "cluster/queue/aside.h"
 

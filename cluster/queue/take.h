@@ -44,7 +44,7 @@ struct take {
 	uint64_t since_ms;           /* when its current timeout began */
 	uint64_t delay_ms;           /* of the time since then, what was not the worker's */
 	uint64_t epoch;              /* in which its worker was last heard of */
-	uint64_t rest_end_ms;        /* it asks for no record before (logs/stranded.h); 0: it does not rest */
+	uint64_t rest_end_ms;        /* it asks for no record before (readers/stranded.h); 0: it does not rest */
 	bool late;                   /* it carries a late `ok` */
 	bool simplified;             /* its leader is too old for the word, and has got a plain failure */
 	char reason[SERVICE_FAILURE_SIZE];

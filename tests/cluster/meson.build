@@ -6,7 +6,7 @@ cluster_host_dep = declare_dependency(link_with: cluster_host_lib,
   dependencies: [cluster_dep, log_dep, service_dep, observe_dep, test_disk_dep, cmocka_dep])
 cluster_tests = {} # those that may catch mutants (tests/mutants)
 
-foreach place : ['machine/configuration', 'data/identity', 'data/first_level', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'clock']
+foreach place : ['machine/configuration', 'data/identity', 'data/first_level', 'transport/wire', 'append/append', 'append/queue', 'failure', 'logs/reads', 'logs/ranges', 'open', 'open_crash', 'random', 'core/clock']
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', include_directories: root,
     dependencies: cluster_host_dep)
@@ -22,21 +22,21 @@ several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_f
 small_rounds_dep = declare_dependency(link_whole: static_library('small_rounds', '../../cluster/keys/newest.c',
   include_directories: root, c_args: '-DCLOG_SIMULATED'))
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
-    'peers/sender': [], 'append/deadline': [], 'commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
-    'retention/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
-    'clock_others': [], 'append/due': [],
+    'peers/sender': [], 'append/deadline': [], 'commands/commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
+    'storage/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
+    'core/clock_others': [], 'append/due': [],
     'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],
     'members/probation': [], 'members/progress': [], 'data/birth': [],
     'data/recover': [],
     'members/bootstrap': [], 'members/broker': [],
-    'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'retention/reclaim': [], 'retention/space': [], 'retention/drain': [], 'logs/readers': [],
-    'logs/survey': [], 'logs/stranded': [], 'retention/parts': [], 'keys/configs': [],
+    'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
+    'commands/survey': [], 'readers/stranded': [], 'retention/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
-    'logs/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
+    'commands/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],
     'queue/stoppage': [], 'session/session': [],
-    'queue/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
-    'keys/races': [], 'keys/turns': [], 'logs/effect': [], 'locks/locks': [], 'locks/lock_leases': [], 'logs/places': [], 'durability': [], 'outage': []}
+    'readers/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
+    'keys/races': [], 'keys/turns': [], 'commands/effect': [], 'locks/locks': [], 'locks/lock_leases': [], 'readers/places': [], 'durability': [], 'outage': []}
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)

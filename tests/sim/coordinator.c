@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/logs/groups.h"
+#include "cluster/readers/groups.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 

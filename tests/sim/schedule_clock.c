@@ -3,7 +3,7 @@
  * steadily counts soon, and the times of records must follow it. */
 #include <inttypes.h>
 
-#include "cluster/clock.h"
+#include "cluster/core/clock.h"
 #include "cluster/machine/control.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"

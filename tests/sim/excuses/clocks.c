@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "cluster/clock.h"
+#include "cluster/core/clock.h"
 #include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 

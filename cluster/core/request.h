@@ -10,8 +10,8 @@
  *
  * Every state can lead to ANSWERED: by a result whose entry is applied, by the deadline, or by the member's failure. At
  * its deadline a command is refused if it is UNSENT, LOCAL or read-only. Otherwise its outcome is unknown. */
-#ifndef CLOG_CLUSTER_REQUEST_H
-#define CLOG_CLUSTER_REQUEST_H
+#ifndef CLOG_CLUSTER_CORE_REQUEST_H
+#define CLOG_CLUSTER_CORE_REQUEST_H
 
 #include "cluster/message.h"
 #include "service/service.h"
@@ -23,7 +23,7 @@ enum command_state {
 	COMMAND_UNSENT,   /* no leader has been asked */
 	COMMAND_SENT,     /* it waits for the leader's result */
 	COMMAND_OVERDUE,  /* it is to be sent again; only if its row says that it is repeatable */
-	COMMAND_LOCAL,    /* it is never sent, and waits for this member to decide it as leader (logs/groups.h) */
+	COMMAND_LOCAL,    /* it is never sent, and waits for this member to decide it as leader (readers/groups.h) */
 	COMMAND_PROPOSED, /* this member has decided it, and waits for the commit */
 	COMMAND_DECIDED,  /* it has its result, and waits until this member has applied that entry, and for a survey */
 	COMMAND_ANSWERED, /* it belongs to its caller again */

@@ -11,8 +11,8 @@
  *        +--------> ENDED <-------+  the leader answers
  *
  * The table drops a released claim once it has ENDED, its reader is gone, or its lease has run out anyway. */
-#ifndef CLOG_CLUSTER_LOGS_CLAIMS_H
-#define CLOG_CLUSTER_LOGS_CLAIMS_H
+#ifndef CLOG_CLUSTER_READERS_CLAIMS_H
+#define CLOG_CLUSTER_READERS_CLAIMS_H
 
 #include "base/state/state.h"
 #include "cluster/machine/readers.h"

@@ -4,8 +4,8 @@
  * once for its counts of workers (queue/crews.h). And the member reads the time of each reader's oldest record: a few
  * in each turn of the loop, and one at a time from the disk. It keeps that time until the reader moves on, so a reader
  * that is idle or stuck costs no read. What is missing after SERVICE_SURVEY_MS is not known. */
-#ifndef CLOG_CLUSTER_LOGS_SURVEY_H
-#define CLOG_CLUSTER_LOGS_SURVEY_H
+#ifndef CLOG_CLUSTER_COMMANDS_SURVEY_H
+#define CLOG_CLUSTER_COMMANDS_SURVEY_H
 
 #include "service/readers/activity.h"
 

@@ -4,8 +4,8 @@
 
 #include "base/chain/chain.h"
 #include "base/observe/observe.h"
-#include "cluster/logs/claims.h"
 #include "cluster/machine/names.h"
+#include "cluster/readers/claims.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "cluster/clock.h"
+#include "cluster/core/clock.h"
 
 #include "base/observe/observe.h"
 #include "cluster/state.h"

@@ -3,7 +3,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
-#include "cluster/logs/paging.h"
+#include "cluster/commands/paging.h"
 
 #include <assert.h>
 #include <errno.h>

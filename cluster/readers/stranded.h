@@ -8,8 +8,8 @@
  *    the usual way, for then the member's own is at least as new. So no hold sees a reader's state go back.
  * 3. It asks for a reader only while it has records for it. Otherwise the lease lapses, and another member can go on.
  * 4. Its takes ask for records too. If one gets a record that is not here, it gives that back and rests. */
-#ifndef CLOG_CLUSTER_LOGS_STRANDED_H
-#define CLOG_CLUSTER_LOGS_STRANDED_H
+#ifndef CLOG_CLUSTER_READERS_STRANDED_H
+#define CLOG_CLUSTER_READERS_STRANDED_H
 
 #include "cluster/machine/catalog.h"
 

@@ -1,8 +1,8 @@
 /* The leader's side of consumer groups (service/readers/readers.h): it decides SERVICE_COMMIT and SERVICE_ROSTERS
  * (groups_rosters.h), and sweeps the readers once a second. A sweep releases the readers of groups without members,
  * counts their idle hours (machine/commits.h), and removes those that have expired. */
-#ifndef CLOG_CLUSTER_LOGS_GROUPS_H
-#define CLOG_CLUSTER_LOGS_GROUPS_H
+#ifndef CLOG_CLUSTER_READERS_GROUPS_H
+#define CLOG_CLUSTER_READERS_GROUPS_H
 
 #include "cluster/logs/groups_rosters.h"
 #include "cluster/machine/commits.h"

@@ -60,8 +60,8 @@
  * even so go into the overflow stores, once it is clear that they cannot commit without this follower. A full follower
  * that the others can do without falls behind and keeps its reserve. It does not get the trims, so it asks the leader
  * what is trimmed, frees that, and catches up. */
-#ifndef CLOG_CLUSTER_RETENTION_RETENTION_H
-#define CLOG_CLUSTER_RETENTION_RETENTION_H
+#ifndef CLOG_CLUSTER_STORAGE_STORAGE_H
+#define CLOG_CLUSTER_STORAGE_STORAGE_H
 
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"

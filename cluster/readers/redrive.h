@@ -6,12 +6,12 @@
  * asked moves the caller's range on, past all that is sent or trimmed.
  *
  * A letter for a compacted log is a conditional change (service/keys.h). The leader first looks up the keys of the
- * range, and then sends a letter that was current unless the guard has seen its key since (keys/guard.c).
+ * range, and then sends a letter that was current unless the guard has seen its key since (core/guard.c).
  *
  * A redrive leaves half of the shared marks alone: other readers' letters between the sent ones cost a mark each,
  * and must not take the marks that workers need. */
-#ifndef CLOG_CLUSTER_LOGS_REDRIVE_H
-#define CLOG_CLUSTER_LOGS_REDRIVE_H
+#ifndef CLOG_CLUSTER_READERS_REDRIVE_H
+#define CLOG_CLUSTER_READERS_REDRIVE_H
 
 #include "cluster/machine/marks.h"
 #include "service/readers/letters.h"

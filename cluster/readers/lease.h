@@ -10,11 +10,11 @@
  * Each place costs a row in an entry. A member commits places at once while few of them move. With more, it commits
  * them together and then pauses in proportion to their number, so that the bytes written do not grow with the rate of
  * records. */
-#ifndef CLOG_CLUSTER_LOGS_LEASE_H
-#define CLOG_CLUSTER_LOGS_LEASE_H
+#ifndef CLOG_CLUSTER_READERS_LEASE_H
+#define CLOG_CLUSTER_READERS_LEASE_H
 
-#include "cluster/logs/stranded.h"
 #include "cluster/machine/readers.h"
+#include "cluster/readers/stranded.h"
 #include "service/readers/queue.h"
 
 struct cluster;

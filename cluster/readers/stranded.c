@@ -1,6 +1,6 @@
-#include "cluster/logs/stranded.h"
+#include "cluster/readers/stranded.h"
 
-#include "cluster/logs/claims.h"
+#include "cluster/readers/claims.h"
 #include "cluster/state.h"
 
 #include <errno.h>

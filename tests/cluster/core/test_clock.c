@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/clock.h"
+#include "cluster/core/clock.h"
 #include "tests/cluster/member.h"
 
 #define SECOND_NS UINT64_C(1000000000)

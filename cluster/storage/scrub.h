@@ -5,8 +5,8 @@
  * jobs.
  *
  * Files that the disk has failed to read are scrubbed again and again, until they are read, repaired or deleted. */
-#ifndef CLOG_CLUSTER_SCRUB_H
-#define CLOG_CLUSTER_SCRUB_H
+#ifndef CLOG_CLUSTER_STORAGE_SCRUB_H
+#define CLOG_CLUSTER_STORAGE_SCRUB_H
 
 #include "cluster/data/identity.h"
 #include "log/scrub.h"

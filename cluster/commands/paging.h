@@ -1,6 +1,6 @@
 /* The pages of marks in which SERVICE_FIND_READERS answers a backup. */
-#ifndef CLOG_CLUSTER_LOGS_PAGING_H
-#define CLOG_CLUSTER_LOGS_PAGING_H
+#ifndef CLOG_CLUSTER_COMMANDS_PAGING_H
+#define CLOG_CLUSTER_COMMANDS_PAGING_H
 
 struct catalog;
 struct service_command;

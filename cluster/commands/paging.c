@@ -1,4 +1,4 @@
-#include "cluster/logs/paging.h"
+#include "cluster/commands/paging.h"
 
 #include "cluster/machine/catalog.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/logs/survey.h"
+#include "cluster/commands/survey.h"
 
 #include "cluster/machine/marks.h"
 #include "cluster/queue/crews.h"

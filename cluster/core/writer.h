@@ -2,8 +2,8 @@
  *
  * Term and vote are saved there too, so that a disk that hangs does not stop the event loop. They go before any other
  * job, and until they are durable the member sends nothing that depends on them (writer_vote_saved). */
-#ifndef CLOG_CLUSTER_WRITER_H
-#define CLOG_CLUSTER_WRITER_H
+#ifndef CLOG_CLUSTER_CORE_WRITER_H
+#define CLOG_CLUSTER_CORE_WRITER_H
 
 #include "cluster/data/identity.h"
 

@@ -1,4 +1,4 @@
-#include "cluster/logs/claims.h"
+#include "cluster/readers/claims.h"
 
 #include "base/chain/chain.h"
 

@@ -16,8 +16,8 @@
  * **Others' clocks**: members tell each other the time. Whose clock is far from that of a majority, which agree, says
  * so, does not stand for election, and hands leadership over. Where no majority agrees nobody knows better, and all may
  * lead; and so may one with a wrong clock when the others do not come to a leader. */
-#ifndef CLOG_CLUSTER_CLOCK_H
-#define CLOG_CLUSTER_CLOCK_H
+#ifndef CLOG_CLUSTER_CORE_CLOCK_H
+#define CLOG_CLUSTER_CORE_CLOCK_H
 
 #include <stdbool.h>
 #include <stdint.h>
