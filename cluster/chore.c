@@ -6,20 +6,13 @@
 #include <errno.h>
 #include <string.h>
 
-void chore_run(struct cluster *cluster, struct log_job *job)
-{
-	cluster->chores.out = true;
-	progress_chore_sent(cluster);
-	cluster->host->run_chore(cluster->host, job);
-}
-
 static void start_logs_own(struct cluster *cluster)
 {
 	struct log_job *job;
 	if (cluster->chores.out || log_chore_begin(cluster->log, &job) != 0 || job == NULL)
 		return;
 	cluster->chores.reclaims_next = true;
-	chore_run(cluster, job);
+	disk_run_chore(cluster, job);
 }
 
 void chore_start(struct cluster *cluster)
@@ -29,23 +22,13 @@ void chore_start(struct cluster *cluster)
 	mend_start(cluster);
 	/* The log and reclaim take turns: on a disk that barely keeps up with appends, the log always has a chore. On a
 	 * full disk the log goes first, because its chores delete segments and prepare the next one. */
-	if (!cluster->chores.reclaims_next || chore_lacks_room(cluster) || MUTANT(RECLAIM_STARVES))
+	if (!cluster->chores.reclaims_next || disk_lacks_room(cluster) || MUTANT(RECLAIM_STARVES))
 		start_logs_own(cluster);
 	if (cluster->chores.out)
 		return;
 	cluster->chores.reclaims_next = false;
 	reclaim_start(cluster);
 	start_logs_own(cluster);
-}
-
-void chore_retry(struct cluster *cluster)
-{
-	struct chores *chores = &cluster->chores;
-	uint64_t now_ms = cluster_now(cluster);
-	if (now_ms < chores->again_at)
-		return;
-	chores->again_at = now_ms + CLUSTER_CHORE_AGAIN_MS;
-	log_chore_retry(cluster->log);
 }
 
 /* A disk that is full fails the same chore again and again: it is told of once in a while. */
@@ -60,20 +43,14 @@ static void tell_failed(struct cluster *cluster, const struct clog_error *err)
 	observe_event(OBSERVE_WARNING, "log_chore_failed", OBSERVE_TEXT("error", err->text));
 }
 
-bool chore_lacks_room(const struct cluster *cluster)
-{
-	/* So much would take a segment of its own. */
-	return log_room_for_records(cluster->log, LOG_SEGMENT_SIZE_MAX) == -ENOSPC;
-}
-
 void chore_look(struct cluster *cluster)
 {
 	struct clog_error err;
-	if (!chore_lacks_room(cluster))
+	if (!disk_lacks_room(cluster))
 		return;
 	if (log_waits(cluster->log, &err) != 0)
 		tell_failed(cluster, &err);
-	chore_retry(cluster);
+	disk_retry_chores(cluster);
 	room_look(cluster);
 }
 
@@ -81,9 +58,9 @@ void chore_look(struct cluster *cluster)
 static bool take_adopted(struct cluster *cluster)
 {
 	struct machine machine;
-	if (cluster->retention.reclaim.adopted == 0)
+	if (cluster->storage.reclaim.adopted == 0)
 		return false;
-	const bool sealed = entries_machine_at(cluster, cluster->retention.reclaim.adopted, &machine) == 0;
+	const bool sealed = entries_machine_at(cluster, cluster->storage.reclaim.adopted, &machine) == 0;
 	machine_finish(&machine);
 	if (sealed)
 		reclaim_adopt(cluster, 0);
@@ -104,7 +81,7 @@ static void replay(struct cluster *cluster)
 void chore_done(struct cluster *cluster, struct log_job *job)
 {
 	struct clog_error err;
-	bool mend = mend_done(cluster, job), pack = job == cluster->retention.reclaim.job;
+	bool mend = mend_done(cluster, job), pack = job == cluster->storage.reclaim.job;
 	cluster->chores.out = false;
 	int rc = log_job_end(cluster->log, job, &err);
 	if (rc != 0 && mend)

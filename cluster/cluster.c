@@ -8,20 +8,6 @@
 
 /* ---- What the core decides ---- */
 
-int cluster_save_vote(struct cluster *cluster, struct clog_error *err)
-{
-	const int rc = vote_save(&cluster->vote, cluster->host->disk, cluster->data, err);
-	cluster->writer.saved = cluster->vote;
-	return rc;
-}
-
-void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation)
-{
-	cluster->vote.probation = on;
-	if (generation > cluster->vote.cell.generation)
-		cluster->vote.cell.generation = generation;
-}
-
 static int on_vote(void *arg, uint64_t term, uint64_t vote)
 {
 	struct cluster *cluster = arg;
@@ -45,90 +31,7 @@ static const struct core_ops core_ops = {.vote = on_vote,
                                          .send = peer_send_core,
                                          .commit = on_commit};
 
-/* ---- Asking ---- */
-
-bool cluster_log_busy(const struct cluster *cluster)
-{
-	return writer_busy(cluster) || cluster->chores.out;
-}
-
-bool cluster_leads(const struct cluster *cluster)
-{
-	return core_role(cluster->core) == CORE_LEADER;
-}
-
-bool cluster_ready(const struct cluster *cluster)
-{
-	return cluster_leads(cluster) && cluster->role == CORE_LEADER && cluster->applied.entry >= cluster->ready_entry;
-}
-
-bool cluster_alone(const struct cluster *cluster)
-{
-	const struct machine_members *members = &cluster->machine.members;
-	return members->count == 1 && members->members[0].id == cluster->identity.id;
-}
-
-bool cluster_detached(const struct cluster *cluster)
-{
-	return cluster->members.spare || cluster->members.removed;
-}
-
-bool cluster_drains(const struct cluster *cluster)
-{
-	return cluster->stopping && append_idle(cluster) && request_idle(cluster) &&
-	       cluster->queues.takes.confirming == 0;
-}
-
-/* ---- Failing ---- */
-
-void cluster_fail(struct cluster *cluster, int status, const char *sentence)
-{
-	if (cluster->failure != 0)
-		return;
-	cluster->failure = status;
-	/* Told first: what the answers below set off must find the member failed. */
-	cluster->host->fail(cluster->host, status, sentence);
-	append_fail(cluster);
-	take_advance(cluster);
-	request_fail(cluster, -ECONNABORTED);
-	reads_stop(cluster);
-	hold_look(cluster);
-	hold_advance(cluster);
-	lock_member_look(cluster);
-}
-
-int cluster_check(struct cluster *cluster, int status, const char *sentence)
-{
-	struct clog_error err;
-	if (status != 0)
-		cluster_fail(cluster, status, log_failure(cluster->log, &err) != 0 ? err.text : sentence);
-	return status;
-}
-
 /* ---- Driving ---- */
-
-static void note_time(uint64_t *at, uint64_t other)
-{
-	if (other != 0 && other < *at)
-		*at = other;
-}
-
-/* Asks the host to wake the member for whatever is due first. */
-static void wake_when_due(struct cluster *cluster)
-{
-	uint64_t at = core_timeout_at(cluster->core), now_ms = cluster_now(cluster);
-	note_time(&at, cluster->due.idle_at);
-	note_time(&at, cluster->due.check_at);
-	note_time(&at, cluster->peers.announce.due_ms);
-	note_time(&at, cluster->peers.spacing.due_ms);
-	note_time(&at, cluster->peers.refresh.due_ms);
-	note_time(&at, cluster->scrub.due_ms > now_ms ? cluster->scrub.due_ms : 0);
-	note_time(&at, cluster->peers.pace.due_ms > now_ms ? cluster->peers.pace.due_ms : 0);
-	if (at == cluster->due.woken_at)
-		return;
-	cluster->due.woken_at = at;
-	cluster->host->wake_at(cluster->host, at);
-}
 
 /* Gives an idle disk its next job. A message that waits for an idle disk goes first. */
 static void start_jobs(struct cluster *cluster, bool idle)
@@ -138,19 +41,12 @@ static void start_jobs(struct cluster *cluster, bool idle)
 		chore_start(cluster);
 }
 
-static void tell_ready(struct cluster *cluster)
-{
-	if (cluster->appends.queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
-	    cluster->appends.queue_size < CLUSTER_QUEUE_SIZE_MAX / 2 && service_awaits_room(&cluster->service))
-		service_tell_ready(&cluster->service);
-}
-
 static void finish_stop(struct cluster *cluster)
 {
 	if (cluster->stopping)
-		reads_stop(cluster);
+		features_stop_reads(cluster);
 	if (!cluster_drains(cluster) || cluster->stopped || writer_busy(cluster) || cluster->chores.out ||
-	    cluster->logs.reads_out > 0)
+	    cluster->reads_out > 0)
 		return;
 	if (cluster->started && cluster->failure == 0)
 		start_jobs(cluster, true);
@@ -168,14 +64,20 @@ static void propose_barrier(struct cluster *cluster)
 	log_tail(cluster->log, &tail);
 	if ((cluster_alone(cluster) ? groups_rosters_need_mark(cluster) : tail.term != cluster->term) &&
 	    !MUTANT(NO_BARRIER)) {
-		int rc = entries_propose(cluster, LOG_BARRIER, NULL, 0);
 		/* Without room for a barrier there is none for anything else. */
-		if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-			cluster_check(cluster, rc, "cannot add an empty entry to the Raft log");
+		propose_check(cluster, propose_entry(cluster, LOG_BARRIER, NULL, 0));
 		log_tail(cluster->log, &tail);
 	}
-	bool last = tail.term == cluster->term || cluster_alone(cluster);
-	cluster->ready_entry = MUTANT(NO_BARRIER) ? 0 : last ? tail.entry : UINT64_MAX;
+	const bool has_barrier = tail.term == cluster->term || cluster_alone(cluster);
+	cluster->ready_entry = has_barrier ? tail.entry : UINT64_MAX;
+	if (MUTANT(NO_BARRIER))
+		cluster->ready_entry = 0;
+}
+
+void cluster_retry_barrier(struct cluster *cluster)
+{
+	if (cluster_leads(cluster) && cluster->role == CORE_LEADER && cluster->ready_entry == UINT64_MAX)
+		propose_barrier(cluster);
 }
 
 static void begin_leading(struct cluster *cluster)
@@ -208,7 +110,7 @@ static void look_at_core(struct cluster *cluster)
 	cluster->leader = leader;
 	if ((led || changed) && !stays) {
 		/* First: the batches that were in doubt wait again, and are sorted out with the others. */
-		request_leader_changed(cluster, led);
+		ask_leader_changed(cluster, led);
 		append_leader_changed(cluster);
 	}
 	if (role == CORE_LEADER && !stays)
@@ -247,18 +149,6 @@ static void give_on(struct cluster *cluster)
 		start_jobs(cluster, false);
 }
 
-/* Whether there is a reason to look at the time again soon. */
-static bool has_checks(const struct cluster *cluster)
-{
-	return cluster->members.join_at != 0 || !cluster_alone(cluster) || !append_idle(cluster) ||
-	       !request_idle(cluster) || expiry_wanted(cluster) || chore_lacks_room(cluster) || probation_on(cluster) ||
-	       cluster->retention.reclaim.due_ms != 0 || cluster->logs.holds.count > 0 || !progress_keeps_up(cluster) ||
-	       groups_has_checks(cluster) || cluster->chores.out || cluster->logs.reads_out > 0 ||
-	       cluster->writer.since_ms != 0 || cluster->logs.skipped_ms != 0 || cluster->service.rounds.running ||
-	       queues_busy(cluster) || locking_busy(cluster) || cluster->logs.served.companions > 0 ||
-	       !LIST_EMPTY(&cluster->keys.indexes.all);
-}
-
 void cluster_advance(struct cluster *cluster)
 {
 	if (cluster->failure != 0)
@@ -270,7 +160,7 @@ void cluster_advance(struct cluster *cluster)
 	if (!progress_keeps_up(cluster))
 		progress_measure(cluster);
 	append_apply(cluster);
-	spacing_note(cluster, &cluster->appends.lists[BATCH_DONE]);
+	spacing_note(cluster);
 	take_advance(cluster);
 	locking_advance(cluster);
 	give_on(cluster);
@@ -279,14 +169,12 @@ void cluster_advance(struct cluster *cluster)
 	reads_tell_more(cluster);
 	if (cluster->failure != 0)
 		return;
-	request_advance(cluster);
+	ask_advance(cluster);
 	dispatch_advance(cluster);
 	pass_advance(cluster, false);
 	flow_resume(cluster);
 	announce_advance(cluster);
-	if (cluster->due.check_at == 0 && has_checks(cluster))
-		cluster->due.check_at = cluster_now(cluster) + CHECK_MS;
-	wake_when_due(cluster);
+	timers_arm(cluster);
 }
 
 void cluster_turn(struct cluster *cluster)
@@ -294,71 +182,9 @@ void cluster_turn(struct cluster *cluster)
 	if (cluster->started) {
 		keys_turn(cluster);
 		cluster_advance(cluster);
-		tell_ready(cluster);
+		append_tell_ready(cluster);
 	}
 	finish_stop(cluster);
-}
-
-static void tell_trimmed(struct cluster *cluster)
-{
-	/* While a segment goes, the state where the log begins cannot be read. */
-	int rc = cluster->chores.out ? VERDICT_WAIT : entries_trimmed(cluster);
-	if (rc != 0 && rc != VERDICT_WAIT)
-		observe_event(OBSERVE_WARNING, "trim_not_told", OBSERVE_NUMBER("error", (uint64_t)-rc));
-}
-
-/* The look at what only time brings about. */
-static void check(struct cluster *cluster, uint64_t now_ms)
-{
-	cluster->due.check_at = 0;
-	lookup_expire(cluster, now_ms);
-	append_expire(cluster, now_ms);
-	request_expire(cluster, now_ms);
-	if (cluster->failure != 0)
-		return;
-	/* There may be room for it by now. */
-	if (cluster_leads(cluster) && cluster->role == CORE_LEADER && cluster->ready_entry == UINT64_MAX)
-		propose_barrier(cluster);
-	bootstrap_look(cluster);
-	join_look(cluster, now_ms);
-	probation_look(cluster);
-	members_look(cluster);
-	progress_look(cluster, now_ms >= cluster->due.repeat_at);
-	presence_look(cluster, now_ms);
-	clock_look(cluster);
-	clock_compare(cluster);
-	broker_look(cluster, now_ms);
-	expiry_look(cluster);
-	keys_look(cluster);
-	queues_look(cluster);
-	hold_look(cluster);
-	locking_look(cluster);
-	groups_look(cluster, now_ms);
-	skipped_look(cluster, now_ms);
-	receive_held(cluster);
-	tell_trimmed(cluster);
-	mend_look(cluster, now_ms);
-	chore_look(cluster);
-	if (now_ms >= cluster->due.repeat_at) {
-		cluster->due.repeat_at = now_ms + cluster->election_ms;
-		request_repeat(cluster, now_ms);
-		forward_repeat(cluster);
-		echo_repeat(cluster);
-		members_tell_spares(cluster);
-	}
-}
-
-void cluster_resume(struct cluster *cluster)
-{
-	if (cluster->failure != 0 || cluster->stopped)
-		return;
-	promise_resume(cluster);
-	dispatch_resume(cluster);
-	mend_resume(cluster);
-	peers_pump(cluster);
-	tell_trimmed(cluster);
-	if (cluster->retention.reclaim.due_ms != 0)
-		reclaim_soon(cluster, 0);
 }
 
 void cluster_timeout(struct cluster *cluster)
@@ -382,8 +208,7 @@ void cluster_timeout(struct cluster *cluster)
 		if (append_idle(cluster))
 			start_jobs(cluster, true);
 	}
-	if (cluster->due.check_at != 0 && now_ms >= cluster->due.check_at)
-		check(cluster, now_ms);
+	timers_tick(cluster, now_ms);
 	cluster_advance(cluster);
 	finish_stop(cluster);
 }
@@ -395,11 +220,11 @@ void cluster_job_done(struct cluster *cluster, struct log_job *job)
 	} else {
 		chore_done(cluster, job);
 		if (cluster->failure == 0)
-			tell_trimmed(cluster);
+			entries_report_trim(cluster);
 	}
 	receive_held(cluster);
 	cluster_advance(cluster);
-	tell_ready(cluster);
+	append_tell_ready(cluster);
 	finish_stop(cluster);
 }
 
@@ -419,7 +244,10 @@ static int load_base(struct cluster *cluster, struct machine *machine, struct co
 	state->base_entry = base.entry;
 	state->base_term = base.term;
 	/* If that state is lost, the last two configurations are all that the core needs. */
-	state->base = rc == 0 ? &machine->members : state->last->entry > base.entry ? state->before : state->last;
+	if (rc == 0)
+		state->base = &machine->members;
+	else
+		state->base = state->last->entry > base.entry ? state->before : state->last;
 	return 0;
 }
 
@@ -460,13 +288,6 @@ int cluster_start_core(struct cluster *cluster, struct clog_error *err)
 	return rc;
 }
 
-void cluster_set_start(struct cluster *cluster, uint64_t start)
-{
-	cluster->start = start;
-	/* An answer that was on its way to an earlier life answers nothing in this one. */
-	cluster->requests.number = start << 32;
-}
-
 int cluster_start(struct cluster *cluster, struct clog_error *err)
 {
 	/* With each start the vote's cell has a higher generation: a number for the messages of this life. */
@@ -481,7 +302,7 @@ int cluster_start(struct cluster *cluster, struct clog_error *err)
 	rc = cluster_start_core(cluster, err);
 	if (rc != 0)
 		return rc;
-	/* Nothing is behind a term of which it has been seen that it leads: the only voter leads already. */
+	/* A sole voter is already the leader here. */
 	cluster->started = true;
 	cluster->start_ns = cluster->host->time_ns(cluster->host);
 	cluster->start_ms = cluster_now(cluster);
@@ -492,8 +313,6 @@ int cluster_start(struct cluster *cluster, struct clog_error *err)
 	entries_apply(cluster);
 	if (cluster->failure == 0)
 		start_jobs(cluster, false);
-	if (has_checks(cluster))
-		cluster->due.check_at = cluster_now(cluster) + CHECK_MS;
-	wake_when_due(cluster);
+	timers_arm(cluster);
 	return 0;
 }

@@ -75,21 +75,6 @@ static void cut_steps(struct cluster *cluster, uint64_t first)
 	}
 }
 
-void entries_tail_after(const struct log_frame *frame, struct log_tail *tail)
-{
-	const struct log_header *header = log_frame_header(frame);
-	*tail = (struct log_tail){.entry = header->entry,
-	                          .term = header->term,
-	                          .next_offset = header->first_offset,
-	                          .stream_size = header->stream_size,
-	                          .time_ns = header->time_ns,
-	                          .chain = header->chain};
-	if (header->type == LOG_RECORDS) {
-		tail->next_offset += log_frame_count(frame);
-		tail->stream_size += log_frame_data_size(frame);
-	}
-}
-
 /* The step of an entry that the log was opened with. What is damaged is passed over: what it held is seen with the
  * next one. */
 static int load_step(struct cluster *cluster, uint64_t entry, struct log_tail *at, struct clog_error *err)
@@ -233,59 +218,11 @@ int entries_accept(void *arg, struct log_frame *const *frames, size_t count)
 	return rc;
 }
 
-int entries_make(struct cluster *cluster, enum log_type type, const void *data, size_t size, struct log_frame **frame)
-{
-	struct log_tail tail;
-	log_tail(cluster->log, &tail);
-	struct log_header header = {.term = core_term(cluster->core),
-	                            .type = type,
-	                            .commit = cluster->commit,
-	                            .time_ns = clock_stamp(cluster, &tail)};
-	struct control control;
-	header.extended = type == LOG_CONTROL && control_decode(data, size, &control) == 0 &&
-	                  control_is_extended(&control);
-	const bool raises = header.extended && control.type == CONTROL_RAISE;
-	header.version = raises ? (uint8_t)control.level : catalog_frame_version(&cluster->machine.logs);
-	unsigned char mark[ROSTERS_NOTE_SIZE];
-	if (type == LOG_BARRIER && size == 0) {
-		data = mark;
-		size = groups_rosters_mark(cluster, mark);
-	}
-	struct log_frame *made;
-	int rc = log_frame_create(&made);
-	if (rc == 0 && size > 0)
-		rc = log_frame_add(made, data, size);
-	if (rc != 0) {
-		log_frame_unref(made);
-		return rc;
-	}
-	log_frame_close(made, &tail, &header);
-	*frame = made;
-	return 0;
-}
-
-int entries_propose(struct cluster *cluster, enum log_type type, const void *data, size_t size)
-{
-	struct log_frame *frame;
-	int rc = entries_make(cluster, type, data, size, &frame);
-	if (rc != 0)
-		return rc;
-	/* What the disk has no room for is refused before it becomes an entry. */
-	if (log_room_with_overflow(cluster->log, log_frame_size(frame)) == -ENOSPC) {
-		chore_retry(cluster);
-		log_frame_unref(frame);
-		return -ENOSPC;
-	}
-	rc = core_submit(cluster->core, cluster_now(cluster), frame);
-	log_frame_unref(frame);
-	return rc;
-}
-
 int entries_barrier(void *arg, uint64_t entry)
 {
 	struct cluster *cluster = arg;
 	struct log_frame *frame = NULL;
-	int rc = entries_make(cluster, LOG_BARRIER, NULL, 0, &frame);
+	int rc = propose_make(cluster, LOG_BARRIER, NULL, 0, &frame);
 	if (rc != 0)
 		return rc;
 	assert(log_frame_header(frame)->entry == entry);
@@ -329,20 +266,6 @@ int entries_install(void *arg)
 
 /* ---- Applying ---- */
 
-void entries_trim(struct cluster *cluster, uint64_t offset)
-{
-	struct clog_error err;
-	uint64_t first_offset, stream_begin;
-	if (offset > cluster->applied.next_offset)
-		offset = cluster->applied.next_offset;
-	int rc = log_trim(cluster->log, offset, &err);
-	if (rc != 0)
-		observe_event(OBSERVE_WARNING, "trim_failed", OBSERVE_TEXT("error", err.text));
-	log_begin(cluster->log, &first_offset, &stream_begin);
-	if (first_offset == offset)
-		log_archive_trim(cluster->log, SERVICE_DEFAULT_LOG, first_offset, stream_begin);
-}
-
 /* Hides the records of a trim that is about to be applied. False while a lookup finds out where the first kept one begins. */
 static bool hide_trimmed(struct cluster *cluster, const struct step *step)
 {
@@ -353,7 +276,7 @@ static bool hide_trimmed(struct cluster *cluster, const struct step *step)
 	if (step->offset <= first_offset || step->offset > step->after.next_offset)
 		return true;
 	const int rc = step->offset == step->after.next_offset ? 0 : lookup(cluster, question, &first);
-	/* Where the record is damaged, entries_trim goes by the index, which that read has brought into memory. */
+	/* Where the record is damaged, served_trim_only goes by the index, which that read has brought into memory. */
 	if (rc == 0)
 		log_trim_at(cluster->log, step->offset, first.position, NULL);
 	return rc != VERDICT_WAIT;
@@ -365,7 +288,7 @@ static bool awaits_repair(const struct cluster *cluster, const struct step *step
 {
 	const uint64_t entry = cluster->hidden_level.entry;
 	return step->lost && step->after.entry == entry && !cluster_alone(cluster) && !cluster_leads(cluster) &&
-	       cluster->peers.mend.tries < MEND_TRIES && cluster->retention.reclaim.given_up < entry;
+	       cluster->peers.mend.tries < MEND_TRIES && cluster->storage.reclaim.given_up < entry;
 }
 
 void entries_apply(struct cluster *cluster)
@@ -378,7 +301,7 @@ void entries_apply(struct cluster *cluster)
 		last = cluster->machine.entry;
 	for (size_t i = cluster->steps.first; MUTANT(TRIM_EARLY) && i < cluster->steps.end; i++)
 		if (cluster->steps.all[i].trim)
-			entries_trim(cluster, cluster->steps.all[i].offset);
+			served_trim_only(cluster, cluster->steps.all[i].offset);
 	while (cluster->steps.first < cluster->steps.end &&
 	       cluster->steps.all[cluster->steps.first].after.entry <= last) {
 		struct step *step = &cluster->steps.all[cluster->steps.first];
@@ -390,7 +313,7 @@ void entries_apply(struct cluster *cluster)
 		cluster->applied.time_ns = time_ns;
 		force_apply(cluster, step);
 		if (step->trim)
-			entries_trim(cluster, step->offset);
+			served_trim_only(cluster, step->offset);
 		if (cluster_check(cluster, served_apply(cluster, step),
 		                  "out of memory while updating the list of logs") != 0)
 			return;
@@ -398,7 +321,7 @@ void entries_apply(struct cluster *cluster)
 	force_look(cluster);
 }
 
-int entries_trimmed(struct cluster *cluster)
+static int tell_core(struct cluster *cluster)
 {
 	struct log_tail base;
 	struct machine machine;
@@ -411,6 +334,14 @@ int entries_trimmed(struct cluster *cluster)
 		rc = core_trimmed(cluster->core, cluster_now(cluster), base.entry, base.term, &machine.members);
 	machine_finish(&machine);
 	return rc;
+}
+
+void entries_report_trim(struct cluster *cluster)
+{
+	/* While a segment goes, the state where the log begins cannot be read. */
+	int rc = cluster->chores.out ? VERDICT_WAIT : tell_core(cluster);
+	if (rc != 0 && rc != VERDICT_WAIT)
+		observe_event(OBSERVE_WARNING, "trim_not_told", OBSERVE_NUMBER("error", (uint64_t)-rc));
 }
 
 void entries_finish(struct cluster *cluster)

@@ -14,38 +14,6 @@
 #include <string.h>
 #include <sys/mman.h>
 
-static const struct service_ops service_ops = {.append = append_op,
-                                               .ready = append_ready_op,
-                                               .read = read_op,
-                                               .read_end = read_end_op,
-                                               .refresh = refresh_op,
-                                               .state = state_op,
-                                               .members = members_op,
-                                               .rpc_address = rpc_address_op,
-                                               .kafka_address = kafka_address_op,
-                                               .settings = settings_op,
-                                               .command = command_op,
-                                               .log_at = served_at_op,
-                                               .log_named = served_named_op,
-                                               .reader = served_reader_op,
-                                               .reader_from = served_reader_from_op,
-                                               .activity = survey_activity_op,
-                                               .roster = groups_rosters_op,
-                                               .take = take_op,
-                                               .take_answer = take_answer_op,
-                                               .take_working = take_working_op,
-                                               .take_end = take_end_op,
-                                               .unhandled = take_unhandled_op,
-                                               .hold = hold_op,
-                                               .acknowledge = hold_acknowledge_op,
-                                               .commit_place = hold_commit_place_op,
-                                               .hold_check = hold_check_op,
-                                               .hold_busy = hold_busy_op,
-                                               .release = hold_release_op,
-                                               .lock = lock_op,
-                                               .unlock = unlock_op,
-                                               .locks_lease_ms = lock_lease_op};
-
 /* What a folder holds. */
 struct contents {
 	bool member;              /* it is a member's data folder */
@@ -403,7 +371,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 		free(made);
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	}
-	made->service.ops = &service_ops;
+	made->service.ops = &ops_table;
 	made->service.marks_logs = true;
 	made->host = host;
 	made->lock = -1;
@@ -412,8 +380,7 @@ int open_create(struct cluster **cluster, const struct cluster_options *options,
 	made->deadline_ms = options->deadline_ms == 0 ? CLUSTER_DEADLINE_MS : options->deadline_ms;
 	reclaim_init(made, options->segment_size);
 	groups_rosters_init(made, options->groups);
-	queues_init(made);
-	locking_init(made);
+	features_init(made);
 	*cluster = made;
 	/* Mapped, so that only the pages that are used take memory and time, whatever the allocator does. */
 	void *code = mmap(NULL, MACHINE_SIZE_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -443,17 +410,13 @@ void cluster_close(struct cluster *cluster)
 	if (cluster == NULL)
 		return;
 	core_destroy(cluster->core);
-	append_finish(cluster);
+	features_finish(cluster);
 	promise_finish(cluster);
+	echo_forget(cluster);
 	peers_finish(cluster);
 	reclaim_finish(cluster);
-	hold_finish(cluster);
-	lease_finish(cluster);
 	lookup_finish(cluster);
-	survey_finish(cluster);
-	queues_finish(cluster);
-	keys_finish(cluster);
-	locking_finish(cluster);
+	guard_finish(cluster);
 	log_close(cluster->log);
 	reads_finish(cluster);
 	entries_finish(cluster);
@@ -472,27 +435,4 @@ void cluster_stop(struct cluster *cluster, void (*done)(void *arg), void *arg)
 	cluster->stop_cb = done;
 	cluster->stop_arg = arg;
 	cluster->host->wake_soon(cluster->host);
-}
-
-struct service *cluster_service(struct cluster *cluster)
-{
-	return &cluster->service;
-}
-
-const char *cluster_name(const struct cluster *cluster)
-{
-	return cluster->identity.name;
-}
-
-const char *cluster_address(const struct cluster *cluster)
-{
-	size_t i = member_index(cluster, cluster->identity.id);
-	return cluster->members.address[0] != '\0' || i == cluster->machine.members.count
-	               ? cluster->members.address
-	               : cluster->machine.members.members[i].address;
-}
-
-uint64_t cluster_now(const struct cluster *cluster)
-{
-	return cluster->host->now_ms(cluster->host);
 }

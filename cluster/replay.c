@@ -237,7 +237,7 @@ int entries_replay(struct cluster *cluster, struct clog_error *err)
 		return rc;
 	/* What a trim has hidden is hidden again. */
 	if (cluster->machine.first_offset > 0 && !MUTANT(TRIM_FORGOTTEN))
-		entries_trim(cluster, cluster->machine.first_offset);
+		served_trim_only(cluster, cluster->machine.first_offset);
 	/* A replay that could not read some entries may know less than the table that is served. */
 	if (!cluster->machine.logs.lost || !catalog_active(&cluster->logs.served))
 		rc = served_load(cluster);

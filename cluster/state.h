@@ -1,20 +1,27 @@
-/* The member itself. The files at the top of cluster/ own its fields:
- *   open.c       opens and closes        cluster.c   drives: jobs, time, starting and stopping
- *   entries.c    the log's end: what the core's decisions do to it, and to the machine
- *   replay.c     making the machine anew of the log       force.c   which settings are in force
- *   request.c    what is asked of the leader besides appends       promise.c   the leader's answers
- *   writer.c     the thread that writes       clock.c   the time of day
- * Each group (append/, peers/, members/, logs/, queue/, retention/, keys/, locks/) has a struct in it, and a header that lists its
- * files. Everyone may read every field; only the files of its owner change it. */
+/* The member itself, in four layers. A file calls only its own layer and those below it; core/hooks.h has the
+ * exceptions, and tests/style/symbols.py checks the order.
+ *
+ * The drivers call every feature:
+ *   open.c       opens and closes the member           cluster.c    its turn, starting and stopping
+ *   timers.c     all work that is due at a time        features.c   the hooks; making and freeing the features
+ *   ops.c        the table of the service's operations chore.c      chooses the next chore, and ends it
+ *   entries.c    appends, cuts and applies entries     replay.c     rebuilds the machine from the log
+ *   commands/    commands, from the caller to the leader's decision and back
+ *   and also peers/receive.c, which passes messages on, members/bootstrap.c and data/recover.c
+ * The features: append/, keys/, locks/, queue/, readers/, retention/.
+ * The shared folders: core/, logs/, members/, peers/, storage/; and session/, which builds on them.
+ * The parts that know no member: machine/, raft/, data/, transport/.
+ *
+ * Each folder has a header that lists its files. Everyone may read every field of struct cluster. A feature or a shared
+ * folder changes only its own struct; all other fields belong to the top files, commands/ and core/. */
 #ifndef CLOG_CLUSTER_STATE_H
 #define CLOG_CLUSTER_STATE_H
 
 #include "base/error/error.h"
 #include "cluster/append/appends.h"
 #include "cluster/cluster.h"
-#include "cluster/core/clock.h"
-#include "cluster/core/request.h"
-#include "cluster/core/writer.h"
+#include "cluster/commands/commands.h"
+#include "cluster/core/core.h"
 #include "cluster/data/identity.h"
 #include "cluster/keys/keys.h"
 #include "cluster/locks/locks.h"
@@ -28,6 +35,8 @@
 #include "cluster/queue/queues.h"
 #include "cluster/raft/raft.h"
 #include "cluster/raft/shim.h"
+#include "cluster/readers/readers.h"
+#include "cluster/retention/retention.h"
 #include "cluster/session/session.h"
 #include "cluster/storage/scrub.h"
 #include "cluster/storage/storage.h"
@@ -50,15 +59,6 @@ struct step {
 	bool lost;                   /* or damage hides how */
 };
 
-/* A request that the leader has taken, for a member or (origin 0) for its own users. */
-struct request {
-	struct request *next;
-	uint64_t origin, number;
-	int status;
-	uint64_t value;
-	uint64_t entry; /* it is answered once this one is applied; 0: by an echo, a transfer */
-};
-
 struct chores {
 	bool out;           /* one is with the host */
 	bool reclaims_next; /* the last one was the log's own */
@@ -73,21 +73,12 @@ struct steps {
 	size_t first, end, capacity;
 };
 
-struct requests {
-	struct service_command *commands; /* of this member's users */
-	uint32_t command_count;
-	struct request *promised; /* taken as leader */
-	struct parked *parked;    /* and those that wait for a lookup */
-	struct parked *changes;   /* and changes of members that wait for their turn */
-	uint32_t count;           /* of all three, and of those that wait for an echo */
-	uint64_t number;          /* of the last request */
-};
-
 struct due {
 	uint64_t woken_at;  /* what the host was last asked for, 0 for nothing */
 	uint64_t idle_at;   /* when the durable mark is due, 0 when it is not */
 	uint64_t check_at;  /* when the next look is due, 0 when it is not */
 	uint64_t repeat_at; /* when unanswered requests are sent again */
+	bool repeats;       /* the running tick sends them */
 };
 
 /* Damage that may hide the entry which allowed many logs. Its records may belong to any log. */
@@ -124,20 +115,29 @@ struct cluster {
 	uint64_t ready_entry; /* a leader proposes once this is applied: all that it inherited */
 	uint64_t told_entry;  /* of the configuration that members_settled was called for */
 
+	const struct hooks *hooks;
 	struct requests requests;
+	struct survey_note *survey_notes; /* by reader modulo SERVICE_READER_SLOTS; NULL until one is needed */
 	struct writer writer;
 	struct chores chores;
-	struct scrub scrub;
+	unsigned reads_out; /* reads that the host is running */
+	struct lookups lookups;
+	struct echo echo;
+	struct guard guard;
 	struct clock clock;
 	struct due due;
 
-	struct appends appends;
 	struct peers peers;
 	struct members members;
 	struct logs logs;
+	struct storage storage;
+	struct scrub scrub;
 	struct sessions sessions;
+
+	struct appends appends;
+	struct reading readers;
 	struct queues queues;
-	struct retention retention;
+	struct expiry expiry;
 	struct keys keys;
 	struct locking locks;
 
@@ -151,48 +151,38 @@ struct cluster {
 
 /* ---- cluster.c ---- */
 
-/* The member cannot go on: every append is answered, the host is told, once. */
-void cluster_fail(struct cluster *cluster, int status, const char *sentence);
-/* The same when status is an error; sentence is for one that the log does not explain. Returns status. */
-int cluster_check(struct cluster *cluster, int status, const char *sentence);
-uint64_t cluster_now(const struct cluster *cluster);
 /* Looks at what the core has become, applies what can be, and gives the disk and the peers what there is for them.
  * After each call of the core. */
 void cluster_advance(struct cluster *cluster);
-/* A lookup is back: all that may have waited for one asks again. */
-void cluster_resume(struct cluster *cluster);
-/* Whether a job is at work on the log: then it cannot be cut. */
-bool cluster_log_busy(const struct cluster *cluster);
+/* As leader: proposes the term's first entry, if the disk had no room for it so far. */
+void cluster_retry_barrier(struct cluster *cluster);
 /* Makes the core of what the disk holds. It replaces one that runs, unless that fails. */
 int cluster_start_core(struct cluster *cluster, struct clog_error *err);
-/* Blocks. */
-int cluster_save_vote(struct cluster *cluster, struct clog_error *err);
-/* Marks the vote, without saving it, and raises its generation to at least the given one. */
-void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation);
-/* Sets the number of this life, which messages and requests carry. */
-void cluster_set_start(struct cluster *cluster, uint64_t start);
-bool cluster_leads(const struct cluster *cluster);
-/* Leads, and has applied all that it inherited. */
-bool cluster_ready(const struct cluster *cluster);
-/* Only this member is in the cluster: nobody else can lead it. */
-bool cluster_alone(const struct cluster *cluster);
-/* The leader sends it no log any more: what is decided elsewhere it cannot wait to see here. */
-bool cluster_detached(const struct cluster *cluster);
-/* It is to stop, and all is answered: it takes nothing more in, or there would always be more to write. */
-bool cluster_drains(const struct cluster *cluster);
+
+/* ---- timers.c ---- */
+
+/* Asks the host to wake the member when the next thing is due. Every turn ends with this. */
+void timers_arm(struct cluster *cluster);
+/* Runs the periodic work, if its time has come. */
+void timers_tick(struct cluster *cluster, uint64_t now_ms);
+
+/* ---- features.c, ops.c ---- */
+
+void features_init(struct cluster *cluster);
+/* Ends all reads that wait, because the member stops or has failed. */
+void features_stop_reads(struct cluster *cluster);
+/* Frees the features' memory, without answering anybody. */
+void features_finish(struct cluster *cluster);
+
+extern const struct service_ops ops_table;
 
 /* ---- chore.c ---- */
 
 /* Begins the next chore, if there is one and none is under way. */
 void chore_start(struct cluster *cluster);
-/* Gives the host a chore; chore_done follows. */
-void chore_run(struct cluster *cluster, struct log_job *job);
+/* The host has brought a chore back. */
 void chore_done(struct cluster *cluster, struct log_job *job);
-/* There may be room on the disk again: what failed for want of it is tried again, but not all the time. */
-void chore_retry(struct cluster *cluster);
-/* Whether the log finds no room for its next segment, or waits for some to write what it has; and the look for it, so that
- * appends go on by themselves. */
-bool chore_lacks_room(const struct cluster *cluster);
+/* Retries the chores while the disk lacks room, so that appends go on by themselves. */
 void chore_look(struct cluster *cluster);
 
 /* ---- replay.c ---- */
@@ -212,8 +202,6 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 
 /* ---- entries.c ---- */
 
-/* Trims the only log, as far as it is applied. May block. */
-void entries_trim(struct cluster *cluster, uint64_t offset);
 /* Finds out what is committed as far as the log itself tells. Blocks. */
 int entries_load_steps(struct cluster *cluster, struct clog_error *err);
 /* The log's state_cb. */
@@ -222,63 +210,27 @@ void entries_state(void *arg, const void **data, size_t *size);
 int entries_accept(void *arg, struct log_frame *const *frames, size_t count);
 int entries_barrier(void *arg, uint64_t entry);
 int entries_install(void *arg);
-/* Makes a frame of one item, or of none, that follows the log's end. */
-int entries_make(struct cluster *cluster, enum log_type type, const void *data, size_t size, struct log_frame **frame);
-/* The log's end after an entry, as far as its frame tells. */
-void entries_tail_after(const struct log_frame *frame, struct log_tail *tail);
-/* Proposes it: the next entry. As core_submit. */
-int entries_propose(struct cluster *cluster, enum log_type type, const void *data, size_t size);
 /* Applies what is committed and durable. */
 void entries_apply(struct cluster *cluster);
-/* Tells the core what a trim has deleted. */
-int entries_trimmed(struct cluster *cluster);
+/* Tells the Raft core which entries a trim has deleted. */
+void entries_report_trim(struct cluster *cluster);
 void entries_finish(struct cluster *cluster);
 
-/* ---- force.c ---- */
-
-/* The machine stands at another entry, or was made anew: what it has of settings is in force, or will be with its entry's
- * step. */
-void force_note(struct cluster *cluster);
-/* An entry is applied. */
-void force_apply(struct cluster *cluster, struct step *step);
-/* A step is given up. */
-void force_forget(struct step *step);
-/* What the machine has is in force. */
-void force_end(struct cluster *cluster);
-/* The log was cut from an entry on, and the machine made anew. */
-void force_cut(struct cluster *cluster, uint64_t first);
-/* Changes of settings that are in the log and not applied. */
-size_t force_under_way(const struct cluster *cluster);
-/* Looks whether this is a member by what is applied. */
-void force_look(struct cluster *cluster);
-/* Whether the settings in force can be gone by: they may be those of long ago, or lack what is damaged. */
-bool force_known(const struct cluster *cluster);
-size_t settings_op(struct service *service, struct service_setting *settings, size_t capacity);
-
-/* ---- promise.c ---- */
-
-/* Asked by a member. */
-void request_receive(struct cluster *cluster, const struct message *message);
-/* Answers a request, or the command of this member's own (origin 0). */
-void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result);
-void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
-                         const void *data, size_t size);
-/* Takes a request that is answered once the entry is applied. */
-void request_promise(struct cluster *cluster, uint64_t origin, uint64_t number, uint64_t value, uint64_t entry);
-/* As leader: does what a member asks; origin 0 is this one. */
-void promise_take(struct cluster *cluster, uint64_t origin, const struct message *message);
-/* Copies a request to the front of a list. False when there is no room: its sender asks again. */
-bool promise_add(struct cluster *cluster, struct request **list, const struct request *given);
-/* Frees the first request of a list. */
-void promise_drop(struct cluster *cluster, struct request **list);
-/* Carries out the changes of members whose turn has come, and answers what was promised and is applied. */
-void promise_keep(struct cluster *cluster);
-/* Takes again what has waited for a lookup. */
-void promise_resume(struct cluster *cluster);
-/* It leads no more: the next leader is asked. */
-void promise_resign(struct cluster *cluster);
-/* Forgets what other members wait for. */
-void promise_finish(struct cluster *cluster);
+/* The log's end after an entry, as far as its frame tells. */
+static inline void entries_tail_after(const struct log_frame *frame, struct log_tail *tail)
+{
+	const struct log_header *header = log_frame_header(frame);
+	*tail = (struct log_tail){.entry = header->entry,
+	                          .term = header->term,
+	                          .next_offset = header->first_offset,
+	                          .stream_size = header->stream_size,
+	                          .time_ns = header->time_ns,
+	                          .chain = header->chain};
+	if (header->type == LOG_RECORDS) {
+		tail->next_offset += log_frame_count(frame);
+		tail->stream_size += log_frame_data_size(frame);
+	}
+}
 
 /* ---- open.c ---- */
 

@@ -172,8 +172,9 @@ static void expire(struct cluster *cluster, struct batch *batch, uint64_t now_ms
 	batch_move(cluster, batch, BATCH_DONE, NULL);
 }
 
-void append_expire(struct cluster *cluster, uint64_t now_ms)
+void append_expire(struct cluster *cluster)
 {
+	const uint64_t now_ms = cluster_now(cluster);
 	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++)
 		for (struct batch *batch = BATCH_FIRST(cluster, state), *next; batch != NULL; batch = next) {
 			next = batch->next;

@@ -211,3 +211,10 @@ void append_ready_op(struct service *service)
 	/* The queue may have drained meanwhile, or never will again: the turn looks. */
 	cluster->host->wake_soon(cluster->host);
 }
+
+void append_tell_ready(struct cluster *cluster)
+{
+	if (cluster->appends.queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
+	    cluster->appends.queue_size < CLUSTER_QUEUE_SIZE_MAX / 2 && service_awaits_room(&cluster->service))
+		service_tell_ready(&cluster->service);
+}

@@ -14,6 +14,7 @@
 
 #include "cluster/append/batch.h"
 #include "cluster/append/spans.h"
+#include "cluster/machine/control.h"
 #include "cluster/machine/producers.h"
 #include "cluster/message.h"
 #include "service/readers/queue.h"
@@ -49,6 +50,8 @@ struct appends {
 
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records);
 void append_ready_op(struct service *service);
+/* Wakes the writers that wait for room in the queue, once it is half empty. */
+void append_tell_ready(struct cluster *cluster);
 
 /* ---- propose.c ---- */
 
@@ -79,7 +82,7 @@ void append_cut(struct cluster *cluster, uint64_t first);
 /* The leader or the term has changed. Retries this member's undecided batches, and drops those of other members. */
 void append_leader_changed(struct cluster *cluster);
 /* Answers the batches that are past their deadlines. */
-void append_expire(struct cluster *cluster, uint64_t now_ms);
+void append_expire(struct cluster *cluster);
 /* The member was removed: nobody answers it any more, so its appends end soon, refused or unknown as at their
  * deadlines. If a leader admits it again before that, they keep their own deadlines. */
 void append_abandon(struct cluster *cluster);
@@ -94,8 +97,8 @@ void append_finish(struct cluster *cluster);
 /* Puts a waiting batch under this member's session, if it needs one. Returns false if it has to wait for a session, or
  * for room in it. */
 bool forward_prepare(struct cluster *cluster, struct batch *batch);
-/* Asks the leader for a session, if a batch waits for one. */
-void forward_open_session(struct cluster *cluster);
+/* Whether the leader has to be asked for a session now. If so, makes the request, whose data is `code`. */
+bool forward_wants_session(struct cluster *cluster, struct message *message, unsigned char code[CONTROL_SIZE]);
 /* The leader does not know the session any more: if it was this member's own, the next batch gets a new one. */
 void forward_session_ended(struct cluster *cluster, uint64_t session);
 /* Forwards the waiting batches to the leader. */
@@ -182,7 +185,7 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first);
 int produce_status(const struct batch *batch, int status);
 /* Puts this member's waiting batches of producers first, in the order in which they were begun. */
 void produce_sort(struct cluster *cluster);
-/* As leader: proposes a new producer, whose id is in *value. Returns as command_prepare. */
+/* As leader: proposes a new producer, whose id is in *value. Returns as propose_level. */
 int produce_issue(struct cluster *cluster, uint64_t *value);
 
 #endif

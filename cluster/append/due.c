@@ -72,7 +72,7 @@ static int propose_flags(struct cluster *cluster, const struct batch *batch)
 	int rc = 0;
 	for (const struct log_run *run = batch->runs; rc == 0 && run < batch->runs + batch->run_count; run++)
 		if (needs_flag(cluster, &notes, run))
-			rc = command_propose(cluster, &(struct control){.type = CONTROL_HAS_DUE, .log = run->log});
+			rc = propose_control(cluster, &(struct control){.type = CONTROL_HAS_DUE, .log = run->log});
 	return rc;
 }
 

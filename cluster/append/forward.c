@@ -57,28 +57,24 @@ bool forward_prepare(struct cluster *cluster, struct batch *batch)
 	return true;
 }
 
-void forward_open_session(struct cluster *cluster)
+bool forward_wants_session(struct cluster *cluster, struct message *message, unsigned char code[CONTROL_SIZE])
 {
 	const struct control control = {.type = CONTROL_SESSION};
-	unsigned char code[CONTROL_SIZE];
 	if (!cluster->appends.session.wanted || cluster->appends.session.asked || cluster->leader == 0 ||
 	    (cluster_leads(cluster) && !cluster_ready(cluster)))
-		return;
+		return false;
 	/* Asked again it keeps its number: one that is slow is opened once. */
 	if (cluster->appends.session.number == 0)
 		cluster->appends.session.number = request_number(cluster);
 	cluster->appends.session.asked = true;
 	control_encode(&control, code);
-	const struct message message = {
+	*message = (struct message){
 		.type = MESSAGE_CONTROL,
 		.term = core_term(cluster->core),
 		.request = {.number = cluster->appends.session.number, .expected = MESSAGE_ANYWHERE},
 		.data = code,
-		.size = sizeof code};
-	if (cluster_leads(cluster))
-		promise_take(cluster, 0, &message);
-	else
-		peer_send(cluster, cluster->leader, &message);
+		.size = CONTROL_SIZE};
+	return true;
 }
 
 static bool session_result(struct cluster *cluster, const struct message_result *result)

@@ -146,7 +146,7 @@ int produce_issue(struct cluster *cluster, uint64_t *value)
 	/* A producer that cannot append is no reason to give up the way back. */
 	if (catalog_level(&cluster->machine.logs) < PRODUCERS_LEVEL && room_is_short(cluster))
 		return -ENOSPC;
-	int rc = command_prepare(cluster, PRODUCERS_LEVEL, value);
+	int rc = propose_level(cluster, PRODUCERS_LEVEL, value);
 	/* Any client may ask, and must not use up the room of trims. */
 	if (rc == 0)
 		rc = room_admit(cluster, CONTROL_SIZE);
@@ -154,5 +154,5 @@ int produce_issue(struct cluster *cluster, uint64_t *value)
 		return rc;
 	*value = producers_free_id(&cluster->machine.producers, host->time_ns(host), host->random(host));
 	const struct control control = {.type = CONTROL_PRODUCER, .producer = *value};
-	return *value == 0 ? -EMLINK : command_propose(cluster, &control);
+	return *value == 0 ? -EMLINK : propose_control(cluster, &control);
 }

@@ -15,7 +15,7 @@ static bool has_room(struct cluster *cluster, uint32_t size)
 	if (room_for_records(cluster, size))
 		return !members_full(cluster);
 	/* A chore may free some space for the next attempt, and another voter that has room may lead instead. */
-	chore_retry(cluster);
+	disk_retry_chores(cluster);
 	if (!cluster_alone(cluster))
 		members_hand_over(cluster);
 	return false;
@@ -315,11 +315,8 @@ static int submit(struct cluster *cluster, const struct gathering *gathering, st
 {
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	struct log_header header = {.term = core_term(cluster->core),
-	                            .type = LOG_RECORDS,
-	                            .commit = cluster->commit,
-	                            .time_ns = clock_stamp(cluster, &tail),
-	                            .version = catalog_frame_version(&cluster->machine.logs)};
+	struct log_header header = propose_header(cluster, LOG_RECORDS, &tail);
+	header.version = catalog_frame_version(&cluster->machine.logs);
 	log_frame_close(frame, &tail, &header);
 	assert_frame(gathering, BATCH_FIRST(cluster, BATCH_GATHERED), frame);
 	if (BATCH_FIRST(cluster, BATCH_GATHERED)->frame == frame)
@@ -384,10 +381,10 @@ int append_propose(struct cluster *cluster, struct clog_error *err)
 		}
 		if (rc != 0) {
 			if (log_failure(cluster->log, err) == 0)
-				clog_error_set(err, rc, "cannot add an entry to the Raft log");
+				clog_error_set(err, rc, PROPOSE_FAILURE);
 			return rc;
 		}
-		groups_renew(cluster);
+		propose_check(cluster, groups_rosters_renew(cluster));
 	}
 	return 0;
 }

@@ -1,37 +1,13 @@
+/* Sends the commands of this member's users to the leader, and answers them (core/request.h). */
 #include "cluster/state.h"
 
 #include "base/state/state.h"
 
 #include <errno.h>
 
-#define HERE (STATE(COMMAND_LOCAL) | STATE(COMMAND_PROPOSED))
-#define RESULT (STATE(COMMAND_DECIDED) | STATE(COMMAND_ANSWERED))
-
-static const uint32_t moves[COMMAND_STATES] = {
-	[COMMAND_UNSENT] = STATE(COMMAND_SENT) | STATE(COMMAND_LOCAL) | STATE(COMMAND_ANSWERED),
-	[COMMAND_SENT] = STATE(COMMAND_OVERDUE) | RESULT,
-	[COMMAND_OVERDUE] = STATE(COMMAND_SENT) | RESULT,
-	[COMMAND_LOCAL] = STATE(COMMAND_PROPOSED) | STATE(COMMAND_ANSWERED),
-	[COMMAND_PROPOSED] = RESULT,
-	[COMMAND_DECIDED] = STATE(COMMAND_ANSWERED),
-};
-
-void request_move(struct cluster *cluster, struct service_command *command, enum command_state next)
-{
-	struct service_transit *transit = &command->transit;
-	assert(cluster->requests.command_count > 0);
-	assert((transit->number == 0) == (transit->state == COMMAND_UNSENT || transit->state == COMMAND_LOCAL));
-	STATE_MOVE(moves, transit->state, next);
-	if ((next == COMMAND_SENT || next == COMMAND_PROPOSED) && (transit->number == 0 || MUTANT(COMMAND_RENUMBERED)))
-		transit->number = request_number(cluster);
-	assert(next == COMMAND_ANSWERED || (transit->entry != 0) == (next == COMMAND_DECIDED));
-	assert(next != COMMAND_OVERDUE || service_command_row(command->kind)->repeatable);
-	assert(STATE_IN(next, RESULT) || groups_decides(command) == STATE_IN(next, HERE));
-}
-
 /* ---- This member's users ---- */
 
-int command_op(struct service *service, struct service_command *command)
+int ask_op(struct service *service, struct service_command *command)
 {
 	struct cluster *cluster = (struct cluster *)service;
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
@@ -52,32 +28,9 @@ int command_op(struct service *service, struct service_command *command)
 	if (command->kind == SERVICE_SET && command->set.level <= catalog_level(&cluster->logs.served))
 		command->set.level = 0;
 	request_add(cluster, command, cluster->deadline_ms);
-	if (groups_decides(command))
+	if (request_is_local(command))
 		groups_add(cluster, command);
 	return SERVICE_PENDING;
-}
-
-void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms)
-{
-	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;
-	command->transit = (struct service_transit){
-		.next = cluster->requests.commands,
-		.state = COMMAND_UNSENT,
-		.forward = command->kind == SERVICE_MOVE_READER && service_moves_forward(&cluster->service, command),
-		.token = creates ? cluster->host->random(cluster->host) : 0,
-		.deadline_ms = cluster_now(cluster) + deadline_ms,
-		.resend_wait_ms = cluster->election_ms};
-	cluster->requests.commands = command;
-	cluster->requests.command_count++;
-	cluster->host->wake_soon(cluster->host);
-}
-
-struct service_command *request_find(const struct cluster *cluster, uint64_t number)
-{
-	struct service_command *command = number != 0 ? cluster->requests.commands : NULL;
-	while (command != NULL && command->transit.number != number)
-		command = command->transit.next;
-	return command;
 }
 
 /* Takes a command out of the list and calls its callback, which may give other commands. */
@@ -103,11 +56,6 @@ static void answer(struct cluster *cluster, struct service_command *command, int
 	command_finish(cluster, command);
 	change_finish(cluster, command);
 	command->cb(command, command->arg);
-}
-
-bool request_has_reached(const struct cluster *cluster, uint64_t entry)
-{
-	return entry <= cluster->applied.entry || cluster_detached(cluster);
 }
 
 /* A result may come late or twice. Only the first one for a command counts. */
@@ -185,11 +133,6 @@ static void make_message(struct cluster *cluster, const struct service_command *
 
 /* ---- Asking ---- */
 
-uint64_t request_number(struct cluster *cluster)
-{
-	return ++cluster->requests.number;
-}
-
 /* A result reports a commit before the next heartbeat does. */
 static void learn_commit(struct cluster *cluster, const struct message_result *result)
 {
@@ -200,14 +143,14 @@ static void learn_commit(struct cluster *cluster, const struct message_result *r
 		cluster->commit = result->entry;
 }
 
-bool request_is_overtaken(const struct cluster *cluster, const struct message *message)
+bool ask_is_overtaken(const struct cluster *cluster, const struct message *message)
 {
 	const struct service_command *command = request_find(cluster, message->result.number);
 	return command != NULL && message->result.status != 0 && command->transit.repeated &&
 	       command->transit.asked != message->from;
 }
 
-void request_result(struct cluster *cluster, const struct message_result *result)
+void ask_result(struct cluster *cluster, const struct message_result *result)
 {
 	learn_commit(cluster, result);
 	/* Without a number it only announces the commit. */
@@ -215,6 +158,24 @@ void request_result(struct cluster *cluster, const struct message_result *result
 		return;
 	if (!join_result(cluster, result) && !probation_result(cluster, result) && !forward_result(cluster, result))
 		take_result(cluster, result);
+}
+
+void ask_take_rows(struct cluster *cluster, const struct message *message)
+{
+	if (holders_result(cluster, message) && lock_list_result(cluster, message))
+		ask_result(cluster, &message->result);
+}
+
+static void open_session(struct cluster *cluster)
+{
+	unsigned char code[CONTROL_SIZE];
+	struct message message;
+	if (!forward_wants_session(cluster, &message, code))
+		return;
+	if (cluster_leads(cluster))
+		promise_take(cluster, 0, &message);
+	else
+		peer_send(cluster, cluster->leader, &message);
 }
 
 static void send_commands(struct cluster *cluster)
@@ -246,19 +207,20 @@ static void send_commands(struct cluster *cluster)
 	}
 }
 
-void request_advance(struct cluster *cluster)
+void ask_advance(struct cluster *cluster)
 {
 	promise_keep(cluster);
 	survey_advance(cluster);
 	answer_applied(cluster);
 	hold_advance(cluster);
-	groups_advance(cluster);
-	forward_open_session(cluster);
+	if (groups_advance(cluster))
+		ask_expire(cluster, 0);
+	open_session(cluster);
 	send_commands(cluster);
 	refresh_advance(cluster);
 }
 
-void request_repeat(struct cluster *cluster, uint64_t now_ms)
+void ask_repeat(struct cluster *cluster, uint64_t now_ms)
 {
 	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
 		struct service_transit *transit = &command->transit;
@@ -270,14 +232,14 @@ void request_repeat(struct cluster *cluster, uint64_t now_ms)
 	}
 }
 
-void request_leader_changed(struct cluster *cluster, bool led)
+void ask_leader_changed(struct cluster *cluster, bool led)
 {
 	if (led)
 		promise_resign(cluster);
-	request_repeat(cluster, UINT64_MAX);
+	ask_repeat(cluster, UINT64_MAX);
 }
 
-void request_expire(struct cluster *cluster, uint64_t now_ms)
+void ask_expire(struct cluster *cluster, uint64_t now_ms)
 {
 	for (struct service_command *command = cluster->requests.commands; command != NULL;) {
 		const bool due = now_ms >= command->transit.deadline_ms;
@@ -289,14 +251,9 @@ void request_expire(struct cluster *cluster, uint64_t now_ms)
 	}
 }
 
-void request_fail(struct cluster *cluster, int status)
+void ask_fail(struct cluster *cluster, int status)
 {
 	while (cluster->requests.commands != NULL)
 		answer(cluster, cluster->requests.commands, status, 0);
 	promise_finish(cluster);
-}
-
-bool request_idle(const struct cluster *cluster)
-{
-	return cluster->requests.commands == NULL;
 }

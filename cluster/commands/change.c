@@ -133,7 +133,7 @@ int change_take(struct cluster *cluster, const struct message *message, struct c
 	else if (command_concerns(cluster, control))
 		rc = command_take(cluster, message, control, promise);
 	else
-		rc = command_propose(cluster, control);
+		rc = propose_control(cluster, control);
 	promise->entry = cluster->machine.entry;
 	if (asks && promise->status == 0)
 		promise->value = KNOWS_CHANGES | (unsigned)lifted;
@@ -144,6 +144,6 @@ int change_compression(struct cluster *cluster, const struct control *control, u
 {
 	if (cluster->machine.logs.compresses == control->on)
 		return 0;
-	const int rc = command_prepare(cluster, SERVICE_COMPRESSION_LEVEL, member);
-	return rc == 0 ? command_propose(cluster, control) : rc;
+	const int rc = propose_level(cluster, SERVICE_COMPRESSION_LEVEL, member);
+	return rc == 0 ? propose_control(cluster, control) : rc;
 }

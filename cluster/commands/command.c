@@ -159,75 +159,7 @@ bool command_concerns(const struct cluster *cluster, const struct control *contr
 	                                        (control->type == CONTROL_TRIM || control->type == CONTROL_RETAIN));
 }
 
-int command_propose(struct cluster *cluster, const struct control *control)
-{
-	unsigned char code[CONTROL_SIZE_MAX];
-	return entries_propose(cluster, LOG_CONTROL, code, control_encode(control, code));
-}
-
-int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found)
-{
-	if (control->offset <= log->first_offset)
-		return 0;
-	control->type = CONTROL_TRIM_LOG;
-	int rc = found ? 0 : border_find_position(cluster, control, log);
-	if (rc == 0 && control->position < log->stream_end) /* else no byte is left to send twice */
-		rc = border_round(cluster, control, log);
-	/* If no whole part can go, the kept records before the first one still do. */
-	return rc == 0 && control->offset > service_log_start(log) ? command_propose(cluster, control) : rc;
-}
-
-/* A member that is not known to understand a level, or 0. One that is away may have gone back to an older version. */
-static uint64_t old_member(struct cluster *cluster, uint32_t level)
-{
-	const struct machine_members *members = &cluster->machine.members;
-	for (size_t i = 0; i < members->count; i++) {
-		const uint64_t id = members->members[i].id;
-		const struct peer *peer = peer_find(cluster, id, false);
-		if (id != cluster->identity.id &&
-		    (peer == NULL || peer->level < level || !peer_heard(cluster, id)))
-			return id;
-	}
-	return 0;
-}
-
-/* The first step up, which makes the catalog. */
-static int activate(struct cluster *cluster)
-{
-	struct service_log log;
-	served_log(cluster, SERVICE_DEFAULT_LOG, &log);
-	struct control control = {.type = CONTROL_LEVEL,
-	                          .offset = log.first_offset,
-	                          .time_ns = log.time_ns,
-	                          .retain_bytes = log.retain_bytes,
-	                          .retain_ns = log.retain_ns};
-	if (cluster->machine.first_offset > control.offset)
-		control.offset = cluster->machine.first_offset;
-	for (size_t i = cluster->steps.first; i < cluster->steps.end; i++)
-		if (cluster->steps.all[i].records)
-			control.time_ns = cluster->steps.all[i].after.time_ns;
-	const int rc = border_find_position(cluster, &control, &log);
-	return rc == 0 ? command_propose(cluster, &control) : rc;
-}
-
 /* Each of these returns 0, a refusal, or an error of proposing. */
-
-int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member)
-{
-	const struct catalog *table = &cluster->machine.logs;
-	const struct control raise = {.type = CONTROL_RAISE, .level = level};
-	if (catalog_level(table) >= level)
-		return 0;
-	*member = level > CATALOG_LEVEL_MAX ? cluster->identity.id : old_member(cluster, level);
-	if (*member != 0)
-		return -EPROTONOSUPPORT;
-	int rc = catalog_active(table) ? 0 : activate(cluster);
-	if (rc == 0 && level > CATALOG_LEVEL)
-		rc = command_propose(cluster, &raise);
-	if (rc == 0)
-		observe_event(OBSERVE_INFO, "level_raised", OBSERVE_NUMBER("to", level));
-	return rc;
-}
 
 static int remove_log(struct cluster *cluster, const struct control *control, struct service_log log)
 {
@@ -239,7 +171,7 @@ static int remove_log(struct cluster *cluster, const struct control *control, st
 		return -ENOTEMPTY;
 	int rc = pass_drop_copies(cluster, catalog_row(&cluster->machine.logs, log.id));
 	if (rc == 0)
-		rc = command_propose(cluster, control);
+		rc = propose_control(cluster, control);
 	if (rc == 0)
 		observe_event(OBSERVE_INFO, "log_removed", OBSERVE_TEXT("log", log.name));
 	return rc;
@@ -268,12 +200,12 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	                 ? -ENOSPC
 	                 : room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
 	if (rc == 0)
-		rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
+		rc = propose_level(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
 		return rc;
 	control->offset = MAX(control->offset, catalog_known(table, control->log)->log.first_offset);
 	*value = control->reader;
-	return command_propose(cluster, control);
+	return propose_control(cluster, control);
 }
 
 /* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks and
@@ -289,7 +221,7 @@ static int move_reader(struct cluster *cluster, const struct control *control, c
 		return 0;
 	/* Any consumer may move a reader, and must not use up the room of trims. */
 	const int rc = room_admit(cluster, CONTROL_SIZE + sizeof place);
-	return rc == 0 ? command_propose(cluster, keeps ? &set : control) : rc;
+	return rc == 0 ? propose_control(cluster, keeps ? &set : control) : rc;
 }
 
 static int skip(struct cluster *cluster, const struct control *control, const struct readers_row *row,
@@ -305,9 +237,9 @@ static int skip(struct cluster *cluster, const struct control *control, const st
 	if (!marks_can_acknowledge(&table->readers, row, control->offset))
 		return -EOVERFLOW;
 	int rc = table->level >= SERVICE_JOBS_LEVEL ? room_admit(cluster, CONTROL_SIZE)
-	                                            : command_prepare(cluster, SERVICE_JOBS_LEVEL, value);
+	                                            : propose_level(cluster, SERVICE_JOBS_LEVEL, value);
 	if (rc == 0)
-		rc = command_propose(cluster, control);
+		rc = propose_control(cluster, control);
 	if (rc == 0)
 		dispatch_skip(cluster, control->reader, control->offset);
 	return rc;
@@ -319,17 +251,17 @@ static int set_log_flag(struct cluster *cluster, const struct control *control, 
 	const struct catalog *const table = &cluster->machine.logs;
 	const unsigned level = catalog_flags_level(1U << control->flag);
 	if (!control->on)
-		return catalog_level(table) < level ? 0 : command_propose(cluster, control);
+		return catalog_level(table) < level ? 0 : propose_control(cluster, control);
 	const bool adds = control->flag == service_command_row(SERVICE_COMPACT)->bit &&
 	                  catalog_known(table, control->log)->companion == 0;
 	const struct control companion = {
 		.type = CONTROL_COMPANION, .log = control->log, .companion = adds ? catalog_free_id(table) : 0};
 	if (adds && companion.companion == 0)
 		return -EMLINK;
-	int rc = command_prepare(cluster, level, value);
+	int rc = propose_level(cluster, level, value);
 	if (rc == 0 && adds)
-		rc = command_propose(cluster, &companion);
-	return rc == 0 ? command_propose(cluster, control) : rc;
+		rc = propose_control(cluster, &companion);
+	return rc == 0 ? propose_control(cluster, control) : rc;
 }
 
 static int set_reader_flag(struct cluster *cluster, const struct control *control, const struct readers_row *row,
@@ -342,8 +274,8 @@ static int set_reader_flag(struct cluster *cluster, const struct control *contro
 		return -EBUSY;
 	if (!control->on && cluster->machine.logs.level < level)
 		return 0;
-	const int rc = command_prepare(cluster, level, value);
-	return rc == 0 ? command_propose(cluster, control) : rc;
+	const int rc = propose_level(cluster, level, value);
+	return rc == 0 ? propose_control(cluster, control) : rc;
 }
 
 static int change_reader(struct cluster *cluster, const struct control *control, const struct service_log *log,
@@ -361,7 +293,7 @@ static int change_reader(struct cluster *cluster, const struct control *control,
 	if (control->type == CONTROL_READER_FLAG)
 		return set_reader_flag(cluster, control, row, value);
 	return control->type == CONTROL_MOVE_READER ? move_reader(cluster, control, row)
-	                                            : command_propose(cluster, control);
+	                                            : propose_control(cluster, control);
 }
 
 static int set_delivery(struct cluster *cluster, const struct control *control, uint64_t *value)
@@ -380,8 +312,8 @@ static int set_delivery(struct cluster *cluster, const struct control *control, 
 	if (table->level < SERVICE_QUEUE_LEVEL && level < SERVICE_QUEUE_LEVEL)
 		return 0;
 	const int rc = table->level >= level ? room_admit(cluster, CONTROL_SIZE + CONTROL_DELIVERY_SIZE_MAX)
-	                                     : command_prepare(cluster, level, value);
-	return rc == 0 ? command_propose(cluster, control) : rc;
+	                                     : propose_level(cluster, level, value);
+	return rc == 0 ? propose_control(cluster, control) : rc;
 }
 
 static int trim_by_hand(struct cluster *cluster, struct control *control, const struct service_log *log)
@@ -393,9 +325,9 @@ static int trim_by_hand(struct cluster *cluster, struct control *control, const 
 	if (service_log_spares_keys(log))
 		return -EPERM;
 	if (control->offset > log->first_offset)
-		return command_trim(cluster, control, log, false);
+		return border_trim(cluster, control, log, false);
 	control->type = CONTROL_TRIM_LOG; /* only kept records go */
-	return command_propose(cluster, control);
+	return propose_control(cluster, control);
 }
 
 /* The level to reach before a command is judged. A command that is then refused must not have ended the way back. So
@@ -413,7 +345,7 @@ static uint32_t level_first(const struct cluster *cluster, const struct control 
 static int decide(struct cluster *cluster, struct control *control, uint64_t *value)
 {
 	if (control->type == CONTROL_RAISE)
-		return command_prepare(cluster, control->level, value);
+		return propose_level(cluster, control->level, value);
 	if (control->type == CONTROL_COMPRESS)
 		return change_compression(cluster, control, value);
 	if (control->type == CONTROL_PRODUCER)
@@ -428,7 +360,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 		return plan_take(cluster, control, value);
 	if (control->type == CONTROL_CREATE_READER)
 		return create_reader(cluster, control, value);
-	const int rc = command_prepare(cluster, level_first(cluster, control), value);
+	const int rc = propose_level(cluster, level_first(cluster, control), value);
 	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;
@@ -444,7 +376,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	case CONTROL_RETAIN:
 	case CONTROL_RETAIN_LOG:
 		control->type = CONTROL_RETAIN_LOG;
-		return command_propose(cluster, control);
+		return propose_control(cluster, control);
 	case CONTROL_LOG_FLAG:
 		return set_log_flag(cluster, control, value);
 	case CONTROL_REMOVE_READER:
@@ -473,7 +405,7 @@ int command_take(struct cluster *cluster, const struct message *message, struct 
 	if (control->type == CONTROL_MOVE_READER)
 		control->on = message->request.sequence != 0;
 	const int rc = cluster->machine.logs.lost ? -EUCLEAN : decide(cluster, control, &promise->value);
-	if (rc > 0 || rc == -ENOMEM || rc == -ENOTRECOVERABLE || (rc == -ENOSPC && control->type != CONTROL_PLACES))
+	if (rc > 0 || propose_is_fatal(rc) || (rc == -ENOSPC && control->type != CONTROL_PLACES))
 		return rc;
 	promise->status = rc;
 	promise->entry = cluster->machine.entry;

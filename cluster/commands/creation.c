@@ -17,11 +17,11 @@ int creation_take(struct cluster *cluster, struct control *control, uint64_t *va
 		return -ENOSPC;
 	if (table->count > SERVICE_LOGS_MAX) /* before it raises the level */
 		return -EMLINK;
-	int rc = command_prepare(cluster, service_name_level(control->key, control->key_size), value);
+	int rc = propose_level(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
 		return rc;
 	*value = control->log = catalog_free_id(table);
-	rc = control->log == 0 ? -EMLINK : command_propose(cluster, control);
+	rc = control->log == 0 ? -EMLINK : propose_control(cluster, control);
 	row = catalog_row(table, control->log);
 	if (rc == 0 && row != NULL)
 		observe_event(OBSERVE_INFO, "log_created", OBSERVE_TEXT("log", row->log.name));
@@ -51,6 +51,6 @@ int creation_configure(struct cluster *cluster, const struct control *control, u
 		return -EOVERFLOW;
 	int rc = room_admit(cluster, CONTROL_SIZE + (uint32_t)size);
 	if (rc == 0)
-		rc = command_prepare(cluster, SERVICE_CONFIGS_LEVEL, value);
-	return rc == 0 ? command_propose(cluster, &whole) : rc;
+		rc = propose_level(cluster, SERVICE_CONFIGS_LEVEL, value);
+	return rc == 0 ? propose_control(cluster, &whole) : rc;
 }

@@ -1,4 +1,4 @@
-/* The leader's side of request.c: it carries out what members ask, and answers once the entry is applied. */
+/* The leader's side of ask.c: it carries out what members ask, and answers once the entry is applied. */
 #include "cluster/state.h"
 
 #include "cluster/queue/crews.h"
@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define AT_THE_END UINT64_MAX /* a promised value: the log's end at the time of the answer */
-
 /* A command that waits for a lookup, or a change of members that waits for its turn. Its data follows it. */
 struct parked {
 	struct parked *next;
@@ -17,64 +15,19 @@ struct parked {
 	struct message message;
 };
 
-void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
-                         const void *data, size_t size)
-{
-	struct message message = {.type = MESSAGE_RESULT,
-	                          .term = core_term(cluster->core),
-	                          .result = *result,
-	                          .data = data,
-	                          .size = size};
-	if (result->status == 0)
-		message.result.entry_term = log_term(cluster->log, result->entry);
-	peer_send(cluster, member, &message);
-}
-
 static void deliver(struct cluster *cluster, uint64_t origin, const struct message_result *result)
 {
 	if (origin == 0)
-		request_result(cluster, result);
+		ask_result(cluster, result);
 	else
 		request_send_result(cluster, origin, result, NULL, 0);
 }
 
-void request_answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
+static void answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
 {
 	assert(result->status <= 0); /* a verdict is no answer */
 	peer_keep_answer(cluster, origin, result);
 	deliver(cluster, origin, result);
-}
-
-bool promise_add(struct cluster *cluster, struct request **list, const struct request *given)
-{
-	struct request *request = cluster->requests.count < REQUESTS_MAX ? malloc(sizeof *request) : NULL;
-	if (request == NULL)
-		return false;
-	*request = *given;
-	request->next = *list;
-	*list = request;
-	cluster->requests.count++;
-	return true;
-}
-
-void promise_drop(struct cluster *cluster, struct request **list)
-{
-	struct request *request = *list;
-	*list = request->next;
-	cluster->requests.count--;
-	free(request);
-}
-
-static void promise(struct cluster *cluster, const struct request *promised)
-{
-	if (promise_add(cluster, &cluster->requests.promised, promised))
-		cluster->host->wake_soon(cluster->host);
-}
-
-void request_promise(struct cluster *cluster, uint64_t origin, uint64_t number, uint64_t value, uint64_t entry)
-{
-	const struct request request = {.origin = origin, .number = number, .value = value, .entry = entry};
-	promise(cluster, &request);
 }
 
 /* Whether a change of the settings can be proposed. A copy that was delayed in a queue could undo a later change, so
@@ -123,7 +76,7 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	if (control.type == CONTROL_SESSION)
 		rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
-		rc = entries_propose(cluster, LOG_CONTROL, message->data, message->size);
+		rc = propose_entry(cluster, LOG_CONTROL, message->data, message->size);
 	if (rc == 0)
 		promised->value = promised->entry = tail.entry + 1;
 	return rc;
@@ -167,13 +120,12 @@ static void conclude(struct cluster *cluster, const struct request *promised, in
 {
 	if (rc == VERDICT_NOT_LEADER || rc == VERDICT_IGNORE || rc == VERDICT_ANSWERED)
 		return;
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
+	if (propose_is_fatal(rc))
+		propose_check(cluster, rc);
 	else if (rc != 0)
-		request_answer(cluster, promised->origin,
-		               &(struct message_result){.number = promised->number, .status = rc});
+		answer(cluster, promised->origin, &(struct message_result){.number = promised->number, .status = rc});
 	else
-		promise(cluster, promised);
+		request_promise(cluster, promised);
 }
 
 /* A change waits for the one before it, and a transfer for a member that is catching up. They are refused after half a
@@ -240,7 +192,7 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 		conclude(cluster, &promised, rc);
 }
 
-void request_receive(struct cluster *cluster, const struct message *message)
+void promise_receive(struct cluster *cluster, const struct message *message)
 {
 	/* A question that has crossed its answer, or whose answer was lost, gets the same one. */
 	const struct message_result *known = peer_kept_answer(cluster, message->from, message->request.number);
@@ -280,15 +232,15 @@ void promise_keep(struct cluster *cluster)
 		const struct message_result result = {
 			.number = request->number,
 			.status = request->status,
-			.value = request->value == AT_THE_END ? log.next_offset : request->value,
-			.entry = request->value == AT_THE_END ? cluster->applied.entry : request->entry};
+			.value = request->value == REQUEST_AT_THE_END ? log.next_offset : request->value,
+			.entry = request->value == REQUEST_AT_THE_END ? cluster->applied.entry : request->entry};
 		cluster->requests.count--;
 		/* Questions for the end are many, and harmless to repeat: they must not push out the commands'
 		 * answers. */
-		if (request->value == AT_THE_END)
+		if (request->value == REQUEST_AT_THE_END)
 			deliver(cluster, request->origin, &result);
 		else
-			request_answer(cluster, request->origin, &result);
+			answer(cluster, request->origin, &result);
 		free(request);
 	}
 }
@@ -330,5 +282,5 @@ void promise_finish(struct cluster *cluster)
 	unpark(cluster, &cluster->requests.parked, false);
 	unpark(cluster, &cluster->requests.changes, false);
 	while (cluster->requests.promised != NULL)
-		promise_drop(cluster, &cluster->requests.promised);
+		request_drop(cluster, &cluster->requests.promised);
 }

@@ -28,11 +28,11 @@ struct probe {
 /* NULL without memory. */
 static struct survey_note *note_of(struct cluster *cluster, uint32_t reader)
 {
-	if (cluster->logs.notes == NULL)
-		cluster->logs.notes = calloc(SERVICE_READER_SLOTS, sizeof *cluster->logs.notes);
-	if (cluster->logs.notes == NULL)
+	if (cluster->survey_notes == NULL)
+		cluster->survey_notes = calloc(SERVICE_READER_SLOTS, sizeof *cluster->survey_notes);
+	if (cluster->survey_notes == NULL)
 		return NULL;
-	struct survey_note *note = &cluster->logs.notes[reader % SERVICE_READER_SLOTS];
+	struct survey_note *note = &cluster->survey_notes[reader % SERVICE_READER_SLOTS];
 	if (note->reader != reader)
 		*note = (struct survey_note){.reader = reader, .crew = CREW_NOT_KNOWN, .probe = note->probe};
 	return note;
@@ -57,7 +57,7 @@ static bool has_time(const struct survey_note *note, uint64_t offset)
 
 static void end_probe(struct probe *probe, int status)
 {
-	struct survey_note *note = &probe->cluster->logs.notes[probe->reader % SERVICE_READER_SLOTS];
+	struct survey_note *note = &probe->cluster->survey_notes[probe->reader % SERVICE_READER_SLOTS];
 	if (note->reader == probe->reader) {
 		note->offset = probe->read.offset;
 		note->time_ns = status == 0 ? probe->read.record.time_ns : 0;
@@ -242,7 +242,7 @@ struct service_activity survey_activity_op(struct service *service, const struct
 
 void survey_finish(struct cluster *cluster)
 {
-	for (size_t i = 0; cluster->logs.notes != NULL && i < SERVICE_READER_SLOTS; i++)
-		free(cluster->logs.notes[i].probe);
-	free(cluster->logs.notes);
+	for (size_t i = 0; cluster->survey_notes != NULL && i < SERVICE_READER_SLOTS; i++)
+		free(cluster->survey_notes[i].probe);
+	free(cluster->survey_notes);
 }

@@ -13,8 +13,8 @@ static bool has_majority(const struct cluster *cluster)
 			continue;
 		voters++;
 		yes += member->id == cluster->identity.id;
-		for (size_t k = 0; k < cluster->peers.echo.heard_count; k++)
-			yes += cluster->peers.echo.heard[k] == member->id;
+		for (size_t k = 0; k < cluster->echo.heard_count; k++)
+			yes += cluster->echo.heard[k] == member->id;
 	}
 	return yes > voters / 2;
 }
@@ -22,7 +22,7 @@ static bool has_majority(const struct cluster *cluster)
 static void ask_all(struct cluster *cluster)
 {
 	const struct message message = {
-		.type = MESSAGE_ECHO, .term = core_term(cluster->core), .round = cluster->peers.echo.round};
+		.type = MESSAGE_ECHO, .term = core_term(cluster->core), .round = cluster->echo.round};
 	for (size_t i = 0; i < cluster->machine.members.count; i++)
 		if (cluster->machine.members.members[i].role == SERVICE_VOTER)
 			peer_send(cluster, cluster->machine.members.members[i].id, &message);
@@ -31,21 +31,22 @@ static void ask_all(struct cluster *cluster)
 /* The round is won: what was asked is answered once all that was committed when it began is applied here. */
 static void finish_round(struct cluster *cluster)
 {
-	struct echo *echo = &cluster->peers.echo;
+	struct echo *echo = &cluster->echo;
 	struct request *asking = echo->asking;
 	echo->out = false;
 	echo->won = echo->round;
 	echo->asking = NULL;
 	while (asking != NULL) {
-		request_promise(cluster, asking->origin, asking->number, UINT64_MAX, asking->entry);
-		promise_drop(cluster, &asking);
+		asking->value = REQUEST_AT_THE_END;
+		request_promise(cluster, asking);
+		request_drop(cluster, &asking);
 	}
-	append_doubts_settle(cluster);
+	cluster->hooks->echo_won(cluster);
 }
 
 void echo_begin(struct cluster *cluster)
 {
-	struct echo *echo = &cluster->peers.echo;
+	struct echo *echo = &cluster->echo;
 	while (!echo->out && (echo->wanted || echo->next != NULL || BATCH_FIRST(cluster, BATCH_DOUBTFUL) != NULL)) {
 		echo->round++;
 		echo->out = true;
@@ -53,7 +54,7 @@ void echo_begin(struct cluster *cluster)
 		echo->heard_count = 0;
 		echo->asking = echo->next;
 		echo->next = NULL;
-		append_doubts_begin(cluster);
+		cluster->hooks->echo_begun(cluster);
 		for (struct request *request = echo->asking; request != NULL; request = request->next)
 			request->entry = cluster->commit;
 		if (has_majority(cluster) || MUTANT(NO_ECHO))
@@ -65,13 +66,13 @@ void echo_begin(struct cluster *cluster)
 
 uint64_t echo_want(struct cluster *cluster)
 {
-	cluster->peers.echo.wanted = true;
-	return cluster->peers.echo.round + 1;
+	cluster->echo.wanted = true;
+	return cluster->echo.round + 1;
 }
 
 void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number)
 {
-	if (promise_add(cluster, &cluster->peers.echo.next, &(struct request){.origin = origin, .number = number}))
+	if (request_keep(cluster, &cluster->echo.next, &(struct request){.origin = origin, .number = number}))
 		echo_begin(cluster);
 }
 
@@ -86,7 +87,7 @@ void echo_receive(struct cluster *cluster, const struct message *message)
 
 void echo_result(struct cluster *cluster, const struct message *message)
 {
-	struct echo *echo = &cluster->peers.echo;
+	struct echo *echo = &cluster->echo;
 	if (!echo->out || message->round != echo->round || message->term != core_term(cluster->core) ||
 	    !cluster_leads(cluster) || !machine_is_voter(&cluster->machine.members, message->from))
 		return;
@@ -104,7 +105,7 @@ void echo_result(struct cluster *cluster, const struct message *message)
 
 void echo_repeat(struct cluster *cluster)
 {
-	if (!cluster->peers.echo.out || !cluster_leads(cluster))
+	if (!cluster->echo.out || !cluster_leads(cluster))
 		return;
 	/* The members may be others than when it began. */
 	if (has_majority(cluster)) {
@@ -117,11 +118,11 @@ void echo_repeat(struct cluster *cluster)
 
 void echo_forget(struct cluster *cluster)
 {
-	struct echo *echo = &cluster->peers.echo;
+	struct echo *echo = &cluster->echo;
 	while (echo->asking != NULL)
-		promise_drop(cluster, &echo->asking);
+		request_drop(cluster, &echo->asking);
 	while (echo->next != NULL)
-		promise_drop(cluster, &echo->next);
-	append_doubts_forget(cluster);
+		request_drop(cluster, &echo->next);
+	cluster->hooks->echo_dropped(cluster);
 	echo->out = echo->wanted = false;
 }

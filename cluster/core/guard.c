@@ -26,7 +26,7 @@ struct guard_slot {
 
 static struct guard_slot *slot_of(const struct cluster *cluster, uint32_t log, struct service_bytes key)
 {
-	return &cluster->keys.slots[crc32c_more(log, key.data, key.size) % GUARD_SLOTS];
+	return &cluster->guard.slots[crc32c_more(log, key.data, key.size) % GUARD_SLOTS];
 }
 
 static struct service_bytes next_key(struct log_bytes *notes)
@@ -39,23 +39,23 @@ static struct service_bytes next_key(struct log_bytes *notes)
 /* A row of zeros is in no epoch. */
 static bool is_noted(const struct cluster *cluster, const struct catalog_row *row)
 {
-	return row != NULL && row->guard.epoch == cluster->keys.guard_epoch + 1;
+	return row != NULL && row->guard.epoch == cluster->guard.epoch + 1;
 }
 
 /* The log ends at this offset. */
 static void catch_up(const struct cluster *cluster, struct catalog_row *row, uint64_t next_offset)
 {
 	if (!is_noted(cluster, row) || row->guard.end != next_offset)
-		row->guard = (struct catalog_guard){cluster->keys.guard_epoch + 1,
+		row->guard = (struct catalog_guard){cluster->guard.epoch + 1,
 		                                    MUTANT(GUARD_STARTS_EMPTY) ? 0 : next_offset, next_offset};
 }
 
 bool guard_objects_to_key(struct cluster *cluster, uint32_t log, struct service_bytes key, uint64_t expected)
 {
 	struct catalog_row *const row = catalog_row(&cluster->machine.logs, log);
-	if (cluster->keys.slots == NULL)
-		cluster->keys.slots = calloc(GUARD_SLOTS, sizeof(struct guard_slot));
-	if (row == NULL || cluster->keys.slots == NULL)
+	if (cluster->guard.slots == NULL)
+		cluster->guard.slots = calloc(GUARD_SLOTS, sizeof(struct guard_slot));
+	if (row == NULL || cluster->guard.slots == NULL)
 		return true;
 	catch_up(cluster, row, row->log.next_offset);
 	const struct guard_slot *const slot = key.data != NULL ? slot_of(cluster, log, key) : NULL;
@@ -84,7 +84,7 @@ static void note(struct cluster *cluster, uint32_t log, struct service_bytes key
 
 void guard_note(struct cluster *cluster, const struct batch *batch)
 {
-	if (cluster->keys.slots == NULL)
+	if (cluster->guard.slots == NULL)
 		return;
 	struct log_bytes notes = log_frame_notes(batch->frame);
 	for (const struct log_run *run = batch->runs; run < batch->runs + batch->run_count; run++) {
@@ -116,10 +116,10 @@ void guard_note_key(struct cluster *cluster, uint32_t log, struct service_bytes 
 
 void guard_forget(struct cluster *cluster)
 {
-	cluster->keys.guard_epoch++;
+	cluster->guard.epoch++;
 }
 
 void guard_finish(struct cluster *cluster)
 {
-	free(cluster->keys.slots);
+	free(cluster->guard.slots);
 }

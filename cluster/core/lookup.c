@@ -9,7 +9,7 @@ static const struct lookup_kept *find(const struct cluster *cluster, const struc
 {
 	const uint64_t now_ms = cluster_now(cluster);
 	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
-		const struct lookup_kept *kept = &cluster->logs.lookups.kept[i];
+		const struct lookup_kept *kept = &cluster->lookups.kept[i];
 		const struct lookup_question *other = &kept->question;
 		if (now_ms < kept->until_ms && other->number == question->number && other->kind == question->kind &&
 		    other->viewed == question->viewed && other->log == question->log)
@@ -22,7 +22,7 @@ static const struct lookup_kept *find(const struct cluster *cluster, const struc
 static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *read,
                                       const struct lookup_question *question, int status)
 {
-	struct lookups *lookups = &cluster->logs.lookups;
+	struct lookups *lookups = &cluster->lookups;
 	struct lookup_kept *kept = &lookups->kept[lookups->turn++ % LOOKUP_ANSWERS_MAX];
 	const bool of_record = read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE;
 	const size_t size = status == 0 && !of_record ? read->data_size : 0;
@@ -41,7 +41,7 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 	if (kept->status != 0)
 		kept->until_ms = cluster_now(cluster) + LOOKUP_ERROR_MS;
 	if (status != 0 && (of_record || read->kind == LOG_READ_RECORD))
-		reads_failed(cluster, read, status);
+		disk_read_failed(cluster, read, status);
 	log_read_finish(read);
 	return kept;
 }
@@ -49,7 +49,7 @@ static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *
 static void read_done(void *arg, struct log_read *read)
 {
 	struct cluster *cluster = arg;
-	struct lookups *lookups = &cluster->logs.lookups;
+	struct lookups *lookups = &cluster->lookups;
 	lookups->out = false;
 	const int status = log_read_end(cluster->log, read);
 	/* A record whose segment has gone meanwhile may be in the archive. */
@@ -57,14 +57,14 @@ static void read_done(void *arg, struct log_read *read)
 		log_read_finish(read);
 	else
 		keep(cluster, read, &lookups->asked, status);
-	cluster_resume(cluster);
+	cluster->hooks->lookup_done(cluster);
 	cluster->host->wake_soon(cluster->host);
 }
 
 /* NULL when the answer has to be waited for. */
 static const struct lookup_kept *ask(struct cluster *cluster, const struct lookup_question *question)
 {
-	struct lookups *lookups = &cluster->logs.lookups;
+	struct lookups *lookups = &cluster->lookups;
 	struct log_read *read = &lookups->read;
 	if (lookups->out || cluster->stopped)
 		return NULL;
@@ -80,8 +80,8 @@ static const struct lookup_kept *ask(struct cluster *cluster, const struct looku
 	const int rc = log_read_begin(cluster->log, read);
 	const bool yields = rc == 0 && question->kind == LOG_READ_RANGE && lookups->groups++ == LOOKUP_GROUPS_IN_A_ROW;
 	if (yields)
-		reads_send(cluster, read, read_done);
-	lookups->out = yields || (rc == 0 && !reads_run(cluster, read, read_done));
+		disk_send(cluster, read, read_done);
+	lookups->out = yields || (rc == 0 && !disk_read(cluster, read, read_done));
 	lookups->groups = lookups->out ? 0 : lookups->groups;
 	return lookups->out ? NULL : keep(cluster, read, question, rc == 0 ? log_read_end(cluster->log, read) : rc);
 }
@@ -130,7 +130,7 @@ int lookup_machine(struct cluster *cluster, uint64_t entry, struct machine *mach
 
 void lookup_expire(struct cluster *cluster, uint64_t now_ms)
 {
-	struct lookups *lookups = &cluster->logs.lookups;
+	struct lookups *lookups = &cluster->lookups;
 	lookups->outdated = lookups->outdated || now_ms == UINT64_MAX;
 	if (lookups->expire_ms == 0 && now_ms != UINT64_MAX)
 		return;

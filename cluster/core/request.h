@@ -1,5 +1,6 @@
 /* The commands of this member's users, from service_command until their answers. The member asks the leader, and asks
- * again until it has a result. A command keeps its number, so one leader carries it out only once (promise.c).
+ * again until it has a result. A command keeps its number, so one leader carries it out only once.
+ * commands/ask.c and commands/promise.c move it through these states:
  *
  *              a leader is known        no result in time, or a new leader
  *   UNSENT --------------------> SENT <------------------------------------> OVERDUE
@@ -30,7 +31,31 @@ enum command_state {
 	COMMAND_STATES
 };
 
-int command_op(struct service *service, struct service_command *command);
+#define REQUEST_AT_THE_END UINT64_MAX /* a promised value: the log's end at the time of the answer */
+
+/* A request that the leader has taken, for a member or (origin 0) for its own users. */
+struct request {
+	struct request *next;
+	uint64_t origin, number;
+	int status;
+	uint64_t value;
+	uint64_t entry; /* it is answered once this one is applied; 0: by an echo, a transfer */
+};
+
+struct requests {
+	struct service_command *commands; /* of this member's users */
+	uint32_t command_count;
+	struct request *promised; /* taken as leader */
+	struct parked *parked;    /* and those that wait for a lookup */
+	struct parked *changes;   /* and changes of members that wait for their turn */
+	uint32_t count;           /* of all three, and of those that wait for an echo */
+	uint64_t number;          /* of the last request */
+};
+
+/* ---- This member's commands ---- */
+
+/* Whether a command is a group coordinator's, which only its own member decides. */
+bool request_is_local(const struct service_command *command);
 /* Queues a command without checking it. The caller has set its callback. */
 void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms);
 /* Makes every move, and numbers a command that is sent or proposed for the first time. */
@@ -41,18 +66,20 @@ struct service_command *request_find(const struct cluster *cluster, uint64_t num
 bool request_has_reached(const struct cluster *cluster, uint64_t entry);
 /* Returns a new number for a request to another member. */
 uint64_t request_number(struct cluster *cluster);
-/* Whether the result refuses an earlier try of a command, whose last try another leader may still carry out. */
-bool request_is_overtaken(const struct cluster *cluster, const struct message *message);
-/* Passes the leader's result to the part that has asked for it. */
-void request_result(struct cluster *cluster, const struct message_result *result);
-/* Answers the commands whose entries are applied, and sends those that wait. */
-void request_advance(struct cluster *cluster);
-/* Marks as overdue the commands whose request or result may have been lost by now. */
-void request_repeat(struct cluster *cluster, uint64_t now_ms);
-void request_leader_changed(struct cluster *cluster, bool led);
-void request_expire(struct cluster *cluster, uint64_t now_ms);
-/* Answers all commands with the status. */
-void request_fail(struct cluster *cluster, int status);
 bool request_idle(const struct cluster *cluster);
+
+/* ---- The requests that the leader has taken ---- */
+
+/* Copies a request to the front of a list. False when there is no room: its sender asks again. */
+bool request_keep(struct cluster *cluster, struct request **list, const struct request *given);
+/* Frees the first request of a list. */
+void request_drop(struct cluster *cluster, struct request **list);
+/* Keeps a copy of the request, and has it answered once its entry is applied. */
+void request_promise(struct cluster *cluster, const struct request *promised);
+/* Sends a result to another member. The data is copied. */
+void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
+                         const void *data, size_t size);
+/* Answers a listing at once with the message's result and data. Origin 0 is this member. */
+void request_reply(struct cluster *cluster, uint64_t origin, const struct message *message);
 
 #endif

@@ -51,6 +51,12 @@ static bool save_vote(struct cluster *cluster)
 	return true;
 }
 
+void writer_repair_vote(struct cluster *cluster)
+{
+	cluster->writer.vote_damaged = true;
+	cluster->host->wake_soon(cluster->host);
+}
+
 void writer_start(struct cluster *cluster, bool idle)
 {
 	struct log_job *job;
@@ -125,7 +131,7 @@ static void log_done(struct cluster *cluster, struct log_job *job)
 	/* Before the first answer that speaks of entries here: a member that has none later has lost them. */
 	cluster->vote.has_log = cluster->vote.has_log || log_durable(cluster->log) > 0;
 	observe_add(OBSERVE_ROUNDS, 1);
-	append_written(cluster);
+	cluster->hooks->written(cluster);
 	if (cluster->failure != 0)
 		return;
 	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms)

@@ -26,6 +26,8 @@ bool writer_vote_saved(const struct cluster *cluster);
 /* For how long something has been waiting for the disk; 0: nothing does. */
 uint64_t writer_waited_ms(const struct cluster *cluster);
 
+/* The vote is damaged on disk: saves it again at the next turn. */
+void writer_repair_vote(struct cluster *cluster);
 /* Begins to save cluster->vote if it has changed, and otherwise to write what was appended. With idle, also to bring
  * the durable mark up to date. Does nothing while a job is out. */
 void writer_start(struct cluster *cluster, bool idle);

@@ -5,7 +5,6 @@
  *   pass.c      it makes one (pass.h); sieve.c chooses the records that stay
  *   turns.c     it pauses a long pass, so that other logs get their turn
  *   newest.c    finds the newest record of each key, for a pass (newest.h)
- *   guard.c     it judges appends with a condition on their keys
  *   gaps.c      reads that include kept records, whose offsets have gaps
  *   index.c     each member's index of a log's keys (index.h)
  *   find.c      reads by key
@@ -18,8 +17,6 @@
 #include "cluster/keys/pass.h"
 #include "cluster/keys/plan.h"
 
-struct batch;
-
 struct keys {
 	struct plans plans;
 	struct estimate estimate;
@@ -28,14 +25,15 @@ struct keys {
 	struct indexes indexes;
 	LIST_HEAD(, gaps_read) gaps_reads; /* under way */
 	LIST_HEAD(, find) finds;           /* likewise */
-	struct guard_slot *slots;          /* NULL until the first condition */
-	uint64_t guard_epoch;
 };
 
 /* Bytes that a pass or an index reads in one turn of the event loop. */
 #define KEYS_READ_SIZE (128U << 10)
 
-/* Looks at what only time brings about. */
+/* Whether keys_look has anything to watch. */
+bool keys_busy(const struct cluster *cluster);
+
+/* The periodic work: plans passes, and updates the indexes. */
 static inline void keys_look(struct cluster *cluster)
 {
 	plan_look(cluster);
@@ -50,20 +48,6 @@ static inline void keys_turn(struct cluster *cluster)
 	estimate_turn(cluster);
 	pass_turn(cluster);
 }
-
-/* ---- guard.c ---- */
-
-/* As leader: whether a record with a key of the batch may exist at or above its expected offset, among the entries or
- * the gathered batches. */
-bool guard_objects(struct cluster *cluster, const struct batch *batch);
-/* Notes the keys of a batch that has just been given its offsets. */
-void guard_note(struct cluster *cluster, const struct batch *batch);
-/* The same two for a single record that the leader appends by itself. It notes the key right after the proposal. */
-bool guard_objects_to_key(struct cluster *cluster, uint32_t log, struct service_bytes key, uint64_t expected);
-void guard_note_key(struct cluster *cluster, uint32_t log, struct service_bytes key);
-/* What was noted may never become an entry, or be cut from the log. */
-void guard_forget(struct cluster *cluster);
-void guard_finish(struct cluster *cluster);
 
 /* ---- gaps.c ---- */
 
@@ -92,7 +76,6 @@ static inline void keys_finish(struct cluster *cluster)
 	index_finish(cluster);
 	find_finish(cluster);
 	gaps_finish(cluster);
-	guard_finish(cluster);
 }
 
 #endif

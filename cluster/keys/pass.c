@@ -2,7 +2,6 @@
 
 #include "base/observe/observe.h"
 #include "base/state/state.h"
-#include "cluster/queue/aside.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -258,28 +257,18 @@ static void begin_first_round(struct cluster *cluster)
 
 /* ---- Steps ---- */
 
-static int propose(struct cluster *cluster, const struct control *control)
-{
-	int rc = room_admit(cluster, CONTROL_SIZE + CONTROL_PASS_SIZE);
-	if (rc == 0)
-		rc = command_propose(cluster, control);
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "cannot add a trim to the Raft log");
-	if (rc == 0)
-		cluster->host->wake_soon(cluster->host);
-	return rc;
-}
-
 int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row)
 {
 	const struct catalog_row *const companion = kept_companion(&cluster->machine.logs, row);
 	if (companion == NULL || companion->log.first_offset == companion->log.next_offset)
 		return 0;
-	return propose(cluster, &(struct control){.type = CONTROL_PASS,
-	                                          .log = companion->log.id,
-	                                          .offset = companion->log.next_offset,
-	                                          .position = companion->log.stream_end,
-	                                          .turn = companion->log.next_offset});
+	return propose_own(cluster,
+	                   &(struct control){.type = CONTROL_PASS,
+	                                     .log = companion->log.id,
+	                                     .offset = companion->log.next_offset,
+	                                     .position = companion->log.stream_end,
+	                                     .turn = companion->log.next_offset},
+	                   CONTROL_PASS_SIZE);
 }
 
 /* Under whole_parts the steps trim the log only where a part begins. A full disk has no room for a part's copies. */
@@ -304,12 +293,14 @@ static int trim_source(struct cluster *cluster, struct pass_place place)
 	if (place.offset == catalog_known(&cluster->machine.logs, pass->at.source)->log.first_offset &&
 	    pass->turn == companion_of(cluster)->kept.turn)
 		return 0;
-	const int rc = propose(cluster, &(struct control){.type = CONTROL_PASS,
-	                                                  .log = pass->at.source,
-	                                                  .offset = place.offset,
-	                                                  .position = place.position,
-	                                                  .turn = pass->turn,
-	                                                  .forgotten = pass->forgotten});
+	const int rc = propose_own(cluster,
+	                           &(struct control){.type = CONTROL_PASS,
+	                                             .log = pass->at.source,
+	                                             .offset = place.offset,
+	                                             .position = place.position,
+	                                             .turn = pass->turn,
+	                                             .forgotten = pass->forgotten},
+	                           CONTROL_PASS_SIZE);
 	if (rc == 0 && pass->at.source == pass->log.id) {
 		pass->log.first_offset = place.offset;
 		pass->log.stream_begin = place.position;
@@ -324,7 +315,7 @@ static int propose_copies(struct cluster *cluster)
 	const struct log_run run = {copies->id, log_frame_count(pass->frame),
 	                            (uint32_t)log_frame_data_size(pass->frame), copies->next_offset,
 	                            copies->stream_end};
-	const int admitted = aside_must_wait(cluster)
+	const int admitted = propose_must_wait(cluster)
 	                             ? VERDICT_WAIT
 	                             : room_admit_copy(cluster, log_frame_size(pass->frame) + LOG_RUN_SIZE, true);
 	/* The new part must begin before its first copy. On a full disk, the records before that may free the room. */
@@ -334,7 +325,7 @@ static int propose_copies(struct cluster *cluster)
 		return rc != 0 ? rc : admitted;
 	rc = log_frame_add_runs(pass->frame, &run, 1);
 	if (rc == 0)
-		rc = aside_submit(cluster, pass->frame);
+		rc = propose_records(cluster, pass->frame);
 	observe_add(OBSERVE_COMPACTION_BYTES, rc == 0 ? log_frame_size(pass->frame) : 0);
 	log_frame_unref(pass->frame);
 	pass->frame = NULL;
@@ -352,7 +343,7 @@ static int propose_step(struct cluster *cluster)
 	            ? pass->at.offset > MAX(plan_limit(cluster, pass->log.id), pass->log.first_offset)
 	            : expires && pass->start > pass_limit(cluster, pass->log.id))
 		return VERDICT_IGNORE;
-	int rc = expires ? propose(cluster, &expiry) : 0;
+	int rc = expires ? propose_own(cluster, &expiry, CONTROL_PASS_SIZE) : 0;
 	if (rc == 0 && MUTANT(PASS_TRIMS_FIRST))
 		rc = trim_source(cluster, pass->at);
 	if (rc == 0 && pass->frame != NULL)

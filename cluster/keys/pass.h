@@ -111,7 +111,7 @@ void pass_turn(struct cluster *cluster);
 /* Asks for a turn if the step before has been applied; or, at a look, if the pass waits for anything. */
 void pass_advance(struct cluster *cluster, bool look);
 /* Proposes to empty the companion, if there is one, of a log that is trimmed past all its kept records. Returns as
- * entries_propose. */
+ * propose_entry. */
 int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row);
 void pass_finish(struct cluster *cluster);
 

@@ -240,7 +240,7 @@ static int consider(struct cluster *cluster, const struct service_log *log, stru
 /* Whether the disks refuse large records. A leader whose followers have room hands over instead. */
 static bool disk_is_full(const struct cluster *cluster)
 {
-	const uint32_t size = MIN(LOG_RECORD_SIZE_MAX, cluster->retention.reclaim.segment_size / 2);
+	const uint32_t size = MIN(LOG_RECORD_SIZE_MAX, cluster->storage.reclaim.segment_size / 2);
 	return members_full(cluster) ||
 	       (machine_voters(&cluster->machine.members) == 1 && !room_for_records(cluster, size));
 }
@@ -248,7 +248,7 @@ static bool disk_is_full(const struct cluster *cluster)
 /* What a pass should free. False if the log accepts appends. */
 static bool find_goal(const struct cluster *cluster, const struct service_log *log, struct estimate_goal *goal)
 {
-	const uint64_t segment = cluster->retention.reclaim.segment_size;
+	const uint64_t segment = cluster->storage.reclaim.segment_size;
 	const bool full = disk_is_full(cluster);
 	/* A disk gets its room back in segments, but the gains of many logs add up. */
 	*goal = (struct estimate_goal){.useful = retains_history(log) ? segment / 2 : MIN(PLAN_WEIGHT_MIN, segment / 2),
@@ -332,11 +332,11 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 	/* Room may have come in another way, while the pass waited for its turn or failed. */
 	if (row->plan.thorough && !is_at_cap(&row->log) && !disk_is_full(cluster))
 		row->plan.forced = 0;
-	int rc = redrive_protect(cluster, row->log.id);
+	int rc = letters_protect(cluster, row->log.id);
 	if (rc == 0)
 		rc = fit_to_parts(cluster, row);
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "cannot add a new reader to the Raft log");
+	if (propose_is_fatal(rc))
+		propose_check(cluster, rc);
 	else if (rc < 0)
 		plan_conclude(cluster, row->log.id, rc, 0);
 	if (rc != 0)
@@ -370,6 +370,11 @@ static void look_at(struct cluster *cluster, struct catalog_row *row)
 		begin(cluster, row);
 		cluster->keys.plans.turn++;
 	}
+}
+
+bool keys_busy(const struct cluster *cluster)
+{
+	return cluster->logs.served.companions > 0 || !LIST_EMPTY(&cluster->keys.indexes.all);
 }
 
 void plan_look(struct cluster *cluster)
@@ -434,7 +439,7 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	if (row == NULL || !row->log.compact)
 		return VERDICT_IGNORE; /* the flag is not applied yet */
 	struct catalog_plan *const plan = plan_of(cluster, row);
-	int rc = redrive_protect(cluster, control->log);
+	int rc = letters_protect(cluster, control->log);
 	if (rc != 0)
 		return rc;
 	if (MUTANT(COMMAND_OVERTAKES_READERS) &&

@@ -99,10 +99,8 @@ static bool propose(struct cluster *cluster, uint64_t entry)
 	/* Any user may take locks, and must not use up the room of trims. */
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
-		rc = command_propose(cluster, &(struct control){.type = CONTROL_LOCK_FLOOR, .offset = entry});
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
-	return rc == 0;
+		rc = propose_control(cluster, &(struct control){.type = CONTROL_LOCK_FLOOR, .offset = entry});
+	return propose_check(cluster, rc) == 0;
 }
 
 /* A floor of 0 spares the next leader its grace, which matters most to the next process of this member. A full

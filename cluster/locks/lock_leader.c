@@ -268,7 +268,7 @@ static void answer_all(struct cluster *cluster)
 {
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct lock_session *session = &cluster->locks.sessions[i];
-		const bool renews = session->echo != 0 && session->echo <= cluster->peers.echo.won;
+		const bool renews = session->echo != 0 && session->echo <= cluster->echo.won;
 		if (renews) {
 			session->end.renewed_ms = session->stamp_ms;
 			session->echo = 0;

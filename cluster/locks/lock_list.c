@@ -57,10 +57,7 @@ void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number,
 	message.data = rows.bytes.data;
 	if (message.size == 0)
 		message.result.status = -ENOMEM;
-	if (origin != 0)
-		request_send_result(cluster, origin, &message.result, message.data, message.size);
-	else if (lock_list_result(cluster, &message))
-		request_result(cluster, &message.result);
+	request_reply(cluster, origin, &message);
 	session_rows_finish(&rows);
 }
 

@@ -203,7 +203,7 @@ void lock_table_advance(struct cluster *cluster, bool grants)
 	}
 	echo_begin(cluster);
 	for (struct lock_item *item; (item = TAILQ_FIRST(&table->untold)) != NULL;) {
-		if (item->entry > cluster->applied.entry || item->echo > cluster->peers.echo.won)
+		if (item->entry > cluster->applied.entry || item->echo > cluster->echo.won)
 			break;
 		leave_untold(table, item);
 		lock_table_tell(cluster, item, LOCK_GRANTED);

@@ -33,7 +33,7 @@ static uint64_t fetch(struct cluster *cluster, uint32_t log, uint64_t offset)
 	const bool begun = log_read_begin(cluster->log, read) == 0;
 	read->status = -EAGAIN; /* unless it runs, it shows nothing about damage */
 	idle->out = begun && read->compressed_end != 0 && !ahead_brings(cluster, read) &&
-	            !reads_run(cluster, read, done);
+	            !disk_read(cluster, read, done);
 	if (idle->out)
 		return read->compressed_end;
 	if (begun)

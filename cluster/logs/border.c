@@ -103,6 +103,18 @@ int border_round(struct cluster *cluster, struct control *trim, const struct ser
 	return rc == 0 ? advance(cluster, trim, log, asked) : rc;
 }
 
+int border_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found)
+{
+	if (control->offset <= log->first_offset)
+		return 0;
+	control->type = CONTROL_TRIM_LOG;
+	int rc = found ? 0 : border_find_position(cluster, control, log);
+	if (rc == 0 && control->position < log->stream_end) /* else no byte is left to send twice */
+		rc = border_round(cluster, control, log);
+	/* If no whole part can go, the kept records before the first one still do. */
+	return rc == 0 && control->offset > service_log_start(log) ? propose_control(cluster, control) : rc;
+}
+
 bool border_is_beyond_cap(const struct service_log *log)
 {
 	/* Where that is certain in advance, writers need not meet the cap first. */

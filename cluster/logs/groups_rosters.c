@@ -15,7 +15,7 @@ static struct log_frame *read_entry(struct cluster *cluster, uint64_t entry)
 {
 	struct log_frame *frame;
 	const int rc = log_read_rows(cluster->log, entry, &frame, NULL);
-	cluster->logs.groups.rosters.damaged |= rc != 0 && rc != -ENOENT;
+	cluster->logs.rosters.damaged |= rc != 0 && rc != -ENOENT;
 	return rc == 0 ? frame : NULL;
 }
 
@@ -34,7 +34,7 @@ static uint64_t find_last(struct cluster *cluster, const struct log_tail *tail)
 		if (header.term != tail->term || size - largest > GROUPS_SEARCH_SIZE)
 			break;
 		if (found) {
-			cluster->logs.groups.rosters.unmarked = size;
+			cluster->logs.rosters.unmarked = size;
 			return entry;
 		}
 		size += header.size;
@@ -65,7 +65,7 @@ static size_t list_notes(struct cluster *cluster, uint64_t entry, uint64_t **ent
 
 static void rebuild(struct cluster *cluster)
 {
-	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	struct groups_rosters *rosters = &cluster->logs.rosters;
 	struct log_tail tail;
 	uint64_t *entries = NULL;
 	log_tail(cluster->log, &tail);
@@ -90,24 +90,24 @@ static void rebuild(struct cluster *cluster)
  * start raises its vote's generation, and this version then writes a mark. */
 static bool lacks_life(const struct cluster *cluster)
 {
-	const struct rosters *table = &cluster->logs.groups.rosters.table;
+	const struct rosters *table = &cluster->logs.rosters.table;
 	return machine_voters(&cluster->machine.members) == 1 && table->entry != 0 &&
 	       table->life != cluster->vote.cell.generation;
 }
 
 void groups_rosters_init(struct cluster *cluster, bool wanted)
 {
-	cluster->logs.groups.rosters.wanted = wanted;
+	cluster->logs.rosters.wanted = wanted;
 }
 
 void groups_rosters_finish(struct cluster *cluster)
 {
-	rosters_finish(&cluster->logs.groups.rosters.table);
+	rosters_finish(&cluster->logs.rosters.table);
 }
 
 void groups_rosters_open(struct cluster *cluster)
 {
-	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	struct groups_rosters *rosters = &cluster->logs.rosters;
 	if (!rosters->wanted)
 		return;
 	rebuild(cluster);
@@ -119,7 +119,7 @@ void groups_rosters_open(struct cluster *cluster)
 
 void groups_rosters_cut(struct cluster *cluster, uint64_t first)
 {
-	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	struct groups_rosters *rosters = &cluster->logs.rosters;
 	rosters->sealed = MIN(rosters->sealed, cluster->machine.entry);
 	if (first <= rosters->changed && !MUTANT(ROSTERS_NOT_CUT))
 		rebuild(cluster);
@@ -127,7 +127,7 @@ void groups_rosters_cut(struct cluster *cluster, uint64_t first)
 
 void groups_rosters_mended(struct cluster *cluster)
 {
-	if (cluster->logs.groups.rosters.damaged)
+	if (cluster->logs.rosters.damaged)
 		rebuild(cluster);
 }
 
@@ -135,7 +135,7 @@ void groups_rosters_mended(struct cluster *cluster)
 
 void groups_rosters_take(struct cluster *cluster, const struct log_frame *frame)
 {
-	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	struct groups_rosters *rosters = &cluster->logs.rosters;
 	const struct log_header *header = log_frame_header(frame);
 	rosters->grown += header->size;
 	rosters->unmarked += header->size;
@@ -147,7 +147,7 @@ void groups_rosters_take(struct cluster *cluster, const struct log_frame *frame)
 
 void groups_rosters_seal(struct cluster *cluster)
 {
-	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	struct groups_rosters *rosters = &cluster->logs.rosters;
 	/* With small segments, writing the rosters again must not be what makes them due again. */
 	if (rosters->grown < 2 * (rosters->table.size + (size_t)rosters->table.count * NOTE_OVERHEAD))
 		return;
@@ -157,7 +157,7 @@ void groups_rosters_seal(struct cluster *cluster)
 
 uint64_t groups_rosters_kept(struct cluster *cluster)
 {
-	struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	struct groups_rosters *rosters = &cluster->logs.rosters;
 	const uint64_t applied = cluster->applied.entry;
 	/* A note that replaces another one may yet be cut. */
 	if (applied >= rosters->next_applied) {
@@ -167,14 +167,14 @@ uint64_t groups_rosters_kept(struct cluster *cluster)
 		rosters->next_kept = needed;
 		rosters->next_applied = rosters->changed;
 	}
-	if (rosters->kept >= applied || chore_lacks_room(cluster))
+	if (rosters->kept >= applied || disk_lacks_room(cluster))
 		return applied;
 	return rosters->kept;
 }
 
 bool groups_rosters_op(struct service *service, uint32_t index, struct service_roster *roster)
 {
-	const struct rosters *table = &((struct cluster *)service)->logs.groups.rosters.table;
+	const struct rosters *table = &((struct cluster *)service)->logs.rosters.table;
 	if (index < table->count)
 		*roster = table->rows[index]->roster;
 	return index < table->count;
@@ -185,7 +185,7 @@ bool groups_rosters_op(struct service *service, uint32_t index, struct service_r
 /* The next note, as a mark. It keeps all rosters but one, which may be NULL. */
 static struct rosters_note next_note(const struct cluster *cluster, const struct rosters_row *replaced)
 {
-	const struct rosters *table = &cluster->logs.groups.rosters.table;
+	const struct rosters *table = &cluster->logs.rosters.table;
 	const uint32_t first = table->count > 0 && table->rows[0] == replaced;
 	return (struct rosters_note){.previous = table->entry,
 	                             .oldest = first < table->count ? table->rows[first]->entry
@@ -195,7 +195,7 @@ static struct rosters_note next_note(const struct cluster *cluster, const struct
 
 bool groups_rosters_need_mark(const struct cluster *cluster)
 {
-	const struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	const struct groups_rosters *rosters = &cluster->logs.rosters;
 	return lacks_life(cluster) ||
 	       (rosters->table.count > 0 &&
 	        (rosters->table.term != core_term(cluster->core) || rosters->unmarked >= GROUPS_MARK_SIZE ||
@@ -205,7 +205,7 @@ bool groups_rosters_need_mark(const struct cluster *cluster)
 size_t groups_rosters_mark(const struct cluster *cluster, unsigned char bytes[ROSTERS_NOTE_SIZE])
 {
 	const struct rosters_note note = next_note(cluster, NULL);
-	return cluster->logs.groups.rosters.table.count > 0 || lacks_life(cluster) ? rosters_encode(&note, bytes) : 0;
+	return cluster->logs.rosters.table.count > 0 || lacks_life(cluster) ? rosters_encode(&note, bytes) : 0;
 }
 
 /* Any consumer may cause such a note, and must not use up the room of trims. */
@@ -221,7 +221,7 @@ static int propose(struct cluster *cluster, const struct service_roster *roster,
 	if (rc != 0)
 		return rc;
 	void *bytes = malloc(size);
-	rc = bytes == NULL ? -ENOMEM : entries_propose(cluster, LOG_BARRIER, bytes, rosters_encode(&note, bytes));
+	rc = bytes == NULL ? -ENOMEM : propose_entry(cluster, LOG_BARRIER, bytes, rosters_encode(&note, bytes));
 	free(bytes);
 	return rc;
 }
@@ -233,12 +233,12 @@ static int remove_roster(struct cluster *cluster, const struct rosters_row *row)
 	struct rosters_note note = next_note(cluster, NULL);
 	note.oldest = cluster->machine.entry + 1;
 	const int rc = propose(cluster, &(struct service_roster){.name = row->roster.name}, row);
-	return rc == -ENOSPC ? entries_propose(cluster, LOG_BARRIER, bytes, rosters_encode(&note, bytes)) : rc;
+	return rc == -ENOSPC ? propose_entry(cluster, LOG_BARRIER, bytes, rosters_encode(&note, bytes)) : rc;
 }
 
 static int store(struct cluster *cluster, struct service_roster *roster)
 {
-	const struct rosters *table = &cluster->logs.groups.rosters.table;
+	const struct rosters *table = &cluster->logs.rosters.table;
 	const size_t name_size = strlen(roster->name);
 	const struct rosters_row *old = rosters_find(table, roster->name, name_size);
 	roster->status = service_reader_name_flaw(roster->name, name_size) != NULL ? -EINVAL : 0;
@@ -265,7 +265,7 @@ int groups_rosters_store(struct cluster *cluster, struct service_command *comman
 
 int groups_rosters_renew(struct cluster *cluster)
 {
-	const struct groups_rosters *rosters = &cluster->logs.groups.rosters;
+	const struct groups_rosters *rosters = &cluster->logs.rosters;
 	const struct rosters *table = &rosters->table;
 	if (table->entry == 0 || !cluster_ready(cluster))
 		return 0;
@@ -277,6 +277,6 @@ int groups_rosters_renew(struct cluster *cluster)
 		rc = propose(cluster, &table->rows[0]->roster, table->rows[0]);
 	}
 	if ((rc == 0 || rc == -ENOSPC) && groups_rosters_need_mark(cluster))
-		rc = entries_propose(cluster, LOG_BARRIER, NULL, 0);
+		rc = propose_entry(cluster, LOG_BARRIER, NULL, 0);
 	return rc;
 }

@@ -54,9 +54,9 @@ bool groups_rosters_op(struct service *service, uint32_t index, struct service_r
 /* As leader: whether a barrier is due; and the mark that any barrier carries. Returns its size, which may be 0. */
 bool groups_rosters_need_mark(const struct cluster *cluster);
 size_t groups_rosters_mark(const struct cluster *cluster, unsigned char bytes[ROSTERS_NOTE_SIZE]);
-/* As leader: carries out a SERVICE_ROSTERS, and sets the results of its rows. As entries_propose. */
+/* As leader: carries out a SERVICE_ROSTERS, and sets the results of its rows. As propose_entry. */
 int groups_rosters_store(struct cluster *cluster, struct service_command *command);
-/* As leader: writes the marks and the rosters that are due. As entries_propose. */
+/* As leader: writes the marks and the rosters that are due. As propose_entry. */
 int groups_rosters_renew(struct cluster *cluster);
 
 #endif

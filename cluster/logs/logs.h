@@ -1,44 +1,26 @@
-/* Many logs in a member:
- *   catalog.c    their names and ends (catalog.h)
- *   served.c     the table as far as it is applied, which users see
- *   command.c    creating, removing and trimming logs, and raising the cluster's level
- *   change.c     changes of single settings: of a retention, of a delivery, and compression
- *   effect.c     notices that a command which is sent again has taken effect
- *   readers.c    their named readers (readers.h)       hold.c, lease.c   who holds these (lease.h)
- *   skipped.c    reports the records that they lose      groups.c   the readers of consumer groups (groups.h)
- *   survey.c     the activity of readers, for listings and metrics (survey.h)
- *   stranded.c   consumers at a member that is behind on a full disk (stranded.h)
- *   reads.c      reads       seek.c   finding a time       lookup.c   the member's own reads (lookup.h)
- *   ahead.c      decompresses blocks before they are read (ahead.h)
- *   redrive.c    sends dead letters back to their log (redrive.h)
- *   timeline.c   the index of producers' times (timeline.h) */
+/* The logs that a member serves. machine/catalog.h has their replicated table.
+ *   served.c           that table as far as it is applied, which users see
+ *   reads.c            reads by offset       seek.c   finding a time
+ *   ahead.c            decompresses blocks before they are read (ahead.h)
+ *   timeline.c         the index of producers' times (timeline.h)
+ *   border.c           where a trim or a pass may make a log begin
+ *   letters.c          the entry of a dead letter, and a dead-letter log's tracker (letters.h)
+ *   groups_rosters.c   stores the rosters of consumer groups in the Raft log (groups_rosters.h) */
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
 #define CLOG_CLUSTER_LOGS_LOGS_H
 
-#include "cluster/commands/survey.h"
-#include "cluster/core/lookup.h"
 #include "cluster/logs/ahead.h"
+#include "cluster/logs/groups_rosters.h"
+#include "cluster/logs/letters.h"
 #include "cluster/logs/timeline.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
-#include "cluster/readers/groups.h"
-#include "cluster/readers/lease.h"
-#include "cluster/readers/redrive.h"
 
-#include <errno.h>
-
-struct message;
-struct request;
 struct step;
 
 struct logs {
 	struct catalog served;
-	struct groups groups;
-	struct holds holds;
-	struct lease lease;
-	struct lookups lookups;
-	struct survey_note *notes; /* by reader modulo SERVICE_READER_SLOTS; NULL until one is needed */
-	struct redrive redrive;
+	struct groups_rosters rosters;
 	struct timeline timeline;
 	struct ahead_read ahead[AHEAD_READS_MAX];
 	struct record_read *free_reads;
@@ -47,8 +29,6 @@ struct logs {
 	struct record_read *queued_reads, *last_queued; /* wait to become one of those */
 	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
 	struct log_tail opened;            /* that log's end; lower once that is cut off */
-	unsigned reads_out;                /* with the host */
-	uint64_t skipped_ms;               /* when to look for skipped records that no event has reported; 0: never */
 	uint64_t told_offset;              /* the next offset that who waits for more knows of */
 	uint64_t told_first;               /* the default log's first offset, likewise */
 	uint64_t told_settings, told_logs;
@@ -77,75 +57,21 @@ int served_load(struct cluster *cluster);
 uint64_t served_resume(struct cluster *cluster, uint64_t commit, const struct log_tail *tail);
 /* An entry is applied. -ENOMEM. */
 int served_apply(struct cluster *cluster, struct step *step);
+/* Trims the only log of a cluster at level 1, as far as it is applied. May block. */
+void served_trim_only(struct cluster *cluster, uint64_t offset);
 /* Drops, also from the archive, what is dead by a table of committed entries: this member's, or one that is further
  * on. */
 void served_trim(struct cluster *cluster, const struct catalog *table);
 
-/* ---- command.c ---- */
-
-/* The leader's refusals that are not meant for the caller as they are. The values are those on the wire: every version
- * answers -EINVAL to a control that it cannot decode, so commands above level 1 need another for a bad argument. */
-enum refusal { REFUSAL_UNKNOWN_COMMAND = -EINVAL, REFUSAL_BAD_ARGUMENT = -ERANGE };
-
-/* Makes the control of a command that is neither read-only nor about a member. */
-struct control command_control(const struct service_command *command);
-/* As leader: whether command_take is for this control. */
-bool command_concerns(const struct cluster *cluster, const struct control *control);
-/* Proposes it, or decides it by the table, and sets the promise's status, value and entry. Otherwise it returns a
- * verdict, or an error of entries_propose. */
-int command_take(struct cluster *cluster, const struct message *message, struct control *control,
-                 struct request *promise);
-/* Proposes a control that fits the machine. As entries_propose. */
-int command_propose(struct cluster *cluster, const struct control *control);
-/* As leader: sees to it that the cluster has the level, also on a full disk. With -EPROTONOSUPPORT, *member is too old
- * or away. */
-int command_prepare(struct cluster *cluster, uint32_t level, uint64_t *member);
-/* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the
- * position. -EIO where that cannot be read; else as entries_propose. May block. */
-int command_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
-/* Completes the leader's answer with what is applied here. */
-void command_finish(const struct cluster *cluster, struct service_command *command);
-
-/* ---- effect.c ---- */
-
-/* A control is applied here. NULL: this member has passed over entries. */
-void effect_follow(struct cluster *cluster, const struct control *control);
-/* Corrects a refusal that an earlier try of the command has made untrue, or may have. */
-void effect_finish(const struct cluster *cluster, struct service_command *command);
-
-/* ---- creation.c ---- */
-
-/* As leader: these take a CONTROL_CREATE_LOG and a CONTROL_CONFIGS. They return 0, a refusal, or an error of
- * proposing. */
-int creation_take(struct cluster *cluster, struct control *control, uint64_t *value);
-int creation_configure(struct cluster *cluster, const struct control *control, uint64_t *value);
-
-/* These three are for any command, and act on SERVICE_RETAIN and SERVICE_DELIVERY. The first fills in the kept settings
- * (-EINVAL as for service_delivery_merge), the second adds their bits to a request, the third takes the answer in. */
-int change_begin(struct cluster *cluster, struct service_command *command);
-void change_ask(const struct service_command *command, struct message_request *request);
-void change_finish(struct cluster *cluster, struct service_command *command);
-/* As leader: sets the switch for compression. Returns as command_prepare. */
-int change_compression(struct cluster *cluster, const struct control *control, uint64_t *member);
-/* As leader: whether change_take is for this control. It is then like command_take. */
-bool change_concerns(const struct control *control);
-int change_take(struct cluster *cluster, const struct message *message, struct control *control,
-                struct request *promise);
-
 /* ---- reads.c ---- */
 
-int read_op(struct service *service, struct service_read *read);
-void read_end_op(struct service *service, struct service_read *read);
+/* As service_read and service_read_end, by offset or time. */
+int reads_begin(struct cluster *cluster, struct service_read *asked);
+void reads_end(struct cluster *cluster, struct service_read *asked);
 /* As service_read, by offset or time, for a read that is all zeros but for its question. It also reads companions. */
 int reads_own(struct cluster *cluster, struct service_read *read, service_read_cb cb, void *arg);
-/* Gives the host a read that may block. When it is back, cluster_read_done calls `done` with the cluster. */
-void reads_send(struct cluster *cluster, struct log_read *read, void (*done)(void *, struct log_read *));
-/* Runs a read that was begun. If it would block, this sends it to the host and returns false. */
-bool reads_run(struct cluster *cluster, struct log_read *read, void (*done)(void *, struct log_read *));
 /* Tries again the reads that wait for their turn at the disk, or for a block that is read ahead. */
 void reads_resume(struct cluster *cluster);
-/* A read of a live record has failed: what is damaged is repaired. */
-void reads_failed(struct cluster *cluster, const struct log_read *read, int status);
 /* The member starts with the log that it has; or what was at its end was cut off. */
 void reads_open(struct cluster *cluster);
 void reads_cut(struct cluster *cluster);
@@ -160,15 +86,25 @@ void reads_tell_more(struct cluster *cluster);
 /* Frees what reads keep for reuse. */
 void reads_finish(struct cluster *cluster);
 
-/* ---- skipped.c ---- */
-
-/* A command was applied; time has passed. */
-void skipped_follow(struct cluster *cluster);
-void skipped_look(struct cluster *cluster, uint64_t now_ms);
-
 /* ---- seek.c ---- */
 
 /* A read of SERVICE_SEEK, as service_read. */
 int seek_op(struct cluster *cluster, struct service_read *asked);
+
+/* ---- border.c ---- */
+
+/* Finds where the record at the control's offset begins in its stream, so that no other member has to. VERDICT_IGNORE
+ * if it is not on disk yet, VERDICT_WAIT while it is read, -EIO. */
+int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log);
+/* Under whole_parts, moves a trim with its position back to where its part begins, unless it empties the log.
+ * VERDICT_WAIT, -EIO. */
+int border_round(struct cluster *cluster, struct control *trim, const struct service_log *log);
+/* Whether the log's cap would stop its writers before a whole part can go. */
+bool border_is_beyond_cap(const struct service_log *log);
+/* Warns that a part is cut in spite of whole_parts. */
+void border_report_cut(const struct service_log *log, uint64_t offset);
+/* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the
+ * position. -EIO where that cannot be read; else as propose_entry. May block. */
+int border_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
 
 #endif

@@ -23,11 +23,6 @@ struct record_read {
  * that is begun from the callback of another takes that one's place, so that few answers are half assembled at any time. */
 #define DISK_READS_MAX 8u
 
-static struct cluster *of(struct service *service)
-{
-	return (struct cluster *)service;
-}
-
 static struct record_read *take(struct cluster *cluster)
 {
 	struct record_read *read = cluster->logs.free_reads;
@@ -130,22 +125,13 @@ static uint64_t cut_range(struct service_read *asked, uint32_t found, uint64_t n
 	return count;
 }
 
-void reads_failed(struct cluster *cluster, const struct log_read *read, int status)
-{
-	/* A read of the archive that fails knows no entry. */
-	if ((status == -EBADMSG || status == -EIO) && read->record.entry != 0)
-		mend_suspect(cluster, read->record.entry);
-	else if (read->viewed)
-		refill_suspect(cluster);
-}
-
 /* Moves the answer over. */
 static void finish(struct cluster *cluster, struct record_read *read, int status)
 {
 	struct service_read *asked = read->asked;
 	asked->status = status;
 	if (status != 0)
-		reads_failed(cluster, &read->log, status);
+		disk_read_failed(cluster, &read->log, status);
 	const struct log_record *record = &read->log.record;
 	asked->record = (struct service_record){.offset = record->offset,
 	                                        .entry = record->entry,
@@ -178,37 +164,10 @@ static void finish(struct cluster *cluster, struct record_read *read, int status
 	}
 }
 
-void reads_send(struct cluster *cluster, struct log_read *read, void (*done)(void *, struct log_read *))
-{
-	read->done = done;
-	cluster->logs.reads_out++;
-	progress_read_sent(cluster, read);
-	cluster->host->run_read(cluster->host, read);
-}
-
-void cluster_read_done(struct cluster *cluster, struct log_read *read)
-{
-	assert(cluster->logs.reads_out > 0);
-	cluster->logs.reads_out--;
-	progress_read_done(cluster, read);
-	read->done(cluster, read);
-	if (cluster->stopping)
-		cluster->host->wake_soon(cluster->host);
-}
-
-bool reads_run(struct cluster *cluster, struct log_read *read, void (*done)(void *, struct log_read *))
-{
-	log_read_run(read, false);
-	if (read->status != -EAGAIN)
-		return true;
-	reads_send(cluster, read, done);
-	return false;
-}
-
 /* Whether a record that is nowhere here may have been deleted for a trim that is not applied: the member has restarted since. */
 static bool may_be_trimmed(const struct cluster *cluster)
 {
-	return !reads_settled(cluster) || (cluster->retention.refill.unsure && !cluster_leads(cluster));
+	return !reads_settled(cluster) || (cluster->storage.refill.unsure && !cluster_leads(cluster));
 }
 
 static int park(struct cluster *cluster, struct record_read *read)
@@ -230,7 +189,7 @@ static void go_to_disk(struct cluster *cluster, struct record_read *read)
 	struct logs *logs = &cluster->logs;
 	if (logs->disk_reads < DISK_READS_MAX && !ahead_brings(cluster, &read->log)) {
 		logs->disk_reads++;
-		reads_send(cluster, &read->log, back_from_disk);
+		disk_send(cluster, &read->log, back_from_disk);
 		return;
 	}
 	log_read_end(cluster->log, &read->log);
@@ -284,7 +243,7 @@ static bool is_undecided(const struct cluster *cluster, const struct service_rea
 	       asked->position < opened.stream_end;
 }
 
-static int read_by_offset(struct cluster *cluster, struct service_read *asked)
+int reads_begin(struct cluster *cluster, struct service_read *asked)
 {
 	if (asked->kind == SERVICE_SEEK)
 		return seek_op(cluster, asked);
@@ -302,28 +261,11 @@ static int read_by_offset(struct cluster *cluster, struct service_read *asked)
 	return rc;
 }
 
-int read_op(struct service *service, struct service_read *asked)
-{
-	struct cluster *cluster = of(service);
-	const struct catalog_row *row = catalog_row(&cluster->logs.served, asked->log);
-	if (!cluster->started)
-		return -ESHUTDOWN;
-	/* What a spare has of the log is old, and grows no more. */
-	if (cluster->members.spare)
-		return -EHOSTUNREACH;
-	if (row != NULL && row->is_companion)
-		return -EIDRM;
-	if (service_read_is_by_key(asked->kind))
-		return find_op(cluster, asked);
-	const bool has_gaps = asked->kept && (asked->kind == SERVICE_RANGE || asked->kind == SERVICE_SEEK);
-	return has_gaps ? gaps_op(cluster, asked) : read_by_offset(cluster, asked);
-}
-
 int reads_own(struct cluster *cluster, struct service_read *read, service_read_cb cb, void *arg)
 {
 	read->cb = cb;
 	read->arg = arg;
-	return read_by_offset(cluster, read);
+	return reads_begin(cluster, read);
 }
 
 /* ---- Records that may be committed ---- */
@@ -378,8 +320,6 @@ void reads_answer(struct cluster *cluster)
 
 void reads_stop(struct cluster *cluster)
 {
-	refresh_stop(cluster);
-	index_stop(cluster);
 	while (cluster->logs.waiting_reads != NULL) {
 		struct record_read *read = cluster->logs.waiting_reads;
 		cluster->logs.waiting_reads = read->next;
@@ -417,14 +357,10 @@ void reads_resume(struct cluster *cluster)
 	}
 }
 
-void read_end_op(struct service *service, struct service_read *asked)
+void reads_end(struct cluster *cluster, struct service_read *asked)
 {
-	if (service_read_is_by_key(asked->kind))
-		find_end(asked);
-	else if (asked->state != NULL)
-		give_back(of(service), asked->state);
-	asked->state = NULL;
-	asked->data = NULL;
+	if (asked->state != NULL)
+		give_back(cluster, asked->state);
 }
 
 void reads_tell_more(struct cluster *cluster)

@@ -1,6 +1,8 @@
 /* The logs that this member serves: the table as of the last applied entry. */
 #include "cluster/state.h"
 
+#include "base/observe/observe.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,6 +110,20 @@ const struct service_reader *served_reader_from_op(struct service *service, uint
 	return row == NULL ? NULL : &row->reader;
 }
 
+void served_trim_only(struct cluster *cluster, uint64_t offset)
+{
+	struct clog_error err;
+	uint64_t first_offset, stream_begin;
+	if (offset > cluster->applied.next_offset)
+		offset = cluster->applied.next_offset;
+	int rc = log_trim(cluster->log, offset, &err);
+	if (rc != 0)
+		observe_event(OBSERVE_WARNING, "trim_failed", OBSERVE_TEXT("error", err.text));
+	log_begin(cluster->log, &first_offset, &stream_begin);
+	if (first_offset == offset)
+		log_archive_trim(cluster->log, SERVICE_DEFAULT_LOG, first_offset, stream_begin);
+}
+
 static void trim_archive(struct cluster *cluster, const struct catalog *table, uint32_t id)
 {
 	uint64_t position;
@@ -127,7 +143,7 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 {
 	uint64_t position;
 	if (catalog_active(table) && !catalog_active(&cluster->logs.served))
-		entries_trim(cluster, catalog_floor(table, SERVICE_DEFAULT_LOG, &position));
+		served_trim_only(cluster, catalog_floor(table, SERVICE_DEFAULT_LOG, &position));
 	for (uint32_t i = 0; i < cluster->logs.served.count; i++) {
 		struct catalog_row *row = cluster->logs.served.rows[i];
 		const uint64_t offset = catalog_floor(table, row->log.id, &position);
@@ -150,9 +166,7 @@ int served_load(struct cluster *cluster)
 	marks_set_level(&table.readers, table.level);
 	catalog_finish(&cluster->logs.served);
 	cluster->logs.served = table;
-	cluster->logs.lease.term = 0; /* the machine was made anew, without the times of leases */
-	hold_follow(cluster, NULL);
-	effect_follow(cluster, NULL);
+	cluster->hooks->applied(cluster, NULL);
 	service_mark_logs(&cluster->service);
 	served_trim(cluster, &cluster->logs.served);
 	refill_loaded(cluster);
@@ -172,11 +186,8 @@ static void mark_grown(struct cluster *cluster, const struct catalog_change *cha
 
 static void follow_command(struct cluster *cluster, const struct control *control)
 {
-	hold_follow(cluster, control);
-	effect_follow(cluster, control);
-	dispatch_follow(cluster,
-	                control->type == CONTROL_PLACES ? readers_place_of(control, 0).reader : control->reader);
-	skipped_follow(cluster);
+	cluster->hooks->applied(cluster, control);
+	cluster->logs.served.readers.newly_skipped = 0;
 	if (cluster->logs.served.slips_dropped) {
 		cluster->logs.served.slips_dropped = false;
 		trim_all_archives(cluster, &cluster->logs.served);

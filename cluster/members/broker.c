@@ -34,8 +34,9 @@ static const struct service_member *choose(struct cluster *cluster)
 	return chosen;
 }
 
-void broker_look(struct cluster *cluster, uint64_t now_ms)
+void broker_look(struct cluster *cluster)
 {
+	const uint64_t now_ms = cluster_now(cluster);
 	struct broker_heir *const heir = &cluster->members.broker;
 	const struct service_member *const chosen = MUTANT(BROKER_NOT_SOUGHT) ? NULL : choose(cluster);
 	if (chosen == NULL || chosen->id != heir->member) {

@@ -22,6 +22,6 @@ struct broker_heir {
 };
 
 /* Hands over, if it is time. */
-void broker_look(struct cluster *cluster, uint64_t now_ms);
+void broker_look(struct cluster *cluster);
 
 #endif

@@ -191,7 +191,7 @@ static void leave(struct cluster *cluster)
 		return;
 	cluster->members.removed = true;
 	observe_event(OBSERVE_WARNING, "member_removed", OBSERVE_NUMBER("member", cluster->identity.id));
-	append_abandon(cluster);
+	cluster->hooks->removed(cluster);
 }
 
 /* What is refused again and again is told now and then. */
@@ -252,8 +252,9 @@ void join_removed(struct cluster *cluster, const struct message *message)
 		leave(cluster);
 }
 
-void join_look(struct cluster *cluster, uint64_t now_ms)
+void join_look(struct cluster *cluster)
 {
+	const uint64_t now_ms = cluster_now(cluster);
 	const struct machine_members *members = &cluster->machine.members;
 	look_whether_in(cluster, now_ms);
 	/* Its own log may say that it is gone. A new member's log goes by many a configuration that it is not in yet. */

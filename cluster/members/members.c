@@ -12,9 +12,8 @@
 /* Of a frame as large as appends make one, with what records leave to settings: a member without room for it can be stuck. */
 #define LARGEST_SIZE (CLUSTER_BATCH_SIZE + SERVICE_RECORD_SIZE_MAX)
 
-void state_op(struct service *service, struct service_state *state)
+void members_state(const struct cluster *cluster, struct service_state *state)
 {
-	const struct cluster *cluster = (const struct cluster *)service;
 	/* Until it is a member, it may be copying the log from before a recovery. */
 	const bool joined = cluster->members.removed ||
 	                    machine_members_has(&cluster->machine.members, cluster->identity.id);
@@ -50,7 +49,6 @@ void state_op(struct service *service, struct service_state *state)
 		state->condition = stray;
 	if (cluster->members.presence.queue_fault[0] != '\0')
 		state->queue_fault = cluster->members.presence.queue_fault;
-	plan_report(cluster, state);
 }
 
 /* A follower is behind what its leader has. Before it has heard how much that is, it may lack as much as it has; and
@@ -146,15 +144,6 @@ size_t members_op(struct service *service, struct service_member *members, size_
 	return all->count;
 }
 
-size_t member_index(const struct cluster *cluster, uint64_t id)
-{
-	const struct machine_members *members = &cluster->machine.members;
-	size_t i = 0;
-	while (i < members->count && members->members[i].id != id)
-		i++;
-	return i;
-}
-
 bool members_full(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -242,7 +231,7 @@ static int propose(struct cluster *cluster, const struct machine_members *member
 		return VERDICT_WAIT;
 	log_tail(cluster->log, &tail);
 	size_t size = configuration_encode(members->members, members->count, data);
-	int rc = entries_propose(cluster, LOG_CONFIGURATION, data, size);
+	int rc = propose_entry(cluster, LOG_CONFIGURATION, data, size);
 	if (rc == 0)
 		*entry = tail.entry + 1;
 	return rc;

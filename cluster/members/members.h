@@ -58,12 +58,10 @@ struct members {
 
 /* ---- members.c ---- */
 
-void state_op(struct service *service, struct service_state *state);
+void members_state(const struct cluster *cluster, struct service_state *state);
 const char *rpc_address_op(struct service *service, uint64_t member);
 const char *kafka_address_op(struct service *service, uint64_t member);
 size_t members_op(struct service *service, struct service_member *members, size_t capacity);
-/* The place of a member in the configuration in force, or its count. */
-size_t member_index(const struct cluster *cluster, uint64_t id);
 /* As leader: asked to join, or to change a member. Gives what request_promise wants, a verdict or an error. */
 int member_join(struct cluster *cluster, const struct message *message, uint64_t *entry);
 int member_change(struct cluster *cluster, uint64_t id, enum message_change change, uint64_t *entry);
@@ -110,7 +108,7 @@ void join_confirm(struct cluster *cluster);
 /* Begins to ask for what it wants of the cluster: to be in it, or to be known at another address. */
 void join_start(struct cluster *cluster);
 /* Asks again; finds out that it was removed. */
-void join_look(struct cluster *cluster, uint64_t now_ms);
+void join_look(struct cluster *cluster);
 /* Takes an answer. False when it answers another question. */
 bool join_result(struct cluster *cluster, const struct message_result *result);
 /* It was told who leads. */
@@ -128,6 +126,6 @@ void presence_start(struct cluster *cluster);
  * runs. */
 bool presence_has(const struct cluster *cluster, const struct peer *peer);
 /* Tells of members that are lost or back, and of this one's health when it has changed. */
-void presence_look(struct cluster *cluster, uint64_t now_ms);
+void presence_look(struct cluster *cluster);
 
 #endif

@@ -76,8 +76,9 @@ static void look_at_queues(struct cluster *cluster, uint64_t now_ms)
 		presence->queue_fault[0] = '\0';
 }
 
-void presence_look(struct cluster *cluster, uint64_t now_ms)
+void presence_look(struct cluster *cluster)
 {
+	const uint64_t now_ms = cluster_now(cluster);
 	struct presence *presence = &cluster->members.presence;
 	const struct machine_members *members = &cluster->machine.members;
 	/* Whoever was stopped for a while has heard nobody, and that is not the others' fault. */

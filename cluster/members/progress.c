@@ -217,7 +217,7 @@ enum service_condition progress_condition(const struct cluster *cluster)
 		return SERVICE_READ_HUNG;
 	if (awaits_promotion(cluster, &members->members[self]))
 		return SERVICE_JOINING;
-	if (cluster_leads(cluster) ? chore_lacks_room(cluster) : cluster->retention.full)
+	if (cluster_leads(cluster) ? disk_lacks_room(cluster) : cluster->storage.full)
 		return SERVICE_DISK_FULL;
 	return mend_damaged(cluster) ? SERVICE_DAMAGED : SERVICE_WELL;
 }

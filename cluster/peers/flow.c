@@ -219,7 +219,7 @@ void flow_result(struct cluster *cluster, struct peer *peer, const struct messag
 	flow->open = true;
 	note_durable(flow, result->last_entry);
 	if (trace_on())
-		spans_acknowledge(cluster, peer->id, flow->traced, result->last_entry);
+		cluster->hooks->replicated(cluster, peer->id, flow->traced, result->last_entry);
 	flow->traced = result->last_entry;
 	/* It may have more than this stream has brought. */
 	if (flow->placed && result->last_entry > flow->sent) {

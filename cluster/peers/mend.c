@@ -31,7 +31,7 @@ bool mend_wanted(const struct cluster *cluster)
 bool mend_damaged(const struct cluster *cluster)
 {
 	return has_live_damage(cluster) || cluster->machine_broken || cluster->logs.served.lost ||
-	       cluster->retention.refill.lacks || log_base_lost(cluster->log);
+	       cluster->storage.refill.lacks || log_base_lost(cluster->log);
 }
 
 bool mend_refuses_appends(const struct cluster *cluster)
@@ -83,15 +83,15 @@ void mend_needed(struct cluster *cluster, uint64_t entry)
 static void abandon(struct cluster *cluster, uint64_t entry)
 {
 	uint64_t member;
-	if (!cluster_ready(cluster) || command_prepare(cluster, CATALOG_LEVEL, &member) != 0)
+	if (!cluster_ready(cluster) || propose_level(cluster, CATALOG_LEVEL, &member) != 0)
 		return;
-	if (cluster->retention.reclaim.given_up < entry) {
+	if (cluster->storage.reclaim.given_up < entry) {
 		observe_event(OBSERVE_WARNING, "mend_abandoned", OBSERVE_NUMBER("entry", entry));
 		reclaim_give_up(cluster, entry);
 	}
 	reclaim_soon(cluster, 0);
-	if (log_roll(cluster->log, entry) && entries_propose(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
-		cluster_check(cluster, -ENOTRECOVERABLE, "cannot add an empty entry to the Raft log");
+	if (log_roll(cluster->log, entry) && propose_entry(cluster, LOG_BARRIER, NULL, 0) == -ENOTRECOVERABLE)
+		propose_check(cluster, -ENOTRECOVERABLE);
 }
 
 static void forget(struct mend *mend)
@@ -160,8 +160,9 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 		peer_send(cluster, id, &message);
 }
 
-void mend_look(struct cluster *cluster, uint64_t now_ms)
+void mend_look(struct cluster *cluster)
 {
+	const uint64_t now_ms = cluster_now(cluster);
 	struct mend *mend = &cluster->peers.mend;
 	const struct log_damage *damage;
 	if (mend->needed != 0)
@@ -287,7 +288,7 @@ static void start_repair(struct cluster *cluster)
 	}
 	mend->out = true;
 	mend->job = job;
-	chore_run(cluster, job);
+	disk_run_chore(cluster, job);
 }
 
 /* One chore at a time: it begins when the one under way has ended. */
@@ -361,7 +362,7 @@ static void give_up(struct cluster *cluster, const struct message *message)
 	if (machine_decode(&machine, message->data, message->size) == 0 && machine.entry <= cluster->applied.entry) {
 		if (log_set_state(cluster->log, machine.entry, message->data, message->size) == 0)
 			reclaim_adopt(cluster, machine.entry);
-		else if (cluster->retention.reclaim.adopted != machine.entry)
+		else if (cluster->storage.reclaim.adopted != machine.entry)
 			keep_base(cluster, machine.entry, message);
 	}
 	machine_finish(&machine);

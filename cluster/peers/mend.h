@@ -55,7 +55,7 @@ bool mend_refuses_appends(const struct cluster *cluster);
 /* The next member in turn that has the log, counting a leader that is not listed as a member; one that is not there
  * does not answer. 0 when there is none. */
 uint64_t mend_next_peer(const struct cluster *cluster, size_t *turn);
-void mend_look(struct cluster *cluster, uint64_t now_ms);
+void mend_look(struct cluster *cluster);
 void mend_receive(struct cluster *cluster, const struct message *message);
 /* Answers the members whose questions have waited for a lookup. */
 void mend_resume(struct cluster *cluster);

@@ -129,6 +129,12 @@ void peer_mark_lost(struct peer *peer, bool lost)
 	peer->lost = lost;
 }
 
+void peer_hold(struct cluster *cluster, const struct message *message, unsigned char *data)
+{
+	cluster->peers.held = (struct held){.message = *message, .data = data};
+	cluster->peers.held.message.data = data;
+}
+
 void peers_finish(struct cluster *cluster)
 {
 	for (size_t i = 0; i < cluster->peers.count; i++) {
@@ -136,7 +142,6 @@ void peers_finish(struct cluster *cluster)
 		free(cluster->peers.all[i].bytes);
 	}
 	cluster->peers.count = 0;
-	echo_forget(cluster);
 	mend_finish(cluster);
 	free(cluster->peers.held.data);
 }

@@ -3,7 +3,6 @@
  *   flow.c       the leader's log on its way to them       piece.c   frames of it, from memory or disk
  *   receive.c    what comes from them       sender.c    who of them is heard on what
  *   validate.c   whether what they say can be true
- *   echo.c       asking a majority whether this is still its leader's term
  *   refresh.c    asking the leader how far the logs reach       announce.c   telling followers of a commit
  *   spacing.c    spreading own batches over a long round trip
  *   slow.c       links that hold messages up
@@ -18,7 +17,6 @@
 #include "log/log.h"
 #include "service/service.h"
 
-struct batch_list;
 struct cluster;
 
 #define PEERS_MAX 32u                 /* whom a member talks to; a stranger past it goes first */
@@ -107,17 +105,6 @@ struct held {
 	unsigned char *data;
 };
 
-struct echo {
-	uint64_t round;                      /* the last one begun */
-	uint64_t won;                        /* the last one that has had a majority */
-	bool wanted;                         /* echo_want waits for the next one */
-	bool out;                            /* it has not a majority yet */
-	uint64_t heard[SERVICE_MEMBERS_MAX]; /* ids of those that said yes */
-	size_t heard_count;
-	struct request *asking;              /* those that it was begun for */
-	struct request *next;                /* those that came after */
-};
-
 struct refresh {
 	uint64_t number;         /* of the round's request */
 	uint64_t begun_ms;
@@ -151,7 +138,6 @@ struct peers {
 	uint64_t answer_ms;   /* when a part of a FETCH_RESULT or REFILL_RESULT last came */
 	struct pace pace;
 	struct held held;
-	struct echo echo;
 	struct refresh refresh;
 	struct announce announce;
 	struct spacing spacing;
@@ -179,13 +165,15 @@ void peer_send_core(void *arg, uint64_t id, const struct message *message);
 void peer_pump(struct cluster *cluster, struct peer *peer);
 void peers_pump(struct cluster *cluster);
 void peer_mark_lost(struct peer *peer, bool lost);
-/* The callback of a read that a peer waits for (reads_send). */
+/* The callback of a read that a peer waits for (disk_send). */
 void peer_load_done(void *arg, struct log_read *read);
 bool peer_heard(const struct cluster *cluster, uint64_t id);
 /* Remembers an answer to a member's command; and gives it back by its number, or NULL once PEER_ANSWERS_MAX have
  * followed. */
 void peer_keep_answer(struct cluster *cluster, uint64_t id, const struct message_result *result);
 const struct message_result *peer_kept_answer(const struct cluster *cluster, uint64_t id, uint64_t number);
+/* Holds a message while none is held, and takes over its data, which is from malloc. */
+void peer_hold(struct cluster *cluster, const struct message *message, unsigned char *data);
 void peers_finish(struct cluster *cluster);
 
 /* ---- piece.c ---- */
@@ -216,8 +204,6 @@ void flow_wait(struct peer *peer);
 
 /* ---- receive.c ---- */
 
-/* Holds a message while none is held, and takes over its data, which is from malloc. */
-void receive_hold(struct cluster *cluster, const struct message *message, unsigned char *data);
 /* Takes the message that was held, if nothing keeps it any more. */
 void receive_held(struct cluster *cluster);
 
@@ -265,24 +251,9 @@ void announce_advance(struct cluster *cluster);
 
 /* ---- spacing.c ---- */
 
-/* Begins a turn, in which these batches are answered. */
-void spacing_note(struct cluster *cluster, const struct batch_list *done);
+/* Begins a turn, and measures the round trip of the batches that are DONE. */
+void spacing_note(struct cluster *cluster);
 /* Whether the waiting batches may be proposed or forwarded now. If not, due_ms says when to ask again. */
 bool spacing_allows(struct cluster *cluster);
-
-/* ---- echo.c ---- */
-
-/* Answers the request with the log's end once a majority has confirmed the term. */
-void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number);
-/* Returns the number of the next round, and has echo_begin begin it. */
-uint64_t echo_want(struct cluster *cluster);
-/* Begins a round, if none is out and anything waits for one. */
-void echo_begin(struct cluster *cluster);
-void echo_receive(struct cluster *cluster, const struct message *message);
-void echo_result(struct cluster *cluster, const struct message *message);
-/* Asks again where an answer may be lost. */
-void echo_repeat(struct cluster *cluster);
-/* It leads no more: what was asked is forgotten, what doubted waits again. */
-void echo_forget(struct cluster *cluster);
 
 #endif

@@ -108,7 +108,7 @@ int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint3
 		free(load);
 		return rc;
 	}
-	if (reads_run(cluster, load, peer_load_done))
+	if (disk_read(cluster, load, peer_load_done))
 		return piece_take(cluster, load, count, piece);
 	*waits = load;
 	return VERDICT_WAIT;

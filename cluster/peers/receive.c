@@ -112,12 +112,6 @@ static int give_frames(struct cluster *cluster, const struct message *message, c
 	return rc;
 }
 
-void receive_hold(struct cluster *cluster, const struct message *message, unsigned char *data)
-{
-	cluster->peers.held = (struct held){.message = *message, .data = data};
-	cluster->peers.held.message.data = data;
-}
-
 /* Holds the message until the log can be cut. */
 static void hold(struct cluster *cluster, const struct message *message)
 {
@@ -128,7 +122,7 @@ static void hold(struct cluster *cluster, const struct message *message)
 		return;
 	if (message->size > 0)
 		memcpy(data, message->data, message->size);
-	receive_hold(cluster, message, data);
+	peer_hold(cluster, message, data);
 }
 
 static void receive_append(struct cluster *cluster, const struct message *message)
@@ -269,9 +263,8 @@ static void note_clock(struct cluster *cluster, struct peer *peer)
 
 static void receive_result(struct cluster *cluster, const struct message *message)
 {
-	if (!request_is_overtaken(cluster, message) && !survey_result(cluster, message) &&
-	    place_result(cluster, message) && holders_result(cluster, message) && lock_list_result(cluster, message))
-		request_result(cluster, &message->result);
+	if (!ask_is_overtaken(cluster, message) && !survey_result(cluster, message) && place_result(cluster, message))
+		ask_take_rows(cluster, message);
 }
 
 static void receive_alive(struct cluster *cluster, const struct message *message, struct peer *peer)
@@ -302,7 +295,7 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 	case MESSAGE_END:
 	case MESSAGE_CHANGE:
 	case MESSAGE_JOIN:
-		request_receive(cluster, message);
+		promise_receive(cluster, message);
 		break;
 	case MESSAGE_FETCH:
 	case MESSAGE_FETCH_RESULT:
@@ -310,7 +303,8 @@ static void dispatch(struct cluster *cluster, const struct message *message, str
 		break;
 	case MESSAGE_REFILL:
 	case MESSAGE_REFILL_RESULT:
-		refill_receive(cluster, message);
+		if (message->type == MESSAGE_REFILL || !stranded_receive(cluster, message))
+			refill_receive(cluster, message);
 		break;
 	case MESSAGE_TAKES:
 	case MESSAGE_TAKES_RESULT:

@@ -20,10 +20,10 @@ static bool has_own(const struct batch *batch, unsigned count)
 	return count == 0;
 }
 
-void spacing_note(struct cluster *cluster, const struct batch_list *done)
+void spacing_note(struct cluster *cluster)
 {
 	struct spacing *spacing = &cluster->peers.spacing;
-	const struct batch *batch = done->first;
+	const struct batch *batch = BATCH_FIRST(cluster, BATCH_DONE);
 	spacing->due_ms = 0;
 	if (batch == NULL || batch->proposed_ns == 0)
 		return;

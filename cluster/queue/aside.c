@@ -1,7 +1,5 @@
 /* Dead letters. A record that cannot be read or appended stays where it is, and is tried again. storage/storage.h
  * says which ones a full disk takes. */
-#include "cluster/queue/aside.h"
-
 #include "base/observe/observe.h"
 #include "cluster/queue/ticket.h"
 
@@ -15,65 +13,6 @@
 #define COMPLAIN_MS 60000u  /* between two events for one reader */
 #define LETTERS_MAX 64U     /* of one queue in one turn */
 #define SPARE_TIMEOUTS 120U /* for which a trim waits for one job */
-
-/* ---- The entry ---- */
-
-bool aside_must_wait(struct cluster *cluster)
-{
-	return clock_waits(cluster) || room_is_far_ahead(cluster) || cluster->machine.logs.lost;
-}
-
-static int add_attributes(struct log_frame *frame, const struct service_attributes *attributes)
-{
-	const int size = service_attributes_size(attributes);
-	if (size <= 0)
-		return size;
-	void *encoded = malloc((size_t)size);
-	if (encoded == NULL)
-		return -ENOMEM;
-	service_attributes_encode(attributes, encoded);
-	const int rc = log_frame_add_attributes(frame, (struct log_bytes){encoded, (uint32_t)size});
-	free(encoded);
-	return rc;
-}
-
-int aside_frame(const struct cluster *cluster, const struct aside_copy *copy, struct log_frame **frame)
-{
-	const struct catalog_row *log = catalog_row(&cluster->machine.logs, copy->log);
-	if (log == NULL)
-		return -EIDRM;
-	const uint32_t size = copy->original->size + copy->original->newline;
-	const struct log_run run = {log->log.id, 1, size, log->log.next_offset, log->log.stream_end};
-	const struct log_session session = {
-		.session = CATALOG_ASIDE | copy->reader, .sequence = copy->original->offset + 1, .count = 1};
-	int rc = log_frame_create(frame);
-	if (rc == 0)
-		rc = log_frame_add(*frame, size > 0 ? copy->value : "", size);
-	if (rc == 0)
-		rc = add_attributes(*frame, copy->attributes);
-	if (rc == 0)
-		rc = log_frame_add_runs(*frame, &run, 1);
-	if (rc == 0)
-		rc = log_frame_add_session(*frame, &session);
-	return rc;
-}
-
-int aside_submit(struct cluster *cluster, struct log_frame *frame)
-{
-	struct log_tail tail;
-	log_tail(cluster->log, &tail);
-	const struct log_header header = {.term = core_term(cluster->core),
-	                                  .type = LOG_RECORDS,
-	                                  .commit = cluster->commit,
-	                                  .time_ns = clock_stamp(cluster, &tail)};
-	log_frame_close(frame, &tail, &header);
-	const int rc = core_submit(cluster->core, cluster_now(cluster), frame);
-	if (rc != VERDICT_NOT_LEADER)
-		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
-	if (rc == 0)
-		cluster->host->wake_soon(cluster->host);
-	return rc;
-}
 
 /* ---- Jobs that retention would drop ---- */
 
@@ -197,9 +136,9 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	                                .offset = ticket->offset,
 	                                .attempts = ticket->attempt,
 	                                .reason = ticket->reason};
-	const struct aside_copy copy = {&read->record, read->data, &attributes, row->reader.id,
-	                                row->reader.delivery.dead_letter};
-	if (aside_must_wait(cluster))
+	const struct letters_copy copy = {&read->record, read->data, &attributes, row->reader.id,
+	                                  row->reader.delivery.dead_letter};
+	if (propose_must_wait(cluster))
 		return VERDICT_WAIT;
 	if (!marks_can_acknowledge(&cluster->machine.logs.readers, row, ticket->offset))
 		return -EOVERFLOW;
@@ -209,12 +148,13 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 		rc = protect_value(cluster, copy.log, &attributes);
 	}
 	if (rc == 0)
-		rc = aside_frame(cluster, &copy, &frame);
+		rc = letters_frame(cluster, &copy, &frame);
 	if (rc == 0)
 		rc = room_admit_copy(cluster, log_frame_size(frame),
-		                     row->reader.keep && expiry_awaits(cluster, row->reader.log, &read->record));
+		                     row->reader.keep &&
+		                             cluster->hooks->trim_awaits(cluster, row->reader.log, &read->record));
 	if (rc == 0)
-		rc = aside_submit(cluster, frame);
+		rc = propose_records(cluster, frame);
 	if (rc == 0)
 		guard_note_key(cluster, copy.log, attributes.key);
 	log_frame_unref(frame);

@@ -309,7 +309,7 @@ void dispatch_advance(struct cluster *cluster)
 	if (dispatch->awaits_intake && cluster->failure == 0) {
 		dispatch->awaits_intake = false;
 		waiting_resume(cluster);
-		promise_resume(cluster);
+		cluster->hooks->retry_requests(cluster);
 	}
 	sessions_send(cluster);
 }

@@ -38,10 +38,7 @@ void holders_send(struct cluster *cluster, uint64_t origin, const struct message
 	message.data = rows->bytes.data;
 	if (message.size == 0)
 		message.result.status = -ENOMEM;
-	if (origin != 0)
-		request_send_result(cluster, origin, &message.result, message.data, message.size);
-	else if (holders_result(cluster, &message))
-		request_result(cluster, &message.result);
+	request_reply(cluster, origin, &message);
 }
 
 void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control)

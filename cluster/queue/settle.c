@@ -19,14 +19,7 @@ bool settle_control(struct cluster *cluster, const struct control *control)
 			return false;
 		dispatch->full_ms = now_ms + FULL_MS;
 	}
-	if (room_admit(cluster, CONTROL_SIZE + (uint32_t)control->value_size) != 0)
-		return false;
-	const int rc = command_propose(cluster, control);
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
-	if (rc == 0)
-		cluster->host->wake_soon(cluster->host);
-	return rc == 0;
+	return propose_own(cluster, control, (uint32_t)control->value_size) == 0;
 }
 
 /* The ticket's change is in the last entry. It has had no effect if an adopted record found no room among the marks. */
@@ -77,9 +70,8 @@ static bool stores_pauses(struct cluster *cluster, bool puts_off)
 		ticket = TAILQ_NEXT(ticket, link);
 	if (ticket == NULL || MUTANT(PAUSE_NOT_STORED))
 		return false;
-	const int rc = command_prepare(cluster, puts_off ? SERVICE_AGENDA_LEVEL : SERVICE_JOBS_LEVEL, &old_member);
-	if (rc == -ENOMEM || rc == -ENOTRECOVERABLE)
-		cluster_check(cluster, rc, "cannot add an entry to the Raft log");
+	const int rc = propose_level(cluster, puts_off ? SERVICE_AGENDA_LEVEL : SERVICE_JOBS_LEVEL, &old_member);
+	propose_check(cluster, rc);
 	if (rc == -EPROTONOSUPPORT && cluster_now(cluster) >= dispatch->complain_ms) {
 		dispatch->complain_ms = cluster_now(cluster) + COMPLAIN_MS;
 		observe_event(OBSERVE_WARNING, "pause_not_stored", OBSERVE_NUMBER("member", old_member));

@@ -4,8 +4,6 @@
  * slip is copied about once. */
 #include "cluster/queue/ticket.h"
 
-#include "cluster/queue/aside.h"
-
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
@@ -122,7 +120,7 @@ static bool draft_submit(struct draft *draft)
 		draft->status = log_frame_add_runs(draft->frame, draft->runs, draft->run_count);
 	const bool made = draft->status == 0 && draft->count > 0 &&
 	                  room_for_records(cluster, log_frame_size(draft->frame)) &&
-	                  aside_submit(cluster, draft->frame) == 0;
+	                  propose_records(cluster, draft->frame) == 0;
 	log_frame_unref(draft->frame);
 	if (made)
 		drop_failed_marks(draft);
@@ -249,7 +247,7 @@ void slips_publish(struct cluster *cluster, bool saves)
 	struct agendas_change rows[SERVICE_VALUE_SIZE_MAX / CONTROL_AGENDA_SIZE];
 	const struct queue *last = TAILQ_LAST(revised, queue_list);
 	size_t count = 0;
-	saves = saves && last != NULL && !aside_must_wait(cluster);
+	saves = saves && last != NULL && !propose_must_wait(cluster);
 	for (bool more = last != NULL; more && count < sizeof rows / sizeof *rows && cluster->failure == 0;) {
 		struct queue *queue = TAILQ_FIRST(revised);
 		more = queue != last;

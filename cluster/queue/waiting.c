@@ -206,7 +206,7 @@ int waiting_wake(struct cluster *cluster, const struct control *control, const s
 	/* Where nothing waits, the way back to the last version stays open. */
 	if (rc != 0 || queue == NULL || queue->agenda.jobs.count == 0)
 		return rc;
-	rc = command_prepare(cluster, SERVICE_AGENDA_LEVEL, value);
+	rc = propose_level(cluster, SERVICE_AGENDA_LEVEL, value);
 	if (rc == 0 && all)
 		*value = wake_all(queue);
 	else if (rc == 0)

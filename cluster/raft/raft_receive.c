@@ -49,7 +49,7 @@ static void entries_finish(struct entries *entries)
 	raft_free(entries->configuration.base);
 }
 
-static int entries_make(struct entries *entries, struct log_frame *const *frames, size_t count)
+static int propose_make(struct entries *entries, struct log_frame *const *frames, size_t count)
 {
 	*entries = (struct entries){0};
 	entries->entries = calloc(count + 1, sizeof *entries->entries);
@@ -86,7 +86,7 @@ int core_submit(struct core *core, uint64_t now_ms, struct log_frame *frame)
 	struct entries entries;
 	if (raft_state(raft) != RAFT_LEADER)
 		return VERDICT_NOT_LEADER;
-	int rc = entries_make(&entries, &frame, 1);
+	int rc = propose_make(&entries, &frame, 1);
 	if (rc != 0)
 		return rc;
 	uint64_t last = raft_last_index(raft);
@@ -262,7 +262,7 @@ static int receive_piece(struct core *core, uint64_t now_ms, const struct messag
 	if (log_frame_header(frames[0])->type == LOG_CONFIGURATION && (shims_off & SHIM_2) == 0)
 		rc = make_room_for_configuration(core, now_ms, piece);
 	if (rc == 0)
-		rc = entries_make(&entries, frames, count);
+		rc = propose_make(&entries, frames, count);
 	if (rc != 0)
 		return rc;
 	message.append_entries.entries = entries.entries;

@@ -41,7 +41,7 @@ static bool has_room(const struct draft *draft)
 	       sizeof draft->texts;
 }
 
-/* Proposes the draft, if it has rows, and empties it. As entries_propose. */
+/* Proposes the draft, if it has rows, and empties it. As propose_entry. */
 static int propose(struct cluster *cluster, struct draft *draft)
 {
 	const struct control control = {.type = CONTROL_COMMITS,
@@ -54,17 +54,11 @@ static int propose(struct cluster *cluster, struct draft *draft)
 	begin_draft(draft, draft->name);
 	if (control.value_size == 0)
 		return 0;
-	cluster->logs.groups.watching = true;
+	cluster->readers.groups.watching = true;
 	/* Any consumer may commit, and must not use up the room of trims. */
 	const size_t size = CONTROL_SIZE + control.key_size + control.value_size + control.texts_size;
 	const int rc = room_admit(cluster, (uint32_t)size);
-	return rc == 0 ? command_propose(cluster, &control) : rc;
-}
-
-static bool is_fatal(struct cluster *cluster, int status)
-{
-	return (status == -ENOMEM || status == -ENOTRECOVERABLE) &&
-	       cluster_check(cluster, status, "cannot add an entry to the Raft log") != 0;
+	return rc == 0 ? propose_control(cluster, &control) : rc;
 }
 
 /* ---- Commits ---- */
@@ -112,7 +106,7 @@ static int plan_reset(struct cluster *cluster, struct draft *draft, struct commi
 	}
 	if (old->holder != READERS_GROUP && !lease_is_free(cluster, old, old->holder))
 		return -EBUSY;
-	draft->failure = command_propose(
+	draft->failure = propose_control(
 		cluster, &(struct control){.type = CONTROL_REMOVE_READER, .log = row.log, .reader = reader->id});
 	return 0;
 }
@@ -208,7 +202,7 @@ static bool comes_too_soon(struct cluster *cluster, const struct service_command
 	return false;
 }
 
-/* Raises the level for the rows' metadata, or takes that out: an offset is worth more. As entries_propose. */
+/* Raises the level for the rows' metadata, or takes that out: an offset is worth more. As propose_entry. */
 static int prepare_metadata(struct cluster *cluster, struct service_command *command)
 {
 	struct service_commit *const rows = command->commit.rows;
@@ -217,7 +211,7 @@ static int prepare_metadata(struct cluster *cluster, struct service_command *com
 	for (size_t i = 0; i < command->commit.count; i++)
 		needed = needed || (rows[i].status == 0 && stores_offset(&rows[i]) && !rows[i].incidental &&
 		                    rows[i].metadata != NULL && rows[i].metadata[0] != '\0');
-	const int rc = needed ? command_prepare(cluster, SERVICE_METADATA_LEVEL, &member) : 0;
+	const int rc = needed ? propose_level(cluster, SERVICE_METADATA_LEVEL, &member) : 0;
 	if (rc != 0 && rc != -ENOSPC && rc != -EPROTONOSUPPORT && rc != -EIO)
 		return rc;
 	for (size_t i = 0; i < command->commit.count && cluster->machine.logs.level < SERVICE_METADATA_LEVEL; i++)
@@ -225,14 +219,14 @@ static int prepare_metadata(struct cluster *cluster, struct service_command *com
 	return 0;
 }
 
-/* Sets the results of the rows. VERDICT_WAIT: nothing was decided yet. Otherwise as entries_propose. */
+/* Sets the results of the rows. VERDICT_WAIT: nothing was decided yet. Otherwise as propose_entry. */
 static int decide(struct cluster *cluster, struct service_command *command, uint64_t *member)
 {
 	struct draft draft;
 	if (room_is_scarce(cluster) && comes_too_soon(cluster, command))
 		return VERDICT_WAIT;
 	const bool raises = screen(cluster, command) && catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL;
-	int rc = raises ? command_prepare(cluster, SERVICE_GROUP_LEVEL, member) : 0;
+	int rc = raises ? propose_level(cluster, SERVICE_GROUP_LEVEL, member) : 0;
 	if (rc == -ENOSPC || rc == -EPROTONOSUPPORT || rc == -EIO) {
 		refuse_rows(command, 0, command->commit.count, rc);
 		rc = 0;
@@ -258,15 +252,10 @@ static int decide(struct cluster *cluster, struct service_command *command, uint
 	return rc;
 }
 
-bool groups_decides(const struct service_command *command)
-{
-	return command->kind == SERVICE_COMMIT || command->kind == SERVICE_ROSTERS;
-}
-
 void groups_add(struct cluster *cluster, struct service_command *command)
 {
 	request_move(cluster, command, COMMAND_LOCAL);
-	cluster->logs.groups.busy = true;
+	cluster->readers.groups.busy = true;
 }
 
 /* False if the later commits have to wait. */
@@ -276,34 +265,31 @@ static bool take(struct cluster *cluster, struct service_command *command)
 	const int rc = command->kind == SERVICE_ROSTERS ? groups_rosters_store(cluster, command)
 	                                                : decide(cluster, command, &member);
 	/* A member that has failed has answered all its commands. */
-	if (rc == VERDICT_WAIT || is_fatal(cluster, rc) || cluster->failure != 0)
+	if (propose_check(cluster, rc) == VERDICT_WAIT || cluster->failure != 0)
 		return false;
 	request_move(cluster, command, COMMAND_PROPOSED);
 	/* A refusal, too, may rest on entries that are not committed yet. */
 	if (rc == 0)
-		request_promise(cluster, 0, command->transit.number, member, cluster->machine.entry);
+		request_promise(cluster, &(struct request){.number = command->transit.number,
+		                                           .value = member,
+		                                           .entry = cluster->machine.entry});
 	else
 		command->transit.deadline_ms = 0;
 	return true;
 }
 
-void groups_renew(struct cluster *cluster)
+bool groups_advance(struct cluster *cluster)
 {
-	is_fatal(cluster, groups_rosters_renew(cluster));
-}
-
-void groups_advance(struct cluster *cluster)
-{
-	struct groups *groups = &cluster->logs.groups;
+	struct groups *groups = &cluster->readers.groups;
 	struct service_command *waiting[COMMANDS_MAX];
 	size_t count = 0;
 	bool over = false;
-	groups_renew(cluster);
+	propose_check(cluster, groups_rosters_renew(cluster));
 	if (!groups->busy || cluster->failure != 0)
-		return;
+		return false;
 	groups->busy = false;
 	for (struct service_command *command = cluster->requests.commands; command; command = command->transit.next) {
-		if (!groups_decides(command))
+		if (!request_is_local(command))
 			continue;
 		groups->busy = true;
 		const uint64_t term = command->kind == SERVICE_COMMIT ? command->commit.term : command->rosters.term;
@@ -316,8 +302,7 @@ void groups_advance(struct cluster *cluster)
 	/* The list has the newest first. */
 	while (count > 0 && cluster_ready(cluster) && take(cluster, waiting[count - 1]))
 		count--;
-	if (over)
-		request_expire(cluster, 0);
+	return over;
 }
 
 /* ---- Sweeps ---- */
@@ -363,7 +348,7 @@ static int age_all(struct cluster *cluster, bool rejoined, bool hour)
 		if (draft.count == COMMITS_ROWS_MAX)
 			rc = propose(cluster, &draft);
 	}
-	cluster->logs.groups.watching = found || rc != 0;
+	cluster->readers.groups.watching = found || rc != 0;
 	return rc == 0 ? propose(cluster, &draft) : rc;
 }
 
@@ -377,7 +362,7 @@ static int remove_expired(struct cluster *cluster)
 		if (row->idle_hours <= GROUPS_IDLE_HOURS_MAX || row->reader.keep || row->reader.paused)
 			continue;
 		const struct service_reader reader = row->reader;
-		rc = command_propose(
+		rc = propose_control(
 			cluster,
 			&(struct control){.type = CONTROL_REMOVE_READER, .log = reader.log, .reader = reader.id});
 		if (rc == 0)
@@ -398,17 +383,18 @@ struct service_holder groups_holder(const struct cluster *cluster, uint32_t read
 	                               .worker.name = SERVICE_GROUP_WORKER};
 }
 
-bool groups_has_checks(const struct cluster *cluster)
+bool groups_busy(const struct cluster *cluster)
 {
-	const struct groups *groups = &cluster->logs.groups;
+	const struct groups *groups = &cluster->readers.groups;
 	return cluster->machine.logs.level >= SERVICE_GROUP_LEVEL && cluster_leads(cluster) &&
 	       (groups->watching || groups->term != cluster->term);
 }
 
-void groups_look(struct cluster *cluster, uint64_t now_ms)
+void groups_look(struct cluster *cluster)
 {
-	struct groups *groups = &cluster->logs.groups;
-	if (!groups_has_checks(cluster) || !cluster_ready(cluster) || cluster->stopping || cluster->machine.logs.lost)
+	const uint64_t now_ms = cluster_now(cluster);
+	struct groups *groups = &cluster->readers.groups;
+	if (!groups_busy(cluster) || !cluster_ready(cluster) || cluster->stopping || cluster->machine.logs.lost)
 		return;
 	if (groups->term != cluster->term) {
 		groups->term = cluster->term;
@@ -427,5 +413,5 @@ void groups_look(struct cluster *cluster, uint64_t now_ms)
 	int rc = age_all(cluster, rejoined, hour);
 	if (rc == 0 && rejoined && !full)
 		rc = remove_expired(cluster);
-	is_fatal(cluster, rc);
+	propose_check(cluster, rc);
 }

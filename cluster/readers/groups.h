@@ -1,10 +1,9 @@
 /* The leader's side of consumer groups (service/readers/readers.h): it decides SERVICE_COMMIT and SERVICE_ROSTERS
- * (groups_rosters.h), and sweeps the readers once a second. A sweep releases the readers of groups without members,
- * counts their idle hours (machine/commits.h), and removes those that have expired. */
+ * (logs/groups_rosters.h), and sweeps the readers once a second. A sweep releases the readers of groups without
+ * members, counts their idle hours (machine/commits.h), and removes those that have expired. */
 #ifndef CLOG_CLUSTER_READERS_GROUPS_H
 #define CLOG_CLUSTER_READERS_GROUPS_H
 
-#include "cluster/logs/groups_rosters.h"
 #include "cluster/machine/commits.h"
 
 struct cluster;
@@ -27,21 +26,17 @@ struct groups {
 	uint64_t term;              /* to which the times belong */
 	uint64_t since_ms;          /* when this leader began to sweep */
 	uint64_t sweep_ms, hour_ms; /* when the next sweep is due, and the next hour is over */
-	struct groups_rosters rosters;
 };
 
-/* Whether a command is a coordinator's, which only its own member decides. */
-bool groups_decides(const struct service_command *command);
-/* Takes over such a command, which has just joined the member's commands. */
+/* Takes over a command for which request_is_local holds, and which has just joined the member's commands. */
 void groups_add(struct cluster *cluster, struct service_command *command);
-/* As leader: calls groups_rosters_renew, and fails the member if that is fatal. */
-void groups_renew(struct cluster *cluster);
-/* Decides the commands that wait, oldest first, and fails those whose term is over. */
-void groups_advance(struct cluster *cluster);
+/* Decides the commands that wait, oldest first. Gives those whose term is over the deadline 0, and returns whether
+ * there are any. */
+bool groups_advance(struct cluster *cluster);
 /* Describes the group that holds a reader, as far as the leader knows it. */
 struct service_holder groups_holder(const struct cluster *cluster, uint32_t reader);
 /* Whether groups_look has anything to do as time passes. */
-bool groups_has_checks(const struct cluster *cluster);
-void groups_look(struct cluster *cluster, uint64_t now_ms);
+bool groups_busy(const struct cluster *cluster);
+void groups_look(struct cluster *cluster);
 
 #endif

@@ -49,7 +49,7 @@ bool hold_trusts(const struct cluster *cluster, enum service_proof proof)
 int hold_op(struct service *service, struct service_hold *hold)
 {
 	struct cluster *cluster = of(service);
-	struct holds *holds = &cluster->logs.holds;
+	struct holds *holds = &cluster->readers.holds;
 	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : served_reader_status(cluster, hold->reader);
 	if (rc != 0)
 		return rc;
@@ -73,8 +73,8 @@ static void offer(struct cluster *cluster, struct hold_claim *claim)
 	claim->offered = claim->acknowledged;
 	/* The answer to a request notes its claims, and wakes the member. */
 	if (claim->part == CLAIM_UNSENT)
-		claims_note(cluster->logs.holds.table, claim);
-	if (cluster->logs.holds.table->request != CLAIMS_SENT)
+		claims_note(cluster->readers.holds.table, claim);
+	if (cluster->readers.holds.table->request != CLAIMS_SENT)
 		wake(cluster);
 }
 
@@ -89,7 +89,7 @@ static bool is_past_end(const struct cluster *cluster, const struct hold_claim *
 
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset)
 {
-	struct claims *table = of(service)->logs.holds.table;
+	struct claims *table = of(service)->readers.holds.table;
 	struct hold_claim *claim = hold->state;
 	if (offset <= claim->acknowledged)
 		return;
@@ -118,7 +118,7 @@ static uint64_t timeout_at(const struct hold_claim *claim, const struct readers_
 void hold_busy_op(struct service *service, struct service_hold *hold, bool busy)
 {
 	struct cluster *cluster = of(service);
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	struct hold_claim *claim = hold->state;
 	claim->busy_ms = busy ? MAX(cluster_now(cluster), 1) : 0;
 	table->review_ms = MIN(table->review_ms, timeout_at(claim, row_of(cluster, claim)));
@@ -137,7 +137,7 @@ void hold_release_op(struct service *service, struct service_hold *hold, bool st
 	claim->offered = claim->acknowledged;
 	claim->given_up_ms = cluster_now(cluster) + cluster->deadline_ms;
 	claims_move(claim, stay && claim->state != CLAIM_EXPIRED ? CLAIM_STAYING : CLAIM_RELEASING, claim->part);
-	claims_note(cluster->logs.holds.table, claim);
+	claims_note(cluster->readers.holds.table, claim);
 	wake(cluster);
 }
 
@@ -149,7 +149,7 @@ static struct service_holder label_of(const struct cluster *cluster, const struc
 
 bool hold_describe(const struct cluster *cluster, uint32_t reader, struct service_holder *holder)
 {
-	const struct claims *table = cluster->logs.holds.table;
+	const struct claims *table = cluster->readers.holds.table;
 	const struct hold_claim *claim = table == NULL ? NULL : table->slots[reader % SERVICE_READER_SLOTS];
 	while (claim != NULL && (claim->reader != reader || claim->state != CLAIM_HELD))
 		claim = claim->next_in_slot;
@@ -176,7 +176,7 @@ static void expire(struct cluster *cluster, struct hold_claim *claim, const stru
 static void warn_of_times(struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row,
                           uint64_t now_ms)
 {
-	uint64_t *const next_ms = &cluster->logs.holds.table->warn_ms[claim->reader % SERVICE_READER_SLOTS];
+	uint64_t *const next_ms = &cluster->readers.holds.table->warn_ms[claim->reader % SERVICE_READER_SLOTS];
 	const struct catalog_row *log = now_ms < *next_ms ? NULL : catalog_row(&cluster->logs.served, row->reader.log);
 	if (log == NULL || (row->reader.delivery.delay_ns == 0 && !log->log.has_due))
 		return;
@@ -205,7 +205,7 @@ void hold_check_op(struct service *service, struct service_hold *hold)
 		return;
 	hold->held = false;
 	claims_move(claim, CLAIM_WAITING, claim->part);
-	claims_note(cluster->logs.holds.table, claim);
+	claims_note(cluster->readers.holds.table, claim);
 	wake(cluster);
 }
 
@@ -226,7 +226,7 @@ static bool may_renew(const struct cluster *cluster)
 /* Brings a claim and its hold up to date with the reader's row, and tells the process of a change. */
 static void tell(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row, uint64_t now_ms)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	struct service_hold *hold = claim->hold;
 	const struct service_hold before = *hold;
 	const uint64_t lapse_ms = lapse_at(cluster, claim);
@@ -237,7 +237,7 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 	const bool own = row != NULL && row->holder == claim->token;
 	const bool leased = hold->status == 0 && own && row->grant != 0 && claim->renewed_ms != 0 &&
 	                    now_ms < lapse_ms && claim->state != CLAIM_EXPIRED &&
-	                    (!cluster->logs.holds.stranded.has_table || stranded_backlog(cluster, row) >= 0);
+	                    (!cluster->readers.holds.stranded.has_table || stranded_backlog(cluster, row) >= 0);
 	if (leased && row->grant != claim->grant) {
 		/* Before its first grant, a process may have records in hand from another member. */
 		claim->busy_ms = claim->grant == 0 && claim->busy_ms != 0 ? now_ms : 0;
@@ -281,7 +281,7 @@ static enum readers_wish wish_of(const struct hold_claim *claim, const struct re
 
 static void review(struct cluster *cluster, struct hold_claim *claim, uint64_t now_ms)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	const struct readers_row *row = row_of(cluster, claim);
 	claim->tried = claim->tried && row != NULL && row->holder == 0;
 	if (claim->hold != NULL && claim->hold->status == 0)
@@ -293,7 +293,7 @@ static void review(struct cluster *cluster, struct hold_claim *claim, uint64_t n
 
 void hold_follow(struct cluster *cluster, const struct control *control)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	if (table == NULL)
 		return;
 	if (control == NULL || control->type == CONTROL_REMOVE_LOG)
@@ -321,11 +321,11 @@ static bool is_own(const struct cluster *cluster, const struct hold_claim *claim
 
 static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int status)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	const bool own = is_own(cluster, claim);
 	/* A leader whose own lease has lapsed may have been paused while its successor gave the reader away. */
 	const bool doubtful = claim->renewed_ms != 0 && own && table->sent_ms >= lapse_at(cluster, claim) &&
-	                      dispatch_may_be_deposed(cluster);
+	                      cluster->hooks->may_be_deposed(cluster);
 	/* Without room for an entry the leader still renews leases. */
 	if ((status == 0 || status == -ENOSPC) && !doubtful)
 		claim->renewed_ms = own ? table->sent_ms : 0;
@@ -347,7 +347,7 @@ static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int 
 
 void hold_take_answer(struct cluster *cluster, int status)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	for (size_t i = 0; i < table->sent_count; i++)
 		apply_answer(cluster, table->sent[i], status);
 	table->sent_count = 0;
@@ -369,9 +369,9 @@ static bool lacks_label(const struct cluster *cluster, const struct hold_claim *
 /* Fills the request with the claims whose turn it is. Returns the number of rows. */
 static size_t gather(struct cluster *cluster, uint64_t now_ms)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	const uint64_t time_ns = cluster->host->time_ns(cluster->host);
-	const uint64_t rest_ms = (cluster->logs.holds.count > READERS_PLACES_MAX ? 2ull : 1) * cluster->election_ms;
+	const uint64_t rest_ms = (cluster->readers.holds.count > READERS_PLACES_MAX ? 2ull : 1) * cluster->election_ms;
 	size_t count = 0, labels = 0;
 	for (struct hold_claim *claim; count < READERS_PLACES_MAX && (claim = claims_first_due(table)) != NULL;) {
 		const bool renews = claim->state == CLAIM_HELD && claim->offered == 0;
@@ -379,11 +379,11 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 		const enum readers_wish wish = renews ? READERS_WANT : wish_of(claim, row, true);
 		if (claim->hold == NULL && (wish == READERS_SET || now_ms >= claim->given_up_ms)) {
 			claims_remove(table, claim);
-			cluster->logs.holds.count--;
+			cluster->readers.holds.count--;
 			continue;
 		}
 		claims_requeue(table, claim, false, now_ms + rest_ms);
-		if (wish == READERS_SET || (wish == READERS_WANT && cluster->logs.holds.stranded.needs_table &&
+		if (wish == READERS_SET || (wish == READERS_WANT && cluster->readers.holds.stranded.needs_table &&
 		                            stranded_backlog(cluster, row_of(cluster, claim)) <= 0))
 			continue;
 		table->sent[table->sent_count++] = claim;
@@ -412,7 +412,7 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 /* Offers the places that have moved, and begins the pause that their number calls for. */
 static void end_pause(struct cluster *cluster, uint64_t now_ms)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	uint64_t count = 0;
 	for (struct hold_claim *claim; (claim = table->moved) != NULL; count++) {
 		CHAIN_LEAVE(claim, next_moved, place_moved);
@@ -424,7 +424,7 @@ static void end_pause(struct cluster *cluster, uint64_t now_ms)
 /* Notes the claims whose lease or timeout may have ended, and those that wait; finds out when to do that again. */
 static void note_overdue(struct cluster *cluster, uint64_t now_ms)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	table->review_ms = now_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
 	for (struct hold_claim *claim = table->pool; claim < table->pool + table->pool_count; claim++) {
 		if (claim->state == CLAIM_HELD && claim->busy_ms == 0 && now_ms < lapse_at(cluster, claim))
@@ -434,9 +434,14 @@ static void note_overdue(struct cluster *cluster, uint64_t now_ms)
 	}
 }
 
+bool hold_any(const struct cluster *cluster)
+{
+	return cluster->readers.holds.count > 0;
+}
+
 void hold_look(struct cluster *cluster)
 {
-	struct claims *table = cluster->logs.holds.table;
+	struct claims *table = cluster->readers.holds.table;
 	if (table == NULL)
 		return;
 	const uint64_t now_ms = table->looked_ms = cluster_now(cluster);
@@ -452,8 +457,8 @@ void hold_look(struct cluster *cluster)
 
 void hold_advance(struct cluster *cluster)
 {
-	struct claims *table = cluster->logs.holds.table;
-	if (cluster->logs.holds.count == 0) {
+	struct claims *table = cluster->readers.holds.table;
+	if (cluster->readers.holds.count == 0) {
 		stranded_drop_table(cluster);
 		return;
 	}
@@ -471,7 +476,7 @@ void hold_advance(struct cluster *cluster)
 	}
 	if (table->request != CLAIMS_IDLE || cluster->stopped || cluster->failure != 0)
 		return;
-	const bool is_stranded = cluster->logs.holds.stranded.needs_table = stranded_is(cluster);
+	const bool is_stranded = cluster->readers.holds.stranded.needs_table = stranded_is(cluster);
 	const size_t count = is_stranded || may_renew(cluster) ? gather(cluster, now_ms) : 0;
 	if (count == 0)
 		return;
@@ -488,5 +493,5 @@ void hold_advance(struct cluster *cluster)
 void hold_finish(struct cluster *cluster)
 {
 	stranded_drop_table(cluster);
-	free(cluster->logs.holds.table);
+	free(cluster->readers.holds.table);
 }

@@ -76,7 +76,7 @@ bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service
 	const struct readers_row *row = readers_row(&cluster->logs.served.readers, reader);
 	if (row == NULL || row->holder == 0 || row->holder == READERS_WORKERS)
 		return false;
-	const struct label_code *label = label_of(&cluster->logs.lease, row);
+	const struct label_code *label = label_of(&cluster->readers.lease, row);
 	if (row->holder == READERS_GROUP)
 		*holder = groups_holder(cluster, reader);
 	else if (!hold_describe(cluster, reader, holder))
@@ -88,15 +88,20 @@ bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service
 
 void lease_finish(struct cluster *cluster)
 {
-	free(cluster->logs.lease.labels);
+	free(cluster->readers.lease.labels);
 }
 
 /* ---- Leases ---- */
 
+void lease_restart(struct cluster *cluster)
+{
+	cluster->readers.lease.term = 0;
+}
+
 /* A new leader starts all leases anew. */
 static void begin_term(struct cluster *cluster)
 {
-	struct lease *lease = &cluster->logs.lease;
+	struct lease *lease = &cluster->readers.lease;
 	if (lease->term != cluster->term) {
 		lease->term = cluster->term;
 		lease->since_ms = cluster_now(cluster);
@@ -108,9 +113,9 @@ bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 	begin_term(cluster);
 	if (row->holder == READERS_GROUP) /* groups.c releases it */
 		return false;
-	const struct label_code *label = label_of(&cluster->logs.lease, row);
+	const struct label_code *label = label_of(&cluster->readers.lease, row);
 	const uint64_t heard_ms = slow_since(cluster, label != NULL ? le64toh(label->member) : 0,
-	                                     MAX(row->heard_ms, cluster->logs.lease.since_ms));
+	                                     MAX(row->heard_ms, cluster->readers.lease.since_ms));
 	return MUTANT(LEASE_IGNORED) ||
 	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
 }
@@ -118,7 +123,7 @@ bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)
 {
 	return (holder == 0 || holder == READERS_WORKERS || lease_has_lapsed(cluster, row)) &&
-	       dispatch_admits_hold(cluster, row);
+	       cluster->hooks->admits_hold(cluster, row);
 }
 
 /* Applies a wish to a reader's row of the entry that is being made. Returns whether that row has changed. */
@@ -192,7 +197,7 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
 	const uint64_t now_ms = cluster_now(cluster);
-	struct lease *lease = &cluster->logs.lease;
+	struct lease *lease = &cluster->readers.lease;
 	struct readers_place places[READERS_PLACES_MAX];
 	uint32_t count = 0;
 	begin_term(cluster);
@@ -220,5 +225,5 @@ int lease_take(struct cluster *cluster, const struct control *wishes)
 	}
 	const struct control control = {
 		.type = CONTROL_PLACES, .value = places, .value_size = count * sizeof places[0]};
-	return rc == 0 ? command_propose(cluster, &control) : rc;
+	return rc == 0 ? propose_control(cluster, &control) : rc;
 }

@@ -45,7 +45,7 @@ struct holds {
 
 /* ---- lease.c ---- */
 
-/* As leader: takes a member's CONTROL_PLACES. As entries_propose. */
+/* As leader: takes a member's CONTROL_PLACES. As propose_entry. */
 int lease_take(struct cluster *cluster, const struct control *wishes);
 /* Encodes a holder's member, time and worker. */
 void lease_label_encode(const struct service_holder *holder, struct readers_place rows[LEASE_LABEL_ROWS]);
@@ -53,6 +53,8 @@ void lease_label_encode(const struct service_holder *holder, struct readers_plac
  * of all members that tell it. Of any other process, member, time and worker are zero. */
 bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
 void lease_finish(struct cluster *cluster);
+/* Starts all leases anew, because the machine was rebuilt without their times. */
+void lease_restart(struct cluster *cluster);
 /* As leader: whether the process that holds a reader has let its lease run out. */
 bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row);
 /* As leader: whether somebody else can have a reader that has this holder. Its workers learn that somebody waits. */
@@ -76,6 +78,8 @@ bool hold_describe(const struct cluster *cluster, uint32_t reader, struct servic
 void hold_follow(struct cluster *cluster, const struct control *control);
 /* The wishes that were sent have their answer. */
 void hold_take_answer(struct cluster *cluster, int status);
+/* Whether a process at this member holds a reader or waits for one. */
+bool hold_any(const struct cluster *cluster);
 /* Time has passed, or the member stops. */
 void hold_look(struct cluster *cluster);
 /* Tells the processes what has changed, and sends their wishes. */

@@ -1,8 +1,5 @@
 #include "cluster/state.h"
 
-#include "base/observe/observe.h"
-#include "cluster/queue/aside.h"
-
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -24,56 +21,15 @@ struct sweep {
 	uint64_t old_member; /* with -EPROTONOSUPPORT */
 };
 
-static struct readers_row *find_tracker(const struct catalog *table, uint32_t log)
-{
-	return readers_named(&table->readers, log, SERVICE_REDRIVE_READER, strlen(SERVICE_REDRIVE_READER));
-}
-
 /* The first record of a dead-letter log, from the offset on, that is neither trimmed nor sent back. */
 static uint64_t next_waiting(const struct catalog *table, const struct service_log *letters, uint64_t offset)
 {
-	const struct readers_row *tracker = find_tracker(table, letters->id);
+	const struct readers_row *tracker = letters_tracker(table, letters->id);
 	offset = MAX(offset, letters->first_offset);
 	return tracker != NULL ? marks_unhandled(tracker, offset, NULL) : offset;
 }
 
 /* ---- The tracker: SERVICE_REDRIVE_READER ---- */
-
-/* Creates it at the log's first record, or moves it up to that if a trim has overtaken it. */
-static int place_tracker(struct sweep *sweep)
-{
-	struct cluster *cluster = sweep->cluster;
-	const struct readers_row *tracker = find_tracker(&cluster->machine.logs, sweep->letters->id);
-	struct control control = {
-		.type = CONTROL_MOVE_READER, .log = sweep->letters->id, .offset = sweep->letters->first_offset};
-	if (tracker != NULL) {
-		control.reader = tracker->reader.id;
-		const bool overtaken = tracker->reader.offset < control.offset && marks_count(tracker) == 0;
-		return overtaken ? command_propose(cluster, &control) : 0;
-	}
-	control.type = CONTROL_CREATE_READER;
-	control.key = SERVICE_REDRIVE_READER;
-	control.key_size = strlen(control.key);
-	control.reader = readers_free_id(&cluster->machine.logs.readers, 0, 0);
-	return control.reader == 0 ? -EMLINK : command_propose(cluster, &control);
-}
-
-int redrive_protect(struct cluster *cluster, uint32_t log)
-{
-	const struct catalog *table = &cluster->machine.logs;
-	struct sweep sweep = {.cluster = cluster, .letters = &catalog_known(table, log)->log};
-	if (find_tracker(table, log) != NULL || !readers_set_aside_to(&table->readers, log) ||
-	    MUTANT(PASS_HIDES_LETTERS))
-		return 0;
-	int rc = room_admit(cluster, CONTROL_SIZE + sizeof SERVICE_REDRIVE_READER);
-	if (rc == 0)
-		rc = place_tracker(&sweep);
-	if (rc == 0)
-		observe_event(OBSERVE_WARNING, "compaction_held", OBSERVE_TEXT("log", sweep.letters->name),
-		              OBSERVE_TEXT("reader", SERVICE_REDRIVE_READER));
-	cluster->host->wake_soon(cluster->host);
-	return rc;
-}
 
 /* Whether the tracker can remember this letter. Without its mark, the letter would go back again. */
 static bool can_track(const struct cluster *cluster, const struct readers_row *tracker, uint64_t offset)
@@ -91,15 +47,15 @@ static bool can_track(const struct cluster *cluster, const struct readers_row *t
 static int prepare_tracker(struct sweep *sweep, uint64_t offset, uint32_t *id)
 {
 	struct cluster *cluster = sweep->cluster;
-	const struct readers_row *tracker = find_tracker(&cluster->machine.logs, sweep->letters->id);
+	const struct readers_row *tracker = letters_tracker(&cluster->machine.logs, sweep->letters->id);
 	if (tracker != NULL && tracker->holder != 0 && !lease_is_free(cluster, tracker, tracker->holder))
 		return -EBUSY;
-	int rc = command_prepare(cluster, SERVICE_QUEUE_LEVEL, &sweep->old_member);
+	int rc = propose_level(cluster, SERVICE_QUEUE_LEVEL, &sweep->old_member);
 	if (rc == 0)
-		rc = place_tracker(sweep);
+		rc = letters_place_tracker(cluster, sweep->letters);
 	if (rc != 0)
 		return rc;
-	tracker = find_tracker(&cluster->machine.logs, sweep->letters->id);
+	tracker = letters_tracker(&cluster->machine.logs, sweep->letters->id);
 	*id = tracker->reader.id;
 	return can_track(cluster, tracker, offset) ? 0 : -EOVERFLOW;
 }
@@ -111,26 +67,26 @@ static int admit(struct cluster *cluster, uint32_t size)
 {
 	if (!members_full(cluster) && room_for_records(cluster, size))
 		return 0;
-	chore_retry(cluster);
+	disk_retry_chores(cluster);
 	return -ENOSPC;
 }
 
-static int send_back(struct sweep *sweep, struct aside_copy *copy)
+static int send_back(struct sweep *sweep, struct letters_copy *copy)
 {
 	struct cluster *cluster = sweep->cluster;
 	struct log_frame *frame = NULL;
-	int rc = aside_must_wait(cluster) ? VERDICT_IGNORE : admit(cluster, 0);
+	int rc = propose_must_wait(cluster) ? VERDICT_IGNORE : admit(cluster, 0);
 	if (rc == 0)
 		rc = prepare_tracker(sweep, copy->original->offset, &copy->reader);
 	if (rc == 0)
-		rc = aside_frame(cluster, copy, &frame);
+		rc = letters_frame(cluster, copy, &frame);
 	if (rc == 0)
 		rc = admit(cluster, log_frame_size(frame));
 	if (rc == 0)
-		rc = aside_submit(cluster, frame);
+		rc = propose_records(cluster, frame);
 	if (rc == 0) {
 		guard_note_key(cluster, copy->log, copy->attributes->key);
-		dispatch_skip(cluster, copy->reader, copy->original->offset);
+		cluster->hooks->skipped(cluster, copy->reader, copy->original->offset);
 	}
 	log_frame_unref(frame);
 	return rc;
@@ -140,7 +96,7 @@ static int send_back(struct sweep *sweep, struct aside_copy *copy)
  * lookup may have missed a change. */
 static int judge_key(const struct sweep *sweep, struct service_bytes key)
 {
-	const struct redrive *redrive = &sweep->cluster->logs.redrive;
+	const struct redrive *redrive = &sweep->cluster->readers.redrive;
 	if (!sweep->log->compact || key.data == NULL || MUTANT(REDRIVE_ROLLS_BACK))
 		return 0;
 	if (sweep->counts[PASSED] >= redrive->key_count)
@@ -159,7 +115,8 @@ static int judge_key(const struct sweep *sweep, struct service_bytes key)
 static int handle(struct sweep *sweep, const struct service_record *record, const void *value)
 {
 	struct service_attributes attributes;
-	struct aside_copy copy = {.original = record, .value = value, .attributes = &attributes, .log = sweep->log->id};
+	struct letters_copy copy = {
+		.original = record, .value = value, .attributes = &attributes, .log = sweep->log->id};
 	if (next_waiting(&sweep->cluster->machine.logs, sweep->letters, record->offset) != record->offset &&
 	    !MUTANT(REDRIVE_REPEATS))
 		return 0;
@@ -241,7 +198,7 @@ static bool is_current(const struct letter *letter, const struct service_read *f
 /* For a log with too many keys: has only those of the range's remaining letters indexed. */
 static int narrow_index(struct cluster *cluster)
 {
-	const struct redrive *redrive = &cluster->logs.redrive;
+	const struct redrive *redrive = &cluster->readers.redrive;
 	struct table keys = {0};
 	struct table_place place;
 	struct letter letter;
@@ -261,7 +218,7 @@ static int narrow_index(struct cluster *cluster)
 /* Moves on to the next letter, unless this one has to be looked up again. */
 static void take_lookup(struct cluster *cluster, int status)
 {
-	struct redrive *redrive = &cluster->logs.redrive;
+	struct redrive *redrive = &cluster->readers.redrive;
 	struct service_read *lookup = &redrive->lookup;
 	struct redrive_key found = {status, status == 0 ? lookup->record.offset : SERVICE_VERSION_NONE, lookup->as_of};
 	struct letter letter;
@@ -280,7 +237,7 @@ static void lookup_done(struct service_read *read, void *arg);
 /* Goes on with the keys of the range that was read. DONE or PENDING. */
 static int look_up_keys(struct cluster *cluster)
 {
-	struct redrive *redrive = &cluster->logs.redrive;
+	struct redrive *redrive = &cluster->readers.redrive;
 	struct letter letter;
 	while (redrive->compacted && redrive->key_count < REDRIVE_KEYS_MAX && !cluster->stopping &&
 	       next_letter(&redrive->read, &(uint32_t){redrive->position}, &letter)) {
@@ -299,16 +256,16 @@ static int look_up_keys(struct cluster *cluster)
 /* Goes on after a read that had to wait. */
 static void resume(struct cluster *cluster)
 {
-	struct redrive *redrive = &cluster->logs.redrive;
+	struct redrive *redrive = &cluster->readers.redrive;
 	assert(redrive->state == REDRIVE_READING);
 	if (look_up_keys(cluster) == SERVICE_PENDING)
 		return;
 	/* The parked command that asked takes the range. Then the next one may begin its own read. */
 	redrive->state = REDRIVE_READ;
-	promise_resume(cluster);
+	cluster->hooks->retry_requests(cluster);
 	service_read_end(&cluster->service, &redrive->read);
 	redrive->state = REDRIVE_IDLE;
-	promise_resume(cluster);
+	cluster->hooks->retry_requests(cluster);
 }
 
 static void lookup_done(struct service_read *read, void *arg)
@@ -324,7 +281,7 @@ static void read_done(struct service_read *read, void *arg);
 /* Begins to read a range. One that meets damage is read again as its first record alone. DONE or PENDING. */
 static int read_range(struct cluster *cluster, uint32_t log, uint64_t offset, uint32_t size)
 {
-	struct service_read *read = &cluster->logs.redrive.read;
+	struct service_read *read = &cluster->readers.redrive.read;
 	for (;; size = 1) {
 		*read = (struct service_read){.kind = SERVICE_RANGE, .log = log, .offset = offset, .size = size};
 		const int rc = service_read(&cluster->service, read, read_done, cluster);
@@ -360,7 +317,7 @@ static int take_read(struct sweep *sweep, const struct service_read *read)
 static int read_and_handle(struct sweep *sweep)
 {
 	struct cluster *cluster = sweep->cluster;
-	struct redrive *redrive = &cluster->logs.redrive;
+	struct redrive *redrive = &cluster->readers.redrive;
 	struct service_read *read = &redrive->read;
 	if (redrive->state == REDRIVE_READ && redrive->log == sweep->log->id && read->log == sweep->letters->id &&
 	    read->offset == sweep->control->offset)

@@ -1,7 +1,7 @@
 /* SERVICE_REDRIVE (service/readers/letters.h): sends dead letters back to their log.
  *
  * The leader keeps nothing between two commands. For each it reads one range of the dead-letter log, proposes an entry
- * for each letter there that waits (queue/aside.h), and answers with counts. It judges by the machine, which includes
+ * for each letter there that waits (logs/letters.h), and answers with counts. It judges by the machine, which includes
  * uncommitted entries, so neither a repeated command nor a concurrent one sends a letter again. The member that was
  * asked moves the caller's range on, past all that is sent or trimmed.
  *
@@ -49,8 +49,5 @@ struct redrive {
 int redrive_take(struct cluster *cluster, const struct control *control, uint64_t *value);
 /* Updates the command's argument with the leader's answer. */
 void redrive_finish(const struct cluster *cluster, struct service_command *command);
-/* As leader, before a pass: gives a dead-letter log its SERVICE_REDRIVE_READER, so that the pass spares the letters
- * that wait. -EMLINK, or as entries_propose. */
-int redrive_protect(struct cluster *cluster, uint32_t log);
 
 #endif

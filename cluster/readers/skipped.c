@@ -16,18 +16,24 @@ static void report(const struct cluster *cluster, const struct readers_row *row)
 	              OBSERVE_NUMBER("total", row->reader.skipped));
 }
 
-void skipped_look(struct cluster *cluster, uint64_t now_ms)
+bool skipped_busy(const struct cluster *cluster)
 {
+	return cluster->readers.skipped_ms != 0;
+}
+
+void skipped_look(struct cluster *cluster)
+{
+	const uint64_t now_ms = cluster_now(cluster);
 	const struct readers *readers = &cluster->logs.served.readers;
 	unsigned sent = 0;
-	if (cluster->logs.skipped_ms == 0 || now_ms < cluster->logs.skipped_ms)
+	if (cluster->readers.skipped_ms == 0 || now_ms < cluster->readers.skipped_ms)
 		return;
-	cluster->logs.skipped_ms = 0;
+	cluster->readers.skipped_ms = 0;
 	for (uint32_t i = 0; i < readers->count; i++) {
 		struct readers_row *row = readers->rows[i];
 		if (row->unreported == 0)
 			continue;
-		cluster->logs.skipped_ms = now_ms + ROUND_MS;
+		cluster->readers.skipped_ms = now_ms + ROUND_MS;
 		if (sent == EVENTS_MAX || now_ms < row->quiet_ms)
 			continue;
 		report(cluster, row);
@@ -39,12 +45,11 @@ void skipped_look(struct cluster *cluster, uint64_t now_ms)
 
 void skipped_follow(struct cluster *cluster)
 {
-	struct readers *readers = &cluster->logs.served.readers;
-	if (readers->newly_skipped == 0)
+	const uint64_t count = cluster->logs.served.readers.newly_skipped;
+	if (count == 0)
 		return;
-	observe_add(OBSERVE_SKIPPED_RECORDS, readers->newly_skipped);
-	readers->newly_skipped = 0;
-	if (cluster->logs.skipped_ms == 0)
-		cluster->logs.skipped_ms = 1;
-	skipped_look(cluster, cluster_now(cluster));
+	observe_add(OBSERVE_SKIPPED_RECORDS, count);
+	if (cluster->readers.skipped_ms == 0)
+		cluster->readers.skipped_ms = 1;
+	skipped_look(cluster);
 }

@@ -8,13 +8,13 @@
 
 bool stranded_is(const struct cluster *cluster)
 {
-	return cluster->retention.full && !progress_keeps_up(cluster) && !cluster->members.progress.hung &&
+	return cluster->storage.full && !progress_keeps_up(cluster) && !cluster->members.progress.hung &&
 	       cluster->leader != 0 && !cluster_leads(cluster) && !cluster_detached(cluster) && !MUTANT(STRANDED_WAITS);
 }
 
 const struct readers_row *stranded_row(const struct cluster *cluster, uint32_t reader)
 {
-	const struct stranded *const stranded = &cluster->logs.holds.stranded;
+	const struct stranded *const stranded = &cluster->readers.holds.stranded;
 	const bool knows = stranded->has_table && reader <= stranded->table.readers.last_id;
 	return readers_row(knows ? &stranded->table.readers : &cluster->logs.served.readers, reader);
 }
@@ -27,7 +27,7 @@ int64_t stranded_backlog(const struct cluster *cluster, const struct readers_row
 
 void stranded_drop_table(struct cluster *cluster)
 {
-	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	struct stranded *const stranded = &cluster->readers.holds.stranded;
 	if (stranded->has_table)
 		catalog_finish(&stranded->table);
 	stranded->has_table = false;
@@ -38,7 +38,7 @@ void stranded_drop_table(struct cluster *cluster)
 bool stranded_skips_wait(const struct cluster *cluster, const struct service_command *command, int *status)
 {
 	if (command->kind == SERVICE_PLACES)
-		return cluster->logs.holds.stranded.needs_table;
+		return cluster->readers.holds.stranded.needs_table;
 	/* The mount asks this before it opens a reader's file. It would fail in the same way at its deadline. */
 	const bool fails = command->kind == SERVICE_FIND_READERS && stranded_is(cluster) &&
 	                   cluster->members.progress.stalled;
@@ -48,7 +48,7 @@ bool stranded_skips_wait(const struct cluster *cluster, const struct service_com
 
 static void ask(struct cluster *cluster)
 {
-	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	struct stranded *const stranded = &cluster->readers.holds.stranded;
 	const struct message question = {
 		.type = MESSAGE_REFILL, .term = core_term(cluster->core), .round = stranded->question};
 	stranded->asked_ms = cluster_now(cluster);
@@ -58,19 +58,19 @@ static void ask(struct cluster *cluster)
 /* Whether the leader is still the one that has got the wishes. Another one may not have applied their entry yet. */
 static bool has_same_leader(const struct cluster *cluster)
 {
-	return cluster->leader != 0 && core_term(cluster->core) == cluster->logs.holds.table->sent_term;
+	return cluster->leader != 0 && core_term(cluster->core) == cluster->readers.holds.table->sent_term;
 }
 
 static void answer(struct cluster *cluster, int status)
 {
-	cluster->logs.holds.stranded.question = 0;
-	claims_note_all(cluster->logs.holds.table);
+	cluster->readers.holds.stranded.question = 0;
+	claims_note_all(cluster->readers.holds.table);
 	hold_take_answer(cluster, status);
 }
 
 void stranded_take_result(struct cluster *cluster, int status)
 {
-	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	struct stranded *const stranded = &cluster->readers.holds.stranded;
 	const bool is_decided = status == 0 || status == -ENOSPC;
 	if (!is_decided || (!stranded->needs_table && !stranded->has_table)) {
 		hold_take_answer(cluster, status);
@@ -88,7 +88,7 @@ void stranded_take_result(struct cluster *cluster, int status)
 
 bool stranded_receive(struct cluster *cluster, const struct message *message)
 {
-	struct stranded *const stranded = &cluster->logs.holds.stranded;
+	struct stranded *const stranded = &cluster->readers.holds.stranded;
 	struct catalog table = {0};
 	if (stranded->question == 0 || message->round != stranded->question)
 		return false;
@@ -104,7 +104,7 @@ bool stranded_receive(struct cluster *cluster, const struct message *message)
 
 void stranded_look(struct cluster *cluster)
 {
-	const struct holds *const holds = &cluster->logs.holds;
+	const struct holds *const holds = &cluster->readers.holds;
 	const uint64_t now_ms = cluster_now(cluster);
 	if (holds->stranded.question == 0)
 		return;

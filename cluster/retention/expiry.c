@@ -24,7 +24,7 @@ static uint64_t step_ms(uint64_t limit_ns)
 /* Whether records from before the start may be judged by their times yet. */
 static bool trusts_clock(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	if (clock_steady(cluster) || MUTANT(AGE_BY_ANY_CLOCK))
 		return !cluster->clock.far && cluster->clock.time_ns >= CLOCK_SET_NS;
 	if (expiry->told_steady_ms != cluster->clock.steady_ms)
@@ -39,12 +39,12 @@ static bool trusts_clock(struct cluster *cluster)
 /* This member has had the entries below this one for longer than a limit; 0: none. */
 static uint64_t first_young(const struct cluster *cluster, uint64_t limit_ns)
 {
-	return age_older(&cluster->retention.expiry.age, limit_ns / 1000000u + 1, cluster_now(cluster));
+	return age_older(&cluster->expiry.age, limit_ns / 1000000u + 1, cluster_now(cluster));
 }
 
 static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time_ns, uint64_t limit_ns)
 {
-	const struct expiry *expiry = &cluster->retention.expiry;
+	const struct expiry *expiry = &cluster->expiry;
 	if (entry < first_young(cluster, limit_ns))
 		return PAST;
 	if (entry > expiry->start_entry || !trusts_clock(cluster))
@@ -58,10 +58,10 @@ static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time
 /* Narrows the search by the read's answer. */
 static void take(struct cluster *cluster, int status)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	const struct log_read *read = &expiry->read;
 	if (status != 0)
-		reads_failed(cluster, read, status);
+		disk_read_failed(cluster, read, status);
 	if (read->kind == LOG_READ_LOCATE) {
 		/* Where the record is damaged, the log's growth brings another one to that place. */
 		expiry->trim.offset = status == 0 ? read->record.offset : 0;
@@ -98,7 +98,7 @@ static bool has_grown(const struct service_log *log)
  * is not. */
 static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now_ms)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	const struct service_log *log = &row->log;
 	const bool aged = log->retain_ns > 0 && now_ms >= row->look_ms && log->first_offset < log->next_offset;
 	if (!aged && (!has_grown(log) || row->sized_end == log->stream_end))
@@ -124,24 +124,17 @@ static bool may_trim(const struct cluster *cluster)
 	       (!catalog_active(table) || (!table->lost && !cluster->logs.served.lost));
 }
 
-/* What cannot be proposed now is looked at again. */
-static void check_proposed(struct cluster *cluster, int status)
-{
-	if (status == -ENOMEM || status == -ENOTRECOVERABLE)
-		cluster_check(cluster, status, "cannot add a trim to the Raft log");
-}
-
 static void trim_only(struct cluster *cluster, uint64_t offset)
 {
 	const struct control trim = {.type = CONTROL_TRIM, .offset = offset};
 	if (offset > cluster->machine.first_offset && offset <= cluster->applied.next_offset)
-		check_proposed(cluster, command_propose(cluster, &trim));
+		propose_check(cluster, propose_control(cluster, &trim));
 }
 
 /* Ends a search at level 1. Records that it could not judge go with their segment, or when the whole log is past. */
 static void propose_only(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	struct log_oldest oldest;
 	struct log_tail head;
 	if (catalog_active(&cluster->machine.logs) || cluster->machine.retain_ns != expiry->log.retain_ns)
@@ -163,7 +156,7 @@ static int cut_part(struct cluster *cluster, struct control *trim, const struct 
 {
 	int rc = found ? 0 : border_find_position(cluster, trim, log);
 	if (rc == 0)
-		rc = command_propose(cluster, trim);
+		rc = propose_control(cluster, trim);
 	if (rc == 0)
 		border_report_cut(log, trim->offset);
 	return rc;
@@ -171,7 +164,7 @@ static int cut_part(struct cluster *cluster, struct control *trim, const struct 
 
 static void propose(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, expiry->log.id);
 	struct catalog_row *served = catalog_row(&cluster->logs.served, expiry->log.id);
 	if (row == NULL || served == NULL || row->log.retain_bytes != expiry->log.retain_bytes ||
@@ -196,7 +189,7 @@ static void propose(struct cluster *cluster)
 	struct control exact = expiry->trim;
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
-		rc = command_trim(cluster, &expiry->trim, &row->log, found);
+		rc = border_trim(cluster, &expiry->trim, &row->log, found);
 	/* No whole part can go. The records' times have failed to end this one, or the cap keeps it from ending. */
 	const bool urgent = expiry->read.kind == LOG_READ_LOCATE
 	                            ? border_is_beyond_cap(&row->log) && !MUTANT(PART_BLOCKS_WRITERS)
@@ -204,7 +197,7 @@ static void propose(struct cluster *cluster)
 	if (rc == 0 && urgent && row->log.first_offset == expiry->log.first_offset &&
 	    exact.offset > row->log.first_offset)
 		rc = cut_part(cluster, &exact, &row->log, found);
-	check_proposed(cluster, rc);
+	propose_check(cluster, rc);
 }
 
 static void read_done(void *arg, struct log_read *read);
@@ -212,10 +205,10 @@ static void read_done(void *arg, struct log_read *read);
 /* Goes on with the search until it ends, or a read has to wait. */
 static void search(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	while (expiry->low < expiry->high) {
 		const int rc = log_read_begin(cluster->log, &expiry->read);
-		expiry->out = rc == 0 && !reads_run(cluster, &expiry->read, read_done);
+		expiry->out = rc == 0 && !disk_read(cluster, &expiry->read, read_done);
 		if (expiry->out)
 			return;
 		take(cluster, rc == 0 ? log_read_end(cluster->log, &expiry->read) : rc);
@@ -229,7 +222,7 @@ static void search(struct cluster *cluster)
 /* Level 1 has no table: its only log gets a row here. That has no limit in bytes, since whole segments go by size. */
 static void look_at_only(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	struct catalog_row *row = &expiry->only;
 	struct log_oldest oldest;
 	struct log_stat stat;
@@ -254,7 +247,7 @@ static void look_at_only(struct cluster *cluster)
 
 static void go_on(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	const struct catalog *table = &cluster->logs.served;
 	const uint64_t now_ms = cluster_now(cluster);
 	while (expiry->turn < table->count && expiry->left > 0 && !expiry->out && may_trim(cluster)) {
@@ -274,13 +267,13 @@ bool expiry_wanted(const struct cluster *cluster)
 
 void expiry_start(struct cluster *cluster)
 {
-	cluster->retention.expiry.start_entry = cluster->applied.entry;
-	age_note(&cluster->retention.expiry.age, cluster->applied.entry + 1, cluster_now(cluster));
+	cluster->expiry.start_entry = cluster->applied.entry;
+	age_note(&cluster->expiry.age, cluster->applied.entry + 1, cluster_now(cluster));
 }
 
 void expiry_look(struct cluster *cluster)
 {
-	struct expiry *expiry = &cluster->retention.expiry;
+	struct expiry *expiry = &cluster->expiry;
 	age_note(&expiry->age, cluster->applied.entry + 1, cluster_now(cluster));
 	if (!catalog_active(&cluster->machine.logs) && expiry_wanted(cluster) && may_trim(cluster))
 		look_at_only(cluster);
@@ -303,7 +296,7 @@ bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_r
 static void read_done(void *arg, struct log_read *read)
 {
 	struct cluster *cluster = arg;
-	cluster->retention.expiry.out = false;
+	cluster->expiry.out = false;
 	take(cluster, log_read_end(cluster->log, read));
 	if (may_trim(cluster))
 		search(cluster);

@@ -71,7 +71,7 @@ int collect_lacking(const struct cluster *cluster, const struct spans *spans, st
 		struct log_span span = spans->all[i];
 		uint64_t position;
 		const uint64_t own = catalog_floor(&cluster->logs.served, span.log, &position);
-		const uint64_t other = catalog_floor(&cluster->retention.refill.floors, span.log, &position);
+		const uint64_t other = catalog_floor(&cluster->storage.refill.floors, span.log, &position);
 		span.offset = own > span.offset ? own : span.offset;
 		span.offset = other > span.offset ? other : span.offset;
 		if (add_lacking(cluster, span, lacking, &capacity) != 0) {
@@ -89,7 +89,7 @@ static void miss(struct cluster *cluster, struct collector *collector, int statu
 {
 	struct log_span *span = &collector->wanted.all[collector->turn];
 	const struct log_read *read = &collector->read;
-	reads_failed(cluster, read, status);
+	disk_read_failed(cluster, read, status);
 	collector->missed = true;
 	collector->unreadable = collector->unreadable || read->unreadable;
 	/* EIO is passed over in a pack, and in a store once the scrub has met it, too. */
@@ -125,7 +125,7 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 		const int rc = log_read_begin(cluster->log, read);
 		if (rc == 0) {
 			collector->out = true;
-			reads_send(cluster, read, read_done);
+			disk_send(cluster, read, read_done);
 			return;
 		}
 		read->record.entry = 0;

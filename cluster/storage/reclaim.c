@@ -11,44 +11,44 @@
 
 void reclaim_init(struct cluster *cluster, uint32_t segment_size)
 {
-	cluster->retention.reclaim.segment_size = segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : segment_size;
+	cluster->storage.reclaim.segment_size = segment_size == 0 ? LOG_SEGMENT_SIZE_DEFAULT : segment_size;
 }
 
 size_t reclaim_pack_size(const struct cluster *cluster)
 {
-	const size_t size = cluster->retention.reclaim.segment_size / 8;
+	const size_t size = cluster->storage.reclaim.segment_size / 8;
 	return size < RECLAIM_PACK_SIZE ? size : RECLAIM_PACK_SIZE;
 }
 
 void reclaim_soon(struct cluster *cluster, uint64_t delay_ms)
 {
 	const uint64_t at = cluster_now(cluster) + delay_ms;
-	if (!served_by_views(cluster) && cluster->retention.refill.install.type == 0)
+	if (!served_by_views(cluster) && cluster->storage.refill.install.type == 0)
 		return;
-	if (cluster->retention.reclaim.due_ms == 0 || at < cluster->retention.reclaim.due_ms)
-		cluster->retention.reclaim.due_ms = at > 0 ? at : 1;
+	if (cluster->storage.reclaim.due_ms == 0 || at < cluster->storage.reclaim.due_ms)
+		cluster->storage.reclaim.due_ms = at > 0 ? at : 1;
 }
 
 void reclaim_give_up(struct cluster *cluster, uint64_t entry)
 {
-	cluster->retention.reclaim.given_up = entry;
+	cluster->storage.reclaim.given_up = entry;
 	reclaim_soon(cluster, 0);
 }
 
 void reclaim_adopt(struct cluster *cluster, uint64_t entry)
 {
-	cluster->retention.reclaim.adopted = entry;
+	cluster->storage.reclaim.adopted = entry;
 }
 
 void reclaim_keep_recent(struct cluster *cluster)
 {
-	cluster->retention.reclaim.recall_ms = cluster_now(cluster) + cluster->deadline_ms;
+	cluster->storage.reclaim.recall_ms = cluster_now(cluster) + cluster->deadline_ms;
 }
 
 /* Something failed: it is tried again, but not at once. */
 static void back_off(struct cluster *cluster)
 {
-	cluster->retention.reclaim.pause_ms = cluster_now(cluster) + RECLAIM_AGAIN_MS;
+	cluster->storage.reclaim.pause_ms = cluster_now(cluster) + RECLAIM_AGAIN_MS;
 	reclaim_soon(cluster, RECLAIM_AGAIN_MS);
 }
 
@@ -63,13 +63,13 @@ void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t ba
 		return;
 	}
 	observe_add(OBSERVE_ARCHIVED_BYTES, size);
-	cluster->retention.reclaim.job = job;
-	chore_run(cluster, job);
+	cluster->storage.reclaim.job = job;
+	disk_run_chore(cluster, job);
 }
 
 static void write_collected(struct cluster *cluster)
 {
-	struct reclaim *reclaim = &cluster->retention.reclaim;
+	struct reclaim *reclaim = &cluster->storage.reclaim;
 	const size_t size = log_pack_size(reclaim->own.pack);
 	void *data = size == 0 ? NULL : malloc(size);
 	if (data != NULL)
@@ -99,19 +99,19 @@ static void collected(struct cluster *cluster)
 
 static void collect(struct cluster *cluster, struct spans *wanted, bool merging)
 {
-	cluster->retention.reclaim.merging = merging;
-	collect_start(cluster, &cluster->retention.reclaim.own, wanted, reclaim_pack_size(cluster), collected);
+	cluster->storage.reclaim.merging = merging;
+	collect_start(cluster, &cluster->storage.reclaim.own, wanted, reclaim_pack_size(cluster), collected);
 	reclaim_soon(cluster, CHECK_MS);
 }
 
 void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 {
-	cluster->retention.reclaim.job = NULL;
+	cluster->storage.reclaim.job = NULL;
 	/* Logs may have been trimmed while their records were copied. */
 	if (wrote)
 		served_trim(cluster, &cluster->logs.served);
 	/* The pack may have brought what a read missed. */
-	cluster->retention.refill.missed = cluster->retention.refill.missed && !wrote;
+	cluster->storage.refill.missed = cluster->storage.refill.missed && !wrote;
 	if (wrote && status != 0)
 		back_off(cluster);
 	reclaim_soon(cluster, 0);
@@ -132,10 +132,10 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 		reclaim_soon(cluster, CHECK_MS);
 		return false;
 	}
-	cluster->retention.reclaim.vain = 0;
-	cluster->retention.reclaim.unproven = false;
+	cluster->storage.reclaim.vain = 0;
+	cluster->storage.reclaim.unproven = false;
 	/* The segment may have gone without some of its records. */
-	cluster->retention.refill.doubt = cluster->retention.refill.doubt || before == NULL;
+	cluster->storage.refill.doubt = cluster->storage.refill.doubt || before == NULL;
 	/* Without the state at the base, the first segment's spans begin where their logs do. */
 	if (rc == -ENOENT && before == NULL && log_base_lost(cluster->log)) {
 		collect_free(spans);
@@ -185,7 +185,7 @@ static uint64_t floor_of(const void *table, uint32_t id)
  * again. */
 static bool is_worth_it(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
-	const struct reclaim *reclaim = &cluster->retention.reclaim;
+	const struct reclaim *reclaim = &cluster->storage.reclaim;
 	const struct catalog *table = &cluster->logs.served;
 	const struct log_tail *end = &cluster->applied;
 	struct log_stat stat;
@@ -229,7 +229,7 @@ static bool is_due_to_shrink(struct cluster *cluster, const struct log_tail *hea
 	log_stat(cluster->log, &stat);
 	if (!cluster->logs.served.compresses || stat.segments - 1 <= RECLAIM_PLAIN_SEGMENTS)
 		return false;
-	if (stat.segments - 1 > RECLAIM_WAIT_SEGMENTS || chore_lacks_room(cluster))
+	if (stat.segments - 1 > RECLAIM_WAIT_SEGMENTS || disk_lacks_room(cluster))
 		return true;
 	for (size_t i = 0; i < members->count; i++) {
 		const struct peer *peer = peer_known(cluster, members->members[i].id);
@@ -244,13 +244,13 @@ static bool is_due_to_shrink(struct cluster *cluster, const struct log_tail *hea
 
 bool reclaim_has_time(struct cluster *cluster, const struct log_job *job, const struct log_read *read)
 {
-	const struct reclaim *reclaim = &cluster->retention.reclaim;
+	const struct reclaim *reclaim = &cluster->storage.reclaim;
 	struct log_stat stat;
 	if (!cluster->logs.served.compresses || (job != NULL ? job != reclaim->job : read != &reclaim->own.read))
 		return false;
 	log_stat(cluster->log, &stat);
-	return stat.segments - 1 <= RECLAIM_PLAIN_SEGMENTS + 1 && cluster->retention.refill.install.type == 0 &&
-	       !chore_lacks_room(cluster);
+	return stat.segments - 1 <= RECLAIM_PLAIN_SEGMENTS + 1 && cluster->storage.refill.install.type == 0 &&
+	       !disk_lacks_room(cluster);
 }
 
 /* Whether the archive has damage among these. It is repaired at once: after a restart it would be taken for a good
@@ -271,9 +271,9 @@ static bool has_holes(const struct cluster *cluster, const struct spans *lacking
 static bool is_recalled(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
 	const uint64_t now_ms = cluster_now(cluster);
-	if (now_ms >= cluster->retention.reclaim.recall_ms || !cluster_leads(cluster) || chore_lacks_room(cluster))
+	if (now_ms >= cluster->storage.reclaim.recall_ms || !cluster_leads(cluster) || disk_lacks_room(cluster))
 		return false;
-	const uint64_t young = age_older(&cluster->retention.expiry.age, cluster->deadline_ms, now_ms);
+	const uint64_t young = age_older(&cluster->expiry.age, cluster->deadline_ms, now_ms);
 	for (size_t i = 0; i < cluster->machine.session_count; i++) {
 		const struct machine_session *session = cluster->machine.sessions[i];
 		for (uint32_t k = 0; session->key == 0 && k < session->count; k++) {
@@ -288,8 +288,8 @@ static bool is_recalled(const struct cluster *cluster, const struct log_tail *ba
 /* Archives the first segment, or lets it go when that is done. True when it did either. */
 static bool reclaim_head(struct cluster *cluster, const struct log_tail *base)
 {
-	struct reclaim *reclaim = &cluster->retention.reclaim;
-	const bool installs = cluster->retention.refill.install.type != 0;
+	struct reclaim *reclaim = &cluster->storage.reclaim;
+	const bool installs = cluster->storage.refill.install.type != 0;
 	struct spans lacking = {0};
 	struct log_tail head;
 	if (!log_head(cluster->log, &head))
@@ -340,22 +340,21 @@ static void merge(struct cluster *cluster)
 static void prepare_install(struct cluster *cluster, const struct log_tail *base)
 {
 	const struct spans none = {0};
-	if (!catalog_active(&cluster->retention.refill.floors))
+	if (!catalog_active(&cluster->storage.refill.floors))
 		refill_ask(cluster, &none);
-	else if (log_archive_provisional(cluster->log) != 0 || cluster->retention.refill.number != 0 ||
-	         ((!load_spans(cluster, &cluster->retention.reclaim.base, base, NULL) ||
-	           !reclaim_head(cluster, base)) &&
-	          !cluster->logs.lookups.out))
-		refill_ask(cluster, &cluster->retention.refill.wanted);
+	else if (log_archive_provisional(cluster->log) != 0 || cluster->storage.refill.number != 0 ||
+	         ((!load_spans(cluster, &cluster->storage.reclaim.base, base, NULL) || !reclaim_head(cluster, base)) &&
+	          !cluster->lookups.out))
+		refill_ask(cluster, &cluster->storage.refill.wanted);
 }
 
 static void look(struct cluster *cluster)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	struct log_tail base;
 	log_base(cluster->log, &base);
-	if (chore_lacks_room(cluster))
-		cluster->retention.reclaim.full_entry = cluster->applied.entry;
+	if (disk_lacks_room(cluster))
+		cluster->storage.reclaim.full_entry = cluster->applied.entry;
 	if (refill->install.type != 0) {
 		prepare_install(cluster, &base);
 		return;
@@ -368,9 +367,9 @@ static void look(struct cluster *cluster)
 		reclaim_soon(cluster, CHECK_MS);
 		return;
 	}
-	if (!load_spans(cluster, &cluster->retention.reclaim.base, &base, NULL))
+	if (!load_spans(cluster, &cluster->storage.reclaim.base, &base, NULL))
 		return;
-	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->retention.reclaim.base);
+	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->storage.reclaim.base);
 	refill->unsure = refill->unsure && refill->doubt;
 	/* The archive need not have what a read has missed. An index that was made of a damaged store before the start
 	 * lacks the runs that were lost there, and nothing tells which one it is. */
@@ -383,7 +382,7 @@ static void look(struct cluster *cluster)
 
 void reclaim_start(struct cluster *cluster)
 {
-	struct reclaim *reclaim = &cluster->retention.reclaim;
+	struct reclaim *reclaim = &cluster->storage.reclaim;
 	if (reclaim->due_ms == 0 || reclaim->own.out || cluster_now(cluster) < reclaim->due_ms ||
 	    cluster_now(cluster) < reclaim->pause_ms || core_installing(cluster->core))
 		return;
@@ -396,9 +395,9 @@ void reclaim_start(struct cluster *cluster)
 
 void reclaim_finish(struct cluster *cluster)
 {
-	collect_free(&cluster->retention.reclaim.base);
-	collect_free(&cluster->retention.reclaim.head);
-	collect_finish(&cluster->retention.reclaim.own);
+	collect_free(&cluster->storage.reclaim.base);
+	collect_free(&cluster->storage.reclaim.head);
+	collect_finish(&cluster->storage.reclaim.own);
 	refill_finish(cluster);
-	log_read_finish(&cluster->retention.expiry.read);
+	log_read_finish(&cluster->expiry.read);
 }

@@ -25,20 +25,20 @@ struct row {
 
 void refill_suspect(struct cluster *cluster)
 {
-	cluster->retention.refill.doubt = cluster->retention.refill.missed = true;
+	cluster->storage.refill.doubt = cluster->storage.refill.missed = true;
 	reclaim_soon(cluster, CHECK_MS);
 	cluster->host->wake_soon(cluster->host);
 }
 
 void refill_doubt(struct cluster *cluster)
 {
-	cluster->retention.refill.doubt = true;
+	cluster->storage.refill.doubt = true;
 	reclaim_soon(cluster, 0);
 }
 
 void refill_loaded(struct cluster *cluster)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	served_trim(cluster, &refill->floors);
 	if (refill->install.type == 0 && catalog_active(&cluster->logs.served))
 		catalog_finish(&refill->floors);
@@ -52,9 +52,9 @@ void refill_loaded(struct cluster *cluster)
 static void tell_lack(struct cluster *cluster, const struct log_span *span)
 {
 	struct service_log log;
-	if (cluster_now(cluster) < cluster->retention.refill.tell_ms || !served_log(cluster, span->log, &log))
+	if (cluster_now(cluster) < cluster->storage.refill.tell_ms || !served_log(cluster, span->log, &log))
 		return;
-	cluster->retention.refill.tell_ms = cluster_now(cluster) + TELL_MS;
+	cluster->storage.refill.tell_ms = cluster_now(cluster) + TELL_MS;
 	observe_event(OBSERVE_WARNING, "records_missing", OBSERVE_TEXT("log", log.name),
 	              OBSERVE_NUMBER("first_offset", span->offset), OBSERVE_NUMBER("next_offset", span->next_offset));
 }
@@ -69,7 +69,7 @@ static struct refill_lack lack_of(const struct spans *lacking)
 
 static void send_question(struct cluster *cluster, uint64_t member, const struct spans *lacking)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	if (refill->first_row >= lacking->count)
 		refill->first_row = 0;
 	const size_t left = lacking->count - refill->first_row, count = left < ROWS_MAX ? left : ROWS_MAX;
@@ -96,7 +96,7 @@ static void send_question(struct cluster *cluster, uint64_t member, const struct
 
 bool refill_ask(struct cluster *cluster, const struct spans *spans)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	const bool installs = refill->install.type != 0;
 	struct spans lacking;
 	const bool lacks = collect_lacking(cluster, spans, &lacking) != 0 || lacking.count > 0 ||
@@ -110,7 +110,7 @@ bool refill_ask(struct cluster *cluster, const struct spans *spans)
 		send_question(cluster, installs ? refill->install.from : mend_next_peer(cluster, &refill->turn),
 		              &lacking);
 	}
-	if (spans == &cluster->retention.reclaim.base)
+	if (spans == &cluster->storage.reclaim.base)
 		refill->lacks = lacks && (!refill->unsure || cluster_leads(cluster));
 	collect_free(&lacking);
 	return lacks;
@@ -118,7 +118,7 @@ bool refill_ask(struct cluster *cluster, const struct spans *spans)
 
 void refill_ask_trims(struct cluster *cluster, uint64_t member)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	if (refill->install.type != 0 || cluster_now(cluster) < refill->asked_ms + RECLAIM_AGAIN_MS)
 		return;
 	refill->asked_ms = cluster_now(cluster);
@@ -139,7 +139,7 @@ size_t refill_decode_table(const struct message *message, struct catalog *table)
 
 static void take_answer(struct cluster *cluster, const struct message *message)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	const unsigned char *data = message->data;
 	const bool installs = refill->install.type != 0;
 	struct catalog table = {0};
@@ -173,7 +173,7 @@ static void take_answer(struct cluster *cluster, const struct message *message)
 
 bool refill_write(struct cluster *cluster)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	if (refill->pack == NULL)
 		return false;
 	reclaim_write(cluster, refill->pack, refill->pack_size, refill->install.install.base.entry);
@@ -241,7 +241,7 @@ static size_t encode_floors(struct cluster *cluster)
 
 void refill_serve(struct cluster *cluster)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	const struct log_pack *pack = refill->serving.pack;
 	if (pack == NULL || refill->serving.out)
 		return;
@@ -268,7 +268,7 @@ void refill_serve(struct cluster *cluster)
 /* One question at a time: others are asked again. */
 static void take_question(struct cluster *cluster, const struct message *message)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	const struct peer *peer = peer_find(cluster, message->from, false);
 	struct spans wanted = {.count = message->size / sizeof(struct row)};
 	if (refill->serving.pack != NULL || (!served_by_views(cluster) && wanted.count > 0) || peer == NULL ||
@@ -294,7 +294,7 @@ void refill_receive(struct cluster *cluster, const struct message *message)
 {
 	if (message->type == MESSAGE_REFILL)
 		take_question(cluster, message);
-	else if (!stranded_receive(cluster, message))
+	else
 		take_answer(cluster, message);
 }
 
@@ -324,19 +324,19 @@ static bool would_install(const struct cluster *cluster, const struct message *i
  * while the segments here may have these. */
 static bool has_all(const struct cluster *cluster)
 {
-	const struct refill *refill = &cluster->retention.refill;
+	const struct refill *refill = &cluster->storage.refill;
 	struct spans lacking;
 	if (collect_lacking(cluster, &refill->wanted, &lacking) != 0)
 		return false;
 	const struct refill_lack lack = lack_of(&lacking);
 	collect_free(&lacking);
 	return lack.records == 0 || (refill->vain >= RECLAIM_TRIES && lack.entry == refill->refused.entry &&
-	                             lack.records <= refill->refused.records && !cluster->retention.reclaim.unproven);
+	                             lack.records <= refill->refused.records && !cluster->storage.reclaim.unproven);
 }
 
 bool refill_admits(struct cluster *cluster, const struct message *install, const struct machine *machine)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	const struct log_tail *base = &install->install.base;
 	if (!install->install.archived || !would_install(cluster, install))
 		return true;
@@ -366,13 +366,13 @@ bool refill_admits(struct cluster *cluster, const struct message *install, const
 
 void refill_release(struct cluster *cluster)
 {
-	struct refill *refill = &cluster->retention.refill;
+	struct refill *refill = &cluster->storage.refill;
 	if (refill->install.type == 0 || cluster->peers.held.message.type != 0)
 		return;
 	if (would_install(cluster, &refill->install) && !cluster_detached(cluster) && !cluster->stopping) {
 		if (!has_all(cluster))
 			return;
-		receive_hold(cluster, &refill->install, (unsigned char *)refill->install.data);
+		peer_hold(cluster, &refill->install, (unsigned char *)refill->install.data);
 		refill->install.data = NULL;
 	} else {
 		/* Entries may come that these call dead, and are served here until their trim comes. */
@@ -383,7 +383,7 @@ void refill_release(struct cluster *cluster)
 
 void refill_finish(struct cluster *cluster)
 {
-	forget_install(&cluster->retention.refill);
-	catalog_finish(&cluster->retention.refill.floors);
-	collect_finish(&cluster->retention.refill.serving);
+	forget_install(&cluster->storage.refill);
+	catalog_finish(&cluster->storage.refill.floors);
+	collect_finish(&cluster->storage.refill.serving);
 }

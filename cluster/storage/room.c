@@ -54,7 +54,7 @@ bool room_is_short(const struct cluster *cluster)
 
 bool room_is_filling(const struct cluster *cluster)
 {
-	return room_is_short(cluster) || !room_for_records(cluster, cluster->retention.reclaim.segment_size / 2);
+	return room_is_short(cluster) || !room_for_records(cluster, cluster->storage.reclaim.segment_size / 2);
 }
 
 /* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the
@@ -97,25 +97,25 @@ int room_admit(struct cluster *cluster, uint32_t size)
 {
 	if (has_room_above_margin(cluster, size + FRAME_OVERHEAD))
 		return 0;
-	chore_retry(cluster);
+	disk_retry_chores(cluster);
 	return -ENOSPC;
 }
 
 int room_admit_setting(struct cluster *cluster, uint32_t size)
 {
 	const bool scarce = room_is_short(cluster);
-	if (scarce && cluster->retention.full_size + size + FRAME_OVERHEAD > SETTINGS_SIZE)
+	if (scarce && cluster->storage.full_size + size + FRAME_OVERHEAD > SETTINGS_SIZE)
 		return -ENOSPC;
 	const int rc = room_admit(cluster, size);
 	if (rc == 0)
-		cluster->retention.full_size = scarce ? cluster->retention.full_size + size + FRAME_OVERHEAD : 0;
+		cluster->storage.full_size = scarce ? cluster->storage.full_size + size + FRAME_OVERHEAD : 0;
 	return rc;
 }
 
 /* Copies use the reserves one at a time, so that the followers' reports include all earlier ones. */
 int room_for_copy(const struct cluster *cluster, bool moves)
 {
-	const uint64_t last = MIN(cluster->retention.copy_entry, cluster->machine.entry);
+	const uint64_t last = MIN(cluster->storage.copy_entry, cluster->machine.entry);
 	if (last > cluster->applied.entry)
 		return VERDICT_WAIT;
 	return majority_has(cluster, moves ? LOG_HEADROOM_MOVES : LOG_HEADROOM_COPIES, last) ? 0 : -ENOSPC;
@@ -129,7 +129,7 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 	if (rc == 0)
 		rc = room_admit(cluster, size);
 	if (rc == 0)
-		cluster->retention.copy_entry = cluster->machine.entry + 1;
+		cluster->storage.copy_entry = cluster->machine.entry + 1;
 	/* Another voter may have room, and no append may come that would make it the leader. */
 	if (rc == -ENOSPC && !members_full(cluster) && !cluster_alone(cluster))
 		members_hand_over(cluster);
@@ -139,32 +139,32 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 /* An overflow store is as large as a pack. */
 static bool removals_move(const struct cluster *cluster)
 {
-	return cluster->retention.removed_size < reclaim_pack_size(cluster);
+	return cluster->storage.removed_size < reclaim_pack_size(cluster);
 }
 
 bool room_delays_removal(struct cluster *cluster, uint32_t size)
 {
-	struct retention *retention = &cluster->retention;
+	struct storage *storage = &cluster->storage;
 	const bool fits = !members_full(cluster) && room_for_records(cluster, size + FRAME_OVERHEAD);
 	const int rc = fits ? 0 : room_for_copy(cluster, removals_move(cluster));
 	if (rc == 0)
-		retention->removal_ms = 0;
+		storage->removal_ms = 0;
 	/* The headroom is gone until reclaim has made room for the next overflow store. */
-	if (rc == -ENOSPC && retention->removal_ms == 0)
-		retention->removal_ms = cluster_now(cluster) + cluster->deadline_ms / 2;
-	return rc == VERDICT_WAIT || cluster_now(cluster) < retention->removal_ms;
+	if (rc == -ENOSPC && storage->removal_ms == 0)
+		storage->removal_ms = cluster_now(cluster) + cluster->deadline_ms / 2;
+	return rc == VERDICT_WAIT || cluster_now(cluster) < storage->removal_ms;
 }
 
 int room_admit_removal(struct cluster *cluster, uint32_t size)
 {
 	const int rc = room_admit_copy(cluster, size, removals_move(cluster));
-	cluster->retention.removed_size += rc == 0 ? size : 0;
+	cluster->storage.removed_size += rc == 0 ? size : 0;
 	return rc;
 }
 
 void room_note_records(struct cluster *cluster)
 {
-	cluster->retention.removed_size = cluster->retention.removal_ms = 0;
+	cluster->storage.removed_size = cluster->storage.removal_ms = 0;
 }
 
 /* ---- A follower ---- */
@@ -200,7 +200,7 @@ static bool takes(struct cluster *cluster, const struct message *append, const s
 
 size_t room_take(struct cluster *cluster, const struct message *append, struct log_frame *const *frames, size_t count)
 {
-	const uint32_t half = cluster->retention.reclaim.segment_size / 2;
+	const uint32_t half = cluster->storage.reclaim.segment_size / 2;
 	size_t size = 0, taken = 0;
 	for (; taken < count; taken++) {
 		size += log_frame_header(frames[taken])->size;
@@ -208,15 +208,15 @@ size_t room_take(struct cluster *cluster, const struct message *append, struct l
 			break;
 	}
 	/* There may be room by the time the next one comes; a heartbeat has none, and only looks. */
-	cluster->retention.full = taken < count || !room_for_records(cluster, half > PROBE_SIZE ? half : PROBE_SIZE);
-	if (cluster->retention.full)
-		chore_retry(cluster);
+	cluster->storage.full = taken < count || !room_for_records(cluster, half > PROBE_SIZE ? half : PROBE_SIZE);
+	if (cluster->storage.full)
+		disk_retry_chores(cluster);
 	return taken;
 }
 
 void room_report(const struct cluster *cluster, struct message_append_result *result)
 {
-	result->full = cluster->retention.full;
+	result->full = cluster->storage.full;
 	result->headroom = result->full ? log_headroom(cluster->log) : 0;
 }
 
@@ -225,7 +225,7 @@ void room_look(struct cluster *cluster)
 	const struct peer *leader = peer_find(cluster, cluster->leader, false);
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	if (!MUTANT(TRIMS_NOT_ASKED) && cluster->retention.full && !cluster_leads(cluster) && leader != NULL &&
+	if (!MUTANT(TRIMS_NOT_ASKED) && cluster->storage.full && !cluster_leads(cluster) && leader != NULL &&
 	    leader->alive.match > tail.entry)
 		refill_ask_trims(cluster, leader->id);
 }

@@ -82,10 +82,8 @@ static void take_finding(struct cluster *cluster, const struct log_scrub *done)
 		return;
 	const bool vote = scrub->at.stage == LOG_SCRUB_CELLS && scrub->at.number == CELL_VOTE;
 	const bool repaired = vote || (done->finding == LOG_SCRUB_FLAWED && !done->failed);
-	if (vote) {
-		cluster->writer.vote_damaged = true;
-		cluster->host->wake_soon(cluster->host);
-	}
+	if (vote)
+		writer_repair_vote(cluster);
 	/* The states are looked at with each checkpoint. */
 	if (scrub->at.stage == LOG_SCRUB_STATES && !repaired && scrub->told_base)
 		return;
@@ -158,7 +156,7 @@ static bool begin(struct cluster *cluster, struct log_scrub *which)
 	scrub->out = which;
 	scrub->at = which->place;
 	scrub->told_damage = log_damage(cluster->log, &damage);
-	chore_run(cluster, job);
+	disk_run_chore(cluster, job);
 	return true;
 }
 

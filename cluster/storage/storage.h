@@ -1,19 +1,7 @@
-/* Keeping no more than is wanted, getting the space back, and working on a full disk. Files outside this folder may
- * read struct retention, and change it only through these functions.
- *
- * **Limits** (expiry.c). The leader proposes a trim of what is past a limit, and all members trim by that entry.
- *
- * By size, at level 1, whole segments go, and the last one stays. Among many logs, a log keeps its newest records that
- * have so many bytes, and up to an eighth more.
- *
- * By age each record goes, with all before it: never sooner than the limit says, and at the latest when it is a quarter
- * older, or two seconds where that is more. The age is what the leader has seen (age.h), so that no clock can be wrong
- * about it. What was there when the leader started goes by the records' times once its clock has been steady for
- * CLUSTER_CLOCK_STEADY_MS (clock.h), or when the leader has had it for as long as the limit.
- *
- * Under whole_parts a trim stops at the beginning of a part. Parts also end by the records' times (border.c), so a
- * record may get twice as old as the limit. Where a wrong clock has given the times, the first part is cut once it is
- * four times as old.
+/* Getting disk space back, and working on a full disk:
+ *   reclaim.c   archives live records, and deletes segments       collect.c   reads records into a pack
+ *   refill.c    fetches records that the archive lacks            scrub.c     searches the disk for damage (scrub.h)
+ *   room.c      decides which entries a full disk takes
  *
  * **Space** among many logs comes back through the archive (log/views.h).
  *
@@ -66,7 +54,6 @@
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
 #include "cluster/message.h"
-#include "cluster/retention/age.h"
 
 struct cluster;
 struct machine;
@@ -80,22 +67,6 @@ struct machine;
 #define COMMANDS_SIZE 6144u  /* bytes that the other rows leave to the last one, besides a trim for each log */
 #define SETTINGS_SIZE 40960u /* and records leave these to settings */
 #define ROOM_AHEAD_SIZE_MAX (LOG_SEGMENT_SIZE_DEFAULT / 2) /* uncommitted bytes, from which on records wait */
-
-struct expiry {
-	struct age age;          /* of entries: its offsets are their numbers */
-	uint64_t start_entry;    /* later ones came after the start */
-	uint64_t told_steady_ms; /* the clock's steady_ms at the last event retention_waits */
-	struct catalog_row only; /* the log of level 1 */
-	uint32_t turn;           /* the place in the table of the log that is looked at next */
-	uint32_t left;           /* logs that this look may still search */
-	/* The search for a log's first record to keep: it lies from low to high. */
-	struct log_read read; /* viewed, except at level 1 */
-	bool out;
-	struct service_log log;
-	uint64_t low, high;
-	struct control trim; /* what is known to be past so far */
-	bool overdue;        /* a record is too old to wait for the rest of its part */
-};
 
 /* Stretches of logs. */
 struct spans {
@@ -166,8 +137,7 @@ struct refill {
 	uint64_t asker, asker_number;
 };
 
-struct retention {
-	struct expiry expiry;
+struct storage {
 	struct reclaim reclaim;
 	struct refill refill;
 	bool full;        /* there was no room for an entry of the leader's */
@@ -176,29 +146,6 @@ struct retention {
 	uint64_t removed_size; /* bytes of removals since the disks last took other records */
 	uint64_t removal_ms;   /* until when removals wait for headroom; 0: the last one found it */
 };
-
-/* ---- expiry.c ---- */
-
-/* Whether some log has a limit. */
-bool expiry_wanted(const struct cluster *cluster);
-void expiry_start(struct cluster *cluster);
-/* Notes how old entries are. As leader: proposes to trim what is past each log's limits. */
-void expiry_look(struct cluster *cluster);
-/* Whether a record of that log is past the log's limits, and the first one that readers with `keep` hold back. */
-bool expiry_awaits(struct cluster *cluster, uint32_t log, const struct service_record *record);
-
-/* ---- border.c ---- */
-
-/* Finds where the record at the control's offset begins in its stream, so that no other member has to. VERDICT_IGNORE
- * if it is not on disk yet, VERDICT_WAIT while it is read, -EIO. */
-int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log);
-/* Under whole_parts, moves a trim with its position back to where its part begins, unless it empties the log.
- * VERDICT_WAIT, -EIO. */
-int border_round(struct cluster *cluster, struct control *trim, const struct service_log *log);
-/* Whether the log's cap would stop its writers before a whole part can go. */
-bool border_is_beyond_cap(const struct service_log *log);
-/* Warns that a part is cut in spite of whole_parts. */
-void border_report_cut(const struct service_log *log, uint64_t offset);
 
 /* ---- room.c ---- */
 
@@ -274,7 +221,7 @@ void reclaim_start(struct cluster *cluster);
 void reclaim_write(struct cluster *cluster, void *data, size_t size, uint64_t base);
 /* A chore has ended with that status; wrote: it was reclaim's job. */
 void reclaim_chore_done(struct cluster *cluster, bool wrote, int status);
-/* Frees all that struct retention holds. */
+/* Frees all that struct storage holds. */
 void reclaim_finish(struct cluster *cluster);
 
 /* ---- refill.c ---- */

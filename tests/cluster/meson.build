@@ -30,7 +30,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'data/recover': [],
     'members/bootstrap': [], 'members/broker': [],
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
-    'commands/survey': [], 'readers/stranded': [], 'retention/parts': [], 'keys/configs': [],
+    'commands/survey': [], 'readers/stranded': [], 'logs/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'commands/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],
@@ -70,7 +70,7 @@ foreach place : ['raft/core', 'raft/core_order', 'raft/shim', 'raft/shim_core', 
 endforeach
 
 # The machine and its commands, without a member around them.
-foreach place : ['retention/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random', 'machine/producers',
+foreach place : ['core/age', 'peers/pace', 'machine/catalog', 'machine/control', 'machine/machine', 'machine/machine_sessions', 'machine/machine_code', 'machine/machine_version', 'machine/machine_random', 'machine/producers',
     'machine/run_lengths']
   name = paths.name(place)
   test('cluster_' + name, executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', 'machine/history.c', 'machine/history_fixture.c',

@@ -108,7 +108,7 @@ static void a_leader_does_not_give_up_entries_that_a_follower_needs(void **state
 	memory_disk_fail_reads(memory_of(0), ".store");
 	several_open(&several, 1);
 	several_pass(&several, OUTAGE_MS);
-	assert_int_equal(harm_cluster(0)->retention.reclaim.given_up, 0);
+	assert_int_equal(harm_cluster(0)->storage.reclaim.given_up, 0);
 	memory_disk_fail_reads(memory_of(0), NULL);
 	expect_no_cost(1);
 }

@@ -144,7 +144,7 @@ unsigned look_level(const struct cluster *cluster)
 
 bool look_lacks_room(const struct cluster *cluster)
 {
-	return chore_lacks_room(cluster);
+	return disk_lacks_room(cluster);
 }
 
 bool look_followers_full(const struct cluster *cluster)
@@ -180,7 +180,7 @@ bool look_lacks_entries(const struct cluster *cluster)
 
 bool look_rosters_unread(const struct cluster *cluster)
 {
-	return cluster->logs.groups.rosters.damaged;
+	return cluster->logs.rosters.damaged;
 }
 
 bool look_pass_pending(const struct cluster *cluster, uint32_t id)
@@ -207,21 +207,21 @@ int __wrap_waiting_wake(struct cluster *cluster, const struct control *control, 
 
 bool look_refills(const struct cluster *cluster)
 {
-	return cluster->retention.refill.pack != NULL &&
-	       cluster->retention.refill.pack == cluster->retention.reclaim.job->data;
+	return cluster->storage.refill.pack != NULL &&
+	       cluster->storage.refill.pack == cluster->storage.reclaim.job->data;
 }
 
 bool look_merges(const struct cluster *cluster)
 {
-	return cluster->retention.reclaim.merging;
+	return cluster->storage.reclaim.merging;
 }
 
 bool look_reclaim_ready(const struct cluster *cluster)
 {
-	const struct reclaim *reclaim = &cluster->retention.reclaim;
+	const struct reclaim *reclaim = &cluster->storage.reclaim;
 	const uint64_t now_ms = cluster_now(cluster);
 	return reclaim->due_ms != 0 && now_ms > reclaim->due_ms && now_ms >= reclaim->pause_ms && !reclaim->own.out &&
-	       !core_installing(cluster->core) && !chore_lacks_room(cluster);
+	       !core_installing(cluster->core) && !disk_lacks_room(cluster);
 }
 
 bool look_sealed(const struct cluster *cluster)

@@ -16,12 +16,18 @@
 
 /* The functions below which the event loop still waits for the disk. They must have external linkage. */
 static const char *const callers[] = {
-	"open_founded",                                                /* the end of a start with --bootstrap */
-	"validate_frames",    "log_truncate_begin", "entries_load_machine", /* a follower cuts its log */
+	"open_founded", /* the end of a start with --bootstrap */
+	"validate_frames",
+	"log_truncate_begin",
+	"entries_load_machine", /* a follower cuts its log */
 	"mend_allows_cut",
-	"groups_rosters_cut", "groups_rosters_mended",                      /* the same two cases, for rosters */
+	"groups_rosters_cut",
+	"groups_rosters_mended", /* the same two cases, for rosters */
 	/* damage is repaired, or passed over */
-	"entries_machine_at", "entries_replay",     "log_set_state", "entries_trim",
+	"entries_machine_at",
+	"entries_replay",
+	"log_set_state",
+	"served_trim_only",
 };
 #define CALLER_COUNT (sizeof callers / sizeof callers[0])
 static_assert(CALLER_COUNT <= WAITS_CALLERS_MAX, "each has a count");

@@ -88,12 +88,15 @@ MAIN_HEADERS = """
 """.split()
 # Other sub-folders of modules need a main header, unless LAYERS or CLUSTER_OWNERS has them.
 UNRESTRICTED = {"log/repair", "fs/caller", "fs/files", "fs/inotify", "fs/keys", "fs/mount"}
-# The fields of struct cluster that a subfolder owns. The files at the top of cluster/ own all others.
+# The fields of struct cluster that a subfolder owns. The folders of CLUSTER_ITSELF own all others together.
+CLUSTER_ITSELF = ("cluster", "cluster/commands", "cluster/core")
 CLUSTER_OWNERS = {
     "appends": "cluster/append",
     "queues": "cluster/queue",
     "sessions": "cluster/session",
-    **{group: "cluster/" + group for group in ("peers", "members", "logs", "retention", "keys", "locks")},
+    "expiry": "cluster/retention",
+    "scrub": "cluster/storage",
+    **{group: "cluster/" + group for group in ("peers", "members", "logs", "storage", "readers", "keys", "locks")},
 }
 # Public headers that continue another one.
 SECOND_DOORS = {
@@ -241,12 +244,12 @@ def callers(source):
 
 def owners(source):
     folder = os.path.dirname(source.path)
-    if folder != "cluster" and folder not in CLUSTER_OWNERS.values():
+    if folder not in (*CLUSTER_ITSELF, *CLUSTER_OWNERS.values()):
         return
     for pattern in FIELD_CHANGES:
         for match in pattern.finditer(source.code):
             owner = CLUSTER_OWNERS.get("peers" if match["base"] == "peer" else match["field"], "cluster")
-            if owner != folder:
+            if owner != ("cluster" if folder in CLUSTER_ITSELF else folder):
                 yield source.line(match.start()), f"only the files in {owner}/ change {match['base']}->{match['field']}"
 
 
@@ -395,7 +398,7 @@ def _sub_folder(header, sources):
 def sub_folders(sources):
     """Yields a line for each breach. sources has all C files by their paths."""
     headers = {os.path.dirname(path): path for path in MAIN_HEADERS}
-    exempt = {*map(folder_of, ROOMS), *LAYERS, *CLUSTER_OWNERS.values(), *UNRESTRICTED}
+    exempt = {*map(folder_of, ROOMS), *LAYERS, *CLUSTER_ITSELF, *CLUSTER_OWNERS.values(), *UNRESTRICTED}
     for folder in sorted({os.path.dirname(path) for path in sources} - exempt):
         room = room_of(folder + "/")
         if headers.get(folder) in sources:

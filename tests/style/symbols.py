@@ -13,7 +13,25 @@ import subprocess
 import sys
 
 # The largest cycle of each has at most a third of the module's files.
-UNTANGLED = ()
+UNTANGLED = ('cluster',)
+
+# The layers of cluster/, from the bottom: folders, or single files. A file uses only its own layer and those below it.
+FEATURES = ('append', 'keys', 'locks', 'queue', 'readers', 'retention')
+CLUSTER_LAYERS = (
+    ('data', 'machine', 'raft', 'transport'),
+    ('core', 'logs', 'members', 'peers', 'storage'),
+    ('session',),
+    FEATURES,
+    ('', 'commands', 'data/recover.c', 'members/bootstrap.c', 'peers/receive.c'),
+)
+# A feature uses no other one, except for these. They must form no cycle.
+BUILDS_ON = {
+    ('append', 'locks'): 'an append may name locks, and is refused unless they are held',
+    ('queue', 'readers'): "a queue's workers are one kind of holder of a reader",
+    ('readers', 'keys'): 'a redrive has the keys of its letters indexed',
+    ('retention', 'keys'): 'a compacted log is trimmed by a pass',
+    ('retention', 'queue'): 'jobs that wait become dead letters before a trim drops them',
+}
 
 
 def objects(build, module):
@@ -64,6 +82,35 @@ def tangles(module, graph):
             yield f'{len(cycle)} of the {len(graph)} files of {module}/ form a cycle; at most a third may'
 
 
+def part_of(source):
+    """Returns the name under which CLUSTER_LAYERS lists a file and the layer's number, or None."""
+    path = source.removeprefix('cluster/')
+    places = {part: number for number, layer in enumerate(CLUSTER_LAYERS) for part in layer}
+    return next(((part, places[part]) for part in (path, os.path.dirname(path)) if part in places), None)
+
+
+def layering(graph, builds_on):
+    """Yields a sentence for each breach of the order in cluster/."""
+    parts = {source: part for source in graph if (part := part_of(source))}
+    for source in sorted(graph.keys() - parts.keys()):
+        yield f'{source} is in no layer: add its folder to CLUSTER_LAYERS'
+    used = set()
+    for source, (part, layer) in sorted(parts.items()):
+        for other in sorted(graph[source].keys() & parts.keys()):
+            other_part, other_layer = parts[other]
+            use = f'{source} uses {", ".join(graph[source][other])} of {other}'
+            used.add((part, other_part))
+            if other_layer > layer:
+                yield f'{use}, which is in a higher layer'
+            elif part in FEATURES and other_part in FEATURES and part != other_part:
+                if (part, other_part) not in builds_on:
+                    yield f'{use}, which is another feature'
+    for feature, other in sorted(builds_on.keys() - used):
+        yield f'{feature}/ does not use {other}/: remove that row of BUILDS_ON'
+    for cycle in cycles({feature: {b: [] for a, b in builds_on if a == feature} for feature in FEATURES}):
+        yield f'BUILDS_ON has a cycle: {", ".join(cycle)}'
+
+
 def show(module, graph):
     for cycle in cycles(graph):
         print(f'{len(cycle)} of the {len(graph)} files of {module}/ form a cycle:')
@@ -77,7 +124,9 @@ def main():
     if len(sys.argv) > 2:
         show(sys.argv[2], uses(objects(build, sys.argv[2])))
         return 0
-    breaches = [line for module in UNTANGLED for line in tangles(module, uses(objects(build, module)))]
+    graphs = {module: uses(objects(build, module)) for module in UNTANGLED}
+    breaches = [line for module, graph in graphs.items() for line in tangles(module, graph)]
+    breaches += layering(graphs['cluster'], BUILDS_ON)
     print('\n'.join(breaches))
     return 1 if breaches else 0
 

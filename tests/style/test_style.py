@@ -208,12 +208,17 @@ class Rules(unittest.TestCase):
             for field, owner, others in (
                 ("cluster->appends", "cluster/append", ("cluster", "cluster/peers")),
                 ("cluster->commit", "cluster", ("cluster/logs", "cluster/retention")),
+                ("cluster->readers", "cluster/readers", ("cluster/core", "cluster/commands", "cluster/queue")),
                 ("peer->lost", "cluster/peers", ("cluster", "cluster/members")),
             ):
                 text = f"void f(void)\n{{\n\t{change.replace('F', field)};\n}}\n"
                 self.assert_fine(owner + "/a.c", text)
                 for other in others:
                     self.assert_breach(other + "/a.c", text, 3, f"only the files in {owner}/ change {field}")
+
+    def test_the_core_and_the_commands_change_the_member_itself(self):
+        for folder in ("cluster/core", "cluster/commands"):
+            self.assert_fine(folder + "/a.c", "void f(void)\n{\n\tcluster->commit = 1;\n}\n")
 
     def test_everyone_reads_the_fields_of_a_cluster(self):
         for read in ("a = F == 1", "a = F <= 1", "a = F != 1", "a[F.b] = 1", "const struct a *a = &F", "f(&F.a)"):

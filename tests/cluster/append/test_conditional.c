@@ -294,11 +294,10 @@ static void the_answer_to_an_older_round_does_not_count(void **state)
 	lose_all(MESSAGE_ECHO);
 	several_tell(&several, 0, &told);
 	several_settle(&several);
-	assert_true(leader->peers.echo.out);
-	struct message answer = {
-		.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->peers.echo.round - 1};
+	assert_true(leader->echo.out);
+	struct message answer = {.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->echo.round - 1};
 	several_forge(&several, 1, 0, &answer);
-	answer.round = leader->peers.echo.round;
+	answer.round = leader->echo.round;
 	answer.term = leader->term - 1;
 	several_forge(&several, 1, 0, &answer);
 	several_settle(&several);
@@ -321,8 +320,7 @@ static void one_voter_counts_once_and_a_standby_not_at_all(void **state)
 	lose_all(MESSAGE_ECHO);
 	several_tell(&several, 0, &told);
 	several_settle(&several);
-	const struct message answer = {
-		.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->peers.echo.round};
+	const struct message answer = {.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->echo.round};
 	/* Of four voters three are needed. */
 	several_forge(&several, 1, 0, &answer);
 	several_forge(&several, 1, 0, &answer);
@@ -344,8 +342,7 @@ static void what_is_asked_during_a_round_waits_for_the_next(void **state)
 	several_settle(&several);
 	several_tell(&several, 0, &told[1]);
 	several_settle(&several);
-	const struct message answer = {
-		.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->peers.echo.round};
+	const struct message answer = {.type = MESSAGE_ECHO_RESULT, .term = leader->term, .round = leader->echo.round};
 	several_forge(&several, 1, 0, &answer);
 	several_settle(&several);
 	assert_int_equal(told[0].answers, 1);
@@ -381,7 +378,7 @@ static void what_a_leader_was_asked_is_forgotten_when_it_is_deposed(void **state
 	assert_int_equal(old->requests.count, 2);
 	assert_int_equal(several_transfer(&several, 0, 1), 0);
 	assert_int_equal(old->requests.count, 0);
-	assert_false(old->peers.echo.out);
+	assert_false(old->echo.out);
 	lose_all(0);
 	several_pass(&several, 2000);
 	assert_int_equal(told[0].answers, 1);

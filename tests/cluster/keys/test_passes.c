@@ -293,7 +293,7 @@ static void a_member_that_is_far_behind_does_not_call_kept_records_trimmed(void 
 	several_found(&several, 3);
 	several_fill(&several, 0, 3, 10);
 	several_expect_equal(&several);
-	entries_trim(several_cluster(&several, 2), 2);
+	served_trim_only(several_cluster(&several, 2), 2);
 	several_cluster(&several, 2)->members.progress.caught_up = false;
 	assert_int_equal(many_read(2, &kept), -EHOSTUNREACH);
 	assert_int_equal(many_read(2, &seek), -EHOSTUNREACH);

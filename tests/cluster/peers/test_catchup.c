@@ -266,14 +266,14 @@ static void a_read_for_a_follower_comes_back_when_nothing_is_left_to_send(void *
 	for (unsigned i = 0; i < 30 && peer->flow.load == NULL; i++)
 		several_pass(&several, 50);
 	assert_non_null(peer->flow.load);
-	assert_int_equal(leader->logs.reads_out, 1);
+	assert_int_equal(leader->reads_out, 1);
 	/* The leader is deposed meanwhile: what waited is no leader's any more. */
 	several_isolate(&several, 0, true);
 	several_pass(&several, 3000);
 	assert_false(cluster_leads(leader));
 	several.stalled[0] = false;
 	several_settle(&several);
-	assert_int_equal(leader->logs.reads_out, 0);
+	assert_int_equal(leader->reads_out, 0);
 	several_isolate(&several, 0, false);
 	several_expect_equal(&several);
 }

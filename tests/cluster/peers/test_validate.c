@@ -304,7 +304,7 @@ static void fill_other(struct cluster *victim, struct message *message)
 		message->alive = (struct message_alive){.match = number(last), .candidate = rarely()};
 		break;
 	default:
-		message->round = number(victim->peers.echo.round);
+		message->round = number(victim->echo.round);
 		break;
 	}
 }

@@ -423,7 +423,7 @@ static void a_job_stays_if_its_dead_letter_log_goes_while_it_is_read(void **stat
 	while (dispatch->aside_reader == 0)
 		assert_true(several_step(&several));
 	const struct control lift = {.type = CONTROL_DELIVERY, .log = jobs_log, .reader = jobs_reader};
-	assert_int_equal(command_propose(member->cluster, &lift), 0);
+	assert_int_equal(propose_control(member->cluster, &lift), 0);
 	assert_true(host_run_read(&member->host, 0) && host_end_read(&member->host, 0));
 	jobs_take(0, 0, 2);
 	assert_int_equal(many_log(0, SERVICE_DEFAULT_LOG).next_offset + many_log(0, jobs_failed).next_offset, 0);

@@ -72,7 +72,7 @@ static void a_holder_gets_the_records_that_its_member_has(void **state)
 	const uint64_t grant = one.grant;
 	recover();
 	assert_true(one.held && one.grant == grant && one.offset == 4);
-	assert_false(several_cluster(&several, FULL)->logs.holds.stranded.has_table);
+	assert_false(several_cluster(&several, FULL)->readers.holds.stranded.has_table);
 }
 
 static void at_the_end_of_those_another_member_goes_on(void **state)

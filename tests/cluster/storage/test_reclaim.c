@@ -301,7 +301,7 @@ static void a_follower_without_room_for_the_live_records_is_full_until_its_disk_
 	many_fill(0, busy, 2 * count, size);
 	many_fill(0, quiet, count, size);
 	several_pass(&several, 8000);
-	assert_true(several_cluster(&several, 2)->retention.full);
+	assert_true(several_cluster(&several, 2)->storage.full);
 	assert_true(many_log(2, quiet).next_offset < count);
 	memory_disk_set_capacity(disk, least + (uint64_t)count * size);
 	several_agree(&several);

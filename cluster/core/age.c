@@ -1,4 +1,4 @@
-#include "cluster/retention/age.h"
+#include "cluster/core/age.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/retention/age.h"
+#include "cluster/core/age.h"
 #include "tests/disk/dice.h"
 
 #define SECOND UINT64_C(1000)

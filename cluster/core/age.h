@@ -3,8 +3,8 @@
  *
  * So a member tells the age of all that was appended since its start without the time of day, which may be wrong and
  * may leap. What was there before is at least as old as the start. */
-#ifndef CLOG_CLUSTER_RETENTION_AGE_H
-#define CLOG_CLUSTER_RETENTION_AGE_H
+#ifndef CLOG_CLUSTER_CORE_AGE_H
+#define CLOG_CLUSTER_CORE_AGE_H
 
 #include <stddef.h>
 #include <stdint.h>
