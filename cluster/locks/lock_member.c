@@ -48,7 +48,7 @@ static bool is_leased(struct cluster *cluster)
 
 static struct lock_claim *find(const struct lock_member *member, uint64_t token)
 {
-	struct lock_claim *claim = LIST_FIRST(&member->by_token[token % LOCKS_BUCKETS]);
+	struct lock_claim *claim = LIST_FIRST(&member->by_token[locks_bucket(token, NULL, 0)]);
 	while (claim != NULL && (claim->row.token != token || claim->replaced))
 		claim = LIST_NEXT(claim, by_token);
 	return claim;
@@ -168,7 +168,7 @@ int lock_op(struct service *service, struct service_lock *caller)
 	claim->caller = caller;
 	caller->inner = claim;
 	TAILQ_INSERT_TAIL(&member->all, claim, link);
-	LIST_INSERT_HEAD(&member->by_token[caller->token % LOCKS_BUCKETS], claim, by_token);
+	LIST_INSERT_HEAD(&member->by_token[locks_bucket(caller->token, NULL, 0)], claim, by_token);
 	member->count++;
 	report(cluster, &claim->row);
 	return 0;

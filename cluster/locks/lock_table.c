@@ -1,7 +1,5 @@
 #include "cluster/locks/lock_table.h"
 
-#include "log/crc.h"
-
 #define SALT_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
 /* ---- Items and queues ---- */
@@ -29,7 +27,7 @@ void lock_table_finish(struct lock_table *table)
 
 struct lock_item *lock_table_find(const struct lock_table *table, uint64_t token)
 {
-	struct lock_item *item = LIST_FIRST(&table->by_token[token % LOCKS_BUCKETS]);
+	struct lock_item *item = LIST_FIRST(&table->by_token[locks_bucket(token, NULL, 0)]);
 	while (item != NULL && item->token != token)
 		item = LIST_NEXT(item, by_token);
 	return item;
@@ -49,7 +47,7 @@ bool lock_table_matches(const struct lock_item *item, const struct lock_row *row
 /* Finds or creates the queue of a row's key. NULL without memory. */
 static struct lock_queue *queue_of(struct lock_table *table, const struct lock_row *row)
 {
-	const uint32_t bucket = crc32c_more(row->log, row->key.data, row->key.size) % LOCKS_BUCKETS;
+	const size_t bucket = locks_bucket(row->log, row->key.data, row->key.size);
 	struct lock_queue *queue = LIST_FIRST(&table->by_key[bucket]);
 	while (queue != NULL && !has_key(queue, row))
 		queue = LIST_NEXT(queue, by_key);
@@ -84,7 +82,7 @@ struct lock_item *lock_table_add(struct lock_table *table, const struct lock_row
 	*item = (struct lock_item){.queue = queue, .token = row->token, .mode = row->mode, .since_ns = row->since_ns};
 	TAILQ_INSERT_TAIL(&table->all, item, link);
 	TAILQ_INSERT_TAIL(&queue->items, item, in_queue);
-	LIST_INSERT_HEAD(&table->by_token[row->token % LOCKS_BUCKETS], item, by_token);
+	LIST_INSERT_HEAD(&table->by_token[locks_bucket(row->token, NULL, 0)], item, by_token);
 	lock_table_touch(table, queue);
 	return item;
 }

@@ -32,6 +32,7 @@
 #ifndef CLOG_CLUSTER_LOCKS_LOCKS_H
 #define CLOG_CLUSTER_LOCKS_LOCKS_H
 
+#include "base/hash/hash.h"
 #include "cluster/locks/lock_rows.h"
 #include "cluster/session/session.h"
 
@@ -47,6 +48,12 @@ struct message;
 #define LOCKS_IDLE 12U /* without any lock, after which the floor goes back to 0 */
 
 #define LOCKS_BUCKETS 512U /* of each hash table */
+
+/* The bucket of a log's key, or of a token with no name. Clients choose both, so the hash is keyed. */
+static inline size_t locks_bucket(uint64_t number, const void *name, size_t size)
+{
+	return hash_name(number, name, size) % LOCKS_BUCKETS;
+}
 
 TAILQ_HEAD(lock_claims, lock_claim);
 TAILQ_HEAD(lock_items, lock_item);
