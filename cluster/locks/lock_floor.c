@@ -16,6 +16,14 @@ bool lock_floor_is_hidden(const struct cluster *cluster)
 	return cluster->machine_broken || cluster->machine.logs.lost;
 }
 
+static void assert_invariants(const struct cluster *cluster)
+{
+	const struct lock_floor *floor = &cluster->locks.floor;
+	assert(floor->revoked <= floor->grant && floor->grant <= cluster->applied.entry);
+	/* The locks that are adopted in the grace have older grants, which must not stay valid after it. */
+	assert(!floor->grace || floor->revoked == floor->grant);
+}
+
 /* ---- Grants ---- */
 
 bool lock_floor_admits(const struct cluster *cluster, uint64_t grant)
@@ -29,6 +37,7 @@ void lock_floor_revoke(struct cluster *cluster)
 {
 	struct lock_floor *floor = &cluster->locks.floor;
 	floor->revoked = floor->grant;
+	assert_invariants(cluster);
 }
 
 bool lock_floor_is_settled(const struct cluster *cluster)
@@ -61,9 +70,10 @@ static bool knows_all(const struct cluster *cluster)
 static void regrant(struct cluster *cluster)
 {
 	struct locking *locks = &cluster->locks;
+	assert(cluster->applied.entry > locks->floor.grant);
 	locks->floor.grant = cluster->applied.entry;
 	for (struct lock_item *item = TAILQ_FIRST(&locks->table.all); item != NULL; item = TAILQ_NEXT(item, link))
-		if (item->held)
+		if (lock_item_holds(item))
 			lock_table_tell(cluster, item, LOCK_REGRANTED);
 }
 
@@ -91,11 +101,13 @@ void lock_floor_advance(struct cluster *cluster)
 		floor->used_ms = cluster_now(cluster);
 	if (is_low(cluster) && floor->grant == floor->revoked && cluster->applied.entry > floor->grant)
 		regrant(cluster);
+	assert_invariants(cluster);
 }
 
 /* Returns whether it is an entry now. If not, a later turn tries again. */
 static bool propose(struct cluster *cluster, uint64_t entry)
 {
+	assert(!cluster->locks.floor.grace && (entry != 0 || TAILQ_EMPTY(&cluster->locks.table.all)));
 	/* Any user may take locks, and must not use up the room of trims. */
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)

@@ -58,7 +58,7 @@ static bool leads(struct cluster *cluster)
 static void revoke_item(struct cluster *cluster, struct lock_item *item)
 {
 	struct locking *locks = &cluster->locks;
-	if (item->held)
+	if (lock_item_holds(item))
 		lock_floor_revoke(cluster);
 	lock_table_remove(&locks->table, item);
 }
@@ -74,7 +74,7 @@ static bool claims_grant(const struct lock_row *row)
  * first one may not have noticed yet. */
 static bool may_take(const struct lock_session *session, const struct lock_item *item, const struct lock_row *row)
 {
-	if (!lock_table_matches(item, row) || (claims_grant(row) && !item->held))
+	if (!lock_table_matches(item, row) || (claims_grant(row) && !lock_item_holds(item)))
 		return false;
 	return item->member == session->end.member ||
 	       (row->kind != LOCK_HAS && (item->former_member != session->end.member || item->former_id != row->id));
@@ -91,20 +91,20 @@ static void attach(struct cluster *cluster, struct lock_session *session, struct
 		item->former_id = item->id;
 	}
 	/* Other members may have claims with its old grant, which would outlast its unlock. */
-	if (item->held && (moves || row->kind == LOCK_RESUMES))
+	if (lock_item_holds(item) && (moves || row->kind == LOCK_RESUMES))
 		lock_floor_revoke(cluster);
 	if (moves || item->id != row->id)
-		item->inherited = item->held && !claims_grant(row);
-	lock_table_attach(item, session);
+		item->inherited = lock_item_holds(item) && !claims_grant(row);
 	item->member = session->end.member;
+	lock_table_attach(item, session);
 	item->id = row->id;
 	item->waits = row->kind == LOCK_WANTS;
 	item->holder = row->holder;
-	if (!item->held)
+	if (!lock_item_holds(item))
 		lock_table_touch(&locks->table, item->queue);
 	else if (row->kind != LOCK_HAS)
 		lock_table_confirm(cluster, item);
-	if (item->held && locks->floor.grant != 0)
+	if (lock_item_holds(item) && locks->floor.grant != 0)
 		lock_table_tell(cluster, item, LOCK_REGRANTED);
 }
 
@@ -121,7 +121,7 @@ static struct lock_item *create(struct cluster *cluster, const struct lock_sessi
 		*refusal = LOCK_NO_MEMORY;
 	} else if (!claims_grant(row)) {
 		item->since_ns = cluster->host->time_ns(cluster->host);
-	} else if (!lock_table_adopt(item)) {
+	} else if (!lock_table_adopt(&locks->table, item)) {
 		lock_table_remove(&locks->table, item);
 		return NULL;
 	}
@@ -134,7 +134,7 @@ static void make_orphan(const struct cluster *cluster, struct lock_item *item, u
 	if (item->inherited)
 		item->due_ms = cluster_now(cluster) + session_lease_ms(cluster, &locks_kind);
 	else
-		item->due_ms = item->held ? due_ms : 0;
+		item->due_ms = lock_item_holds(item) ? due_ms : 0;
 	lock_table_attach(item, NULL);
 }
 
@@ -180,6 +180,7 @@ static void close_session(struct cluster *cluster, struct lock_session *session,
 	for (struct lock_item *item = TAILQ_FIRST(&locks->table.all); item != NULL; item = TAILQ_NEXT(item, link))
 		if (item->session == session)
 			make_orphan(cluster, item, due_ms);
+	assert(session->count == 0);
 	session_leader_close(&session->end);
 	session->echo = 0;
 }
@@ -323,8 +324,9 @@ int locking_judge(struct cluster *cluster, const struct batch *batch)
 	for (size_t i = 0; i < SERVICE_APPEND_LOCKS; i++) {
 		const struct lock_item *item = leads(cluster) ? lock_table_find(&cluster->locks.table, batch->locks[i])
 		                                              : NULL;
-		held = held && (batch->locks[i] == 0 || (item != NULL && item->held && batch->run_count == 1 &&
-		                                         item->queue->log == batch->runs[0].log));
+		held = held &&
+		       (batch->locks[i] == 0 || (item != NULL && lock_item_holds(item) && batch->run_count == 1 &&
+		                                 item->queue->log == batch->runs[0].log));
 	}
 	if (held)
 		return 0;

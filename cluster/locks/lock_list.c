@@ -15,7 +15,7 @@ static int compare(const void *one, const void *other)
 static void add_items(const struct lock_queue *queue, bool held, struct session_rows *rows, uint64_t *count)
 {
 	for (const struct lock_item *item = TAILQ_FIRST(&queue->items); item != NULL; item = TAILQ_NEXT(item, in_queue))
-		if (item->held == held && (*count)++ < SERVICE_LOCK_ROWS_MAX)
+		if (lock_item_holds(item) == held && (*count)++ < SERVICE_LOCK_ROWS_MAX)
 			lock_rows_add(rows, &(struct lock_row){.kind = held ? LOCK_HOLDER : LOCK_WAITER,
 			                                       .mode = item->mode,
 			                                       .id = item->member,

@@ -6,6 +6,8 @@
  * somebody who has not heard of that. So the member begins a new epoch without it, and the leader revokes its grant. */
 #include "cluster/state.h"
 
+#include "base/state/state.h"
+
 #include <errno.h>
 
 struct lock_claim {
@@ -46,6 +48,29 @@ static bool is_leased(struct cluster *cluster)
 
 /* ---- Claims ---- */
 
+static const uint32_t moves[LOCK_HAS + 1] = {
+	[LOCK_WANTS] = STATE(LOCK_HAS),
+	[LOCK_TRIES] = STATE(LOCK_HAS),
+	[LOCK_RESUMES] = STATE(LOCK_HAS),
+	[LOCK_HAS] = STATE(LOCK_HAS), /* it gets a new grant, or its caller leaves it */
+};
+
+static void assert_invariants(const struct lock_claim *claim)
+{
+	const enum lock_kind state = claim->row.kind;
+	assert((claim->row.grant != 0) == (state == LOCK_RESUMES || state == LOCK_HAS));
+	assert(claim->caller != NULL ? claim->caller->inner == claim : state == LOCK_HAS);
+	/* Only a caller that waits for the lock, or holds it, keeps a claim without a deadline. */
+	assert((claim->due_ms == UINT64_MAX) == (claim->caller != NULL && (state == LOCK_WANTS || state == LOCK_HAS)));
+}
+
+static void move(struct lock_claim *claim, enum lock_kind next)
+{
+	assert(!claim->replaced);
+	STATE_MOVE(moves, claim->row.kind, next);
+	assert_invariants(claim);
+}
+
 static struct lock_claim *find(const struct lock_member *member, uint64_t token)
 {
 	struct lock_claim *claim = LIST_FIRST(&member->by_token[locks_bucket(token, NULL, 0)]);
@@ -61,6 +86,7 @@ static void destroy(struct lock_member *member, struct lock_claim *claim)
 	TAILQ_REMOVE(&member->all, claim, link);
 	LIST_REMOVE(claim, by_token);
 	member->count--;
+	assert((member->count == 0) == TAILQ_EMPTY(&member->all));
 	free(claim);
 }
 
@@ -83,8 +109,9 @@ static void release(struct cluster *cluster, struct lock_claim *claim, bool stay
 {
 	claim->caller = NULL;
 	if (stay && claim->row.grant != 0 && !claim->replaced) {
-		claim->row.kind = LOCK_HAS; /* it must not take the lock from a member that its holder goes to */
 		claim->due_ms = cluster_now(cluster) + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
+		/* LOCK_RESUMES would take the lock from the member at which its holder resumes it. */
+		move(claim, LOCK_HAS);
 		return;
 	}
 	const enum lock_kind kind = stay ? LOCK_LEAVES : LOCK_UNLOCKS;
@@ -170,6 +197,7 @@ int lock_op(struct service *service, struct service_lock *caller)
 	TAILQ_INSERT_TAIL(&member->all, claim, link);
 	LIST_INSERT_HEAD(&member->by_token[locks_bucket(caller->token, NULL, 0)], claim, by_token);
 	member->count++;
+	assert_invariants(claim);
 	report(cluster, &claim->row);
 	return 0;
 }
@@ -230,19 +258,22 @@ void lock_member_finish(struct cluster *cluster)
 static void take_grant(struct cluster *cluster, struct lock_claim *claim, const struct lock_row *row)
 {
 	struct service_lock *caller = claim->caller;
-	if (row->kind == LOCK_GRANTED && claim->row.kind != LOCK_HAS) {
-		if (!is_leased(cluster)) { /* the message is so late that another may have the lock */
-			forget_epoch(cluster);
-			return;
-		}
-		claim->row.kind = LOCK_HAS;
+	const bool first = row->kind == LOCK_GRANTED && claim->row.kind != LOCK_HAS;
+	if (first && !is_leased(cluster)) { /* the answer is so late that somebody else may have the lock */
+		forget_epoch(cluster);
+		return;
+	}
+	if (first) {
 		claim->row.since_ns = row->since_ns;
 		claim->due_ms = UINT64_MAX;
 	} else if (claim->row.grant == 0 || claim->row.grant == row->grant) {
 		return;
 	}
 	claim->row.grant = row->grant;
-	if (caller == NULL || claim->row.kind != LOCK_HAS)
+	if (!first && claim->row.kind == LOCK_RESUMES)
+		return;
+	move(claim, LOCK_HAS);
+	if (caller == NULL)
 		return;
 	caller->state = SERVICE_LOCK_HELD;
 	caller->grant = claim->row.grant;

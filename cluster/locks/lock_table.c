@@ -2,13 +2,47 @@
 
 #define SALT_FACTOR UINT64_C(0x9e3779b97f4a7c15)
 
+/* ---- States ---- */
+
+static const uint32_t moves[ITEM_STATES] = {
+	[ITEM_WAITING] = STATE(ITEM_HELD),
+	[ITEM_HELD] = STATE(ITEM_CONFIRMING),
+	[ITEM_CONFIRMING] = STATE(ITEM_CONFIRMING) | STATE(ITEM_HELD),
+};
+
+static void assert_invariants(const struct lock_item *item)
+{
+	const uint32_t *holders = item->queue->holders;
+	/* No two holders of a key conflict. */
+	assert(holders[SERVICE_LOCK_EXCLUSIVE] <= 1 && holders[SERVICE_LOCK_CREATION] <= 1);
+	assert(holders[SERVICE_LOCK_EXCLUSIVE] == 0 || holders[SERVICE_LOCK_SHARED] == 0);
+	assert(lock_item_holds(item) ? holders[item->mode] > 0 : !item->inherited);
+	assert(item->session == NULL || (item->session->count > 0 && item->session->end.member == item->member));
+}
+
+/* Makes every move, and maintains the counts of holders and the list of confirming items. */
+static void move(struct lock_table *table, struct lock_item *item, enum lock_item_state next)
+{
+	if (item->state == ITEM_WAITING)
+		item->queue->holders[item->mode]++;
+	if (item->state == ITEM_CONFIRMING)
+		TAILQ_REMOVE(&table->confirming, item, in_confirming);
+	STATE_MOVE(moves, item->state, next);
+	if (next == ITEM_CONFIRMING) {
+		assert(TAILQ_EMPTY(&table->confirming) ||
+		       TAILQ_LAST(&table->confirming, lock_items)->echo <= item->echo);
+		TAILQ_INSERT_TAIL(&table->confirming, item, in_confirming);
+	}
+	assert_invariants(item);
+}
+
 /* ---- Items and queues ---- */
 
 void lock_table_init(struct lock_table *table)
 {
 	memset(table, 0, sizeof *table);
 	TAILQ_INIT(&table->all);
-	TAILQ_INIT(&table->untold);
+	TAILQ_INIT(&table->confirming);
 }
 
 void lock_table_finish(struct lock_table *table)
@@ -73,6 +107,7 @@ void lock_table_touch(struct lock_table *table, struct lock_queue *queue)
 
 struct lock_item *lock_table_add(struct lock_table *table, const struct lock_row *row)
 {
+	assert(lock_table_find(table, row->token) == NULL);
 	struct lock_item *item = malloc(sizeof *item);
 	struct lock_queue *queue = item != NULL ? queue_of(table, row) : NULL;
 	if (queue == NULL) {
@@ -89,26 +124,23 @@ struct lock_item *lock_table_add(struct lock_table *table, const struct lock_row
 
 void lock_table_attach(struct lock_item *item, struct lock_session *session)
 {
+	assert(session == NULL || session->end.open);
 	if (item->session != NULL)
 		item->session->count--;
 	if (session != NULL)
 		session->count++;
 	item->session = session;
-}
-
-static void leave_untold(struct lock_table *table, struct lock_item *item)
-{
-	if (item->untold)
-		TAILQ_REMOVE(&table->untold, item, in_untold);
-	item->untold = false;
+	assert_invariants(item);
 }
 
 void lock_table_remove(struct lock_table *table, struct lock_item *item)
 {
 	lock_table_attach(item, NULL);
 	lock_table_touch(table, item->queue);
-	leave_untold(table, item);
-	item->queue->holders[item->mode] -= item->held;
+	if (item->state == ITEM_CONFIRMING)
+		TAILQ_REMOVE(&table->confirming, item, in_confirming);
+	if (lock_item_holds(item))
+		item->queue->holders[item->mode]--;
 	TAILQ_REMOVE(&table->all, item, link);
 	TAILQ_REMOVE(&item->queue->items, item, in_queue);
 	LIST_REMOVE(item, by_token);
@@ -126,12 +158,13 @@ static bool conflicts(const uint32_t counts[LOCK_MODES], enum service_lock_mode 
 	return false;
 }
 
-bool lock_table_adopt(struct lock_item *item)
+bool lock_table_adopt(struct lock_table *table, struct lock_item *item)
 {
-	assert(!item->held);
-	item->held = !conflicts(item->queue->holders, item->mode);
-	item->queue->holders[item->mode] += item->held;
-	return item->held;
+	assert(item->state == ITEM_WAITING);
+	if (conflicts(item->queue->holders, item->mode))
+		return false;
+	move(table, item, ITEM_HELD);
+	return true;
 }
 
 /* Entries' numbers recur after a restore or a recovery, but the cluster's id does not. No grant is 0. */
@@ -147,19 +180,18 @@ void lock_table_tell(const struct cluster *cluster, const struct lock_item *item
 	                             .token = item->token,
 	                             .grant = lock_table_salt(cluster, cluster->locks.floor.grant),
 	                             .since_ns = item->since_ns};
+	assert(kind != LOCK_GRANTED || item->state == ITEM_HELD);
+	assert(kind != LOCK_REGRANTED || lock_item_holds(item));
+	assert(kind != LOCK_BUSY || !lock_item_holds(item));
 	if (item->session != NULL && item->session->end.open)
 		lock_rows_add(&item->session->end.rows, &row);
 }
 
 void lock_table_confirm(struct cluster *cluster, struct lock_item *item)
 {
-	struct lock_table *table = &cluster->locks.table;
-	assert(item->held);
-	leave_untold(table, item);
-	item->untold = true;
 	item->entry = MUTANT(LOCK_GRANTED_EARLY) ? 0 : cluster->machine.entry;
 	item->echo = echo_want(cluster);
-	TAILQ_INSERT_TAIL(&table->untold, item, in_untold);
+	move(&cluster->locks.table, item, ITEM_CONFIRMING);
 }
 
 /* A waiter also gives way to the waiters before it, so that shared locks cannot starve an exclusive one. */
@@ -169,7 +201,7 @@ static void serve(struct cluster *cluster, struct lock_queue *queue, bool grants
 	memcpy(ahead, queue->holders, sizeof ahead);
 	for (struct lock_item *item = TAILQ_FIRST(&queue->items), *next; item != NULL; item = next) {
 		next = TAILQ_NEXT(item, in_queue);
-		if (item->held)
+		if (lock_item_holds(item))
 			continue;
 		const bool blocked = conflicts(ahead, item->mode);
 		if (blocked && !item->waits) {
@@ -178,7 +210,7 @@ static void serve(struct cluster *cluster, struct lock_queue *queue, bool grants
 			continue;
 		}
 		ahead[item->mode]++;
-		if (!blocked && grants && lock_table_adopt(item)) {
+		if (!blocked && grants && lock_table_adopt(&cluster->locks.table, item)) {
 			item->since_ns = cluster->host->time_ns(cluster->host);
 			lock_table_confirm(cluster, item);
 		}
@@ -195,15 +227,17 @@ void lock_table_advance(struct cluster *cluster, bool grants)
 		serve(cluster, queue, grants);
 		queue->touched = false;
 		if (TAILQ_EMPTY(&queue->items)) {
+			for (enum service_lock_mode mode = 0; mode < LOCK_MODES; mode++)
+				assert(queue->holders[mode] == 0);
 			LIST_REMOVE(queue, by_key);
 			free(queue);
 		}
 	}
 	echo_begin(cluster);
-	for (struct lock_item *item; (item = TAILQ_FIRST(&table->untold)) != NULL;) {
+	for (struct lock_item *item; (item = TAILQ_FIRST(&table->confirming)) != NULL;) {
 		if (item->entry > cluster->applied.entry || item->echo > cluster->echo.won)
 			break;
-		leave_untold(table, item);
+		move(table, item, ITEM_HELD);
 		lock_table_tell(cluster, item, LOCK_GRANTED);
 	}
 }

@@ -3,6 +3,7 @@
 #ifndef CLOG_CLUSTER_LOCKS_LOCK_TABLE_H
 #define CLOG_CLUSTER_LOCKS_LOCK_TABLE_H
 
+#include "base/state/state.h"
 #include "cluster/state.h"
 
 #define LOCK_MODES (SERVICE_LOCK_CREATION + 1)
@@ -17,16 +18,22 @@ struct lock_queue {
 	char key[];
 };
 
+enum lock_item_state {
+	ITEM_WAITING,
+	ITEM_CONFIRMING, /* it holds the lock, but rule 2 of locks.h does not yet allow the leader to say so */
+	ITEM_HELD,
+	ITEM_STATES
+};
+
 struct lock_item {
-	TAILQ_ENTRY(lock_item) link, in_queue, in_untold;
+	TAILQ_ENTRY(lock_item) link, in_queue, in_confirming;
 	LIST_ENTRY(lock_item) by_token;
 	struct lock_queue *queue;
 	uint64_t token;
 	enum service_lock_mode mode;
 	bool waits;
-	bool held;
-	bool untold;
-	uint64_t entry, echo; /* of an untold one: what has to be applied, and the round that has to be won */
+	enum lock_item_state state;
+	uint64_t entry, echo; /* ITEM_CONFIRMING waits until this entry is applied and this echo round is won */
 	uint64_t since_ns;
 	struct service_worker holder;
 	/* Its claim. */
@@ -36,6 +43,11 @@ struct lock_item {
 	bool inherited; /* it was held before this claim came, which had no grant and may be a late request */
 	uint64_t former_member, former_id; /* of the claim at another member that had it last */
 };
+
+static inline bool lock_item_holds(const struct lock_item *item)
+{
+	return item->state != ITEM_WAITING;
+}
 
 /* ---- lock_table.c ---- */
 
@@ -48,7 +60,7 @@ bool lock_table_matches(const struct lock_item *item, const struct lock_row *row
 /* Adds a waiter without a session. NULL without memory. */
 struct lock_item *lock_table_add(struct lock_table *table, const struct lock_row *row);
 /* Makes a waiter a holder, ahead of other waiters. False if it conflicts with a holder. */
-bool lock_table_adopt(struct lock_item *item);
+bool lock_table_adopt(struct lock_table *table, struct lock_item *item);
 void lock_table_remove(struct lock_table *table, struct lock_item *item);
 /* Gives the item to a session, or to none. */
 void lock_table_attach(struct lock_item *item, struct lock_session *session);

@@ -83,7 +83,7 @@ struct lock_session {
 
 struct lock_table {
 	struct lock_items all;
-	struct lock_items untold; /* held, but rule 2 is not met yet; in the order in which it will be */
+	struct lock_items confirming; /* the items in ITEM_CONFIRMING, in the order in which they will leave it */
 	LIST_HEAD(, lock_item) by_token[LOCKS_BUCKETS];
 	LIST_HEAD(, lock_queue) by_key[LOCKS_BUCKETS];
 	LIST_HEAD(, lock_queue) touched; /* their waiters have to be looked at */
