@@ -56,6 +56,11 @@ struct message;
 #define DISPATCH_PATIENCE 20u
 #define DISPATCH_TURN 2u /* for which takes keep a reader that a hold waits for */
 
+/* The most updates of one member that wait for agendas to load. A take sends at most three before it gets an answer
+ * (as UPDATE_HAS, UPDATE_STAYS, UPDATE_UNSEEN), and keeps its id until then or until the epoch ends. So only a faulty
+ * member gets this far. The leader then demands a new epoch, which describes each take once and so loses nothing. */
+#define DISPATCH_DEFERRED_MAX (4U * SERVICE_TAKES_MAX)
+
 TAILQ_HEAD(take_list, take);
 TAILQ_HEAD(ticket_list, ticket);
 TAILQ_HEAD(queue_list, queue);
@@ -82,6 +87,7 @@ struct queue_session {
 	struct ticket **slots;        /* by the take's id modulo SERVICE_TAKES_MAX */
 	uint32_t count;               /* of the tickets in `slots` */
 	struct session_rows deferred; /* the member's updates for queues whose agendas are still loading */
+	uint32_t deferred_count;      /* at most DISPATCH_DEFERRED_MAX */
 };
 
 /* The leader's side. It is emptied when the term ends. */

@@ -94,7 +94,7 @@ void sessions_promise(struct ticket *ticket)
 
 static bool has_takes(const struct queue_session *session)
 {
-	return session->count > 0 || session->deferred.bytes.size > 0;
+	return session->count > 0 || session->deferred_count > 0;
 }
 
 static bool wants(const struct update *update)
@@ -107,12 +107,14 @@ static int defer(struct queue_session *session, struct queue *queue, const struc
 {
 	struct session_rows *deferred = &session->deferred;
 	const size_t size = deferred->bytes.size;
+	assert(session->deferred_count < DISPATCH_DEFERRED_MAX);
 	updates_add(deferred, update);
 	if (deferred->failed) {
 		deferred->bytes.size = size;
 		deferred->failed = false;
 		return -ENOMEM;
 	}
+	session->deferred_count++;
 	queue->deferred++;
 	return VERDICT_WAIT;
 }
@@ -131,11 +133,12 @@ static void drop_deferred(struct cluster *cluster, struct queue_session *session
 		queue->unknown_ms = wants(&update) ? queue->unknown_ms : MAX(queue->unknown_ms, due_ms);
 	}
 	session_rows_finish(&session->deferred);
+	session->deferred_count = 0;
 }
 
 static void end_epoch(struct cluster *cluster, struct queue_session *session)
 {
-	if (session->deferred.bytes.size > 0)
+	if (session->deferred_count > 0)
 		drop_deferred(cluster, session);
 	for (uint32_t i = 0; session->count > 0 && i < SERVICE_TAKES_MAX; i++)
 		if (session->slots[i] != NULL)
@@ -309,6 +312,7 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 		for (size_t position = 0, end = 0; updates_next(bytes->data, bytes->size, &position, &update);
 		     end = position) {
 			if (update.reader == reader) {
+				session->deferred_count--;
 				apply_update(cluster, session, &update);
 				continue;
 			}
@@ -317,6 +321,7 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 			kept += position - end;
 		}
 		bytes->size = kept > sizeof(struct session_head) ? kept : 0;
+		assert((bytes->size == 0) == (session->deferred_count == 0));
 	}
 }
 
@@ -392,8 +397,14 @@ void sessions_receive(struct cluster *cluster, const struct message *message, co
 	}
 	if (session_leader_accept(&session->end, message->round, head, cluster_now(cluster)))
 		session->asked = true;
-	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);)
+	for (size_t position = 0; updates_next(message->data, message->size, &position, &update);) {
+		if (session->deferred_count == DISPATCH_DEFERRED_MAX) {
+			end_epoch(cluster, session);
+			session_refuse(cluster, &session->end, message->round);
+			return;
+		}
 		apply_update(cluster, session, &update);
+	}
 	if (head->number == 1)
 		take_back_unseen(cluster, session);
 	check_adopted(cluster);
