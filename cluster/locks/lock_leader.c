@@ -5,11 +5,17 @@
 
 #include <errno.h>
 
+/* A slow link does not lengthen the lease of a lock, though it does that of a take. A worker keeps its record while its
+ * member has no lease, so the leader's patience saves the take. A lock's holder has been promised that nobody else has
+ * the lock, so its member ends the lock with its own lease. That lease cannot be lengthened: the member cannot know
+ * that the leader has noticed the slow link, and neither a new leader nor an older version would wait. So a patient
+ * leader would only keep a lock that is already lost from its next holder. */
 static const struct session_kind locks_kind = {.report = MESSAGE_LOCKS,
                                                .answer = MESSAGE_LOCKS_RESULT,
                                                .asks_flag = 2,
                                                .complete_flag = 1,
                                                .lease = LOCKS_LEASE_AT_LEADER,
+                                               .waits_when_slow = false,
                                                .receive = locking_receive};
 
 /* ---- The term ---- */

@@ -2,9 +2,9 @@
  * wait for seconds behind records. The receiver can tell that from silence: records keep arriving while the sender's
  * MESSAGE_ALIVE is overdue.
  *
- * While that lasts, the sender's leases do not age, for up to an append's deadline. Also, small messages overtake
- * records that are not yet on the connection, and a follower asks whether an unanswered batch has arrived before it
- * sends it again. */
+ * While that lasts, the leases of the sender's takes and holds do not age, for up to an append's deadline. Those of its
+ * locks do (locks/lock_leader.c). Also, small messages overtake records that are not yet on the connection, and a
+ * follower asks whether an unanswered batch has arrived before it sends it again. */
 #include "cluster/state.h"
 
 #include <sys/param.h>

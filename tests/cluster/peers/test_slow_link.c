@@ -10,6 +10,7 @@
 
 #include "base/channel/channel.h"
 #include "cluster/transport/transport.h"
+#include "tests/cluster/locks/locked.h"
 #include "tests/cluster/queue/jobs.h"
 #include "tests/service/say_ok.h"
 
@@ -216,6 +217,45 @@ static void consumers_at_the_leader_outlast_its_slow_links(void **state)
 	consume_beside(0, 1, WAY(0, 1) | WAY(0, 2));
 }
 
+static struct service_lock holder, rival;
+
+/* Member 2 has a lock for which member 1 waits, and forwards a large record over a link of that rate. */
+static void lock_beside(struct sent *sent, size_t rate)
+{
+	locked_found(MEMBERS);
+	several_append(&several, 2, "opens a session");
+	locked_take(2, &holder);
+	ASK(1, &rival, "k", EXCLUSIVE, .waits = true);
+	several_pass(&several, 1000);
+	several.filter = enqueue;
+	set_rate(FAST);
+	ways[2][0].rate = rate;
+	send_large(2, sent);
+}
+
+static void a_lock_outlasts_a_link_that_is_busy_for_4_seconds(void **state)
+{
+	struct sent sent = {0};
+	lock_beside(&sent, LARGE / 4000);
+	pass(2 * LOCKED_LEASE_MS);
+	member_expect_done(&sent, 1);
+	assert_true(holder.state == SERVICE_LOCK_HELD && rival.state == SERVICE_LOCK_WAITING);
+	end();
+}
+
+static void a_slower_link_ends_a_lock_at_its_holder_first_and_does_not_delay_the_next(void **state)
+{
+	struct sent sent = {0};
+	lock_beside(&sent, SLOWEST);
+	for (uint64_t ms = 0; ms < LOCKED_LEASE_MS && holder.state == SERVICE_LOCK_HELD; ms++)
+		pass(1);
+	assert_true(holder.status == -ENOLCK && rival.state == SERVICE_LOCK_WAITING);
+	pass((uint64_t)(LOCKS_LEASE_AT_LEADER - LOCKS_LEASE_AT_MEMBER + 2) * CLUSTER_ELECTION_MS);
+	assert_true(rival.state == SERVICE_LOCK_HELD && ways[2][0].backlog > LARGE / 20);
+	end();
+	assert_int_equal(several_answer(&several, &sent), 0);
+}
+
 static void small_messages_overtake_records_that_wait(void **state)
 {
 	struct sent sent[3] = {0};
@@ -245,6 +285,8 @@ int main(void)
 		several_test(consumers_outlast_a_slow_link_to_the_leader),
 		several_test(consumers_outlast_a_slow_link_from_the_leader),
 		several_test(consumers_at_the_leader_outlast_its_slow_links),
+		several_test(a_lock_outlasts_a_link_that_is_busy_for_4_seconds),
+		several_test(a_slower_link_ends_a_lock_at_its_holder_first_and_does_not_delay_the_next),
 		several_test(small_messages_overtake_records_that_wait),
 	};
 	member_hush();
