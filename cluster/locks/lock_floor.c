@@ -77,7 +77,7 @@ static void regrant(struct cluster *cluster)
 			lock_table_tell(cluster, item, LOCK_REGRANTED);
 }
 
-/* Whether the floor has to rise. Without any locks it goes to 0 instead. */
+/* Whether the floor has to rise. Without any locks, the leader clears it instead. */
 static bool is_low(const struct cluster *cluster)
 {
 	const struct locking *locks = &cluster->locks;
@@ -93,7 +93,7 @@ void lock_floor_advance(struct cluster *cluster)
 		/* The entry that cleared the floor is later than any grant. */
 		floor->revoked = floor->grace ? floor->grant : floor->grant - 1;
 	}
-	/* Once the damage is repaired, a new floor makes the table look at its waiters again. */
+	/* Once the damage is repaired, a new floor makes the table check its waiters again. */
 	if (lock_floor_is_hidden(cluster))
 		lock_floor_revoke(cluster);
 	floor->grace = floor->grace && !knows_all(cluster);
@@ -104,19 +104,19 @@ void lock_floor_advance(struct cluster *cluster)
 	assert_invariants(cluster);
 }
 
-/* Returns whether it is an entry now. If not, a later turn tries again. */
+/* Proposes `entry` as the new floor, and returns whether that worked. If not, a later turn tries again. */
 static bool propose(struct cluster *cluster, uint64_t entry)
 {
 	assert(!cluster->locks.floor.grace && (entry != 0 || TAILQ_EMPTY(&cluster->locks.table.all)));
-	/* Any user may take locks, and must not use up the room of trims. */
+	/* Any user may take locks, and must not use up the disk space that is reserved for trims. */
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = propose_control(cluster, &(struct control){.type = CONTROL_LOCK_FLOOR, .offset = entry});
 	return propose_check(cluster, rc) == 0;
 }
 
-/* A floor of 0 spares the next leader its grace, which matters most to the next process of this member. A full
- * disk saves the entries. */
+/* Whether to set the floor to 0. That spares the next leader its grace, which matters most when this member restarts.
+ * On a full disk, an idle floor stays, to save the entries for clearing it and setting it again. */
 static bool should_clear(const struct cluster *cluster)
 {
 	const struct lock_floor *floor = &cluster->locks.floor;

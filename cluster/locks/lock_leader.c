@@ -46,7 +46,7 @@ void locking_finish(struct cluster *cluster)
 	end_term(&cluster->locks);
 }
 
-/* Begins or ends the leader's side, if the term has. Returns whether this member leads. */
+/* Returns whether this member leads. First empties the leader's state if that or the term has changed. */
 static bool leads(struct cluster *cluster)
 {
 	struct locking *locks = &cluster->locks;
@@ -60,7 +60,7 @@ static bool leads(struct cluster *cluster)
 	return term != 0;
 }
 
-/* Ends an item that its holder has not unlocked, and may still claim. */
+/* Removes an item that was not unlocked. Its holder may still claim it, so this revokes the grant. */
 static void revoke_item(struct cluster *cluster, struct lock_item *item)
 {
 	struct locking *locks = &cluster->locks;
@@ -76,8 +76,8 @@ static bool claims_grant(const struct lock_row *row)
 	return row->kind == LOCK_RESUMES || row->kind == LOCK_HAS;
 }
 
-/* Whether a claim gets the item that has its token. A client whose connection has broken asks another member, and the
- * first one may not have noticed yet. */
+/* Whether a claim may take over the item that has its token. A client whose connection has broken asks another member.
+ * The first member may not have noticed that yet, and must not take the item back. */
 static bool may_take(const struct lock_session *session, const struct lock_item *item, const struct lock_row *row)
 {
 	if (!lock_table_matches(item, row) || (claims_grant(row) && !lock_item_holds(item)))
@@ -134,7 +134,8 @@ static struct lock_item *create(struct cluster *cluster, const struct lock_sessi
 	return item;
 }
 
-/* A held item ends at due_ms unless a claim comes, an inherited one after a whole lease, and a waiter at once. */
+/* Detaches an item from its session. Unless a new claim resumes it, a holder ends at due_ms, an inherited item after
+ * a whole lease, and a waiter at once. */
 static void make_orphan(const struct cluster *cluster, struct lock_item *item, uint64_t due_ms)
 {
 	if (item->inherited)
@@ -179,7 +180,7 @@ static void take_row(struct cluster *cluster, struct lock_session *session, cons
 
 /* ---- Sessions ---- */
 
-/* Makes orphans of a session's items. */
+/* Closes a session's epoch, and detaches its items. Its holders end at due_ms unless they are resumed. */
 static void close_session(struct cluster *cluster, struct lock_session *session, uint64_t due_ms)
 {
 	struct locking *locks = &cluster->locks;

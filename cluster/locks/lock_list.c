@@ -24,7 +24,7 @@ static void add_items(const struct lock_queue *queue, bool held, struct session_
 			                                       .holder = item->holder});
 }
 
-/* -ENOMEM. */
+/* Adds the rows of a log's locks, sorted by key. *count includes those beyond the limit of rows. 0 or -ENOMEM. */
 static int add_all(const struct lock_table *table, uint32_t log, struct session_rows *rows, uint64_t *count)
 {
 	struct buffer sorted = {0};
@@ -70,7 +70,7 @@ bool lock_list_result(struct cluster *cluster, const struct message *message)
 	size_t count = 0, position = 0;
 	if (command == NULL || command->kind != SERVICE_FIND_LOCKS)
 		return true;
-	/* A result with an entry could wait for it, while others overwrite its rows (service_shared_rows). */
+	/* A result that waited for an entry could have its rows overwritten meanwhile (service_shared_rows). */
 	if (message->result.entry != 0 || lock_rows_open(message->data, message->size, &head) != 0)
 		return false;
 	while (count < SERVICE_LOCK_ROWS_MAX && lock_rows_next(message->data, message->size, &position, &row)) {

@@ -13,9 +13,9 @@
 struct lock_claim {
 	TAILQ_ENTRY(lock_claim) link;
 	LIST_ENTRY(lock_claim) by_token;
-	struct service_lock *caller; /* NULL: it stays for somebody to resume it */
+	struct service_lock *caller; /* NULL: the caller has left the lock for somebody to resume */
 	bool replaced;               /* a later claim has its token */
-	uint64_t due_ms;             /* when it ends if it stays, or is not granted; UINT64_MAX: never */
+	uint64_t due_ms;             /* when it ends unless it is resumed or granted; UINT64_MAX: never */
 	struct lock_row row;
 	char key[];
 };
@@ -40,7 +40,7 @@ uint32_t lock_lease_op(struct service *service)
 	return (uint32_t)session_member_left_ms(&cluster->locks.member.session, lease_ms, cluster_now(cluster));
 }
 
-/* Whether the lease lasts until the next look. */
+/* Whether this member's lease lasts until the next periodic check. */
 static bool is_leased(struct cluster *cluster)
 {
 	return cluster_alone(cluster) || lock_lease_op(&cluster->service) > CHECK_MS;
@@ -90,7 +90,7 @@ static void destroy(struct lock_member *member, struct lock_claim *claim)
 	free(claim);
 }
 
-/* Without an epoch there is nothing to add to: the next one describes all claims. */
+/* Adds a row to the next report. Without an epoch that is needless: the next epoch describes all claims. */
 static void report(struct cluster *cluster, const struct lock_row *row)
 {
 	struct lock_member *member = &cluster->locks.member;
@@ -129,7 +129,7 @@ static void tell_over(struct service_lock *caller, int status)
 	caller->cb(caller, caller->arg);
 }
 
-/* Ends a claim that the leader does not need to hear of. */
+/* Ends a claim without a report to the leader, and gives its caller the status. */
 static void drop(struct lock_member *member, struct lock_claim *claim, int status)
 {
 	struct service_lock *caller = claim->caller;
@@ -137,7 +137,7 @@ static void drop(struct lock_member *member, struct lock_claim *claim, int statu
 	tell_over(caller, status);
 }
 
-/* 0, or why this member serves no locks in the log. */
+/* Returns 0, or the error with which this member refuses locks in the log. */
 static int refusal(const struct cluster *cluster, uint32_t log)
 {
 	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster->members.removed)
@@ -186,7 +186,7 @@ int lock_op(struct service *service, struct service_lock *caller)
 		return -ENOMEM;
 	describe(cluster, claim, caller);
 	if (before != NULL) {
-		/* It has followed the changes of the grant, which its holder may have missed. */
+		/* The earlier claim has the latest grant, which the holder may have missed. */
 		if (before->row.kind == LOCK_HAS && caller->grant != 0)
 			claim->row.grant = before->row.grant;
 		before->replaced = member->look_due = true;
@@ -253,7 +253,7 @@ void lock_member_finish(struct cluster *cluster)
 	session_rows_finish(&member->session.rows);
 }
 
-/* ---- What the leader says ---- */
+/* ---- The leader's answers ---- */
 
 static void take_grant(struct cluster *cluster, struct lock_claim *claim, const struct lock_row *row)
 {
@@ -308,7 +308,7 @@ void lock_member_receive(struct cluster *cluster, const struct message *message,
 		take_row(cluster, &row);
 }
 
-/* ---- What this member says ---- */
+/* ---- This member's reports ---- */
 
 static void refreshed(struct service_command *command, void *arg)
 {
@@ -321,7 +321,8 @@ static void refreshed(struct service_command *command, void *arg)
 	cluster->host->wake_soon(cluster->host);
 }
 
-/* A member that has just started, or is behind, may not have applied the entry that raised the level. */
+/* Catches up with the leader before locks are refused for the cluster's level. A member that has just started, or is
+ * behind, may not have applied the entry that raised it. */
 static void refresh_level(struct cluster *cluster)
 {
 	struct lock_member *member = &cluster->locks.member;

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <endian.h>
 
-/* The key and the holder's name follow it. */
+/* The fixed part of a row on the wire. The key and the holder's name follow it. */
 struct code {
 	uint8_t kind, mode, key_size, name_size;
 	uint32_t log, pid;

@@ -9,11 +9,11 @@
 enum lock_kind {
 	/* From the member. */
 	LOCK_WANTS = 1,
-	LOCK_TRIES,   /* it does not wait */
-	LOCK_RESUMES, /* it has a grant from its caller, which no leader has confirmed to this member */
+	LOCK_TRIES,   /* as LOCK_WANTS, but the caller does not wait if there is a conflict */
+	LOCK_RESUMES, /* the caller brings a grant, which no leader has confirmed to this member */
 	LOCK_HAS,
 	LOCK_UNLOCKS,
-	LOCK_LEAVES, /* it has ended without a grant, and its caller may hold the lock through another claim */
+	LOCK_LEAVES, /* the claim has ended without a grant; its caller may hold the lock through another one */
 	/* From the leader. */
 	LOCK_GRANTED,
 	LOCK_REGRANTED, /* a lock that has a grant gets a new one */
@@ -31,7 +31,7 @@ struct lock_row {
 	enum lock_kind kind;
 	enum service_lock_mode mode;
 	uint32_t log;
-	uint64_t id; /* of the claim at its member. A token may come again, after a broken connection */
+	uint64_t id; /* of the claim at its member. After a broken connection, a new claim may have the same token */
 	uint64_t token, grant, since_ns;
 	struct service_bytes key; /* borrowed */
 	struct service_worker holder;

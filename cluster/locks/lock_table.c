@@ -149,7 +149,7 @@ void lock_table_remove(struct lock_table *table, struct lock_item *item)
 
 /* ---- Granting ---- */
 
-/* counts: of other locks on the key, by their modes. */
+/* Whether a lock of this mode conflicts with other locks on its key, given their number in each mode. */
 static bool conflicts(const uint32_t counts[LOCK_MODES], enum service_lock_mode mode)
 {
 	for (enum service_lock_mode other = 0; other < LOCK_MODES; other++)
@@ -167,7 +167,7 @@ bool lock_table_adopt(struct lock_table *table, struct lock_item *item)
 	return true;
 }
 
-/* Entries' numbers recur after a restore or a recovery, but the cluster's id does not. No grant is 0. */
+/* Mixes in the cluster's id, since entry numbers recur after a restore or a recovery. The top bit rules out 0. */
 uint64_t lock_table_salt(const struct cluster *cluster, uint64_t number)
 {
 	return number ^ (cluster->machine.cluster * SALT_FACTOR | UINT64_C(1) << 63);
@@ -194,7 +194,8 @@ void lock_table_confirm(struct cluster *cluster, struct lock_item *item)
 	move(&cluster->locks.table, item, ITEM_CONFIRMING);
 }
 
-/* A waiter also gives way to the waiters before it, so that shared locks cannot starve an exclusive one. */
+/* Grants or refuses the waiters of a key. A waiter also gives way to the waiters before it, so that shared locks cannot
+ * starve an exclusive one. */
 static void serve(struct cluster *cluster, struct lock_queue *queue, bool grants)
 {
 	uint32_t ahead[LOCK_MODES];

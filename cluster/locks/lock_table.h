@@ -8,11 +8,12 @@
 
 #define LOCK_MODES (SERVICE_LOCK_CREATION + 1)
 
+/* The holders and waiters of one key. */
 struct lock_queue {
 	LIST_ENTRY(lock_queue) by_key, touch;
-	bool touched;
+	bool touched; /* it is in the table's list `touched` */
 	struct lock_items items;
-	uint32_t holders[LOCK_MODES];
+	uint32_t holders[LOCK_MODES]; /* their number in each mode */
 	uint32_t log;
 	uint32_t key_size;
 	char key[];
@@ -25,23 +26,25 @@ enum lock_item_state {
 	ITEM_STATES
 };
 
+/* A holder or a waiter. A member's *claim* with the same token speaks for it. */
 struct lock_item {
 	TAILQ_ENTRY(lock_item) link, in_queue, in_confirming;
 	LIST_ENTRY(lock_item) by_token;
 	struct lock_queue *queue;
 	uint64_t token;
 	enum service_lock_mode mode;
-	bool waits;
+	bool waits; /* false: a conflict ends it with LOCK_BUSY */
 	enum lock_item_state state;
 	uint64_t entry, echo; /* ITEM_CONFIRMING waits until this entry is applied and this echo round is won */
 	uint64_t since_ns;
 	struct service_worker holder;
-	/* Its claim. */
-	struct lock_session *session; /* NULL: it is an orphan, whose process has ended */
+	struct lock_session *session; /* of its claim. NULL: the item is an *orphan*, which a new claim may resume */
 	uint64_t due_ms;              /* when an orphan ends */
-	uint64_t member, id;
-	bool inherited; /* it was held before this claim came, which had no grant and may be a late request */
-	uint64_t former_member, former_id; /* of the claim at another member that had it last */
+	uint64_t member, id;          /* of its latest claim */
+	/* The lock was already held when its latest claim arrived without a grant. That claim may be a delayed request,
+	 * so giving it up must not end the lock. */
+	bool inherited;
+	uint64_t former_member, former_id; /* of the claim from which another member took the item over */
 };
 
 static inline bool lock_item_holds(const struct lock_item *item)
@@ -62,35 +65,35 @@ struct lock_item *lock_table_add(struct lock_table *table, const struct lock_row
 /* Makes a waiter a holder, ahead of other waiters. False if it conflicts with a holder. */
 bool lock_table_adopt(struct lock_table *table, struct lock_item *item);
 void lock_table_remove(struct lock_table *table, struct lock_item *item);
-/* Gives the item to a session, or to none. */
+/* Attaches the item to a session, or with NULL makes it an orphan. */
 void lock_table_attach(struct lock_item *item, struct lock_session *session);
-/* Has lock_table_advance look at the waiters of a queue. */
+/* Makes the next lock_table_advance check the waiters of a queue. */
 void lock_table_touch(struct lock_table *table, struct lock_queue *queue);
 /* Turns the number of an entry into a grant, or a grant back into that number. */
 uint64_t lock_table_salt(const struct cluster *cluster, uint64_t number);
 /* Adds a row about an item to the next message of its session, if it has one. */
 void lock_table_tell(const struct cluster *cluster, const struct lock_item *item, enum lock_kind kind);
-/* Has lock_table_advance tell a holder that it is one, as soon as rule 2 of locks.h allows. */
+/* Makes lock_table_advance send LOCK_GRANTED for a holder, as soon as rule 2 of locks.h allows. */
 void lock_table_confirm(struct cluster *cluster, struct lock_item *item);
 /* Grants the locks that are free, if `grants` is set. Refuses blocked locks that do not wait, and notifies holders. */
 void lock_table_advance(struct cluster *cluster, bool grants);
 
 /* ---- lock_floor.c ---- */
 
-/* This member has begun to lead. */
+/* Resets the floor's state for a new term, and begins the grace if earlier leaders may have granted locks. */
 void lock_floor_begin(struct cluster *cluster);
 /* Whether damage may hide the real floor. */
 bool lock_floor_is_hidden(const struct cluster *cluster);
 /* Whether the leader may adopt a lock that has this grant. */
 bool lock_floor_admits(const struct cluster *cluster, uint64_t grant);
-/* No later leader may adopt the grants that were given so far. */
+/* Schedules a rise of the floor, so that no later leader adopts the grants that were given so far. */
 void lock_floor_revoke(struct cluster *cluster);
-/* Whether no lock but those in the table can ever be adopted, once all entries are committed. */
+/* Whether later leaders can adopt only the locks that are in the table, once all entries are committed. */
 bool lock_floor_is_settled(const struct cluster *cluster);
 /* Ends the grace, and gives the holders a new grant when that is due. Send those rows before lock_floor_propose, or an
  * election could come while the floor is above the grants that members know. */
 void lock_floor_advance(struct cluster *cluster);
-/* Proposes the entry that is due, if any. */
+/* Proposes an entry that raises or clears the floor, if one is due. */
 void lock_floor_propose(struct cluster *cluster);
 
 #endif

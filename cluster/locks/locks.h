@@ -1,14 +1,14 @@
 /* Locks on the names of keys (service/locks.h) in a member:
  *   lock_member.c   this member's locks, and its reports to the leader
- *   lock_rows.c     the data of those reports and of their answers (lock_rows.h)
- *   lock_leader.c   as leader: its session with each member, leases, and the fence
+ *   lock_rows.c     the rows of those reports and of their answers (lock_rows.h)
+ *   lock_leader.c   as leader: its session with each member (session/session.h), and the fence
  *   lock_table.c    as leader: the holders and waiters of each key (lock_table.h)
  *   lock_floor.c    as leader: which grants a later leader may adopt
  *   lock_list.c     SERVICE_FIND_LOCKS
  *
- * Who holds what is only in the leader's memory. The catalog has one number, the *floor*, which is 0 while no lock
- * exists. A leader that inherits another floor begins with a *grace*: it adopts the locks that members describe, and
- * grants none until every member has described its own, or for a whole lease.
+ * Only the leader's memory has the holders of locks. The catalog has one number, the *floor*, which is 0 while no lock
+ * exists. A leader that inherits a nonzero floor begins with a *grace*: it adopts the locks that members describe,
+ * and grants none until every member has described its own, or for a whole lease.
  *
  * The fence needs no clock, because of three rules:
  *
@@ -42,10 +42,10 @@ struct batch;
 struct cluster;
 struct message;
 
-/* In election timeouts. A member renews its lease after one. */
+/* In election timeouts. A member renews its lease once per election timeout. */
 #define LOCKS_LEASE_AT_MEMBER 10U
 #define LOCKS_LEASE_AT_LEADER 12U
-#define LOCKS_IDLE 12U /* without any lock, after which the floor goes back to 0 */
+#define LOCKS_IDLE 12U /* the leader clears the floor after this long without any lock */
 
 #define LOCKS_BUCKETS 512U /* of each hash table */
 
@@ -60,17 +60,18 @@ TAILQ_HEAD(lock_items, lock_item);
 
 /* This member's locks. */
 struct lock_member {
-	struct lock_claims all; /* in the order of the calls */
+	struct lock_claims all; /* in the order in which callers asked for the locks */
 	LIST_HEAD(, lock_claim) by_token[LOCKS_BUCKETS];
-	struct lock_claim *next; /* that the look under way comes to */
+	struct lock_claim *next; /* the next claim of the running scan, in which callbacks may free claims */
 	uint32_t count;
-	uint64_t last_id;
-	bool look_due; /* in this turn */
+	uint64_t last_id; /* of the newest claim */
+	bool look_due;    /* the claims need a scan in this turn, without waiting for the next periodic check */
 	struct session_member session;
 	uint64_t sent_ms;               /* when the last report was sent */
-	struct service_command refresh; /* finds out whether the cluster is really below the level */
-	uint64_t refreshing_id;         /* the last claim when it began; 0: it is not under way */
-	uint64_t refreshed_id;          /* the same of the last one that has succeeded */
+	struct service_command
+		refresh;        /* catches up with the leader, to see if the level is really too low for locks */
+	uint64_t refreshing_id; /* last_id when the running refresh began; 0: none is running */
+	uint64_t refreshed_id;  /* last_id when the last successful refresh began */
 };
 
 /* The leader's session with one member. */
@@ -86,15 +87,16 @@ struct lock_table {
 	struct lock_items confirming; /* the items in ITEM_CONFIRMING, in the order in which they will leave it */
 	LIST_HEAD(, lock_item) by_token[LOCKS_BUCKETS];
 	LIST_HEAD(, lock_queue) by_key[LOCKS_BUCKETS];
-	LIST_HEAD(, lock_queue) touched; /* their waiters have to be looked at */
+	LIST_HEAD(, lock_queue) touched; /* the queues whose waiters the next turn must check */
 };
 
+/* The leader's state for the floor, which is the lowest grant that a later leader may adopt. */
 struct lock_floor {
-	bool grace;
-	bool has_refused;  /* to adopt a lock. Its holder may not hear of that before its lease is over */
-	uint64_t used_ms;  /* when the table last had an item */
-	uint64_t grant;    /* the entry that holders get as their grant; 0: the leader is not ready yet */
-	uint64_t revoked;  /* the floor has to rise above this entry */
+	bool grace;       /* this leader still adopts the locks of earlier leaders, and grants none */
+	bool has_refused; /* it has refused to adopt a lock, whose holder may rely on it until the lease is over */
+	uint64_t used_ms; /* when the table last had a holder or a waiter */
+	uint64_t grant;   /* the entry that holders get as their grant; 0: the leader is not ready yet */
+	uint64_t revoked; /* the floor has to rise above this entry */
 };
 
 struct locking {
@@ -112,7 +114,7 @@ struct locking {
 int lock_op(struct service *service, struct service_lock *caller);
 void unlock_op(struct service *service, struct service_lock *caller, bool stay);
 uint32_t lock_lease_op(struct service *service);
-/* Tells the leader what has changed. */
+/* Reports this member's changed locks to the leader, and renews the lease. */
 void lock_member_advance(struct cluster *cluster);
 /* Ends the locks whose time is up or whose log is gone, and all of them if the member stops, fails or is removed. */
 void lock_member_look(struct cluster *cluster);
@@ -125,21 +127,21 @@ void lock_member_finish(struct cluster *cluster);
 void locking_init(struct cluster *cluster);
 /* Reports this member's locks; as leader also grants locks, and answers. */
 void locking_advance(struct cluster *cluster);
-/* Applies the leases. */
+/* The periodic check: ends the locks whose leases are over. */
 void locking_look(struct cluster *cluster);
-/* Whether locking_look has anything to watch. */
+/* Whether locking_look has to run periodically. */
 bool locking_busy(const struct cluster *cluster);
 void locking_finish(struct cluster *cluster);
 /* Handles a MESSAGE_LOCKS or a MESSAGE_LOCKS_RESULT. */
 void locking_receive(struct cluster *cluster, const struct message *message);
-/* As leader: judges the locks that a batch names. 0, -ENOLCK, or VERDICT_WAIT. */
+/* As leader: checks that the locks which a batch names are held. 0, -ENOLCK, or VERDICT_WAIT until that is known. */
 int locking_judge(struct cluster *cluster, const struct batch *batch);
 
 /* ---- lock_list.c ---- */
 
 /* As leader: answers a CONTROL_LOCKS; origin 0 is this member. */
 void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log);
-/* Copies the rows of that answer, if the message is one. False when they are invalid. */
+/* If the message answers a SERVICE_FIND_LOCKS, copies its rows into that command. False if they are invalid. */
 bool lock_list_result(struct cluster *cluster, const struct message *message);
 
 #endif

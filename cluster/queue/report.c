@@ -49,8 +49,9 @@ static void deliver(struct cluster *cluster)
 	}
 }
 
-/* A word in doubt may have been committed, and the leader cannot tell whose it has. But while the lease has lasted, the
- * record has not been with another worker. A record that was to be released is so either way. */
+/* Turns the leader's status for a take into its worker's. An answer that was sent in an earlier epoch may have
+ * committed, and -EALREADY does not say which worker's did. But if the lease has never lapsed, no other worker has had
+ * the record. A plain release has had its effect in either case. */
 static int status_of(const struct takes *takes, const struct take *take, int status)
 {
 	const bool was_ours = status == -EALREADY && !takes->lapsed && !take->late;
@@ -62,7 +63,7 @@ static int status_of(const struct takes *takes, const struct take *take, int sta
 	return status == -EALREADY || (status == 0 && take->state != TAKE_CONFIRMING) ? -ECANCELED : status;
 }
 
-/* Ignores an update that does not fit the take's state. */
+/* Applies an update from the leader, unless it does not fit the take's state. */
 static void apply_update(struct takes *takes, const struct update *update)
 {
 	struct take *take = takes->slots == NULL ? NULL : takes->slots[update->id % SERVICE_TAKES_MAX];

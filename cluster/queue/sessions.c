@@ -48,7 +48,7 @@ void sessions_give(struct ticket *ticket)
 	                                                         .since_ns = ticket->since_ns});
 }
 
-/* Its member no longer speaks for it. A record stays out until the lease is over. */
+/* Detaches a ticket from its session. If it has a record, no other worker gets that until the lease is over. */
 static void orphan(struct ticket *ticket)
 {
 	ticket->due_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
@@ -59,7 +59,7 @@ static void orphan(struct ticket *ticket)
 		ticket_move(ticket, TICKET_ORPHANED);
 }
 
-/* Gives the ticket to the update's take. A take that had it before is over. */
+/* Attaches the ticket to the update's take, and cancels any take that had it before. */
 static void attach(struct queue_session *session, struct ticket *ticket, const struct update *update)
 {
 	assert(in_slot(session, update->id) == NULL);
@@ -102,7 +102,7 @@ static bool wants(const struct update *update)
 	return update->kind == UPDATE_WANTS || update->kind == UPDATE_WANTS_NOW;
 }
 
-/* VERDICT_WAIT, or -ENOMEM. */
+/* Stores an update until its queue's agenda is loaded. Returns VERDICT_WAIT, or -ENOMEM. */
 static int defer(struct queue_session *session, struct queue *queue, const struct update *update)
 {
 	struct session_rows *deferred = &session->deferred;
@@ -119,7 +119,7 @@ static int defer(struct queue_session *session, struct queue *queue, const struc
 	return VERDICT_WAIT;
 }
 
-/* Their takes may have records until the lease is over. */
+/* Drops a session's deferred updates. Their takes may have records, so their queues wait for the lease to end. */
 static void drop_deferred(struct cluster *cluster, struct queue_session *session)
 {
 	const struct buffer *bytes = &session->deferred.bytes;
@@ -149,7 +149,7 @@ static void end_epoch(struct cluster *cluster, struct queue_session *session)
 
 /* ---- Updates ---- */
 
-/* A take whose connection broke asks again under its token, and must not get a second record. */
+/* Handles a take that wants a record. After a broken connection it asks again with its token, and gets the same one. */
 static int want(struct queue_session *session, struct queue *queue, const struct update *update)
 {
 	for (uint32_t i = 0; i < queue->count; i++) {
@@ -178,7 +178,7 @@ static bool is_adoptable(const struct queue *queue, const struct job *job, const
 	       readers_has_record(&cluster->machine.logs, queue->reader, update->offset);
 }
 
-/* Whether an entry has the take's word already, or has made it pointless. */
+/* Whether an entry has already recorded the worker's answer in this update, or has made it pointless. */
 static bool is_settled(const struct job *job, bool handled, const struct update *update)
 {
 	if (handled)
@@ -188,7 +188,7 @@ static bool is_settled(const struct job *job, bool handled, const struct update 
 	return job != NULL && update->kind == UPDATE_FAILED && job->failures >= update->attempt;
 }
 
-/* Gives a ticket to a take that has its token and attempt. Returns why not. */
+/* Attaches an existing ticket to a take that has its token and attempt. Returns 0 or -ECANCELED. */
 static int resume(struct queue_session *session, struct ticket *ticket, const struct update *update)
 {
 	const bool acks = update->kind == UPDATE_OK;
@@ -205,7 +205,7 @@ static int resume(struct queue_session *session, struct ticket *ticket, const st
 	return 0;
 }
 
-/* Finds or makes the ticket of a take that says that it has a record. Returns why there is none. */
+/* Finds or creates the ticket of a take that claims to have a record. Returns 0, or the error that ends the take. */
 static int adopt(struct queue_session *session, struct queue *queue, const struct readers_row *row,
                  const struct update *update)
 {
@@ -222,14 +222,14 @@ static int adopt(struct queue_session *session, struct queue *queue, const struc
 	if (ticket == NULL)
 		return -ENOMEM;
 	attach(session, ticket, update);
-	/* That entry may not be committed yet. */
+	/* The entry that resolved the take may not be committed yet, so the answer waits for it. */
 	ticket->status = settled ? -EALREADY : 0;
 	ticket_move(ticket, settled ? TICKET_PROPOSED : TICKET_OUT);
 	return 0;
 }
 
-/* Finds or creates the ticket for the first update about a take in this epoch. Returns why there is none, or
- * VERDICT_WAIT. */
+/* Finds or creates the ticket for the first update about a take in this epoch. Returns 0, the error that ends
+ * the take, or VERDICT_WAIT if the update is deferred. */
 static int meet(struct cluster *cluster, struct queue_session *session, const struct update *update)
 {
 	const struct readers_row *served = readers_row(&cluster->logs.served.readers, update->reader);
@@ -251,7 +251,7 @@ static int meet(struct cluster *cluster, struct queue_session *session, const st
 	return row == NULL ? -ECANCELED : adopt(session, queue, row, update);
 }
 
-/* Takes a failure or a `release TIME`. */
+/* Applies a worker's failure or `release TIME` to its ticket. */
 static void fail(struct ticket *ticket, const struct update *update)
 {
 	struct queue *queue = ticket->queue;
@@ -307,7 +307,7 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
 		struct buffer *bytes = &session->deferred.bytes;
-		/* The updates for other readers move up, and so need no memory. */
+		/* The updates for other readers move to the front of the buffer, so this allocates nothing. */
 		size_t kept = sizeof(struct session_head);
 		for (size_t position = 0, end = 0; updates_next(bytes->data, bytes->size, &position, &update);
 		     end = position) {
@@ -325,7 +325,7 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 	}
 }
 
-/* A process has described all its takes: the other records that were given to it never arrived. */
+/* After a member's process has described all its takes, takes back its other records: they never arrived. */
 static void take_back_unseen(struct cluster *cluster, const struct queue_session *session)
 {
 	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all); queue != NULL;

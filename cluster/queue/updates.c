@@ -5,9 +5,9 @@
 #include <string.h>
 
 #define ERRNO_MAX 4095u
-#define DETAILED 0x80u /* in a row's kind */
+#define DETAILED 0x80u /* set in a row's kind if details follow */
 
-/* The worker's name follows it, and then the details if it has any. */
+/* The fixed part of an update on the wire. The worker's name follows it, and then any details. */
 struct row {
 	uint8_t kind, name_size;
 	uint16_t error;
@@ -16,7 +16,7 @@ struct row {
 	uint32_t pid;
 } __attribute__((packed));
 
-/* The reason follows it. */
+/* The details of a failure or a release on the wire. The text of the reason follows them. */
 struct details {
 	uint64_t pause_ns;
 	uint8_t presumed, reason_size;

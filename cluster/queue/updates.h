@@ -7,18 +7,18 @@
 #include "service/readers/queue.h"
 
 enum update_kind {
-	/* From the member. All but the first two name a record, so that a leader that does not know the take can adopt
-	 * it. */
+	/* From the member. All but the first two name a record, so that a leader can adopt an unknown take. */
 	UPDATE_WANTS = 1,
-	UPDATE_WANTS_NOW, /* service_take.at_once */
-	UPDATE_HAS,       /* a worker has the record; it wins over another take with the same token */
+	UPDATE_WANTS_NOW, /* as UPDATE_WANTS, but the take does not wait for records to come */
+	UPDATE_HAS,       /* a worker has the record; this take replaces another one with the same token */
 	UPDATE_STAYS,     /* no worker is attached, but one may come back with the token */
 	UPDATE_OK,
 	UPDATE_FAILED,
-	UPDATE_UNSEEN, /* with attempt 0 it withdraws a take that has no record; with a pause it is `release TIME` */
+	UPDATE_UNSEEN, /* returns the record and counts no attempt; with a pause, it is `release TIME`.
+	                * With attempt 0, it withdraws a take that has no record */
 	/* From the leader. */
 	UPDATE_GIVEN,
-	UPDATE_OVER, /* ends every take. -EALREADY: the record is acknowledged, perhaps by another worker */
+	UPDATE_OVER, /* the last update of every take. -EALREADY: some worker has acknowledged the record */
 	/* In the answer to CONTROL_HOLDERS. token is the member's id, and attempt 0 stands for the whole reader. */
 	UPDATE_HOLDER,
 	/* In the answer to CONTROL_FAILING or CONTROL_WAITING. since_ns is when the record may come again. id, token
@@ -29,10 +29,10 @@ _Static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new 
 
 struct update {
 	enum update_kind kind;
-	uint32_t id; /* of the take at its member; those that exist at one time differ modulo SERVICE_TAKES_MAX */
+	uint32_t id; /* of the take at its member; the ids of live takes differ modulo SERVICE_TAKES_MAX */
 	uint32_t reader, attempt;
 	uint64_t token, offset;
-	uint64_t grant; /* of the reader to the workers (readers_row) when the record was given; 0: not known */
+	uint64_t grant; /* the reader's grant (readers_row) at the time when the record was given; 0: unknown */
 	uint64_t since_ns;
 	/* -ESTALE from a member: the take comes from a doubtful receipt, and counts only if its token is known */
 	int status;
@@ -41,10 +41,10 @@ struct update {
 	const char *reason; /* borrowed, and without a NUL at its end; NULL: there are no details */
 	size_t reason_size; /* below SERVICE_FAILURE_SIZE */
 	uint64_t pause_ns;  /* as in struct service_mark */
-	bool presumed;      /* the worker has not handed the record back itself, and may yet say `ok` */
+	bool presumed;      /* the member took the record back, so the worker may still say `ok` */
 };
 
-/* Whether it says `release TIME`. */
+/* Whether the update is a worker's `release TIME`. */
 static inline bool update_puts_off(const struct update *update)
 {
 	return update->kind == UPDATE_UNSEEN && update->pause_ns != 0;
