@@ -40,7 +40,7 @@ void lock_floor_revoke(struct cluster *cluster)
 	assert_invariants(cluster);
 }
 
-bool lock_floor_is_settled(const struct cluster *cluster)
+bool lock_floor_is_high_enough(const struct cluster *cluster)
 {
 	const struct lock_floor *floor = &cluster->locks.floor;
 	return floor->grant != 0 && !floor->grace && floor_of(cluster) > floor->revoked &&

@@ -153,7 +153,7 @@ static void end_claim(struct cluster *cluster, struct lock_item *item, bool leav
 		lock_table_remove(&cluster->locks.table, item);
 }
 
-static void take_row(struct cluster *cluster, struct lock_session *session, const struct lock_row *row)
+static void apply_row(struct cluster *cluster, struct lock_session *session, const struct lock_row *row)
 {
 	struct locking *locks = &cluster->locks;
 	struct lock_item *item = lock_table_find(&locks->table, row->token);
@@ -252,7 +252,7 @@ static void receive_report(struct cluster *cluster, const struct message *messag
 	}
 	const bool asks = session_leader_accept(&session->end, message->round, head, cluster_now(cluster));
 	for (size_t position = 0; lock_rows_next(message->data, message->size, &position, &row);)
-		take_row(cluster, session, &row);
+		apply_row(cluster, session, &row);
 	if (order == SESSION_FIRST)
 		end_orphans(cluster);
 	if (asks && session->echo == 0) {
@@ -295,7 +295,7 @@ void locking_advance(struct cluster *cluster)
 	if (!leading || !cluster_ready(cluster) || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
 		return;
 	lock_floor_advance(cluster);
-	lock_table_advance(cluster, lock_floor_is_settled(cluster));
+	lock_table_advance(cluster, lock_floor_is_high_enough(cluster));
 	answer_all(cluster);
 	lock_floor_propose(cluster);
 }
@@ -338,6 +338,6 @@ int locking_judge(struct cluster *cluster, const struct batch *batch)
 	if (held)
 		return 0;
 	/* A copy of the batch may reach a later leader, which must not adopt the lock. */
-	const bool final = cluster->machine.logs.lock_floor == 0 || lock_floor_is_settled(cluster);
+	const bool final = cluster->machine.logs.lock_floor == 0 || lock_floor_is_high_enough(cluster);
 	return final || lock_floor_is_hidden(cluster) ? -ENOLCK : VERDICT_WAIT;
 }

@@ -255,7 +255,7 @@ void lock_member_finish(struct cluster *cluster)
 
 /* ---- The leader's answers ---- */
 
-static void take_grant(struct cluster *cluster, struct lock_claim *claim, const struct lock_row *row)
+static void apply_grant(struct cluster *cluster, struct lock_claim *claim, const struct lock_row *row)
 {
 	struct service_lock *caller = claim->caller;
 	const bool first = row->kind == LOCK_GRANTED && claim->row.kind != LOCK_HAS;
@@ -281,7 +281,7 @@ static void take_grant(struct cluster *cluster, struct lock_claim *claim, const 
 	caller->cb(caller, caller->arg);
 }
 
-static void take_row(struct cluster *cluster, const struct lock_row *row)
+static void apply_row(struct cluster *cluster, const struct lock_row *row)
 {
 	static const int statuses[LOCK_WAITER + 1] = {
 		[LOCK_BUSY] = -EBUSY, [LOCK_LOST] = -ENOLCK, [LOCK_NO_MEMORY] = -ENOMEM, [LOCK_DAMAGED] = -EUCLEAN};
@@ -290,7 +290,7 @@ static void take_row(struct cluster *cluster, const struct lock_row *row)
 	if (claim == NULL || claim->row.id != row->id)
 		return;
 	if (row->kind == LOCK_GRANTED || row->kind == LOCK_REGRANTED)
-		take_grant(cluster, claim, row);
+		apply_grant(cluster, claim, row);
 	else if (statuses[row->kind] != 0)
 		drop(member, claim, claim->row.grant != 0 ? -ENOLCK : statuses[row->kind]);
 }
@@ -305,7 +305,7 @@ void lock_member_receive(struct cluster *cluster, const struct message *message,
 	if (order != SESSION_NEXT)
 		return;
 	for (size_t position = 0; lock_rows_next(message->data, message->size, &position, &row);)
-		take_row(cluster, &row);
+		apply_row(cluster, &row);
 }
 
 /* ---- This member's reports ---- */

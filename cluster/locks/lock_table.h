@@ -89,7 +89,7 @@ bool lock_floor_admits(const struct cluster *cluster, uint64_t grant);
 /* Schedules a rise of the floor, so that no later leader adopts the grants that were given so far. */
 void lock_floor_revoke(struct cluster *cluster);
 /* Whether later leaders can adopt only the locks that are in the table, once all entries are committed. */
-bool lock_floor_is_settled(const struct cluster *cluster);
+bool lock_floor_is_high_enough(const struct cluster *cluster);
 /* Ends the grace, and gives the holders a new grant when that is due. Send those rows before lock_floor_propose, or an
  * election could come while the floor is above the grants that members know. */
 void lock_floor_advance(struct cluster *cluster);

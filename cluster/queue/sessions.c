@@ -179,7 +179,7 @@ static bool is_adoptable(const struct queue *queue, const struct job *job, const
 }
 
 /* Whether an entry has already recorded the worker's answer in this update, or has made it pointless. */
-static bool is_settled(const struct job *job, bool handled, const struct update *update)
+static bool is_resolved(const struct job *job, bool handled, const struct update *update)
 {
 	if (handled)
 		return update->kind == UPDATE_FAILED || update->kind == UPDATE_OK || update_puts_off(update);
@@ -194,8 +194,8 @@ static int resume(struct queue_session *session, struct ticket *ticket, const st
 	const bool acks = update->kind == UPDATE_OK;
 	const bool late = acks && !ticket->declined &&
 	                  (ticket->state == TICKET_FAILED || ticket->state == TICKET_RESTING);
-	const bool same_word = ticket->puts_off ? update_puts_off(update) : update->kind == UPDATE_FAILED;
-	const uint32_t repeated = acks ? TICKETS_ACKED : same_word ? STATE(TICKET_FAILED) : 0;
+	const bool same_answer = ticket->puts_off ? update_puts_off(update) : update->kind == UPDATE_FAILED;
+	const uint32_t repeated = acks ? TICKETS_ACKED : same_answer ? STATE(TICKET_FAILED) : 0;
 	if (!(late || STATE_IN(ticket->state, TICKETS_OUT | repeated)) || ticket->token != update->token ||
 	    ticket->attempt != update->attempt || (ticket->session != NULL && !acks && update->kind != UPDATE_HAS))
 		return -ECANCELED;
@@ -211,20 +211,20 @@ static int adopt(struct queue_session *session, struct queue *queue, const struc
 {
 	struct ticket *known = queue_ticket(queue, update->offset);
 	const struct job *job = timetable_find(&queue->agenda.jobs, update->offset);
-	const bool handled = marks_is_handled(row, update->offset), settled = is_settled(job, handled, update);
+	const bool handled = marks_is_handled(row, update->offset), resolved = is_resolved(job, handled, update);
 	if (update->attempt == 0 || (update->grant != 0 && update->grant != queue->grant))
 		return -ECANCELED;
-	if (!settled && known != NULL)
+	if (!resolved && known != NULL)
 		return resume(session, known, update);
-	if (!settled && (handled || !is_adoptable(queue, job, update)))
+	if (!resolved && (handled || !is_adoptable(queue, job, update)))
 		return -ECANCELED;
 	struct ticket *ticket = ticket_create(queue, update);
 	if (ticket == NULL)
 		return -ENOMEM;
 	attach(session, ticket, update);
 	/* The entry that resolved the take may not be committed yet, so the answer waits for it. */
-	ticket->status = settled ? -EALREADY : 0;
-	ticket_move(ticket, settled ? TICKET_PROPOSED : TICKET_OUT);
+	ticket->status = resolved ? -EALREADY : 0;
+	ticket_move(ticket, resolved ? TICKET_PROPOSED : TICKET_OUT);
 	return 0;
 }
 
@@ -308,7 +308,7 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
 		struct buffer *bytes = &session->deferred.bytes;
 		/* The updates for other readers move to the front of the buffer, so this allocates nothing. */
-		size_t kept = sizeof(struct session_head);
+		size_t size = sizeof(struct session_head);
 		for (size_t position = 0, end = 0; updates_next(bytes->data, bytes->size, &position, &update);
 		     end = position) {
 			if (update.reader == reader) {
@@ -316,11 +316,11 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 				apply_update(cluster, session, &update);
 				continue;
 			}
-			memmove((char *)bytes->data + kept, (char *)bytes->data + sizeof(struct session_head) + end,
+			memmove((char *)bytes->data + size, (char *)bytes->data + sizeof(struct session_head) + end,
 			        position - end);
-			kept += position - end;
+			size += position - end;
 		}
-		bytes->size = kept > sizeof(struct session_head) ? kept : 0;
+		bytes->size = size > sizeof(struct session_head) ? size : 0;
 		assert((bytes->size == 0) == (session->deferred_count == 0));
 	}
 }
