@@ -3,13 +3,54 @@
 #include "net/kafka/private.h"
 
 #include "base/chain/chain.h"
+#include "base/state/state.h"
 #include "net/kafka/records/gather.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #define HEADER_SIZE_MIN 10 /* bytes of a request without a client id and a body */
+
+/* ---- States ---- */
+
+/* These hold even while a handler runs, since a handler may close the connection. */
+static void assert_invariants(const struct connection *connection)
+{
+	const struct request *const incoming = connection->incoming, *const last = connection->last;
+	assert((connection->channel != NULL) == (connection->state == CONNECTION_OPEN));
+	assert(connection->received <= (incoming != NULL ? incoming->size : sizeof connection->prefix));
+	assert(incoming == NULL || incoming->stage == REQUEST_ARRIVING);
+	assert(connection->unread.size <= connection->unread.capacity);
+	assert(connection->unread.capacity <= connection->kafka->unread_size);
+	assert(!connection->bare_token || connection->mechanism != NULL);
+	assert((connection->first == NULL) == (last == NULL) && (last == NULL) == (connection->request_count == 0));
+	assert(connection->request_count <= KAFKA_PIPELINE_COUNT);
+	assert(last != NULL ? last->next == NULL : !connection->awaits_turn && connection->gathered_size == 0);
+	assert(connection->ahead != NULL || connection->ahead_size == 0);
+}
+
+/* While no handler runs, no answer is overdue and no freed request is still counted. */
+static void assert_at_rest(const struct connection *connection)
+{
+	assert_invariants(connection);
+	if (connection->first != NULL)
+		assert(connection->first->stage != REQUEST_ANSWERED);
+	else
+		assert(connection->request_size == (connection->incoming != NULL ? connection->incoming->counted : 0));
+}
+
+static void move(struct connection *connection, enum connection_state next)
+{
+	static const uint32_t moves[] = {
+		[CONNECTION_OPEN] = STATE(CONNECTION_DISCONNECTED),
+		[CONNECTION_DISCONNECTED] = STATE(CONNECTION_CLOSED),
+		[CONNECTION_CLOSED] = 0,
+	};
+	STATE_MOVE(moves, connection->state, next);
+	assert_invariants(connection);
+}
 
 /* ---- Closing ---- */
 
@@ -28,6 +69,7 @@ static void drop_channel(struct connection *connection)
 		return;
 	channel_destroy(connection->channel);
 	connection->channel = NULL;
+	move(connection, CONNECTION_DISCONNECTED);
 	conn_count(connection);
 	acceptor_leave(&connection->client);
 }
@@ -39,7 +81,8 @@ void conn_close(struct connection *connection, enum observe_refusal refusal, con
 		conn_tell(connection, NULL, reason);
 	}
 	drop_channel(connection);
-	connection->dropping = true;
+	if (connection->state != CONNECTION_CLOSED)
+		move(connection, CONNECTION_CLOSED);
 }
 
 /* ---- Memory ---- */
@@ -155,7 +198,7 @@ static bool admit(struct connection *connection)
 static size_t take(struct connection *connection, const unsigned char *data, size_t size)
 {
 	size_t taken = 0;
-	while (!connection->dropping && !listener_stopping(connection->kafka)) {
+	while (connection->state != CONNECTION_CLOSED && !listener_stopping(connection->kafka)) {
 		struct request *request = connection->incoming;
 		const size_t missing = (request != NULL ? request->size : sizeof connection->prefix) -
 		                       connection->received;
@@ -173,14 +216,14 @@ static size_t take(struct connection *connection, const unsigned char *data, siz
 		connection->received = 0;
 		request_start(request);
 	}
-	return connection->dropping ? size : taken;
+	return connection->state == CONNECTION_CLOSED ? size : taken;
 }
 
 /* Whether input is complete that has not been taken. */
 static bool is_blocked(const struct connection *connection)
 {
 	const struct request *request = connection->incoming;
-	return !connection->dropping &&
+	return connection->state != CONNECTION_CLOSED &&
 	       connection->received == (request != NULL ? request->size : sizeof connection->prefix);
 }
 
@@ -231,7 +274,7 @@ static void advance(void *arg)
 
 void conn_soon(struct connection *connection)
 {
-	const bool waits = connection->last != NULL && connection->last->waiting;
+	const bool waits = connection->last != NULL && connection->last->stage == REQUEST_WAITING;
 	if (connection->channel != NULL && (waits || is_blocked(connection)))
 		channel_soon(connection->channel);
 }
@@ -359,6 +402,7 @@ void conn_tick_all(struct kafka *kafka)
 		if (connection->channel != NULL)
 			check_times(connection, listener_now(kafka));
 		gather_look_ahead(connection);
+		assert_at_rest(connection);
 		if (connection->channel == NULL && connection->first == NULL && connection->ahead == NULL &&
 		    (!is_blocked(connection) || listener_stopping(kafka)))
 			destroy(connection);

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "net/kafka/records/records.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -81,6 +82,7 @@ static void on_tick(uv_timer_t *timer)
 	conn_tick_all(kafka);
 	if (kafka->connections != NULL)
 		return;
+	assert(kafka->unread_size == 0 && kafka->hidden == NULL && kafka->stalled == NULL);
 	if (listener_stopping(kafka)) {
 		close_the_rest(kafka);
 	} else if (!kafka->acceptor.waiting && !has_groups) {

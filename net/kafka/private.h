@@ -87,11 +87,19 @@ struct connection_rejoin {
 	char name[SERVICE_LOG_NAME_SIZE]; /* of its group's readers */
 };
 
+enum connection_state {
+	CONNECTION_OPEN,
+	CONNECTION_DISCONNECTED, /* the channel is gone, but requests that have arrived in full still start */
+	CONNECTION_CLOSED,       /* the channel is gone, and the remaining input is discarded */
+};
+
+/* conn.c asserts the invariants at each change of state, and at each tick. */
 struct connection {
 	struct acceptor_client client; /* first; a stranger until it has logged in */
 	struct kafka *kafka;
 	struct connection *next, **place;
-	struct channel *channel;                 /* NULL: closed */
+	enum connection_state state;
+	struct channel *channel;                 /* NULL unless the connection is open */
 	struct gate_caller caller;               /* AUTH_NOBODY until it has logged in */
 	const struct login_mechanism *mechanism; /* login.c: of the token that is expected; NULL: none is */
 	bool bare_token;                         /* it comes without a request's header */
@@ -102,7 +110,6 @@ struct connection {
 	struct request *incoming;
 	struct buffer unread; /* grows by exactly what arrives, because its capacity is counted */
 	bool paused;
-	bool dropping;                /* further input is thrown away */
 	struct request *first, *last; /* under way */
 	size_t request_count, request_size;
 	struct service_share requests, answers; /* of those budgets */
@@ -133,6 +140,16 @@ struct api {
 
 typedef void (*request_cb)(struct request *request);
 
+/* request.c makes all moves between stages, and asserts the invariants at each. */
+enum request_stage {
+	REQUEST_ARRIVING,   /* it is the connection's `incoming`, and has not started */
+	REQUEST_RUNNING,    /* its handler runs, or waits for a callback of its own */
+	REQUEST_WAITING,    /* after request_wait */
+	REQUEST_COMMANDING, /* request_command is pending */
+	REQUEST_CONFIRMING, /* request_confirm is pending */
+	REQUEST_ANSWERED,   /* the answer is ready, and is sent after those of all earlier requests */
+};
+
 struct request {
 	struct kafka *kafka;
 	struct connection *connection;
@@ -152,7 +169,10 @@ struct request {
 	struct schema_memory memory;
 	size_t counted; /* bytes */
 	int32_t correlation;
-	bool proceeded, answered, waiting, failed, denied;
+	enum request_stage stage;
+	bool proceeded; /* set by request_proceed */
+	bool failed;    /* an allocation failed, so request_reply closes the connection */
+	bool denied;    /* the gate refused `command` */
 	request_cb then;
 	uint64_t deadline_ms;
 	struct service_refresh refresh;

@@ -1,7 +1,9 @@
 #include "net/kafka/private.h"
 
+#include "base/state/state.h"
 #include "net/kafka/records/records.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +15,41 @@
 	F(m, INT32, correlation, 0)                                                                                    \
 	F(m, STRING, client_id, 0, .nullable = true)
 SCHEMA(header, HEADER);
+
+/* ---- Stages ---- */
+
+/* For a request that has started. Only the last one of a connection can be resumed, so no other may wait. */
+static void assert_invariants(const struct request *request)
+{
+	const struct connection *const connection = request->connection;
+	const bool suspended = !STATE_IN(request->stage, STATE(REQUEST_RUNNING) | STATE(REQUEST_ANSWERED));
+	assert(request == connection->last || request->proceeded);
+	assert(!suspended || (!request->proceeded && request->then != NULL));
+	assert(connection->request_count > 0 && request->counted <= connection->request_size);
+}
+
+static void move(struct request *request, enum request_stage next)
+{
+	static const uint32_t moves[] = {
+		[REQUEST_ARRIVING] = STATE(REQUEST_RUNNING),
+		[REQUEST_RUNNING] = STATE(REQUEST_WAITING) | STATE(REQUEST_COMMANDING) | STATE(REQUEST_CONFIRMING) |
+	                            STATE(REQUEST_ANSWERED),
+		/* A group answers its waiters without resuming them, or makes them wait again for its roster. */
+		[REQUEST_WAITING] = STATE(REQUEST_RUNNING) | STATE(REQUEST_WAITING) | STATE(REQUEST_ANSWERED),
+		[REQUEST_COMMANDING] = STATE(REQUEST_RUNNING),
+		[REQUEST_CONFIRMING] = STATE(REQUEST_RUNNING),
+		[REQUEST_ANSWERED] = 0,
+	};
+	STATE_MOVE(moves, request->stage, next);
+	assert_invariants(request);
+}
+
+/* Returns a suspended request to its handler. */
+static void resume(struct request *request)
+{
+	move(request, REQUEST_RUNNING);
+	request->then(request);
+}
 
 /* ---- Memory ---- */
 
@@ -36,6 +73,7 @@ struct request *request_create(struct connection *connection, uint32_t size)
 
 void request_destroy(struct request *request)
 {
+	assert(request->stage == REQUEST_ARRIVING || request->stage == REQUEST_ANSWERED);
 	count(request, 0);
 	schema_free(&request->memory);
 	free(request->owned);
@@ -149,11 +187,13 @@ void request_start(struct request *request)
 	connection->last = request;
 	connection->request_count++;
 	observe_add(OBSERVE_KAFKA_REQUESTS, 1);
+	move(request, REQUEST_RUNNING);
 	request->api->start(request);
 }
 
 void request_proceed(struct request *request)
 {
+	assert(request->stage == REQUEST_RUNNING && request == request->connection->last);
 	request->proceeded = true;
 	conn_soon(request->connection);
 }
@@ -189,11 +229,10 @@ static void send_answer(const struct request *request, struct channel *channel)
 void request_reply(struct request *request)
 {
 	struct connection *connection = request->connection;
-	request->answered = true;
-	request->waiting = false;
+	move(request, REQUEST_ANSWERED);
 	if (request->failed)
 		conn_close(connection, OBSERVE_CROWDED, "out of memory while building a response");
-	for (struct request *first; (first = connection->first) != NULL && first->answered;) {
+	for (struct request *first; (first = connection->first) != NULL && first->stage == REQUEST_ANSWERED;) {
 		connection->first = first->next;
 		connection->request_count--;
 		if (first->next == NULL)
@@ -214,13 +253,14 @@ bool request_is_cut_short(const struct request *request)
 
 void request_wait(struct request *request, uint64_t deadline_ms, request_cb then)
 {
-	request->waiting = true;
 	request->deadline_ms = deadline_ms;
 	request->then = then;
+	move(request, REQUEST_WAITING);
 }
 
 void request_wake(struct request *request)
 {
+	assert(request->stage == REQUEST_WAITING && request == request->connection->last);
 	request->deadline_ms = 0;
 	conn_soon(request->connection);
 }
@@ -228,18 +268,17 @@ void request_wake(struct request *request)
 void request_resume(struct connection *connection)
 {
 	struct request *request = connection->last;
-	if (request == NULL || !request->waiting ||
+	if (request == NULL || request->stage != REQUEST_WAITING ||
 	    (listener_now(request->kafka) + KAFKA_TICK_MS < request->deadline_ms && !request_is_cut_short(request)))
 		return;
-	request->waiting = false;
-	request->then(request);
+	resume(request);
 }
 
 static void on_commanded(struct service_command *command, void *arg)
 {
 	struct request *request = arg;
 	gate_record(&request->connection->caller, command, command->status, NULL);
-	request->then(request);
+	resume(request);
 }
 
 int request_command(struct request *request, request_cb then)
@@ -251,6 +290,8 @@ int request_command(struct request *request, request_cb then)
 	request->denied = rc != 0;
 	if (rc == 0)
 		rc = service_command(request->kafka->service, command, on_commanded, request);
+	if (rc == SERVICE_PENDING)
+		move(request, REQUEST_COMMANDING);
 	if (rc < 0)
 		command->status = rc;
 	if (rc < 0 && !request->denied)
@@ -276,12 +317,13 @@ static void on_refreshed(void *arg)
 {
 	struct request *request = arg;
 	request->confirmed = request->refresh.freshness == SERVICE_CONFIRMED;
-	request->then(request);
+	resume(request);
 }
 
 void request_confirm(struct request *request, request_cb then)
 {
 	request->then = then;
+	move(request, REQUEST_CONFIRMING);
 	if (service_refresh(request->kafka->service, &request->refresh, SERVICE_LOG_LIST, on_refreshed, request) ==
 	    SERVICE_DONE)
 		on_refreshed(request);

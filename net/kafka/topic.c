@@ -53,7 +53,8 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 		return KAFKA_INVALID_TOPIC;
 	const int rc = gate_check(&request->connection->caller, action, topic);
 	/* It ended while the request waited. The client logs in again, as in request.c. */
-	if (rc != 0 && !request->connection->dropping && gate_token_has_ended(&request->connection->caller))
+	if (rc != 0 && request->connection->state != CONNECTION_CLOSED &&
+	    gate_token_has_ended(&request->connection->caller))
 		conn_close(request->connection, OBSERVE_UNTRUSTED, "the client's token has expired or was revoked");
 	return codes_of(rc);
 }

@@ -39,6 +39,15 @@ SLIPS = {
     "resumed_group_leaves_a_sync_waiting": Slip(
         "net/kafka/groups/group.c", "else if (group_phase(group->state) ==", "else if (group->state ==",
         "tests/net/kafka/kafka_group_moves_test", "member->waiter == NULL || gathers"),
+    "kafka_request_stays_counted": Slip(
+        "net/kafka/request.c", "count(request, 0);", "",
+        "cmd/clogd", "connection->request_size ==", ("kafka/kafka_wire.py", "it_waits_for_enough_records")),
+    "kafka_request_overtakes_a_waiting_one": Slip(
+        "net/kafka/request.c", "last->proceeded && last->api->key == schema_load(request->bytes, 2)", "true",
+        "cmd/clogd", "request == request->connection->last", ("kafka/kafka_wire.py", "behind_a_waiting_fetch")),
+    "kafka_request_runs_before_it_is_resumed": Slip(
+        "net/kafka/request.c", "move(request, REQUEST_RUNNING);\n\trequest->then", "request->then",
+        "cmd/clogd", "(moves)[request->stage]", ("kafka/kafka_wire.py", "it_waits_for_enough_records")),
     "frame_counts_one_row_for_all_producers": Slip(
         "cluster/append/propose.c", "row_count += rows_of(batch)", "row_count++",
         "tests/cluster/cluster_test_produce", "== gathering->row_count"),

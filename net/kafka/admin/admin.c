@@ -1,5 +1,6 @@
 #include "net/kafka/admin/admin.h"
 
+#include <assert.h>
 #include <errno.h>
 
 int admin_refuse(struct request *request, int16_t code, const char *sentence)
@@ -104,6 +105,9 @@ static void note_command(struct request *request)
 static int take_step(struct request *request)
 {
 	const struct admin *admin = request->state;
+	assert(admin->now.first <= admin->now.partition && admin->now.partition <= admin->now.partition_count);
+	/* An item's first step overwrites `now`, which would leave a dangling link among the hidden topics. */
+	assert(admin->now.commands > 0 || admin->now.hiding.place == NULL);
 	const bool undoes = admin->now.first_created != 0 && *admin->now.error != KAFKA_OK;
 	return undoes ? admin_undo_creation(request) : admin->step(request);
 }

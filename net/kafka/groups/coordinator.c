@@ -2,6 +2,7 @@
 
 #include "service/readers/rosters.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,6 +65,7 @@ void coordinator_finish(struct kafka *kafka)
 {
 	if (kafka->coordinator == NULL)
 		return;
+	assert(kafka->coordinator->waits == NULL);
 	service_coordinate(kafka->service, NULL, NULL);
 	coordinator_detach(kafka->coordinator);
 	group_clear(&kafka->coordinator->table);

@@ -6,6 +6,7 @@
 #include "base/chain/chain.h"
 #include "service/readers/rosters.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,13 @@ struct coordinator_save {
 	struct service_command command;
 	struct service_roster rows[]; /* own their names and data */
 };
+
+/* Only a leader has groups, or a save in progress. */
+static void assert_invariants(const struct coordinator *coordinator)
+{
+	assert(coordinator->table.term != 0 || (coordinator->table.count == 0 && coordinator->save == NULL));
+	assert(coordinator->saved + (coordinator->save != NULL) <= coordinator->saves);
+}
 
 /* ---- Waiting ---- */
 
@@ -97,6 +105,7 @@ static void on_saved(struct service_command *command, void *arg)
 		destroy(save);
 		return;
 	}
+	assert(save == kafka->coordinator->save);
 	finish(kafka->coordinator, save, status);
 	if (status != 0)
 		return;
@@ -162,6 +171,7 @@ void coordinator_save(struct kafka *kafka)
 {
 	struct coordinator *coordinator = kafka->coordinator;
 	struct group_table *table = &coordinator->table;
+	assert_invariants(coordinator);
 	if (coordinator->save != NULL || table->term == 0)
 		return;
 	if (listener_now(kafka) >= coordinator->audit_ms) {
@@ -210,4 +220,5 @@ void coordinator_load(struct kafka *kafka)
 			observe_event(OBSERVE_WARNING, "group_not_stored", OBSERVE_TEXT("group", roster.name),
 			              OBSERVE_TEXT("reason", "cannot load the group's saved state"));
 	}
+	assert_invariants(coordinator);
 }

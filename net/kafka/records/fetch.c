@@ -4,6 +4,7 @@
 
 #include "net/kafka/records/gather.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -97,6 +98,7 @@ static void finish(struct request *request)
 	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++) {
 		service_unwatch(request->kafka->service, &part->watch);
 		const struct gather_part *gathered = part->gathered;
+		assert(gathered->begin + gathered->size <= fetch->gather.packer.size);
 		if (gathered->size > 0)
 			part->answer->batch = (struct service_bytes){fetch->gather.packer.data + gathered->begin,
 			                                             gathered->size};
@@ -126,7 +128,7 @@ static void on_changed(void *arg)
 		fetch->missing -= (int64_t)(volume_of(&log) - part->volume);
 		part->volume = volume_of(&log);
 	}
-	if (fetch->missing <= 0 && part->request->waiting)
+	if (fetch->missing <= 0 && part->request->stage == REQUEST_WAITING)
 		request_wake(part->request);
 }
 

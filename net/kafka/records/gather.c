@@ -1,7 +1,9 @@
 #include "net/kafka/records/gather.h"
 
+#include "base/state/state.h"
 #include "net/kafka/private.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -9,8 +11,10 @@
 #define READ_SIZE (192U << 10) /* bytes that are still in the processor's cache when they are packed */
 #define AHEAD_PARTS_MAX 64U    /* that have records left; adoption compares each with each */
 
+enum ahead_state { AHEAD_PLANNED, AHEAD_GATHERING, AHEAD_READY };
+
 struct ahead {
-	enum { AHEAD_PLANNED, AHEAD_GATHERING, AHEAD_READY } state;
+	enum ahead_state state;
 	uint64_t until_ms;
 	struct gather gather;
 	struct gather_part parts[AHEAD_PARTS_MAX];
@@ -98,13 +102,24 @@ static void go_on(void *arg)
 			return;
 		}
 	}
+	assert(!gather->begun && gather->packer.count == 0 && gather->size <= gather->packer.size);
 	gather->done(gather->arg);
 }
 
 /* ---- Ahead ---- */
 
+static void move(struct ahead *ahead, enum ahead_state next)
+{
+	static const uint32_t moves[] = {
+		[AHEAD_PLANNED] = STATE(AHEAD_GATHERING), [AHEAD_GATHERING] = STATE(AHEAD_READY), [AHEAD_READY] = 0};
+	STATE_MOVE(moves, ahead->state, next);
+	assert(is_ahead(&ahead->gather));
+	assert(ahead->gather.visited == (next == AHEAD_READY ? ahead->gather.count : 0));
+}
+
 static void drop_ahead(struct connection *connection)
 {
+	assert(connection->ahead->state != AHEAD_GATHERING); /* a pending read would use the freed cursor */
 	free(connection->ahead->gather.packer.data);
 	count(&connection->ahead->gather, 0);
 	free(connection->ahead);
@@ -152,7 +167,7 @@ void gather_start(struct gather *gather)
 static void on_ready(void *arg)
 {
 	struct ahead *ahead = arg;
-	ahead->state = AHEAD_READY;
+	move(ahead, AHEAD_READY);
 	ahead->until_ms = listener_now(ahead->gather.connection->kafka) + GATHER_AHEAD_MS;
 	count(&ahead->gather, ahead->gather.packer.capacity);
 }
@@ -193,7 +208,7 @@ void gather_look_ahead(struct connection *connection)
 	                                 : !has_memory(connection))) {
 		drop_ahead(connection);
 	} else if (ahead->state == AHEAD_PLANNED && channel_backlog(connection->channel) == 0) {
-		ahead->state = AHEAD_GATHERING;
+		move(ahead, AHEAD_GATHERING);
 		go_on(&ahead->gather);
 	}
 }

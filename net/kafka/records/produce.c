@@ -1,6 +1,7 @@
 /* Produce: each partition's batch becomes one append. And InitProducerId. */
 #include "net/kafka/records/records.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -80,6 +81,7 @@ static void finish(struct request *request)
 	struct connection *connection = request->connection;
 	const uint64_t now_ms = listener_now(request->kafka);
 	bool failed = false;
+	assert(produce->begun == produce->count && produce->pending == 0);
 	for (uint32_t i = 0; i < produce->count; i++) {
 		int16_t *error = &produce->parts[i].answer->error;
 		failed = failed || *error != KAFKA_OK;
@@ -126,6 +128,7 @@ static struct rewind_batch arrival_of(const struct request *request, const struc
 static void end_part(struct request *request)
 {
 	struct produce *produce = request->state;
+	assert(produce->pending > 0 && produce->pending <= produce->begun);
 	if (--produce->pending == 0 && produce->begun == produce->count)
 		finish(request);
 }
@@ -282,6 +285,7 @@ static void on_room(void *arg);
 
 static void ask_for_room(struct kafka *kafka)
 {
+	assert(kafka->stalled != NULL && *kafka->stalled_last == NULL);
 	if (kafka->awaits_room || kafka->unpacker.work >= KAFKA_DECOMPRESS_TICK_SIZE)
 		return;
 	kafka->awaits_room = true;

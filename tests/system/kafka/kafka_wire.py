@@ -232,6 +232,14 @@ class Fetching(Listener):
             answer = self.raw.fetch("t", 62 if error == 3 else 2, 2, 2, each=2500)
             self.assertEqual(answer[2 if error == 3 else 0], (error, -1, []))
 
+    def test_a_request_behind_a_waiting_fetch_starts_after_it(self):
+        requests = [fetch_request("t", [0], wait_ms=200_000, least=1), fetch_request("t", [0], wait_ms=0)]
+        first = self.raw.number + 1
+        self.raw.socket.sendall(b"".join(map(self.raw.encode, requests)))
+        self.connect().produce("t", batch(record(b"late")))
+        for number, request in enumerate(requests, first):
+            self.assertEqual(self.raw.fetched((number, request.RESPONSE_TYPE))[0][2][0].value, b"late")
+
     def test_it_waits_for_enough_records(self):
         other = self.connect()
         self.assertEqual(self.raw.fetch("t", 0, wait_ms=30), [(0, 0, [])])
