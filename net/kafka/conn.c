@@ -227,7 +227,7 @@ static bool is_blocked(const struct connection *connection)
 	       connection->received == (request != NULL ? request->size : sizeof connection->prefix);
 }
 
-static void keep(struct connection *connection, const unsigned char *data, size_t size)
+static void save_unread(struct connection *connection, const unsigned char *data, size_t size)
 {
 	struct buffer *unread = &connection->unread;
 	if (connection->unread.size + size > unread->capacity) {
@@ -304,7 +304,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	connection->arrived_size += size;
 	const size_t taken = connection->unread.size == 0 ? take(connection, data, size) : 0;
 	if (taken < size)
-		keep(connection, (const unsigned char *)data + taken, size - taken);
+		save_unread(connection, (const unsigned char *)data + taken, size - taken);
 	pace(connection);
 }
 

@@ -69,7 +69,7 @@ int16_t group_identify(const struct group *group, const char *id, const char *in
 }
 
 /* How much of a client's id is kept within a limit: clients decode it as UTF-8, so no character is cut. */
-static int kept_size(const char *client_id, size_t limit)
+static int truncated_size(const char *client_id, size_t limit)
 {
 	size_t size = strnlen(client_id, limit);
 	while (size > 0 && ((unsigned char)client_id[size] & 0xc0) == 0x80)
@@ -79,10 +79,10 @@ static int kept_size(const char *client_id, size_t limit)
 
 bool group_has_client(const struct group *group, const char *client_id, const char *host)
 {
-	char kept[GROUP_TEXT_SIZE];
-	snprintf(kept, sizeof kept, "%.*s", kept_size(client_id, sizeof kept - 1), client_id);
+	char truncated[GROUP_TEXT_SIZE];
+	snprintf(truncated, sizeof truncated, "%.*s", truncated_size(client_id, sizeof truncated - 1), client_id);
 	for (uint32_t i = 0; i < group->count; i++)
-		if (strcmp(group->members[i]->client_id, kept) == 0 && strcmp(group->members[i]->host, host) == 0)
+		if (strcmp(group->members[i]->client_id, truncated) == 0 && strcmp(group->members[i]->host, host) == 0)
 			return true;
 	return false;
 }
@@ -208,9 +208,9 @@ int16_t group_assign(struct group_table *table, struct group_member *member, str
 void group_rename_member(struct group_table *table, struct group_member *member, const struct group_join *join)
 {
 	snprintf(member->id, sizeof member->id, "%.*s-%" PRIu64 "-%016" PRIx64,
-	         kept_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
-	snprintf(member->client_id, sizeof member->client_id, "%.*s", kept_size(join->client_id, GROUP_TEXT_SIZE - 1),
-	         join->client_id);
+	         truncated_size(join->client_id, GROUP_TEXT_SIZE / 2), join->client_id, table->term, table->serial++);
+	snprintf(member->client_id, sizeof member->client_id, "%.*s",
+	         truncated_size(join->client_id, GROUP_TEXT_SIZE - 1), join->client_id);
 	snprintf(member->host, sizeof member->host, "%s", join->host);
 }
 
