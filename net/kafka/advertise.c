@@ -1,4 +1,4 @@
-/* advertise: the address that clients are sent to, and whether they can use it. */
+/* advertise: the address that the listener advertises to clients, and whether they can use it. */
 #include "net/kafka/private.h"
 
 #include "base/tls/tls.h"
@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Clients compare the host that they were sent to with the certificate. */
+/* Whether the certificate covers the address's host, as clients require. True without TLS. */
 static bool is_certified(const struct kafka *kafka, const char *address)
 {
 	const struct acceptor_options *const options = &kafka->acceptor.options;
@@ -34,7 +34,7 @@ void advertise_check(struct kafka *kafka)
 {
 	const char *const address = kafka->acceptor.address;
 	const bool uncertified = kafka->acceptor.options.plaintext.count == 0 && !is_certified(kafka, address);
-	/* One that the operator has named may be that of a tunnel, or of a proxy with a certificate of its own. */
+	/* An address that the operator configured may belong to a tunnel, or to a proxy with its own certificate. */
 	const bool named = kafka->acceptor.options.address != NULL;
 	struct service_broker broker = {.loopback = !named && service_is_loopback(address),
 	                                .uncertified = !named && uncertified};

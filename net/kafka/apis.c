@@ -1,6 +1,6 @@
-/* The requests that are understood, and ApiVersions, which lists them. They are those of Kafka 2.8, and the newer
- * ones that pinned clients send without asking. Clients infer features from the oldest versions too, so some are listed
- * that no client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. */
+/* The supported requests, and ApiVersions, which lists them. They are those of Kafka 2.8, and the newer ones that
+ * pinned clients send without asking. Clients infer features from the oldest versions too, so some are listed that no
+ * client uses. kafka-python takes ListOffsets 7 or JoinGroup 9 for a sign that all of Kafka 3 is there. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "net/kafka/records/records.h"
@@ -59,7 +59,7 @@ SCHEMA(versions, VERSIONS);
 static void start(struct request *request)
 {
 	struct versions *answer = request->answer;
-	/* A newer client learns from this which version to ask with. */
+	/* A newer client learns from this answer which version to use. */
 	if (request->version > apis_versions.newest) {
 		request->version = 0;
 		answer->error = KAFKA_UNSUPPORTED_VERSION;

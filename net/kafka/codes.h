@@ -1,4 +1,4 @@
-/* Kafka's error codes, under their names there. docs/reference/kafka.md says when clog gives which. */
+/* Kafka's error codes, named as in Kafka. docs/reference/kafka.md says when clog returns each. */
 #ifndef CLOG_NET_KAFKA_CODES_H
 #define CLOG_NET_KAFKA_CODES_H
 

@@ -1,5 +1,5 @@
-/* A client's bytes, cut into requests. Input that cannot be taken yet waits in `unread`, and then in the kernel. Only
- * the timer frees a connection. */
+/* Splits a client's bytes into requests. Input that cannot be processed yet waits in `unread`, and beyond that in the
+ * kernel. Only the timer frees a connection. */
 #include "net/kafka/private.h"
 
 #include "base/chain/chain.h"
@@ -137,7 +137,8 @@ static bool evict_sender(void *arg)
 static const struct service_share_ops answer_ops = {.wake = on_turn, .evict = evict_reader};
 static const struct service_share_ops request_ops = {.wake = on_turn, .evict = evict_sender};
 
-/* Small requests pass the queue, so that heartbeats and fetches do not wait behind producers. */
+/* Whether the budget has memory for a request. Small ones skip its queue, so that heartbeats and fetches do not wait
+ * behind producers. */
 static bool has_room(struct connection *connection, size_t size)
 {
 	struct service_share *share = &connection->requests;
@@ -154,7 +155,8 @@ static void resize_unread(struct connection *connection, struct buffer unread)
 	connection->unread = unread;
 }
 
-/* What cannot be taken has to be kept. So while much is, little is read beyond the request that is arriving. */
+/* How many bytes the channel may read. While the `unread` buffers are over their limit, it reads little beyond the
+ * current request, because any excess would have to be buffered too. */
 static size_t input_room(void *arg)
 {
 	const struct connection *connection = arg;
@@ -169,7 +171,7 @@ static bool is_stranger(const struct connection *connection)
 	return connection->caller.principal.kind == AUTH_NOBODY;
 }
 
-/* Makes room for the request whose size has come. False if it has to wait, or is refused. */
+/* Allocates the request whose size prefix has arrived. False if it must wait or is refused. */
 static bool admit(struct connection *connection)
 {
 	const int64_t size = schema_load(connection->prefix, sizeof connection->prefix);
@@ -194,7 +196,7 @@ static bool admit(struct connection *connection)
 	return connection->incoming != NULL;
 }
 
-/* Takes in bytes and starts the requests that they complete, as far as it may. Returns how many it took. */
+/* Consumes input, and starts each request that is complete and may start. Returns the number of bytes consumed. */
 static size_t take(struct connection *connection, const unsigned char *data, size_t size)
 {
 	size_t taken = 0;
@@ -219,7 +221,7 @@ static size_t take(struct connection *connection, const unsigned char *data, siz
 	return connection->state == CONNECTION_CLOSED ? size : taken;
 }
 
-/* Whether input is complete that has not been taken. */
+/* Whether a complete size prefix or request is waiting to be admitted or started. */
 static bool is_blocked(const struct connection *connection)
 {
 	const struct request *request = connection->incoming;
@@ -243,7 +245,7 @@ static void save_unread(struct connection *connection, const unsigned char *data
 	connection->unread.size += size;
 }
 
-/* A little is read ahead, so that a client's leaving is noticed while its request waits. */
+/* Pauses or resumes reading. Reading a little ahead reveals a client that disconnects while its request waits. */
 static void pace(struct connection *connection)
 {
 	const bool pause = connection->unread.size >
@@ -279,7 +281,7 @@ void conn_soon(struct connection *connection)
 		channel_soon(connection->channel);
 }
 
-/* ---- Its channel ---- */
+/* ---- Channel callbacks ---- */
 
 static void set_caller(struct connection *connection)
 {
@@ -308,7 +310,7 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	pace(connection);
 }
 
-/* What has arrived is still carried out: a producer with acks=0 leaves without waiting. */
+/* Requests that have arrived still run, because a producer with acks=0 disconnects without waiting. */
 static void on_over(void *arg, int status, const char *sentence)
 {
 	struct connection *connection = arg;
@@ -324,7 +326,7 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
                                                .room = input_room,
                                                .closed = on_over};
 
-/* ---- Its life ---- */
+/* ---- Life cycle ---- */
 
 static void on_accepted(void *owner, void *arg, struct channel *channel)
 {
@@ -337,7 +339,7 @@ static void on_accepted(void *owner, void *arg, struct channel *channel)
 	connection->used_ms = listener_now(kafka);
 	set_caller(connection);
 	CHAIN_JOIN(kafka->connections, connection, next, place);
-	if (connection->client.transport == ACCEPTOR_LOOPBACK) /* it needs neither a handshake nor a login */
+	if (connection->client.transport == ACCEPTOR_LOOPBACK) /* needs neither TLS nor a login */
 		acceptor_welcome(&connection->client);
 }
 

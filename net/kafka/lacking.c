@@ -1,8 +1,8 @@
 /* The requests that clog lacks. They are not advertised, but a client that is pinned to a version of Kafka sends them
- * without asking. It gets an error that it shows, where it would take a closed connection for a passing fault.
+ * without asking. It gets an error that it can show, because it would treat a closed connection as a temporary fault.
  *
- * All messages here share one structure. Some answers have an error only for each item of the request, and these are
- * the decoded request with its errors filled in. */
+ * All messages here share one structure. Some answers have an error only for each item of the request, so they repeat
+ * the decoded request with the errors filled in. */
 #include "net/kafka/private.h"
 
 #include <stdio.h>
@@ -13,14 +13,14 @@ struct item {
 		uint32_t count;
 	} list, unread_list;
 	const char *message, *name, *other_name, *none;
-	struct service_bytes unread; /* takes any field that is not needed */
+	struct service_bytes unread; /* receives any field that is ignored */
 	int64_t zero;
 	int32_t index;
 	int16_t error;
 };
 
 struct lacked {
-	struct api api; /* first */
+	struct api api; /* must be first */
 	int16_t code;
 	const char *advice;
 };

@@ -1,5 +1,5 @@
 /* SaslHandshake and SaslAuthenticate: a token, as PLAIN's password (RFC 4616) or by OAUTHBEARER (RFC 7628). It replaces
- * the connection's certificate or user. A client may log in again, to go on with a newer token. */
+ * the connection's certificate or user. A client may log in again, to continue with a newer token. */
 #include "net/kafka/private.h"
 
 #include <errno.h>
@@ -27,7 +27,8 @@ SCHEMA(verdict, VERDICT);
 
 /* ---- Mechanisms ---- */
 
-/* Takes the text before a separator, and that separator, off the front. Its data is NULL if there is no separator. */
+/* Removes and returns the text before the first separator, and skips the separator. The result's data is NULL if there
+ * is no separator. */
 static struct service_bytes cut(struct service_bytes *rest, char separator)
 {
 	const char *const first = rest->data, *const end = rest->size > 0 ? memchr(first, separator, rest->size) : NULL;
@@ -38,7 +39,7 @@ static struct service_bytes cut(struct service_bytes *rest, char separator)
 	return (struct service_bytes){first, size};
 }
 
-/* The user's name is not looked at: the token says who it is. */
+/* Ignores the user name, because the token identifies the client. */
 static const char *read_plain(struct service_bytes message, struct service_bytes *token)
 {
 	const struct service_bytes acting = cut(&message, '\0'), user = cut(&message, '\0');
@@ -67,7 +68,7 @@ static const char *read_bearer(struct service_bytes message, struct service_byte
 
 static const struct login_mechanism {
 	const char *name;
-	/* Finds the token in a message. Returns why there is none, or NULL. */
+	/* Finds the token in a message. Returns an error message, or NULL on success. */
 	const char *(*read)(struct service_bytes message, struct service_bytes *token);
 } mechanisms[] = {{"PLAIN", read_plain}, {"OAUTHBEARER", read_bearer}};
 #define MECHANISM_COUNT (sizeof mechanisms / sizeof mechanisms[0])
@@ -121,9 +122,9 @@ static void start_authenticate(struct request *request)
 	answer->reason = flaw;
 	if (flaw != NULL)
 		answer->error = expected ? KAFKA_SASL_AUTHENTICATION_FAILED : KAFKA_ILLEGAL_SASL_STATE;
-	else if (until_s > now_s && until_s - now_s < INT32_MAX) /* clients count it in nanoseconds */
+	else if (until_s > now_s && until_s - now_s < INT32_MAX) /* clients convert it to nanoseconds */
 		answer->lifetime_ms = (int64_t)(until_s - now_s) * 1000;
-	/* Clients give up after a refusal, but try again after a connection has closed. */
+	/* Clients give up after a refusal but retry after a disconnect, so a temporary failure gets no answer. */
 	request->silent = connection->caller.token_status == -EAGAIN;
 	request_reply(request);
 	if (flaw != NULL)

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define WARN_AGAIN_MS 60000u
-#define PARTITIONS_LISTED_MAX (2 * SERVICE_LOGS_MAX) /* in an answer: only a request that repeats a topic gets there */
+#define PARTITIONS_LISTED_MAX (2 * SERVICE_LOGS_MAX) /* per answer; only repeating a topic can reach it */
 
 #define ASKED_TOPIC(F, A, m)                                                                                           \
 	F(m, UUID, id, 10)                                                                                             \
@@ -52,10 +52,10 @@ SCHEMA(topic, TOPIC);
 SCHEMA(answer, ANSWER);
 
 struct metadata {
-	uint32_t topic; /* in the answer: the next one to look for */
+	uint32_t topic; /* the index in the answer of the next topic to auto-create */
 	struct broker brokers[SERVICE_MEMBERS_MAX];
 	struct one_int32 replicas[SERVICE_MEMBERS_MAX], in_sync[SERVICE_MEMBERS_MAX];
-	struct partition partition; /* what all partitions have in common */
+	struct partition partition; /* the fields that all partitions share */
 	char cluster[17];
 };
 
@@ -135,7 +135,8 @@ static void list_brokers(struct request *request, struct answer *answer)
 	}
 	snprintf(metadata->cluster, sizeof metadata->cluster, "%016" PRIx64, state.cluster);
 	answer->cluster = state.cluster != 0 ? metadata->cluster : NULL;
-	/* Without a leader this member stands in, and refuses: after -1 librdkafka garbles the cluster's id. */
+	/* Without a leader, name this member, which then refuses admin requests. With -1, librdkafka garbles the
+	 * cluster's id. */
 	answer->controller = partition->leader >= 0 ? partition->leader
 	                                            : (int32_t)(state.self & SERVICE_BROKER_ID_MASK);
 }
@@ -158,7 +159,7 @@ static void finish(struct request *request)
 		if (topic->error != KAFKA_OK ||
 		    !REQUEST_ARRAY(request, topic->partitions, topic_partitions(request->kafka, topic->name)))
 			continue;
-		/* Only the leader's word makes a topic unknown: some clients give up on that. */
+		/* Call a topic unknown only if the leader has confirmed that, because some clients then give up. */
 		if (topic->partitions.count == 0)
 			topic->error = request->confirmed ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
 			                                  : KAFKA_LEADER_NOT_AVAILABLE;
@@ -173,7 +174,7 @@ static void finish(struct request *request)
 	request_reply(request);
 }
 
-/* Gives the topic that was to be created the outcome of that. */
+/* Records the outcome of an automatic creation in that topic's answer. */
 static void note_creation(struct request *request)
 {
 	const struct metadata *metadata = request->state;
@@ -198,7 +199,7 @@ static void create_missing(struct request *request)
 	struct service_log log;
 	while (metadata->topic < answer->topics.count && !listener_stopping(request->kafka)) {
 		const struct topic *topic = &answer->topics.items[metadata->topic++];
-		/* One that was asked for by its id, and removed since, must not come back. */
+		/* Do not recreate a topic that was requested by id and has been removed since. */
 		if (topic->error != KAFKA_OK || !topic_id_is_none(&topic->id) || topic_is_internal(topic->name) ||
 		    topic_find(request->kafka, topic->name, 0, &log) == 0)
 			continue;
@@ -238,8 +239,8 @@ static void list_all(struct request *request)
 	finish(request);
 }
 
-/* A new member, before it has the table of logs, or one that still catches up. Any answer about a topic would make
- * librdkafka forget it, and tell its application that it is unknown. */
+/* Whether this member is new and lacks the list of logs, or is still catching up. Any answer about a topic would then
+ * make librdkafka forget the topic and report it as unknown. */
 static bool is_ignorant(const struct request *request, bool names, bool all)
 {
 	struct service_state state;

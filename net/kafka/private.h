@@ -1,20 +1,20 @@
 /* The inside of the Kafka listener.
  *
- *   listener.c       its life, and its timer
- *   conn.c           a connection: its bytes, cut into requests, and its limits
- *   request.c        a request from decoding to answering, and what it may wait for
- *   apis.c           the table of requests, and ApiVersions        lacking.c   refuses those that clog lacks
+ *   listener.c       starting, stopping, and the timer
+ *   conn.c           splits a connection's input into requests, and enforces its limits
+ *   request.c        a request from decoding to answering, and its ways to wait
+ *   apis.c           the table of requests, and ApiVersions        lacking.c   refuses unsupported requests
  *   schema.c         messages as tables        codes.c   error codes
  *   topic.c          topics and partitions as logs
- *   metadata.c       Metadata and DescribeCluster                  advertise.c the address that clients are sent to
+ *   metadata.c       Metadata and DescribeCluster                  advertise.c the advertised address
  *   login.c          SASL
  *   records/         producing and fetching (records.h)
  *   groups/          consumer groups (coordinator.h)
  *   admin/           creating, changing and deleting topics (admin.h)
  *
  * A connection works on one request at a time, as a Kafka broker does. Only Produce requests overlap, and they are
- * answered in order. A request always runs to its answer, even if its client has gone: so its connection outlives
- * it. */
+ * answered in order. A request always runs to its answer, even if its client has disconnected, so a connection is freed
+ * only after its last request. */
 #ifndef CLOG_NET_KAFKA_PRIVATE_H
 #define CLOG_NET_KAFKA_PRIVATE_H
 
@@ -30,61 +30,61 @@
 
 #include <uv.h>
 
-#define KAFKA_CONNECTIONS_MAX 4096u        /* past it new ones are closed at once */
-#define KAFKA_STRANGERS_MAX 256u           /* that have not logged in; past it the oldest is closed */
-#define KAFKA_LOGIN_MS 10000u              /* for TLS and the login */
+#define KAFKA_CONNECTIONS_MAX 4096u        /* further connections are closed at once */
+#define KAFKA_STRANGERS_MAX 256u           /* connections that have not logged in; then the oldest is closed */
+#define KAFKA_LOGIN_MS 10000u              /* time allowed for the TLS handshake and the login */
 #define KAFKA_IDLE_MS 600000u              /* a connection without requests for that long is closed */
-#define KAFKA_SILENCE_MS 20000u            /* a client that takes no bytes for that long is gone */
-#define KAFKA_ARRIVAL_MS 60000u            /* from a request's first byte to its last */
+#define KAFKA_SILENCE_MS 20000u            /* a client that reads nothing for this long is disconnected */
+#define KAFKA_ARRIVAL_MS 60000u            /* time allowed from a request's first byte to its last */
 #define KAFKA_REQUEST_SIZE_MAX (16u << 20) /* bytes */
-#define KAFKA_SMALL_SIZE (32u << 10) /* bytes of a request before login, and of one that may overdraw its budget */
-#define KAFKA_TINY_SIZE (1u << 10)   /* bytes of a request that never waits for memory */
-#define KAFKA_UNREAD_SIZE (8u << 20) /* bytes of all connections' `unread`; past it they read ahead no more */
-#define KAFKA_PIPELINE_COUNT 1024u         /* requests of a connection under way; past it, it is not read */
-#define KAFKA_PIPELINE_SIZE (8u << 20)     /* and their bytes */
-#define KAFKA_FETCH_SIZE_MAX (2u << 20)    /* bytes of records in an answer */
-#define KAFKA_FETCH_WAIT_MAX_MS 300000u    /* that a Fetch waits for records */
-#define KAFKA_FETCH_ROOM_MS 10000u         /* that it waits for memory before it is answered without records */
+#define KAFKA_SMALL_SIZE (32u << 10)       /* the largest request before login, or that may overdraw the budget */
+#define KAFKA_TINY_SIZE (1u << 10)         /* a request of up to this size never waits for memory */
+#define KAFKA_UNREAD_SIZE (8u << 20)       /* above this total of `unread` buffers, connections stop reading ahead */
+#define KAFKA_PIPELINE_COUNT 1024u         /* the most requests in progress on one connection */
+#define KAFKA_PIPELINE_SIZE (8u << 20)     /* a connection accepts no request while its others take this much */
+#define KAFKA_FETCH_SIZE_MAX (2u << 20)    /* the most bytes of records in a Fetch answer */
+#define KAFKA_FETCH_WAIT_MAX_MS 300000u    /* the longest that a Fetch waits for records */
+#define KAFKA_FETCH_ROOM_MS 10000u         /* a Fetch waits this long for memory, then returns no records */
 #define KAFKA_DECOMPRESS_TICK_SIZE                                                                                     \
-	(16u << 20)            /* bytes; further batches wait for the next tick, so that Raft keeps its turns */
-#define KAFKA_MEMORY_SIZE_MAX (64u << 20) /* bytes that a request takes, decoded and with its answer */
-#define KAFKA_START_MS 5000u   /* after a start, requests wait so long for the member to know its leader */
-#define KAFKA_TURN_NS 5000000u /* of work on one request; then others have their turn */
-#define KAFKA_TICK_MS 25u      /* how often times are looked at */
+	(16u << 20) /* bytes to decompress per tick; further batches wait, so Raft is not starved */
+#define KAFKA_MEMORY_SIZE_MAX (64u << 20) /* the most memory for one decoded request and its answer */
+#define KAFKA_START_MS 5000u              /* after a start, requests wait up to this long for a known leader */
+#define KAFKA_TURN_NS 5000000u            /* a request yields to others after this much work */
+#define KAFKA_TICK_MS 25u                 /* the interval between checks of timeouts */
 
 struct request;
 
 struct kafka {
 	uv_loop_t *loop;
 	struct service *service;
-	struct kafka_options options; /* its texts are not kept */
+	struct kafka_options options; /* its strings are valid only during kafka_start */
 	struct acceptor acceptor;
 	uv_timer_t timer;
 	struct connection *connections; /* newest first */
-	size_t unread_size; /* bytes of memory */
-	struct observe_limit broker_limit; /* of the event kafka_broker_unusable */
-	uint64_t starting_ms;            /* until then requests wait for a leader; 0: one was known */
+	size_t unread_size;             /* the total capacity of the connections' `unread` buffers */
+	struct observe_limit broker_limit; /* limits the rate of the event kafka_broker_unusable */
+	uint64_t starting_ms;              /* requests wait for a leader until then; 0 once one is known */
 	uint64_t advertised_ms;          /* when advertise_check last ran */
-	bool uncertified;                /* it found that the certificate lacks the advertised host */
-	uint64_t confirmed_term;         /* fetch.c: in which this leader's ends of the logs were confirmed */
-	struct coordinator *coordinator; /* NULL before the first request about groups */
-	struct topic_hiding *hidden;
+	bool uncertified;                /* the certificate lacked the advertised host at that check */
+	uint64_t confirmed_term;         /* fetch.c: the term in which the logs' ends were confirmed */
+	struct coordinator *coordinator; /* NULL until a request about groups or a stored roster needs it */
+	struct topic_hiding *hidden;     /* the topics that topic_hide has hidden */
 	/* produce.c */
 	struct batch_unpacker unpacker;
-	struct service_patience patience;        /* of idempotent producers' appends */
-	struct request *stalled, **stalled_last; /* wait for room in the service's queue, or for the next tick */
-	bool awaits_room;
+	struct service_patience patience;        /* the timeout for idempotent producers' appends */
+	struct request *stalled, **stalled_last; /* Produce requests waiting for queue space or the next tick */
+	bool awaits_room;                        /* a callback of service_ready is pending */
 	struct rewind_table rewinds;
 	/* Set by kafka_stop. */
 	void (*done)(void *arg);
 	void *done_arg;
 };
 
-/* coordinator_rejoin.c: a member has got its assignment again on this connection. */
+/* Records that a group member received its assignment again on this connection (coordinator_rejoin.c). */
 struct connection_rejoin {
-	uint64_t until_ms;                /* for so long it counts */
-	uint64_t since_ns, span_ns; /* how far back "latest" lies at most: in time, and before a log's last record */
-	char name[SERVICE_LOG_NAME_SIZE]; /* of its group's readers */
+	uint64_t until_ms;                /* when this record expires */
+	uint64_t since_ns, span_ns;       /* "latest" is at most this old, and this far before the last record */
+	char name[SERVICE_LOG_NAME_SIZE]; /* the name of the group's readers */
 };
 
 enum connection_state {
@@ -95,32 +95,32 @@ enum connection_state {
 
 /* conn.c asserts the invariants at each change of state, and at each tick. */
 struct connection {
-	struct acceptor_client client; /* first; a stranger until it has logged in */
+	struct acceptor_client client; /* must be first; counts as a stranger until it has logged in */
 	struct kafka *kafka;
 	struct connection *next, **place;
 	enum connection_state state;
 	struct channel *channel;                 /* NULL unless the connection is open */
-	struct gate_caller caller;               /* AUTH_NOBODY until it has logged in */
-	const struct login_mechanism *mechanism; /* login.c: of the token that is expected; NULL: none is */
-	bool bare_token;                         /* it comes without a request's header */
+	struct gate_caller caller;               /* the principal is AUTH_NOBODY until the client has logged in */
+	const struct login_mechanism *mechanism; /* chosen by SaslHandshake; NULL unless a token is due */
+	bool bare_token;                         /* that token comes without a request header */
 	uint64_t used_ms;
-	/* Input: the size of the next request, that request, and bytes that have to wait. */
+	/* Input: the next request's size prefix, the request itself, and bytes that cannot be processed yet. */
 	unsigned char prefix[4];
-	uint32_t received; /* bytes of the prefix, then of the request */
+	uint32_t received; /* bytes received of the prefix, or of `incoming` once that exists */
 	struct request *incoming;
-	struct buffer unread; /* grows by exactly what arrives, because its capacity is counted */
+	struct buffer unread; /* grows only as needed, because its capacity counts against a limit */
 	bool paused;
-	struct request *first, *last; /* under way */
+	struct request *first, *last; /* the requests in progress, oldest first */
 	size_t request_count, request_size;
-	struct service_share requests, answers; /* of those budgets */
-	uint64_t arrived_size;                  /* bytes in all */
-	size_t gathered_size;                   /* gather.c: bytes of an answer that waits for the disk */
-	struct ahead *ahead;                    /* gather.c: its next answer, or NULL */
-	size_t ahead_size;                      /* and the bytes of that */
-	bool awaits_turn;                       /* fetch.c: its last request does, for its answer */
-	bool evicted;
-	uint32_t fetch_turn;   /* gather.c: which partition comes first */
-	int16_t produce_error; /* produce.c: the last one that makes a client send a batch again, and when */
+	struct service_share requests, answers; /* its shares of the service's memory budgets */
+	uint64_t arrived_size;                  /* total bytes received */
+	size_t gathered_size;                   /* gather.c: memory of an answer that waits for the disk */
+	struct ahead *ahead;                    /* gather.c: the prefetched next answer, or NULL */
+	size_t ahead_size;                      /* gather.c: memory of that prefetched answer */
+	bool awaits_turn;                       /* fetch.c: the last request waits for memory for its answer */
+	bool evicted;                           /* a budget wants its memory back, so the next tick closes it */
+	uint32_t fetch_turn;   /* gather.c: the index of the partition that the next Fetch reads first */
+	int16_t produce_error; /* produce.c: the last error that makes the client resend a batch */
 	uint64_t produce_error_ms;
 	struct connection_rejoin rejoin;
 };
@@ -128,14 +128,14 @@ struct connection {
 /* A kind of request. */
 struct api {
 	const char *name;
-	int16_t key, oldest, newest;             /* the versions that are understood */
-	int16_t flexible;                        /* the first version that is, or SCHEMA_NEVER */
-	const struct schema *request, *response; /* request NULL: its body is not read */
+	int16_t key, oldest, newest;             /* its API key, and the range of supported versions */
+	int16_t flexible;                        /* the first version with the flexible encoding, or SCHEMA_NEVER */
+	const struct schema *request, *response; /* if `request` is NULL, the body is ignored */
 	size_t state_size;
-	/* Begins the work, which ends with request_reply: now or later. */
+	/* The handler. It must call request_reply, now or later. */
 	void (*start)(struct request *request);
-	bool open;        /* it may come before the login */
-	int16_t unlisted; /* so many of the newest versions are not advertised */
+	bool open;        /* the request is allowed before login */
+	int16_t unlisted; /* the number of newest versions that are not advertised */
 };
 
 typedef void (*request_cb)(struct request *request);
@@ -158,16 +158,16 @@ struct request {
 	const char *client_id;           /* NULL: none */
 	void *asked;                     /* decoded by api->request */
 	void *answer;                    /* zeroed, for api->response */
-	void *state;                     /* api->state_size zeroed bytes, the handler's own */
+	void *state;                     /* api->state_size zeroed bytes, for the handler's use */
 	struct service_command command;  /* for request_command */
-	bool confirmed;                  /* set by request_confirm */
-	bool silent;                     /* the handler sets it: the client expects no answer */
-	void *owned;                     /* the handler may set it: freed with the request */
+	bool confirmed;                  /* request_confirm found the list of logs up to date */
+	bool silent;                     /* set by the handler to send no answer */
+	void *owned;                     /* memory from the handler, to be freed with the request */
 	struct topic_creation *creation; /* topic.c */
 	/* Private to request.c and conn.c. */
 	struct request *next;
 	struct schema_memory memory;
-	size_t counted; /* bytes */
+	size_t counted; /* bytes included in the connection's request_size */
 	int32_t correlation;
 	enum request_stage stage;
 	bool proceeded; /* set by request_proceed */
@@ -187,109 +187,113 @@ bool listener_stopping(const struct kafka *kafka);
 /* Makes the timer of a struct kafka tick at its full rate. */
 void listener_wake(void *arg);
 bool listener_leads(const struct kafka *kafka);
-/* Whether this member has no leader, and cannot reach a majority that would elect one. */
+/* Whether this member has no leader, and cannot reach a majority to elect one. */
 bool listener_is_cut_off(const struct kafka *kafka);
-/* Whether it has just started, and does not know the leader yet that the others may have. */
+/* Whether this member has just started and does not yet know the leader, or the leader's Kafka address. */
 bool listener_is_starting(struct kafka *kafka);
 
 /* ---- conn.c ---- */
 
 extern const struct acceptor_protocol conn_protocol;
-/* Has it take further input, and resume a request that is due, before the loop waits. */
+/* Schedules the connection to process pending input and resume a due request before the loop sleeps. */
 void conn_soon(struct connection *connection);
-/* Tells the budget what waits for its client. */
+/* Reports the memory of the connection's unsent answers, and the client's progress, to the budgets. */
 void conn_count(struct connection *connection);
-/* Emits kafka_refused, unless there are too many of them. topic may be NULL. */
+/* Emits the event kafka_refused, subject to a rate limit. topic may be NULL. */
 void conn_tell(struct connection *connection, const char *topic, const char *reason);
-/* Closes it after what was answered so far, and drops its further input. Requests under way run on. With a reason it
- * also emits an event and counts the refusal. */
+/* Closes the connection after the answers written so far, and discards further input. Requests in progress continue. If
+ * reason is not NULL, this also emits an event and counts the refusal. */
 void conn_close(struct connection *connection, enum observe_refusal refusal, const char *reason);
 void conn_tick_all(struct kafka *kafka);
 
 /* ---- request.c: for conn.c ---- */
 
-/* Allocates one of that many bytes; NULL without memory. */
+/* Allocates a request with space for `size` bytes of input. Returns NULL if out of memory. */
 struct request *request_create(struct connection *connection, uint32_t size);
 void request_destroy(struct request *request);
-/* Whether the one whose bytes are complete may start now. */
+/* Whether a request that has arrived in full may start now. */
 bool request_may_start(const struct request *request);
-/* Decodes and starts it; or destroys it and closes the connection. */
+/* Decodes the request and starts its handler. If it is refused, destroys it and closes the connection. */
 void request_start(struct request *request);
 /* Resumes the connection's waiting request, if that is due. */
 void request_resume(struct connection *connection);
 
 /* ---- request.c: for handlers ---- */
 
-/* Zeroed memory that lives as long as the request. After NULL the handler just calls request_reply, which then closes
- * the connection. */
+/* Returns zeroed memory that lives as long as the request, or NULL. After NULL the handler only needs to call
+ * request_reply, which then closes the connection. */
 void *request_allocate(struct request *request, size_t size);
-/* Gives an array of a message n zeroed items. False as above. */
+/* Allocates n zeroed items for a message's array. False if request_allocate fails. */
 #define REQUEST_ARRAY(request, array, n)                                                                               \
 	((array).count = (uint32_t)(n),                                                                                \
 	 ((array).items = request_allocate(request, (array).count * sizeof *(array).items)) != NULL)
-/* A copy of a string in such memory; NULL for NULL, and as above. */
+/* Copies a string into the request's memory. Returns NULL if the string is NULL or request_allocate fails. */
 const char *request_copy(struct request *request, const char *string);
-/* Sends request->answer, and frees the request. The answer may borrow from anything, unless request_proceed was called.
- * It never starts or resumes another request from within. */
+/* Sends request->answer and frees the request. The answer may point to temporary memory, unless request_proceed was
+ * called on this connection for a request that is still in progress. This never starts or resumes another request
+ * synchronously. */
 void request_reply(struct request *request);
-/* Lets the next request start meanwhile, if it is of the same kind. */
+/* Lets the connection's next request start before this one is answered, if it has the same API key. */
 void request_proceed(struct request *request);
 
 /* Calls then(request) later from the loop: at most KAFKA_TICK_MS before the deadline, soon after request_wake, or once
  * the request is cut short. */
 void request_wait(struct request *request, uint64_t deadline_ms, request_cb then);
 void request_wake(struct request *request);
-/* Whether its client has gone or the listener is stopping: it must not wait any more. */
+/* Whether the request must stop waiting, because its client has disconnected or the listener is stopping. */
 bool request_is_cut_short(const struct request *request);
-/* Gives request->command to the gate and the service, and records it. SERVICE_PENDING: then(request) is called later,
- * with the outcome in the command. Otherwise an error, which is also the command's status. */
+/* Authorizes request->command, submits it to the service, and records its outcome for the audit. SERVICE_PENDING:
+ * then(request) is called later, with the outcome in the command. Otherwise returns an error, which is also the
+ * command's status. */
 int request_command(struct request *request, request_cb then);
-/* Why that command failed, for the client to show; it lives as long as the request. NULL if it has not. */
+/* Returns a message for the client that says why request->command failed, or NULL if it succeeded. The message lives as
+ * long as the request. */
 const char *request_reason(struct request *request);
 /* Brings the logs up to date (service/refresh.h), and calls then(request), now or later. request->confirmed says
- * whether a leader has vouched for them. */
+ * whether a leader confirmed that they are current. */
 void request_confirm(struct request *request, request_cb then);
 
 /* ---- apis.c ---- */
 
 /* NULL-terminated. */
 extern const struct api *const apis[];
-/* Also finds those of lacking.c. NULL if there is none. */
+/* Finds a kind of request by its API key, including the unsupported ones of lacking.c. NULL if it is unknown. */
 const struct api *apis_find(int16_t key);
 extern const struct api apis_versions, metadata_api, metadata_cluster_api, log_dirs_api;
 
-/* What the caller may do, as the bits of Kafka's operations; or the value for a client that has not asked. The name is
- * a topic's, and otherwise NULL. */
+/* Returns the caller's authorized operations on a resource as Kafka's bit mask, or INT32_MIN unless `asked`. `name` is
+ * the topic's name for APIS_TOPIC, and otherwise NULL. */
 enum apis_resource { APIS_TOPIC, APIS_GROUP, APIS_CLUSTER };
 int32_t apis_operations(const struct request *request, bool asked, enum apis_resource resource, const char *name);
 
 /* ---- lacking.c ---- */
 
-/* The requests that are not advertised, and only refused. NULL behind the last. */
+/* Enumerates the unsupported requests, which are refused and not advertised. Returns NULL past the last one. */
 const struct api *lacking_at(size_t index);
 
 /* ---- topic.c ---- */
 
-/* Gives a partition's log, as far as this member knows. -ENOENT. */
+/* Finds a partition's log among those that this member knows. -ENOENT if it is unknown or its topic is hidden. */
 int topic_find(const struct kafka *kafka, const char *topic, int32_t partition, struct service_log *log);
-/* How many partitions it has; 0: it does not exist. */
+/* The number of a topic's partitions; 0 if the topic does not exist or is hidden. */
 uint32_t topic_partitions(const struct kafka *kafka, const char *topic);
 /* Checks a topic's name and the caller's right on it (gate_check). Returns Kafka's code. */
 int16_t topic_check(struct request *request, unsigned action, const char *topic);
-/* A topic's id, also while it is hidden. None if it does not exist, or this member does not know its cluster yet. */
+/* A topic's id, even if it is hidden. All zeros if it does not exist or this member does not know its cluster's id. */
 struct schema_uuid topic_id(const struct kafka *kafka, const char *topic);
 bool topic_id_is_none(const struct schema_uuid *id);
-/* The reverse. Returns Kafka's code, and sets *topic only if the caller may see it. It lives as long as the request. */
+/* Finds a topic's name by its id. Returns Kafka's code. Sets *topic only if the caller may see the topic; the name
+ * lives as long as the request. */
 int16_t topic_find_by_id(struct request *request, const struct schema_uuid *id, const char **topic);
 /* Whether the partitions from `first` up to `count` can be created now: 0, or an error as from request_command. */
 int topic_may_create(struct request *request, const char *topic, uint32_t first, uint32_t count, bool compact);
-/* Whether Kafka creates a topic of that name for itself. clog has none of these. */
+/* Whether the name is that of one of Kafka's internal topics, which clog does not have. */
 bool topic_is_internal(const char *topic);
-/* Creates a topic with the default retention, highest partition first so that all appear together. Its name is
- * borrowed meanwhile. Returns and ends as request_command does; -EEXIST only if partition 0 exists. */
+/* Creates a topic with the default retention, highest partition first so that all appear together. The name must stay
+ * valid until the end. Returns and calls back as request_command does; -EEXIST only if partition 0 exists. */
 int topic_create(struct request *request, const char *topic, uint32_t count, request_cb then);
-/* Makes topic_find miss a topic, and its creation fail with -EAGAIN, until topic_reveal. Both arguments are
- * borrowed meanwhile. Revealing one that is all zeros does nothing. */
+/* Makes topic_find miss a topic, and its creation fail with -EAGAIN, until topic_reveal. The hiding and the name must
+ * stay valid until then. topic_reveal ignores a hiding that is all zeros. */
 struct topic_hiding {
 	const char *topic;
 	struct topic_hiding *next, **place;
@@ -300,7 +304,7 @@ bool topic_is_hidden(const struct kafka *kafka, const char *topic);
 
 /* ---- login.c, admin*.c ---- */
 
-/* Takes the token that follows version 0 of SaslHandshake, and answers it or closes the connection. */
+/* Handles the bare token that follows SaslHandshake version 0: acknowledges it, or closes the connection. */
 void login_take_bare(struct connection *connection, const void *message, uint32_t size);
 extern const struct api login_handshake_api, login_authenticate_api, admin_create_topics_api, admin_delete_topics_api,
 	admin_create_partitions_api, admin_delete_records_api, admin_describe_configs_api, admin_alter_configs_api,
@@ -308,21 +312,23 @@ extern const struct api login_handshake_api, login_authenticate_api, admin_creat
 
 /* ---- metadata.c ---- */
 
-/* A member as clients know it. */
+/* A cluster member, described as a Kafka broker. */
 #define METADATA_BROKER(F, A, m)                                                                                       \
 	F(m, INT32, id, 0)                                                                                             \
 	F(m, STRING, host, 0)                                                                                          \
 	F(m, INT32, port, 0)                                                                                           \
 	F(m, STRING, rack, 1, .nullable = true)
 SCHEMA(broker, METADATA_BROKER);
-/* Describes a member; its host lives as long as the request. False if its address is not known, also for member 0. */
+/* Describes a member as a broker; the host name lives as long as the request. False if the member is 0 or its address
+ * is unknown. */
 bool metadata_broker(struct request *request, uint64_t member, struct broker *broker);
 
 /* ---- advertise.c ---- */
 
-/* Once the acceptor listens: advertises its name in place of an address that the certificate lacks. */
+/* Call once the acceptor listens. Advertises the listen host's name if the certificate covers only that, not its
+ * address. */
 void advertise_start(struct kafka *kafka);
-/* Tells the service the address, and what is wrong with it. */
+/* Reports the advertised address to the service, and whether it is loopback or missing from the certificate. */
 void advertise_check(struct kafka *kafka);
 
 #endif

@@ -103,13 +103,13 @@ bool request_may_start(const struct request *request)
 	const struct request *last = connection->last;
 	if (connection->channel != NULL && (channel_busy(connection->channel) || listener_is_starting(request->kafka)))
 		return false;
-	/* Decoding can take many times its size. Requests that have started end this wait. */
+	/* A decoded request can take many times its wire size. Running requests free memory as they finish. */
 	if (request->size > KAFKA_TINY_SIZE && !service_share_fits(&connection->requests, SERVICE_OVERDRAFT_SIZE / 16))
 		return false;
 	return last == NULL || (last->proceeded && last->api->key == schema_load(request->bytes, 2));
 }
 
-/* Its version as schema.h takes it. */
+/* The request's version as schema.h expects it, with SCHEMA_FLEXIBLE where that applies. */
 static int wire_version(const struct request *request)
 {
 	return request->version + (request->version >= request->api->flexible ? SCHEMA_FLEXIBLE : 0);
@@ -143,7 +143,7 @@ static const char *decode(struct request *request, char text[SERVICE_REASON_SIZE
 	if (!api->open && request->connection->caller.principal.kind == AUTH_NOBODY)
 		return outsider != NULL ? outsider
 		                        : "the client is not authenticated: a client certificate or SASL is required";
-	/* Clients log in only when they connect, and may have a newer token by now. */
+	/* Closing makes the client reconnect and log in again, possibly with a newer token. */
 	if (!api->open && gate_token_has_ended(&request->connection->caller))
 		return "the client's token has expired or was revoked";
 	request->asked = request_allocate(request, api->request != NULL ? api->request->size : 0);
@@ -175,7 +175,7 @@ void request_start(struct request *request)
 		request_destroy(request);
 		return;
 	}
-	/* A client keeps asking a broker that answers, while the others may have a leader. */
+	/* A client would stay with a broker that answers, although the other members may have a leader. */
 	if (listener_is_cut_off(request->kafka)) {
 		conn_tell(connection, NULL,
 		          "this member cannot reach a majority of the cluster; the client must try another broker");
@@ -209,12 +209,12 @@ static void send_answer(const struct request *request, struct channel *channel)
 {
 	struct connection *connection = request->connection;
 	const int version = wire_version(request);
-	/* The header ends in a count of tagged fields, but not where the client may have asked with too new a
-	 * version. */
+	/* A flexible header ends in a count of tagged fields. ApiVersions omits it, because its client may have asked
+	 * with a version that is too new. */
 	unsigned char head[9] = {0};
 	const size_t head_size = sizeof head - (!(version & SCHEMA_FLEXIBLE) || request->api == &apis_versions);
 	const size_t size = schema_encode(request->api->response, version, request->answer, NULL, NULL);
-	/* A Fetch has asked before it read. */
+	/* A Fetch has already asked the budget before it read its records. */
 	if (request->api != &fetch_api && !service_share_fits(&connection->answers, size)) {
 		conn_close(connection, OBSERVE_CROWDED, "out of memory while building a response");
 		return;

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_SIZE 960u /* bytes: malloc keeps blocks of this size at hand */
+#define BLOCK_SIZE 960u /* bytes; malloc caches blocks of this size */
 #define UUID_SIZE sizeof(struct schema_uuid)
 #define VARINT_SIZE_MAX 5u
 #define LONG_NUL "\xc0\x80"
 
-/* What SCHEMA_ARRAY_MEMBER declares. */
+/* The layout of the struct that SCHEMA_ARRAY_MEMBER declares. */
 struct array {
 	char *items;
 	uint32_t count;
@@ -115,7 +115,7 @@ static bool take_varint(struct schema_input *input, uint64_t *value)
 	return false;
 }
 
-/* Takes an integer, or a length or a count, which is -1 for null. */
+/* Reads an integer, or a length or count, which is -1 for null. */
 static bool take_head(struct schema_input *input, enum schema_type type, int version, int64_t *head)
 {
 	uint64_t value = 0;
@@ -205,7 +205,7 @@ int schema_decode(struct schema_input *input, const struct schema *schema, int v
 
 /* ---- Encoding ---- */
 
-/* Joins small pieces on their way to the callback. */
+/* Buffers small pieces, so that the callback is called less often. */
 struct output {
 	schema_write_cb write;
 	void *arg;
@@ -257,7 +257,7 @@ static int64_t integer_of(enum schema_type type, const void *member)
 	                              : *(const int64_t *)member;
 }
 
-/* Puts a binary string with its NULs, unless output is NULL. Returns its size on the wire. */
+/* Writes a binary string with its NULs restored, or only measures it if output is NULL. Returns its wire size. */
 static size_t put_binary(struct output *output, const char *data, size_t size)
 {
 	size_t count = 0;

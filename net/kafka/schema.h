@@ -11,15 +11,15 @@
  * That declares `struct topic` and its table `topic_schema`. An array has the members `items` and `count`.
  *
  * The same table serves a *flexible* version, in which lengths are varints and each structure ends in tagged fields.
- * clog needs none of these: it skips those that it gets, and sends none. */
+ * clog needs no tagged fields: it skips those that it receives, and sends none. */
 #ifndef CLOG_NET_KAFKA_SCHEMA_H
 #define CLOG_NET_KAFKA_SCHEMA_H
 
 #include "service/attributes.h"
 
-#define SCHEMA_ITEMS_MAX 65536u /* in all arrays of a message that is decoded */
-#define SCHEMA_FLEXIBLE 0x10000  /* added to a version that is */
-#define SCHEMA_NEVER INT16_MAX   /* the first version of a member that is not on the wire */
+#define SCHEMA_ITEMS_MAX 65536u /* the most items in all arrays of a decoded message together */
+#define SCHEMA_FLEXIBLE 0x10000 /* added to a version that uses the flexible encoding */
+#define SCHEMA_NEVER INT16_MAX  /* as `since`: the field is in no version on the wire */
 
 enum schema_type {
 	SCHEMA_END,
@@ -41,11 +41,11 @@ struct schema_uuid {
 struct schema_field {
 	enum schema_type type;
 	size_t offset;
-	const struct schema *items; /* of an array */
+	const struct schema *items; /* the schema of an array's items */
 	int16_t since;
-	int16_t before;  /* the first version that lacks it again; 0: none */
+	int16_t before;  /* the version that removed the field; 0 if none did */
 	int16_t absent;  /* an integer's value in versions that lack it */
-	bool nullable;   /* NULL is null. Otherwise null is malformed, and NULL is encoded as empty */
+	bool nullable;   /* NULL stands for null. If false, null is malformed and NULL is encoded as empty */
 	bool binary;     /* a string that may have NULs. In memory each is the bytes C0 80, which UTF-8 never has */
 	const char *label;
 };
@@ -53,7 +53,7 @@ struct schema_field {
 struct schema {
 	size_t size;
 	const struct schema_field *fields;
-	bool plain; /* it is one value, and no structure */
+	bool plain; /* a single value rather than a structure, so it has no tagged fields */
 };
 
 #define SCHEMA_C_INT8 int8_t
@@ -97,12 +97,12 @@ SCHEMA(nothing, SCHEMA_NOTHING);
 
 /* ---- Memory ---- */
 
-/* Allocations that are freed together. All zeros is an empty one. */
+/* Allocations that are freed together. Zero it to initialize it. */
 struct schema_memory {
 	struct schema_block *blocks;
 	size_t size; /* bytes of all blocks */
 };
-/* Gives zeroed memory, also for a size of 0; NULL without memory. */
+/* Returns zeroed memory, even for a size of 0, or NULL if out of memory. */
 void *schema_allocate(struct schema_memory *memory, size_t size);
 void schema_free(struct schema_memory *memory);
 
@@ -111,16 +111,16 @@ void schema_free(struct schema_memory *memory);
 struct schema_input {
 	const unsigned char *at, *end;
 	struct schema_memory *memory;
-	uint32_t items;    /* decoded so far */
-	const char *label; /* of the last field that was begun */
+	uint32_t items;    /* array items decoded so far */
+	const char *label; /* the name of the last field reached, for error messages */
 };
-/* Takes a message off the front of the input. Strings and arrays are put into its memory, and bytes are borrowed.
+/* Decodes the input's next message. Strings and arrays go into input->memory; byte fields point into the input.
  * -EBADMSG (also for a NUL in a string that is not binary), -E2BIG (SCHEMA_ITEMS_MAX), -ENOMEM. */
 int schema_decode(struct schema_input *input, const struct schema *schema, int version, void *message);
 
 /* ---- Encoding ---- */
 
-/* Gets a message's bytes piece by piece. */
+/* Receives an encoded message in pieces. */
 typedef void (*schema_write_cb)(void *arg, const void *data, size_t size);
 /* Encodes a message and returns its size. With write NULL it only measures. Strings are cut at 32,767 bytes. */
 size_t schema_encode(const struct schema *schema, int version, const void *message, schema_write_cb write, void *arg);

@@ -52,7 +52,7 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
 	if (service_topic_flaw(topic) != NULL)
 		return KAFKA_INVALID_TOPIC;
 	const int rc = gate_check(&request->connection->caller, action, topic);
-	/* It ended while the request waited. The client logs in again, as in request.c. */
+	/* The token ended while the request waited. Closing makes the client log in again, as in request.c. */
 	if (rc != 0 && request->connection->state != CONNECTION_CLOSED &&
 	    gate_token_has_ended(&request->connection->caller))
 		conn_close(request->connection, OBSERVE_UNTRUSTED, "the client's token has expired or was revoked");
@@ -65,7 +65,7 @@ int16_t topic_check(struct request *request, unsigned action, const char *topic)
  * log's id. A restored or recovered one may, but it has a new id itself. Clients keep ids across upgrades, so this must
  * not change. */
 
-#define ID_WORD 0x636c6f67 /* "clog". In base64 no id begins with a dash, which Kafka's tools take for an option */
+#define ID_WORD 0x636c6f67 /* "clog", so no id begins with a dash in base64, which tools would parse as an option */
 enum { ID_CLUSTER_AT = 4, ID_LOG_AT = 12, ID_LOG_SIZE = 4 };
 
 struct schema_uuid topic_id(const struct kafka *kafka, const char *topic)
@@ -107,7 +107,7 @@ int16_t topic_find_by_id(struct request *request, const struct schema_uuid *id, 
 
 struct topic_creation {
 	const char *topic;
-	uint32_t partition; /* that is being created */
+	uint32_t partition; /* the partition that is being created */
 	request_cb then;
 	char name[SERVICE_LOG_NAME_SIZE];
 };
@@ -122,8 +122,8 @@ static int create_next(struct request *request)
 	return request_command(request, on_created);
 }
 
-/* A higher partition that exists is left from an attempt that was interrupted, or another client is at the same
- * work. */
+/* Continues after each command. A higher partition may already exist, from an interrupted attempt or because another
+ * client is creating the same topic. */
 static void on_created(struct request *request)
 {
 	const struct topic_creation *creation = request->creation;
@@ -146,7 +146,7 @@ int topic_may_create(struct request *request, const char *topic, uint32_t first,
 	struct service_state state;
 	struct service_log log;
 	uint32_t needed = 0;
-	/* A topic that cannot be completed would leave its partitions behind. A compacted log counts twice. */
+	/* Check the limit first, or a failed creation would leave partitions behind. A compacted log counts twice. */
 	for (uint32_t i = first; i < count; i++)
 		needed += topic_find(request->kafka, topic, (int32_t)i, &log) != 0 ? 1U + compact : 0;
 	service_state(request->kafka->service, &state);

@@ -1,5 +1,5 @@
-/* admin: what the requests that change topics share. Each has a list of items, such as topics, which succeed or fail on
- * their own. They are worked on in turn, one command at a time.
+/* admin: the shared code of the requests that administer topics. Each has a list of items, such as topics, which
+ * succeed or fail independently. The items are processed in order, one command at a time.
  *
  *   admin.c          the loop over the items
  *   admin_topics.c   CreateTopics, CreatePartitions
@@ -18,91 +18,92 @@
 #include "net/kafka/private.h"
 #include "service/topics/configs.h"
 
-/* Gives the next command for the current item by admin_command, or waits by admin_pause, and returns as they do; or
- * returns SERVICE_DONE when the item is finished. It is not called again for an item whose command has failed. */
+/* Submits the current item's next command with admin_command, or waits with admin_pause, and returns their result.
+ * Returns SERVICE_DONE when the item is finished. It is not called again for an item whose command has failed. */
 typedef int (*admin_step_cb)(struct request *request);
 
 enum { ADMIN_OF_TOPIC = 2, ADMIN_OF_BROKER = 4 };                             /* types of resources */
 enum { ADMIN_FROM_TOPIC = 1, ADMIN_FROM_BROKER = 4, ADMIN_FROM_DEFAULT = 5 }; /* sources of values */
 
-/* The settings that a request asks for. One that it does not name stays as it is. */
+/* The settings that a request asks for. Those that it does not name stay as they are. */
 struct admin_settings {
-	uint64_t given;                      /* the bits of the configs that it sets or deletes */
-	const char *values[SERVICE_CONFIGS]; /* of those; NULL: it is deleted */
-	unsigned list_edits;                 /* so far */
-	/* What they mean. */
+	uint64_t given;                      /* a bit for each config that the request sets or deletes */
+	const char *values[SERVICE_CONFIGS]; /* the values of those configs; NULL to delete one */
+	unsigned list_edits;                 /* the number of edits of lists so far */
+	/* The meaning of those values for the logs. */
 	struct service_retention retention;
-	unsigned named;          /* its limits, as SERVICE_RETAIN_BYTES and SERVICE_RETAIN_AGE */
-	unsigned added, removed; /* words of the policy */
+	unsigned named;          /* the limits that are named: SERVICE_RETAIN_BYTES, SERVICE_RETAIN_AGE */
+	unsigned added, removed; /* the SERVICE_POLICY_* bits to add to cleanup.policy, and to remove */
 	bool forgets_policy;     /* the request replaces all settings, and does not name the policy */
 	uint64_t lag_ns;         /* min.compaction.lag.ms */
 	bool lag_named;
 	uint64_t tombstone_ns;        /* delete.retention.ms */
 	bool append_time, time_named; /* message.timestamp.type */
-	const char *compaction_flaw; /* why a compacted topic cannot have them; static. NULL: it can */
+	const char *compaction_flaw;  /* why the settings are invalid for a compacted topic (static), or NULL */
 };
 
-/* What Kafka's protocol has stored for a topic, as far as its logs agree before a request changes them. */
+/* The limits that Kafka clients have stored for a topic and that its logs still match, before a request changes
+ * them. */
 struct admin_stored {
-	unsigned limits; /* which of these two, as in `named` */
+	unsigned limits; /* which limits are stored: SERVICE_RETAIN_AGE, SERVICE_RETAIN_BYTES */
 	uint64_t time_ns, bytes;
-	uint64_t lag_ns; /* 0: none */
+	uint64_t lag_ns; /* min.compaction.lag.ms; 0 if it is not stored */
 };
 
-/* What a partition's log is to get. */
+/* The flags and retention that a partition's log should get. */
 struct admin_cleanup {
 	unsigned policy;
 	struct service_retention retention;
-	unsigned kept; /* as in a command */
+	unsigned kept; /* the SERVICE_RETAIN_* limits that stay unchanged, as in a service_command */
 	bool append_time;
 };
 
-/* The state of such a request. */
+/* The state of a request that admin_run processes. */
 struct admin {
 	admin_step_cb step;
 	uint32_t item, item_count;
-	int16_t elsewhere;         /* the code that sends a client to the leader */
+	int16_t elsewhere;         /* the error code that redirects a client to the leader */
 	uint32_t topic, partition; /* for a request whose items are the partitions of several topics */
-	/* Of the current item; zero before its first step. */
+	/* The state of the current item; all zeros before its first step. */
 	struct admin_item {
-		uint32_t commands;                   /* given so far */
-		const char *name;                    /* the first step sets these: its topic, */
-		int16_t *error;                      /* its code in the answer, */
-		const char **message;                /* and its sentence there, if the answer has one */
-		int tolerated;                       /* a status of the last command that is no failure */
-		uint32_t partition, partition_count; /* the steps' own, as the rest */
+		uint32_t commands;                   /* commands submitted so far */
+		const char *name;                    /* the item's topic; the first step sets this and the next two */
+		int16_t *error;                      /* the item's error code in the answer */
+		const char **message;                /* the item's error message in the answer, or NULL */
+		int tolerated;                       /* an error of the last command that does not fail the item */
+		uint32_t partition, partition_count; /* the steps' current partition, and the topic's count */
 		uint32_t first;                      /* the lowest partition that is to be created */
-		char log_name[SERVICE_LOG_NAME_SIZE]; /* of the one that is being created */
-		uint32_t first_created;   /* the id of its first new log, while a failure would remove them; 0: none */
-		struct service_log model; /* the first partition of a topic that grows; else all zero */
-		/* How admin_store has given its command. */
+		char log_name[SERVICE_LOG_NAME_SIZE]; /* the name of the log that is being created */
+		uint32_t first_created;   /* the first new log's id, for undoing a failed creation; else 0 */
+		struct service_log model; /* partition 0 of a topic that gets more partitions; else zeros */
+		/* Whether admin_store has submitted its command, and whether that must succeed. */
 		enum { ADMIN_UNSTORED, ADMIN_OPTIONAL, ADMIN_REQUIRED } storing;
 		struct admin_settings settings;
 		struct admin_stored stored;
-		const char *spared;           /* the name of a setting that admin_cleanup_spare has kept; NULL: none */
-		struct admin_cleanup cleanup; /* of `partition` */
-		unsigned phase;               /* how far admin_configure has come with it */
-		struct topic_hiding hiding; /* ends with the item */
+		const char *spared;           /* a setting that admin_cleanup_spare left unchanged, or NULL */
+		struct admin_cleanup cleanup; /* the target settings of `partition` */
+		unsigned phase;               /* admin_configure's progress with that partition */
+		struct topic_hiding hiding;   /* hides the topic, at most until the item ends */
 	} now;
 };
 
 /* ---- admin.c ---- */
 
-/* Brings the logs up to date, works on so many items, and answers. */
+/* Brings the logs up to date, processes `count` items with `step`, and sends the answer. */
 void admin_run(struct request *request, uint32_t count, admin_step_cb step, int16_t elsewhere);
 /* Begins an item: checks that this member may answer, the topic's name, and the caller's right on it. Only the leader
  * may answer, unless `anywhere`. False: the item has failed. */
 bool admin_begin(struct request *request, unsigned action, bool anywhere);
-/* Fails the item. The sentence must live as long as the request. Returns SERVICE_DONE. */
+/* Fails the current item. The message must live as long as the request. Returns SERVICE_DONE. */
 int admin_refuse(struct request *request, int16_t code, const char *sentence);
-/* Gives the log of a partition of the item's topic. False: the item has failed. */
+/* Finds the log of a partition of the item's topic. False: the item has failed. */
 bool admin_find(struct request *request, int32_t partition, struct service_log *log);
-/* As request_command. */
+/* Submits a command for the current item. Returns as request_command does. */
 int admin_command(struct request *request, struct service_command command);
-/* A step that gives the item's `cleanup`, and the other flags of its `model`, to its `partition`. SERVICE_DONE: it has
- * them, or the item has failed. */
+/* A step that applies the item's `cleanup`, and the other flags of its `model`, to its `partition`. SERVICE_DONE: all
+ * are applied, or the item has failed. */
 int admin_configure(struct request *request);
-/* Has the step called again after a tick. Returns SERVICE_PENDING. */
+/* Calls the step again after a tick. Returns SERVICE_PENDING. */
 int admin_pause(struct request *request);
 
 /* ---- admin_topics.c ---- */
@@ -121,22 +122,22 @@ SCHEMA(setting, ADMIN_SETTING);
 
 /* Adds a setting to the item's, or refuses it. False: the item has failed. */
 bool admin_take_setting(struct request *request, const char *name, int operation, const char *value);
-/* Before the settings of a request that replaces all: deletes each. */
+/* Marks every setting as deleted. Call it before taking the settings of a request that replaces them all. */
 void admin_reset_settings(struct request *request);
-/* Before and after those of a request that edits some. Lists begin as the topic has them, and a long
- * min.compaction.lag.ms is carried into a new policy. */
+/* Call these before and after taking the settings of an incremental request. Lists start with the topic's current
+ * values, and a long min.compaction.lag.ms carries over into a new policy. */
 void admin_begin_edits(struct request *request, const struct service_configs_view *view);
 void admin_end_edits(struct request *request, const struct service_configs_view *view);
 
-/* Whether the cluster has the level for configs. */
+/* Whether the cluster's level allows storing configs. */
 bool admin_stores_configs(const struct request *request);
-/* Whether the topic, with the item's `cleanup`, keeps the records that the settings ask for only if they are stored. */
+/* Whether the settings must be stored, because the item's `cleanup` alone would drop records that they ask to keep. */
 bool admin_must_store(const struct request *request);
-/* The settings as configs, which live as long as the request. NULL: they are not to be stored. */
+/* Encodes the item's settings as configs, in the request's memory. NULL if they should not be stored. */
 const char *admin_text_to_store(struct request *request);
-/* A step that stores them, once. If it is optional, the lack of the level or of room does not fail the item. */
+/* A step that stores the item's settings, once. If `optional`, a low level or lack of space does not fail the item. */
 int admin_store(struct request *request, bool optional);
-/* An item's last step: the same, optionally, and then an event if a setting does not read back. */
+/* An item's last step: an optional admin_store, and then an event if a setting does not read back as requested. */
 int admin_store_last(struct request *request);
 
 /* ---- admin_describe.c ---- */
@@ -153,30 +154,32 @@ int admin_store_last(struct request *request);
 	F(m, STRING, documentation, 3, .nullable = true)
 SCHEMA(entry, ADMIN_ENTRY);
 
-/* Gives the settings that a new topic would show, and their count. They live as long as the request. */
+/* Returns the settings that a new topic would show, and sets *count. They live as long as the request. */
 struct entry *admin_describe_new(struct request *request, const struct admin_cleanup *cleanup, uint32_t *count);
-/* Gives one setting of a topic, which lives as long as the request. Without a value it is not shown. */
+/* Returns one setting of a topic, which lives as long as the request. A NULL value means that it is not shown. */
 struct entry admin_describe_one(struct request *request, const struct service_configs_view *view,
                                 enum service_config config);
-/* How many members vote. */
+/* The number of voters in the cluster. */
 unsigned admin_voters(const struct request *request);
 
 /* ---- admin_cleanup.c ---- */
 
-/* What a log has now. */
+/* A log's current flags and retention. */
 struct admin_cleanup admin_cleanup_of(const struct service_log *log);
-/* Works out what the settings make of a log. Returns NULL, or why they are refused, as a static sentence. */
+/* Computes a log's new `cleanup` from the settings. Returns NULL, or a static message that says why they are
+ * refused. */
 const char *admin_cleanup_plan(const struct admin_settings *settings, const struct service_log *log,
                                struct admin_cleanup *cleanup);
-/* Reads that from a topic's configs. */
+/* Reads the stored limits from a topic's configs. */
 struct admin_stored admin_cleanup_stored(const struct service_configs_view *view);
-/* Changes a copy of the settings for an existing log, so that a default shortens only what is `stored`. Returns the
+/* Changes a copy of the settings for an existing log, so that a default shortens only a limit in `stored`. Returns the
  * name of a setting that keeps its value for that reason, or NULL. */
 const char *admin_cleanup_spare(struct admin_settings *settings, const struct admin_stored *stored,
                                 const struct service_log *log);
-/* The command that sets its retention. */
+/* Builds the command that sets a log's retention to that of `cleanup`. */
 struct service_command admin_cleanup_retain(const struct admin_cleanup *cleanup, uint32_t log);
-/* Gives the next command that the log needs. *phase is 0 at first, and again after false: the log needs no more. */
+/* Builds the next command that brings the log to `cleanup`. Start with *phase at 0. Returns false, and resets *phase,
+ * when no command remains. */
 bool admin_cleanup_next(const struct admin_cleanup *cleanup, const struct service_log *log, unsigned *phase,
                         struct service_command *command);
 

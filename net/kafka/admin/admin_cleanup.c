@@ -126,7 +126,7 @@ struct service_command admin_cleanup_retain(const struct admin_cleanup *cleanup,
 		.kind = SERVICE_RETAIN, .log = log, .retain = cleanup->retention, .kept = cleanup->kept};
 }
 
-/* Gives a phase's command, and whether the log needs it. The flags that protect current values come before the
+/* Builds a phase's command, and returns whether the log needs it. The flags that protect current values come before the
  * retention, and those that expose them after it. So no state in between drops a value that the old settings and the
  * new ones would both keep. */
 static bool plan_phase(unsigned phase, const struct admin_cleanup *cleanup, const struct service_log *log,

@@ -51,7 +51,7 @@ static const char *retention_flaw(struct request *request, uint32_t log, char te
 	return service_change_flaw(request->kafka->service, &command, text);
 }
 
-/* Sets the item's `cleanup` to what its settings make of a partition. False: the item has failed. */
+/* Computes the item's `cleanup` for a partition from its settings. False: the item has failed. */
 static bool plan(struct request *request, uint32_t partition)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
@@ -63,7 +63,7 @@ static bool plan(struct request *request, uint32_t partition)
 	const char *const spared = admin_cleanup_spare(&settings, &now->stored, &log);
 	now->spared = spared != NULL ? spared : now->spared;
 	const char *flaw = admin_cleanup_plan(&settings, &log, &now->cleanup);
-	/* The default age gives way to a reader's delay. */
+	/* Drop the default age limit if it conflicts with a reader's delay. */
 	if (now->settings.values[SERVICE_CONFIG_RETENTION_MS] == NULL &&
 	    now->cleanup.policy != SERVICE_POLICY_COMPACT && retention_flaw(request, log.id, text) != NULL)
 		now->cleanup.retention.time_ns = 0;
@@ -74,7 +74,7 @@ static bool plan(struct request *request, uint32_t partition)
 	return flaw == NULL;
 }
 
-/* Looks at all partitions before one is changed. False: the item has failed. */
+/* Checks all partitions before any is changed. False: the item has failed. */
 static bool check_all(struct request *request)
 {
 	const struct admin_item *now = &((struct admin *)request->state)->now;
@@ -107,7 +107,7 @@ static int change_next(struct request *request)
 	return admin_store_last(request);
 }
 
-/* The request still succeeds, since its other settings must take effect. */
+/* Emits an event if a setting kept its value. The request still succeeds, since its other settings must take effect. */
 static void report_spared(struct request *request)
 {
 	const struct admin_item *now = &((struct admin *)request->state)->now;
@@ -121,7 +121,7 @@ static void report_spared(struct request *request)
 	conn_tell(request->connection, now->name, sentence);
 }
 
-/* Configs that protect records come first, so that their refusal changes nothing. */
+/* Configs that protect records are stored first, so that nothing has changed if they are refused. */
 static int change_first(struct request *request, bool only_check)
 {
 	if (!check_all(request) || only_check || request->failed)
@@ -130,7 +130,7 @@ static int change_first(struct request *request, bool only_check)
 	return admin_must_store(request) ? admin_store(request, false) : change_next(request);
 }
 
-/* Gives the topic as it is before the change. False: the item has failed. */
+/* Begins the item, and fills `view` with the topic's configs before the change. False: the item has failed. */
 static bool begin_change(struct request *request, int8_t type, const char *name, struct service_configs_view *view)
 {
 	struct admin *admin = request->state;
@@ -151,7 +151,7 @@ static bool begin_change(struct request *request, int8_t type, const char *name,
 	return true;
 }
 
-/* What the request does not name goes back to its default, within the rule of admin_cleanup.c. */
+/* Settings that the request does not name return to their defaults, as far as admin_cleanup_spare allows. */
 static int step_replacement(struct request *request)
 {
 	struct admin *admin = request->state;

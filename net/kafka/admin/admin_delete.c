@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define COMMANDS_PER_PARTITION 8u /* on average; more means that somebody else keeps appending */
+#define COMMANDS_PER_PARTITION 8u /* the average limit; more means that a producer keeps appending */
 #define TO_THE_END (-1)
 
 #define DELETION_TOPIC(F, A, m)                                                                                        \
@@ -87,8 +87,8 @@ static int remove_next(struct request *request)
 	                     (struct service_command){.kind = SERVICE_TRIM, .log = log.id, .offset = log.next_offset});
 }
 
-/* Names the item after the topic with this id. A name that came with the id must be that topic's. False: the item has
- * failed. */
+/* Sets the item's name to that of the topic with this id. If the request also gave a name, it must match. False: the
+ * item has failed. */
 static bool name_by_id(struct request *request, struct deleted_topic *result)
 {
 	struct admin *admin = request->state;
@@ -132,7 +132,7 @@ static int step_deletion(struct request *request)
 	if (reason != NULL)
 		return admin_refuse(request, KAFKA_POLICY_VIOLATION, reason);
 	admin->now.partition = admin->now.partition_count = topic_partitions(request->kafka, result->name);
-	/* Only an empty log can be removed, so producers have to stop. */
+	/* Only an empty log can be removed, so hide the topic from producers. */
 	topic_hide(request->kafka, &admin->now.hiding, result->name);
 	return remove_next(request);
 }

@@ -1,4 +1,4 @@
-/* DescribeConfigs. A topic shows its configs, and for the rest what its logs have. */
+/* DescribeConfigs. A topic shows its stored configs. Other settings are derived from its logs. */
 #include "net/kafka/admin/admin.h"
 
 #include "net/kafka/groups/group.h"
@@ -53,7 +53,7 @@ static int8_t type_of(const char *value)
 	return value[0] != '\0' && value[strspn(value, "-0123456789")] == '\0' ? IS_LONG : IS_STRING;
 }
 
-/* No names ask for all. */
+/* Whether the request asks for this setting. An empty list of names asks for all. */
 static bool is_wanted(const struct subject *asked, const char *name)
 {
 	bool wanted = asked->names.count == 0;
@@ -62,7 +62,7 @@ static bool is_wanted(const struct subject *asked, const char *name)
 	return wanted;
 }
 
-/* Gives the result those of the entries that have a value and were asked for. */
+/* Copies into the result the entries that have a value and were asked for. */
 static void show(struct request *request, const struct subject *asked, struct description *result,
                  struct entry *entries, size_t count)
 {
@@ -86,7 +86,7 @@ static const char *number_text(struct request *request, uint64_t number)
 	return request_copy(request, text);
 }
 
-/* 0 is no limit. */
+/* Formats a limit in the given unit, rounded up. 0 means no limit, which Kafka writes as -1. */
 static const char *limit_text(struct request *request, uint64_t limit, uint64_t unit)
 {
 	return limit == 0 ? "-1" : number_text(request, limit / unit + (limit % unit != 0));
@@ -99,8 +99,8 @@ static struct entry valued(const char *value, bool is_default)
 	return (struct entry){.value = value, .source = is_default ? ADMIN_FROM_DEFAULT : ADMIN_FROM_TOPIC};
 }
 
-/* A limit that differs from the broker's is the topic's own. So is any other while the cluster cannot store that a
- * client has named it. */
+/* A limit that differs from the broker's default shows as the topic's own. So does an equal one while the cluster
+ * cannot store configs, because a client may have set it. */
 static struct entry describe_limit(struct request *request, const struct service_configs_view *view, bool time)
 {
 	const struct service_retention *const own = &view->topic.retention, *const usual =
@@ -188,7 +188,7 @@ static void describe_topic(struct request *request, const struct subject *asked,
 		return;
 	service_configs_view(request->kafka->service, asked->name, &view);
 	show_view(request, asked, result, &view, ((const struct question *)request->asked)->with_documentation != 0);
-	/* Version 0 has no sources, and calls all that is not the topic's own a default. */
+	/* Version 0 has no sources: every value that is not the topic's own counts as a default. */
 	for (uint32_t i = 0; i < result->entries.count; i++)
 		result->entries.items[i].is_default = (int8_t)(result->entries.items[i].source != ADMIN_FROM_TOPIC);
 }

@@ -50,7 +50,7 @@ SCHEMA(moved, MOVED);
 	A(m, nothing, topics, 0)
 SCHEMA(listing, LISTING);
 
-/* Whether a list with as many brokers as there are voters has each of them. */
+/* Whether the requested replicas include every voter. */
 static bool has_all_voters(const struct request *request, const struct move *move)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
@@ -80,8 +80,9 @@ static struct outcome judge(struct request *request, const char *topic, const st
 	return (struct outcome){move->index};
 }
 
-/* Terraform shows no message of an answer, only "[TOPIC-PARTITION]: " and its own text for the code. It does not look
- * the topic up, so it gets the advice in that place. Other clients need the true name. */
+/* Adds advice to refused changes of the replication factor. Terraform ignores an answer's message, and shows only
+ * "[TOPIC-PARTITION]: " and its own text for the code. It does not look the topic up, so it gets the advice in place of
+ * the topic's name. Other clients need the real name. */
 static void advise(struct request *request, struct moved_topic *result, unsigned voters)
 {
 	char text[SERVICE_REASON_SIZE + SERVICE_TOPIC_SIZE_MAX];

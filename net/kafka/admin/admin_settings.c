@@ -1,7 +1,7 @@
 /* Takes the settings of a request, and stores them as the topic's configs.
  *
  * Earlier versions accepted most settings, with any value, and stored none. Such a request must still succeed, and must
- * not end the way back to them. So storing is optional, and raises the level only where nothing is lost by that, or
+ * not prevent a downgrade to them. So storing is optional, and raises the level only where nothing is lost by that, or
  * where the topic would otherwise drop records that it is asked to keep. */
 #include "net/kafka/admin/admin.h"
 
@@ -41,7 +41,8 @@ static void list_add(char *list, const char *from, const char *except)
 	}
 }
 
-/* NULL without memory. The work is quadratic, so beyond the limits the list is given up. */
+/* Returns the list with the words appended or subtracted, or NULL if out of memory. The work is quadratic, so beyond
+ * the limits this returns UNSTORABLE. */
 static const char *edit_list(struct request *request, const char *list, bool appends, const char *words)
 {
 	if (++settings_of(request)->list_edits > LIST_EDITS_MAX || strlen(list) > SERVICE_CONFIG_LIST_SIZE_MAX ||
@@ -79,7 +80,7 @@ static bool take_limit(struct request *request, enum service_config config, cons
 	return value == NULL || service_config_read_limit(config, value, limit);
 }
 
-/* Notes what a value means for the logs; NULL is the default. Returns why it is invalid, or NULL. */
+/* Records what a value means for the logs; a NULL value is the default. Returns why it is invalid, or NULL. */
 static const char *take_meaning(struct request *request, enum service_config config, int operation, const char *value)
 {
 	struct admin_settings *settings = settings_of(request);

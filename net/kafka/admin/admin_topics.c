@@ -77,14 +77,14 @@ static int create_next(struct request *request)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
 	service_partition_name(now->name, (int32_t)--now->partition, now->log_name);
-	/* A higher one that exists is left from an attempt that was interrupted, or another client is at the same
-	 * work. */
+	/* A higher partition may already exist, from an interrupted attempt or because another client is creating the
+	 * same topic. */
 	now->tolerated = now->partition > now->first ? -EEXIST : 0;
 	return admin_command(request, (struct service_command){.kind = SERVICE_CREATE_LOG, .name = now->log_name});
 }
 
-/* Each log gets its settings before the next lower one is created, and the lowest makes them all partitions. Configs
- * are optional here: after a refusal a producer would create the topic without any of its settings. */
+/* Each log gets its settings before the next lower one is created. The logs become partitions once the lowest exists.
+ * Storing configs is optional here: after a refusal a producer would create the topic without any of its settings. */
 static int go_on_creating(struct request *request)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
@@ -96,8 +96,8 @@ static int go_on_creating(struct request *request)
 	return now->partition > now->first ? create_next(request) : admin_store_last(request);
 }
 
-/* The client would find these logs when it tries again, and might take them for finished. The lowest goes first. If it
- * cannot, or may still come, or is another client's, then the topic needs the higher ones. */
+/* A retrying client would find these logs, and might take them for fully configured. Removes the lowest first. If that
+ * one cannot be removed, may still be created, or is another client's, the topic needs the higher ones too. */
 int admin_undo_creation(struct request *request)
 {
 	struct admin_item *now = &((struct admin *)request->state)->now;
@@ -143,7 +143,7 @@ static int create(struct request *request, uint32_t first, int64_t count, bool o
 	return create_next(request);
 }
 
-/* Newer clients are told what the topic will be like. */
+/* Adds the new topic's replication factor and settings to the answer, for newer clients. */
 static void describe(struct request *request, const struct admin_cleanup *cleanup, struct created_topic *result)
 {
 	uint32_t count;

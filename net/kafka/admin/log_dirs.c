@@ -1,7 +1,7 @@
 /* DescribeLogDirs: the sizes of partitions. Every member has all of them, in one folder. */
 #include "net/kafka/private.h"
 
-#define FOLDER "/clog" /* the real one is no business of a client's */
+#define FOLDER "/clog" /* a placeholder, which hides the real path from clients */
 
 #define ASKED_TOPIC(F, A, m)                                                                                           \
 	F(m, STRING, name, 0)                                                                                          \
@@ -37,7 +37,7 @@ SCHEMA(dir, DIR);
 	A(m, dir, dirs, 0)
 SCHEMA(answer, ANSWER);
 
-/* Adds those of the partitions that exist, if the caller may see the topic. `asked` is NULL for all. */
+/* Adds the requested partitions that exist, if the caller may see the topic. A NULL `asked` requests all. */
 static void add_topic(struct request *request, struct dir *dir, const char *name, const struct asked_topic *asked)
 {
 	struct topic *const topic = &dir->topics.items[dir->topics.count];
@@ -83,7 +83,7 @@ static int check(struct request *request)
 	return gate_check(caller, GATE_ANY, name);
 }
 
-/* Older versions tell a refusal by having no folder. */
+/* Older versions have no error field, and report a refusal as an empty list of folders. */
 static void on_confirmed(struct request *request)
 {
 	struct answer *const answer = request->answer;

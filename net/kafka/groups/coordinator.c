@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- Its life ---- */
+/* ---- Life cycle ---- */
 
 static bool has_members(void *arg, const char *name)
 {
@@ -16,14 +16,15 @@ static bool has_members(void *arg, const char *name)
 	return group_find(&coordinator->table, name) != NULL;
 }
 
-/* The table belongs to one term. Returns whether this member is the coordinator. */
+/* Reloads the table if the leadership has changed. Returns whether this member is the coordinator. */
 static bool follow_term(struct kafka *kafka)
 {
 	struct group_table *table = &kafka->coordinator->table;
 	struct service_state state;
 	service_state(kafka->service, &state);
 	const uint64_t term = listener_leads(kafka) && !listener_stopping(kafka) ? state.term : 0;
-	/* A listener that stops keeps its members, so that their readers stay held until the next one has them. */
+	/* A stopping listener keeps its groups, so that their readers stay held until the next coordinator takes
+	 * over. */
 	if (term != table->term && !listener_stopping(kafka)) {
 		group_clear(table);
 		table->term = term;
@@ -38,7 +39,7 @@ static bool create(struct kafka *kafka)
 	kafka->coordinator = calloc(1, sizeof *kafka->coordinator);
 	if (kafka->coordinator == NULL)
 		return false;
-	/* A member that is alone may keep its term over a restart. */
+	/* A sole member may keep its term across a restart, so member ids also include the start time. */
 	service_state(kafka->service, &state);
 	kafka->coordinator->table.serial = state.start_ns;
 	kafka->coordinator->table.answer = membership_answer;

@@ -1,6 +1,6 @@
 /* Consumer groups. The Raft leader is the coordinator of all of them.
  *
- *   coordinator.c    its life, FindCoordinator, and the checks that all requests about groups share
+ *   coordinator.c    life cycle, FindCoordinator, and the checks that all requests about groups share
  *   coordinator_store.c   keeps the groups' rosters in the cluster (service/readers/rosters.h)
  *   group.c          members and rebalances, without I/O (group.h); group_table.c and group_code.c belong to it
  *   membership.c     JoinGroup, SyncGroup, Heartbeat, LeaveGroup
@@ -24,25 +24,25 @@
 #include "net/kafka/groups/group.h"
 #include "net/kafka/private.h"
 
-#define COORDINATOR_TICK_MS 100u /* how often the members' times are looked at */
-#define COORDINATOR_IDLE_MS 1000u  /* so that a new leader ends the sessions of groups whose members never come */
-#define COORDINATOR_AUDIT_MS 5000u /* how often groups without a stored roster are stored again */
+#define COORDINATOR_TICK_MS 100u   /* the interval between checks of members' timeouts */
+#define COORDINATOR_IDLE_MS 1000u  /* the tick when idle, so that a new leader expires abandoned groups */
+#define COORDINATOR_AUDIT_MS 5000u /* the interval between retries for groups whose roster is not stored */
 
 /* A request that waits until the rosters are stored. It is part of the request's state. */
 struct coordinator_wait {
 	struct coordinator_wait *next, **place;
 	struct request *request;
-	uint64_t save; /* the number of the one that it waits for */
+	uint64_t save; /* the number of the save that the request waits for */
 	uint64_t term;
 	void (*then)(struct request *request, int16_t code);
 };
 
 struct coordinator {
-	struct group_table table; /* its term is the one in which this member leads; 0: it does not */
+	struct group_table table; /* table.term is the term in which this member leads, or 0 */
 	uint64_t tick_ms;
 	/* coordinator_store.c */
-	struct coordinator_save *save; /* under way; NULL: none is */
-	uint64_t saves, saved;         /* the number of the last one that was begun, and that was committed */
+	struct coordinator_save *save; /* the save in progress, or NULL */
+	uint64_t saves, saved;         /* the numbers of the last save started and the last one committed */
 	uint64_t audit_ms;
 	struct coordinator_wait *waits;
 };
@@ -55,27 +55,27 @@ extern const struct api coordinator_find_api, membership_join_api, membership_sy
 		&membership_leave_api, &offsets_commit_api, &offsets_fetch_api, &group_admin_list_api,                 \
 		&group_admin_describe_api, &group_admin_delete_api, &offsets_delete_api
 
-/* Returns whether groups have members, which need a tick every KAFKA_TICK_MS. Otherwise one in COORDINATOR_IDLE_MS will
- * do. */
+/* Checks timeouts and saves changes. Returns true if there are groups, which need a tick every KAFKA_TICK_MS; otherwise
+ * one every COORDINATOR_IDLE_MS is enough. */
 bool coordinator_tick(struct kafka *kafka);
-/* Once no request is under way. */
+/* Frees the coordinator. No request may be in progress. */
 void coordinator_finish(struct kafka *kafka);
 
 /* The gate's action for a request about groups or their offsets. */
 unsigned coordinator_action(const struct request *request);
-/* Checks that action on some log, and that this member is the coordinator. Returns Kafka's code; with
- * KAFKA_OK, kafka->coordinator exists. */
+/* Checks that the caller has coordinator_action's right on some log, and that this member is the coordinator. Returns
+ * Kafka's code; with KAFKA_OK, kafka->coordinator exists. */
 int16_t coordinator_check(struct request *request);
-/* The same for one group; writes the name of its readers. */
+/* Converts a group's id to the name of its readers, and then does coordinator_check. */
 int16_t coordinator_check_group(struct request *request, const char *id, char name[SERVICE_LOG_NAME_SIZE]);
 /* After request_confirm: KAFKA_OK if this member is still the coordinator, and its readers are up to date. */
 int16_t coordinator_confirmed(struct request *request);
 /* The code for an error of the service or the gate that concerns a whole group. */
 int16_t coordinator_code(int status);
-/* Describes the request's client as a member. Returns its id. */
+/* Writes the client's host as a group lists it for its members, and returns the client id. */
 const char *coordinator_client(const struct request *request, char host[64]);
 
-/* A member's instance as clients get it. */
+/* A member's instance id for an answer: NULL unless the member is static. */
 static inline const char *coordinator_instance(const struct group_member *member)
 {
 	return member->instance[0] != '\0' ? member->instance : NULL;
@@ -86,36 +86,36 @@ static inline const char *coordinator_instance(const struct group_member *member
 /* The state of a request about offsets begins with this. */
 struct offsets {
 	struct coordinator_wait wait;
-	char name[SERVICE_LOG_NAME_SIZE]; /* of the readers */
+	char name[SERVICE_LOG_NAME_SIZE]; /* the name of the group's readers */
 };
 
-/* Prepares request->command, with room for so many rows. False without memory. */
+/* Prepares request->command as a commit of up to `count` rows. False if out of memory. */
 bool offsets_begin(struct request *request, size_t count);
-/* The code for all partitions of a topic, given that for the group. */
+/* The error code for all of a topic's partitions: the group's `code` if that is an error, or else topic_check's. */
 int16_t offsets_check_topic(struct request *request, int16_t code, const char *topic);
-/* Adds a partition's row, with the log that it finds. Returns Kafka's code. */
+/* Looks up a partition's log, and adds `row` for it to the command. Returns Kafka's code. */
 int16_t offsets_add(struct request *request, const char *topic, int32_t partition, struct service_commit row);
-/* Gives the command. SERVICE_PENDING: cb is called later. Otherwise its status is set. */
+/* Submits the command. SERVICE_PENDING: cb is called later. Otherwise the command's status is already set. */
 int offsets_give(struct request *request, bool holds, service_command_cb cb);
 
 /* ---- coordinator_store.c ---- */
 
-/* The table has another term: fails the waits, and loads the groups if this member leads. */
+/* Call after the table's term has changed. Fails the waiting requests, and loads the groups if this member leads. */
 void coordinator_load(struct kafka *kafka);
-/* Stores what is unsaved, unless a save is under way. Not from within the table's calls. */
+/* Stores the changed rosters, unless a save is in progress. Do not call it from a callback of the table. */
 void coordinator_save(struct kafka *kafka);
-/* A client must not learn of an assignment or of a member's end that the next coordinator might not know. So this calls
- * then(), now or later, once the present rosters are committed; or with KAFKA_NOT_COORDINATOR. The request's state must
- * begin with a struct coordinator_wait. coordinator_save has to follow. */
+/* A client must not learn of an assignment or of a member's removal that the next coordinator might not know. So this
+ * calls then(), now or later, once the present rosters are committed; or with KAFKA_NOT_COORDINATOR. The request's
+ * state must begin with a struct coordinator_wait. The caller must call coordinator_save afterwards. */
 void coordinator_await(struct request *request, void (*then)(struct request *request, int16_t code));
-/* Leaves a save that is under way to itself. */
+/* Abandons the save in progress, if any. It frees itself when it completes. */
 void coordinator_detach(struct coordinator *coordinator);
 
 /* ---- coordinator_rejoin.c ---- */
 
-/* A member is about to get its assignment by this request. */
+/* Call before answering a SyncGroup with the member's assignment. */
 void coordinator_note_sync(struct request *request, const char *name, const struct group_member *member);
-/* Whether "latest" in a log is, for this request, the first record at or after a time. */
+/* Whether "latest" means, for this request and log, the first record at or after *time_ns, which this sets. */
 bool coordinator_latest_since(const struct request *request, const struct service_log *log, uint64_t *time_ns);
 
 /* membership.c: the table's group_answer_cb. Its waiters are requests. */

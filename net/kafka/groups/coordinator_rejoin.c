@@ -1,10 +1,11 @@
 /* Some clients, such as kafkajs, join again whenever the coordinator changes, and forget their positions. In a
- * partition without a committed offset they then ask for "latest" once more, and would skip what has come since they
- * last read.
+ * partition without a committed offset they then ask for "latest" once more, and would skip the records that arrived
+ * since their last read.
  *
  * So they get the first record since their group began to read. That holds only for a group that this coordinator has
- * just loaded, on the connection that has just had an assignment, and for partitions in which the group has no offset.
- * A group that never commits would read everything again, so it goes back by a rebalance timeout at most. */
+ * just loaded, on the connection that has just received an assignment, and for partitions in which the group has no
+ * offset. A group that never commits would read everything again, so the result goes back by at most one rebalance
+ * timeout. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "base/clock/clock.h"
@@ -29,7 +30,7 @@ void coordinator_note_sync(struct request *request, const char *name, const stru
 		return;
 	}
 	rejoin->until_ms = 0;
-	/* The entry with these assignments follows, so no later record has an earlier time. */
+	/* The Raft entry with these assignments comes later, so no record after it has an earlier time. */
 	if (group->unsaved)
 		group->reading_ns = clock_ns(CLOCK_REALTIME);
 }

@@ -1,6 +1,7 @@
-/* Keeps the rosters in the cluster equal to the groups in the table. One *save* at a time carries all that has changed.
+/* Keeps the rosters in the cluster equal to the groups in the table. One *save* at a time stores all changes.
  *
- * A group whose roster finds no room goes on without one, so that it can drain a full disk. It is tried again later. */
+ * A group whose roster does not fit continues without one, so that it can drain a full disk. The save is retried
+ * later. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "base/chain/chain.h"
@@ -12,9 +13,9 @@
 #include <string.h>
 
 struct coordinator_save {
-	struct kafka *kafka; /* NULL: nobody wants the result */
+	struct kafka *kafka; /* NULL if the save was abandoned */
 	struct service_command command;
-	struct service_roster rows[]; /* own their names and data */
+	struct service_roster rows[]; /* each row owns its name and data */
 };
 
 /* Only a leader has groups, or a save in progress. */
@@ -114,7 +115,7 @@ static void on_saved(struct service_command *command, void *arg)
 	coordinator_save(kafka);
 }
 
-/* Takes over the bytes. False without memory. */
+/* Adds a row, which takes ownership of the bytes. False if out of memory. */
 static bool add_row(struct coordinator_save *save, const char *name, struct service_bytes bytes)
 {
 	struct service_roster *row = &save->rows[save->command.rosters.count++];
@@ -126,7 +127,7 @@ static bool add_row(struct coordinator_save *save, const char *name, struct serv
 	return false;
 }
 
-/* Removals come first, because they make room. False without memory. */
+/* Adds a row for each removed or changed group. Removals come first, to free space. False if out of memory. */
 static bool add_rows(struct kafka *kafka, struct coordinator_save *save)
 {
 	const struct group_table *table = &kafka->coordinator->table;
@@ -149,7 +150,7 @@ static bool add_rows(struct kafka *kafka, struct coordinator_save *save)
 	return true;
 }
 
-/* Marks the groups that a full disk has left without a roster. */
+/* Marks as unsaved the groups that a full disk has left without a roster. */
 static void audit(struct kafka *kafka)
 {
 	struct group_table *table = &kafka->coordinator->table;
@@ -212,7 +213,7 @@ void coordinator_load(struct kafka *kafka)
 	struct service_roster roster;
 	coordinator_detach(coordinator);
 	wake(coordinator, UINT64_MAX);
-	/* The first save confirms what this leader has inherited, and removes the rosters that it cannot use. */
+	/* The first save confirms the inherited rosters, and removes the rosters that it cannot use. */
 	coordinator->table.unsaved = true;
 	for (uint32_t i = 0; coordinator->table.term != 0 && service_roster(kafka->service, i, &roster); i++) {
 		const struct service_bytes bytes = {roster.data, roster.size};

@@ -13,7 +13,7 @@ static void note_change(struct group_table *table, struct group *group)
 	group->unsaved = table->unsaved = true;
 }
 
-/* Answers the member's waiter, if it has one. Its session begins anew. */
+/* Answers the member's waiter, if it has one, and then restarts its session timeout. */
 static void answer(struct group_table *table, const struct group *group, struct group_member *member, int16_t code,
                    uint64_t now_ms)
 {
@@ -27,7 +27,7 @@ static void answer(struct group_table *table, const struct group *group, struct 
 	table->answer(waiter, code, code == KAFKA_OK ? group : NULL, code == KAFKA_OK ? member : NULL);
 }
 
-/* The caller goes on with `advance`. */
+/* The caller must then call `advance`, or free the group. */
 static void remove_member(struct group_table *table, struct group *group, struct group_member *member, int16_t code)
 {
 	if (!member->fresh)
@@ -38,7 +38,7 @@ static void remove_member(struct group_table *table, struct group *group, struct
 
 /* ---- Rebalances ---- */
 
-/* Each move answers all waiters: they have waited for it, or a rebalance has overtaken them. */
+/* Each move answers all waiters: with success, or with an error if a rebalance begins. */
 static void move(struct group_table *table, struct group *group, enum group_state next, uint64_t now_ms)
 {
 	static const uint32_t moves[] = {
@@ -76,8 +76,8 @@ static bool is_overdue(const struct group *group, uint64_t now_ms)
 	return group_phase(group->state) != GROUP_STABLE;
 }
 
-/* Whether a gathering group may go on. Once its time is up it does so without the static members that are away, and
- * the first member that has joined becomes its leader. */
+/* Whether a gathering group may start its next generation. After the rebalance timeout it does so without the absent
+ * static members. The first member in the list that has joined becomes the leader. */
 static bool close_gathering(struct group *group, uint64_t now_ms)
 {
 	const bool overdue = is_overdue(group, now_ms);
@@ -89,7 +89,7 @@ static bool close_gathering(struct group *group, uint64_t now_ms)
 			return false;
 	}
 	if (first == group->count) {
-		group->since_ms = now_ms; /* all are away, and may come back together */
+		group->since_ms = now_ms; /* all members are absent, and may return together */
 		return false;
 	}
 	struct group_member *const leader = group->members[first];
@@ -114,7 +114,8 @@ static void advance(struct group_table *table, struct group *group, uint64_t now
 	group_check_at_rest(group);
 }
 
-/* Only the end of its session removes a static member. */
+/* Removes the members that have timed out. A static member goes only when its session ends, not for missing a
+ * rebalance. */
 static void expire(struct group_table *table, struct group *group, uint64_t now_ms)
 {
 	const uint32_t count = group->count;
@@ -149,12 +150,12 @@ void group_clear(struct group_table *table)
 
 /* ---- Joining ---- */
 
-/* Gives the member the protocols that it joins with, which are its own from now on. */
+/* Handles a join of a new or known member, which takes ownership of `protocols`. */
 static void enter(struct group_table *table, struct group *group, struct group_member *member,
                   const struct group_join *join, struct group_item *protocols, void *waiter, uint64_t now_ms)
 {
-	/* A member that has lost an answer asks again. A leader joins to have the partitions assigned anew, but some
-	 * clients also join whenever the coordinator changes. Its assignments will tell which it is. */
+	/* A member repeats its join if it lost the answer. A leader joins to force a new assignment, but some clients
+	 * also join whenever the coordinator changes. The leader's assignments will show which case this is. */
 	const bool leads = member == group->members[0];
 	const bool repeats = group_offers_the_same(member, join) && group->state != GROUP_GATHERING &&
 	                     !(leads && group->state == GROUP_STABLE);
@@ -163,7 +164,7 @@ static void enter(struct group_table *table, struct group *group, struct group_m
 		rebalance(table, group, now_ms);
 	else if (leads && group->state == GROUP_RESUMED)
 		move(table, group, GROUP_REASSIGNING, now_ms);
-	/* It may have joined at an older version, which knew no instances. */
+	/* The member may first have joined with a version that has no instance ids. */
 	if (!member->fresh && group_find_instance(group, join->instance) == NULL && join->instance != NULL)
 		note_change(table, group);
 	group_offer(table, member, join, protocols);
@@ -230,7 +231,7 @@ void group_abandon(struct group_table *table, const char *name, void *waiter, ui
 		if (member->waiter != waiter)
 			continue;
 		answer(table, group, member, KAFKA_NOT_COORDINATOR, now_ms);
-		/* Nobody can come back under an id that was never told. */
+		/* The client never learned this member's id, so it cannot return. */
 		if (member->fresh)
 			remove_member(table, group, member, KAFKA_NOT_COORDINATOR);
 		advance(table, group, now_ms);
@@ -240,7 +241,7 @@ void group_abandon(struct group_table *table, const char *name, void *waiter, ui
 
 /* ---- Members' other requests ---- */
 
-/* Finds the member of the present generation, and notes that it lives. Refuses the request in the state `busy`. */
+/* Finds the claimed member, checks its generation, and restarts its session timeout. Refuses in the state `busy`. */
 static int16_t hear(const struct group *group, struct group_claim claim, enum group_state busy, uint64_t now_ms,
                     struct group_member **member)
 {
@@ -281,7 +282,7 @@ static bool has_as_many_partitions(const struct group *group, const struct group
 	return own == other;
 }
 
-/* Accepts only the assignments that the members have already, or others that change nothing but who gets what. */
+/* Accepts the members' current assignments, or, from a returning static leader, others with as many partitions. */
 static int16_t reassign(const struct group *group, const struct group_item *assignments, uint32_t count)
 {
 	if (count > GROUP_MEMBERS_MAX)
@@ -354,6 +355,6 @@ int16_t group_admit_commit(struct group_table *table, struct group_claim claim, 
 	struct group_member *member;
 	if (group == NULL)
 		return claim.generation < 0 ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
-	/* While the group gathers, members commit what they have before they give up their partitions. */
+	/* While the group gathers, members commit their offsets before they give up their partitions. */
 	return hear(group, claim, GROUP_SYNCING, now_ms, &member);
 }

@@ -1,5 +1,6 @@
 /* ListGroups, DescribeGroups and DeleteGroups. A group is known while it has members, or readers that it created in
- * logs that the caller may consume. One that has readers only in other logs is not listed, and is denied by name. */
+ * logs that the caller may consume. A group that has readers only in other logs is not listed, and is denied by
+ * name. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "base/search/search.h"
@@ -10,7 +11,7 @@
 #include <strings.h>
 
 #define CLASSIC "classic" /* the type of all groups here */
-#define EMPTY "Empty"     /* the state of one that has only offsets */
+#define EMPTY "Empty"     /* the state of a group that has offsets but no members */
 
 static const char *const states[] = {
 	[GROUP_GATHERING] = "PreparingRebalance", [GROUP_SYNCING] = "CompletingRebalance", [GROUP_STABLE] = "Stable"};
@@ -22,11 +23,11 @@ struct stored {
 };
 
 struct survey {
-	int16_t code;          /* of the whole request */
-	struct stored *stored; /* by name */
+	int16_t code;          /* the error code of the whole request */
+	struct stored *stored; /* the groups' readers that the caller may use, sorted by name */
 	uint32_t count;
-	uint32_t withheld;    /* so many at the end of its room are in logs that the caller may not use; by name */
-	uint32_t group, next; /* DeleteGroups: the current one, and its next reader in `stored` */
+	uint32_t withheld;    /* how many readers it may not use; these are sorted at the array's end */
+	uint32_t group, next; /* DeleteGroups: the current group, and its next reader in `stored` */
 	char name[SERVICE_LOG_NAME_SIZE];
 	request_cb then;
 };
@@ -36,7 +37,7 @@ static int compare(const void *one, const void *other)
 	return strcmp(((const struct stored *)one)->name, ((const struct stored *)other)->name);
 }
 
-/* False without memory. */
+/* Collects the groups' readers from all logs into the survey. False if out of memory. */
 static bool collect(struct request *request, struct survey *survey)
 {
 	struct service *service = request->kafka->service;
@@ -108,7 +109,7 @@ static int16_t turn_to(struct survey *survey, const char *id)
 
 /* ---- ListGroups ---- */
 
-#define FILTER_WORDS_MAX 64u /* that are looked at. Kafka has eight states */
+#define FILTER_WORDS_MAX 64u /* further words of a filter are ignored; Kafka has eight states */
 
 #define FILTER(F, A, m)                                                                                                \
 	A(m, one_string, states, 4)                                                                                    \
@@ -128,7 +129,7 @@ SCHEMA(listed_group, LISTED_GROUP);
 	A(m, listed_group, groups, 0)
 SCHEMA(listed, LISTED);
 
-/* An empty filter lets all pass. */
+/* Whether a filter contains the word. An empty filter matches everything. */
 static bool passes(const struct one_string *words, uint32_t count, const char *word)
 {
 	for (uint32_t i = 0; i < count && i < FILTER_WORDS_MAX; i++)
@@ -153,7 +154,7 @@ static void list(struct request *request)
 {
 	const struct survey *survey = request->state;
 	struct listed *answer = request->answer;
-	/* Tools ask every broker, and add up the answers. */
+	/* Tools ask every broker and merge the answers, so a follower returns an empty list without an error. */
 	if (survey->code != KAFKA_NOT_COORDINATOR)
 		answer->error = survey->code;
 	const struct group_table *table = survey->code == KAFKA_OK ? &request->kafka->coordinator->table : NULL;
@@ -240,7 +241,7 @@ static void describe(struct request *request)
 		struct group *group = to->error == KAFKA_OK
 		                              ? group_find(&request->kafka->coordinator->table, survey->name)
 		                              : NULL;
-		/* A large group that is named many times would make an answer without bounds. */
+		/* A large group that is named many times would make the answer's size unbounded. */
 		if (group != NULL && group->described) {
 			to->error = KAFKA_INVALID_REQUEST;
 		} else if (group != NULL) {
@@ -302,7 +303,7 @@ static bool remove_readers(struct request *request, struct deleted_group *group)
 			struct stored *stored = &survey->stored[survey->next++];
 			request->command = (struct service_command){
 				.kind = SERVICE_REMOVE_READER, .log = stored->log, .reader = stored->reader};
-			stored->reader = 0; /* once is enough, however often the group is named */
+			stored->reader = 0; /* remove it once, however often the group is named */
 			if (request->command.reader == 0)
 				group->error = KAFKA_INVALID_REQUEST;
 			else if (request_command(request, on_removed) == SERVICE_PENDING)

@@ -1,5 +1,5 @@
 /* A group's roster as bytes: a message in Kafka's encoding, in one zstd frame. The members of a group mostly subscribe
- * to the same topics, so it shrinks well. */
+ * to the same topics, so it compresses well. */
 #include "net/kafka/groups/group_private.h"
 
 #include "net/kafka/codes.h"
@@ -89,7 +89,7 @@ int group_encode(const struct group *group, struct service_bytes *packed)
 
 /* ---- Decoding ---- */
 
-/* Each member passes the checks of a join again. The first one creates the group. */
+/* Adds a roster's member, after the same checks as for a join. The first member creates the group. */
 static int add_member(struct group_table *table, const char *name, const struct roster *roster,
                       const struct member *from, uint64_t now_ms)
 {
@@ -143,11 +143,11 @@ static int add_group(struct group_table *table, const char *name, const struct r
 	return rc;
 }
 
-/* The roster borrows from the memory, which the caller frees. */
+/* Decodes a stored roster. The result points into `memory`, which the caller frees. */
 static int unpack(struct service_bytes packed, struct schema_memory *memory, struct roster *roster)
 {
 	const unsigned long long size = ZSTD_getFrameContentSize(packed.data, packed.size);
-	if (size == 0 || size > GROUP_ROSTER_SIZE_MAX) /* its errors are large numbers */
+	if (size == 0 || size > GROUP_ROSTER_SIZE_MAX) /* zstd's error values exceed it too */
 		return -EBADMSG;
 	unsigned char *data = schema_allocate(memory, size);
 	if (data == NULL)
@@ -182,7 +182,7 @@ SCHEMA(share, SHARE);
 	A(m, share, shares, 0)
 SCHEMA(assignment, ASSIGNMENT);
 
-/* Nobody has checked these bytes. If they are malformed, the message is empty. */
+/* Decodes unchecked bytes from a client. If they are malformed, the message is left empty. */
 static int read_message(struct service_bytes bytes, const struct schema *schema, struct schema_memory *memory,
                         void *message)
 {
@@ -195,7 +195,7 @@ static int read_message(struct service_bytes bytes, const struct schema *schema,
 	return rc == -ENOMEM ? rc : 0;
 }
 
-/* Both kinds of item begin with their topic's name. */
+/* Compares two items that begin with a topic's name: `struct one_string` or `struct share`. */
 static int compare_topics(const void *one, const void *other)
 {
 	return strcmp(*(const char *const *)one, *(const char *const *)other);
@@ -254,7 +254,7 @@ size_t group_count_partitions(struct service_bytes assignment)
 	return count;
 }
 
-/* ---- Reading a roster, for people ---- */
+/* ---- Reading a roster for display ---- */
 
 static int read_member(const struct member *from, bool stable, service_consumer_cb cb, void *arg)
 {

@@ -1,20 +1,21 @@
-/* What group.c uses of group_table.c and group_code.c. None of it answers a waiter or changes a group's state. */
+/* The functions of group_table.c and group_code.c that group.c uses. None answers a waiter or changes a group's
+ * state. */
 #ifndef CLOG_NET_KAFKA_GROUPS_GROUP_PRIVATE_H
 #define CLOG_NET_KAFKA_GROUPS_GROUP_PRIVATE_H
 
 #include "net/kafka/groups/group.h"
 
-/* NULL if there is none, or no group. */
+/* Finds a member by its id. Returns NULL if there is no such member, or if group is NULL. */
 struct group_member *group_find_member(const struct group *group, const char *id);
-/* The same by an instance's id, which may be NULL. */
+/* Finds a static member by its instance id. Returns NULL if there is no such member, or if an argument is NULL. */
 struct group_member *group_find_instance(const struct group *group, const char *instance);
-/* Finds the member that a request means. KAFKA_UNKNOWN_MEMBER_ID, KAFKA_FENCED_INSTANCE_ID: *member is NULL. */
+/* Finds the member that a request names. With KAFKA_UNKNOWN_MEMBER_ID or KAFKA_FENCED_INSTANCE_ID, *member is NULL. */
 int16_t group_identify(const struct group *group, const char *id, const char *instance, struct group_member **member);
-/* Whether the limits and the other members' protocols allow a join. group and member are NULL where they are new. */
+/* Checks a join against the limits and the other members' protocols. group and member are NULL if they are new. */
 int16_t group_judge_join(const struct group_table *table, const struct group *group, const struct group_member *member,
                          const struct group_join *join);
 
-/* These three give NULL without memory. A new member gets a new id, and has no protocols yet. */
+/* These three return NULL if out of memory. A new member gets a new id, and has no protocols yet. */
 struct group *group_add(struct group_table *table, const struct group_join *join, uint64_t now_ms);
 struct group_member *group_add_member(struct group_table *table, struct group *group, const struct group_join *join);
 struct group_item *group_copy_protocols(const struct group_join *join);
@@ -24,9 +25,9 @@ void group_rename_member(struct group_table *table, struct group_member *member,
 void group_offer(struct group_table *table, struct group_member *member, const struct group_join *join,
                  struct group_item *protocols);
 bool group_offers_the_same(const struct group_member *member, const struct group_join *join);
-/* The same, but only by the protocols' names and a consumer's topics: a new process has other data besides. */
+/* Whether a join has the member's protocol names and, for a consumer, topics. A new process may differ in the rest. */
 bool group_wants_the_same(const struct group_member *member, const struct group_join *join);
-/* The partitions in a consumer's assignment. 0 if it is malformed, or without memory. */
+/* Counts the partitions in a consumer's assignment. Returns 0 if it is malformed or memory runs out. */
 size_t group_count_partitions(struct service_bytes assignment);
 /* The index of the protocol that most members prefer, among the leader's. */
 uint32_t group_choose_protocol(const struct group *group);

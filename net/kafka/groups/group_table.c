@@ -12,7 +12,7 @@
 
 /* ---- Finding ---- */
 
-/* The index of a group, or where it would be. */
+/* The index of the group with this name, or the index at which to insert it. */
 static uint32_t search(const struct group_table *table, const char *name)
 {
 	return SEARCH_FIRST(i, 0, table->count, strcmp(table->groups[i]->name, name) >= 0);
@@ -40,7 +40,7 @@ struct group_member *group_find_instance(const struct group *group, const char *
 	return NULL;
 }
 
-/* When an id was given out: it ends in -TERM-SERIAL. Zeros if it is none of ours. */
+/* The order in which a member id was issued, from its suffix -TERM-SERIAL. Zeros if it has no such suffix. */
 struct id_age {
 	unsigned long long term, serial;
 };
@@ -59,8 +59,8 @@ int16_t group_identify(const struct group *group, const char *id, const char *in
 	*member = group_find_member(group, id);
 	if (holder == NULL || holder == *member)
 		return *member != NULL ? KAFKA_OK : KAFKA_UNKNOWN_MEMBER_ID;
-	/* A newer id was given out by a coordinator that could not store it any more. Fencing would end that
-	 * process. */
+	/* A newer id comes from a coordinator that failed before storing it. Fencing would make that process exit, so
+	 * let it join again. */
 	const struct id_age own = age_of(id), other = age_of(holder->id);
 	const bool newer = *member == NULL &&
 	                   (own.term != other.term ? own.term > other.term : own.serial > other.serial);
@@ -68,7 +68,7 @@ int16_t group_identify(const struct group *group, const char *id, const char *in
 	return newer ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_FENCED_INSTANCE_ID;
 }
 
-/* How much of a client's id is kept within a limit: clients decode it as UTF-8, so no character is cut. */
+/* The length of a client id once it is truncated to `limit`. Clients decode it as UTF-8, so no character is split. */
 static int truncated_size(const char *client_id, size_t limit)
 {
 	size_t size = strnlen(client_id, limit);
@@ -110,7 +110,7 @@ static bool all_offer(const struct group *group, const struct group_member *exce
 	return true;
 }
 
-/* Each member votes for the first of its protocols that all offer. Joins see to it that there is one. */
+/* Each member votes for the first of its protocols that all offer. group_judge_join ensures that one exists. */
 uint32_t group_choose_protocol(const struct group *group)
 {
 	const struct group_member *leader = group->members[0];

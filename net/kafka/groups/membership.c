@@ -84,7 +84,7 @@ SCHEMA(left, LEFT);
 
 struct membership {
 	struct coordinator_wait wait;
-	char name[SERVICE_LOG_NAME_SIZE]; /* of the group's readers */
+	char name[SERVICE_LOG_NAME_SIZE]; /* the name of the group's readers */
 };
 
 static char *name_of(const struct request *request)
@@ -103,7 +103,8 @@ static void note_leader(const struct request *request, struct group *group)
 	group->leader.principal.name = principal->name != NULL ? group->leader.name : NULL;
 }
 
-/* Whether a consumer would wait in vain for a topic that it may read. An event says so. */
+/* Whether the joining consumer wants a topic that it may read but the group's leader may not see, so that it would
+ * never be assigned. If so, this emits an event. */
 static bool would_starve(struct request *request, const struct group *group)
 {
 	const struct join *asked = request->asked;
@@ -157,7 +158,7 @@ static void on_sync_saved(struct request *request, int16_t code)
 	request_reply(request);
 }
 
-/* The assignment is copied, because the member may be gone by the time that it is stored. */
+/* The assignment is copied, because the member may be gone by the time that the roster is stored. */
 static void answer_sync(struct request *request, int16_t code, struct service_bytes assignment)
 {
 	struct synced *synced = request->answer;
@@ -185,7 +186,7 @@ static void on_expulsion_saved(struct request *request, int16_t code)
 	refuse_join(request, (int16_t)(code != KAFKA_OK ? code : KAFKA_UNKNOWN_MEMBER_ID));
 }
 
-/* A new generation need not be stored before it is told: nobody gets a partition by it before SyncGroup. */
+/* A new generation need not be stored before members learn of it, because they get partitions only from SyncGroup. */
 void membership_answer(void *waiter, int16_t code, const struct group *group, const struct group_member *member)
 {
 	struct request *request = waiter;
@@ -216,7 +217,7 @@ static void on_cut_short(struct request *request)
 	group_abandon(&request->kafka->coordinator->table, name_of(request), request, listener_now(request->kafka));
 }
 
-/* Prepares the request to be a waiter, or answers it. */
+/* Checks the request and suspends it as a waiter. False if it was refused and has been answered. */
 static bool admit(struct request *request, const char *id)
 {
 	const int16_t code = coordinator_check_group(request, id, name_of(request));
@@ -277,7 +278,7 @@ static void on_outcome_saved(struct request *request, int16_t code)
 	request_reply(request);
 }
 
-/* False: it was refused, and is answered. */
+/* Checks a request that does not wait for other members. False if it was refused and has been answered. */
 static bool admit_at_once(struct request *request, const char *id)
 {
 	const int16_t code = coordinator_check_group(request, id, name_of(request));

@@ -1,4 +1,4 @@
-/* OffsetCommit and OffsetDelete. A group's offset in a partition is the place of the reader with the group's name in
+/* OffsetCommit and OffsetDelete. A group's offset in a partition is the offset of the reader with the group's name in
  * that log. */
 #include "net/kafka/groups/coordinator.h"
 
@@ -86,7 +86,7 @@ SCHEMA(committed_partition, COMMITTED_PARTITION);
 SCHEMA(committed_topic, COMMITTED_TOPIC);
 
 #define COMMITTED(F, A, m)                                                                                             \
-	F(m, INT16, error, SCHEMA_NEVER) /* OffsetDelete has it */                                                     \
+	F(m, INT16, error, SCHEMA_NEVER) /* only in OffsetDelete */                                                    \
 	F(m, INT32, throttle_ms, 3)                                                                                    \
 	A(m, committed_topic, topics, 0)
 SCHEMA(committed, COMMITTED);
@@ -114,7 +114,7 @@ static const char *refusal_of(int status)
 	}
 }
 
-/* The protocol has no room for a sentence, so an event gives it. */
+/* Converts a row's status to Kafka's code. The answer has no field for a message, so an event gives the reason. */
 static int16_t code_of_row(struct request *request, const char *topic, int status)
 {
 	if (status == 0 || status == -EAGAIN)
@@ -128,13 +128,13 @@ static int16_t code_of_row(struct request *request, const char *topic, int statu
 	if (status == -EIDRM || status == -EACCES || status == -EKEYREJECTED)
 		return codes_of(status);
 	conn_tell(request->connection, topic, refusal_of(status));
-	/* A full disk soon has room for commands again, so the client is to retry. */
+	/* A full disk soon accepts commands again, so the client should retry. */
 	return status == -ENOSPC ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_INVALID_COMMIT_OFFSET_SIZE;
 }
 
 static bool has_metadata(const struct commit *asked, const struct commit_partition *partition)
 {
-	/* franz-go sends its member's id, unless its user has something to say. That must not raise the level. */
+	/* franz-go sends its member id as default metadata. That must not raise the cluster's level. */
 	return partition->metadata != NULL && partition->metadata[0] != '\0' &&
 	       (asked->member == NULL || strcmp(partition->metadata, asked->member) != 0);
 }
@@ -162,8 +162,8 @@ static void on_committed(struct service_command *command, void *arg)
 	request_reply(request);
 }
 
-/* Clients reset a group by committing -1 for "latest" or -2 for "earliest". A group without an offset reads back -1,
- * so "earliest" has to be stored as a number. To clients any other negative offset is none. */
+/* Clients reset a group by committing -1 for "latest" or -2 for "earliest". A group without an offset reads back -1, so
+ * "earliest" has to be stored as a number. Clients treat any other negative offset as no offset. */
 static uint64_t offset_of(const struct request *request, const char *topic, const struct commit_partition *partition)
 {
 	struct service_log log;
@@ -182,7 +182,7 @@ static int16_t add_commit(struct request *request, const char *topic, const stru
 
 typedef int16_t (*add_cb)(struct request *request, const char *topic, const struct commit_partition *partition);
 
-/* Gives each partition an error, or a row in the command. False without memory. */
+/* Sets each partition's error, or adds its row to the command. False if out of memory. */
 static bool plan_commit(struct request *request, int16_t code, add_cb add)
 {
 	const struct commit *asked = request->asked;
@@ -245,7 +245,7 @@ static void start_commit(struct request *request)
 	int16_t code = coordinator_check_group(request, asked->group, offsets->name);
 	if (code == KAFKA_OK)
 		code = admit(request);
-	/* Either rests on a member's end. */
+	/* Both outcomes may depend on a member's removal, which must be stored first. */
 	if (code == KAFKA_UNKNOWN_MEMBER_ID || (code == KAFKA_OK && asked->generation < 0)) {
 		coordinator_await(request, on_saved);
 		coordinator_save(kafka);
@@ -257,7 +257,7 @@ static void start_commit(struct request *request)
 const struct api offsets_commit_api = {
 	"OffsetCommit", 8, 0, 8, 8, &commit_schema, &committed_schema, sizeof(struct offsets), start_commit};
 
-/* ---- OffsetDelete: a commit that takes offsets away ---- */
+/* ---- OffsetDelete: a commit that removes offsets ---- */
 
 #define DELETION_PARTITION(F, A, m) F(m, INT32, index, 0)
 SCHEMA_VIEW(deletion_partition, commit_partition, DELETION_PARTITION);
@@ -281,8 +281,8 @@ SCHEMA_VIEW(deleted, committed, DELETED);
 
 struct deleting {
 	struct offsets offsets;
-	const char *topic; /* that was looked at last, */
-	bool is_read;      /* and whether a member subscribes to it */
+	const char *topic; /* the topic that was checked last */
+	bool is_read;      /* a member of the group subscribes to that topic */
 };
 
 static int16_t add_deletion(struct request *request, const char *topic, const struct commit_partition *partition)
@@ -320,7 +320,7 @@ static bool is_known(struct request *request, const char *name)
 	return known;
 }
 
-/* The members' ends are stored, and the readers here are up to date. */
+/* Unless `code` is an error, members' removals are stored by now, and this member's readers are up to date. */
 static void delete_offsets(struct request *request, int16_t code)
 {
 	struct committed *answer = request->answer;

@@ -1,4 +1,4 @@
-/* OffsetFetch. A request of an older version names one group, and is worked on as a list of one. */
+/* OffsetFetch. A request of an older version names one group, and is handled as a list of one. */
 #include "net/kafka/groups/coordinator.h"
 
 #include <errno.h>
@@ -18,7 +18,7 @@ SCHEMA(asked_group, ASKED_GROUP);
 	F(m, STRING, group, 0, .before = 8)                                                                            \
 	A(m, asked_topic, topics, 0, .before = 8, .nullable = true)                                                    \
 	A(m, asked_group, groups, 8)                                                                                   \
-	F(m, INT8, only_stable, 7) /* all offsets are, without transactions */
+	F(m, INT8, only_stable, 7) /* ignored: without transactions, all offsets are stable */
 SCHEMA(asked, ASKED);
 
 #define PARTITION(F, A, m)                                                                                             \
@@ -48,10 +48,10 @@ SCHEMA(result, RESULT);
 SCHEMA(answer, ANSWER);
 
 struct fetching {
-	struct offsets offsets;   /* with the current group's name */
-	struct asked_group only;  /* of an older version */
-	uint32_t group;           /* the current one */
-	struct topic *all_topics; /* room for listing them; NULL until it is needed */
+	struct offsets offsets;   /* holds the current group's name */
+	struct asked_group only;  /* the single group of a request before version 8 */
+	uint32_t group;           /* the index of the current group */
+	struct topic *all_topics; /* scratch space for listing all topics; NULL until needed */
 };
 
 /* ---- Listing ---- */
@@ -85,7 +85,7 @@ static void list_asked(struct request *request, const struct asked_group *asked,
 	}
 }
 
-/* Gives a topic with those partitions in which the group has an offset. False if there are none, or without memory. */
+/* Lists the topic's partitions in which the group has an offset. False if there are none, or out of memory. */
 static bool list_topic(struct request *request, const char *name, struct topic *topic)
 {
 	const uint32_t count = topic_partitions(request->kafka, name);
@@ -105,7 +105,8 @@ static bool list_topic(struct request *request, const char *name, struct topic *
 	return topic->name != NULL;
 }
 
-/* Kafka's protocol cannot mark a list as incomplete. But a group must not seem to have no offsets if it has some. */
+/* Whether the group has offsets that the caller may not see. Kafka's protocol cannot mark a list as incomplete, but
+ * such a group must not appear to have no offsets. */
 static bool has_withheld_offsets(struct request *request)
 {
 	const struct offsets *offsets = request->state;
@@ -157,7 +158,7 @@ static void end_group(struct request *request, int16_t code)
 
 static int16_t code_of_hold(const struct service_command *command)
 {
-	/* The client asks again, and so waits for its turn. */
+	/* The reader is busy. This code makes the client retry until it is free. */
 	for (size_t i = 0; command->status == 0 && i < command->commit.count; i++)
 		if (command->commit.rows[i].status == -EBUSY)
 			return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -195,8 +196,8 @@ static int hold(struct request *request, const struct asked_group *asked)
 	return offsets_give(request, true, on_held);
 }
 
-/* The request does not name a member: the client's id and host tell one from a tool that only looks. False while a
- * command is pending. */
+/* Handles the current group. The request names no member, so the client id and host distinguish a member from a tool
+ * that only inspects offsets. False while a command is pending. */
 static bool take_group(struct request *request)
 {
 	struct offsets *offsets = request->state;
@@ -236,7 +237,7 @@ static void go_on(struct request *request)
 	request_reply(request);
 }
 
-/* An old offset would repeat records and a missing one may skip them, so the leader first confirms that it still
+/* A stale offset would repeat records and a missing one may skip them, so the leader first confirms that it still
  * leads. */
 static void start(struct request *request)
 {

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Where a batch's head has what. */
+/* The positions of the fields in a batch's header. */
 enum {
 	AT_OFFSET = 0,
 	AT_LENGTH = 8,
@@ -37,7 +37,7 @@ uint32_t batch_checksum(const unsigned char *batch, size_t size)
 
 /* ---- Unpacking ---- */
 
-/* After the first flaw it gives only zeros and nulls. */
+/* A cursor over records. Once `flawed` is set, reads return only zeros and nulls. */
 struct input {
 	const unsigned char *at, *end;
 	bool flawed;
@@ -68,7 +68,7 @@ static int16_t refuse(struct batch_unpacker *unpacker, int16_t code, const char 
 	return code;
 }
 
-/* Refuses for an error of the builder or of a codec. */
+/* Refuses the batch or record because the builder or a codec returned `status`. */
 static int16_t refuse_for(struct batch_unpacker *unpacker, int status)
 {
 	if (status == -EBADMSG)
@@ -86,11 +86,11 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	int rc = 0;
 	if (bytes.size == 0)
 		return refuse(unpacker, KAFKA_INVALID_RECORD, "a record in the batch is truncated");
-	/* Its first byte is unused. */
+	/* A record's first byte is unused. */
 	struct input input = {(const unsigned char *)bytes.data + 1, (const unsigned char *)bytes.data + bytes.size};
 	service_attributes_init(&attributes);
 	const bool overflows = __builtin_add_overflow(first_ms, take_varint(&input), &time_ms);
-	take_varint(&input); /* its place in the batch */
+	take_varint(&input); /* the offset delta */
 	attributes.key = take_bytes(&input);
 	const struct service_bytes value = take_bytes(&input);
 	int64_t headers = take_varint(&input);
@@ -104,7 +104,7 @@ static int16_t unpack_record(struct batch_unpacker *unpacker, struct service_byt
 	if (overflows || (time_ms != -1 && __builtin_mul_overflow(time_ms, MS_NS, &attributes.time_ns)))
 		return refuse(unpacker, KAFKA_INVALID_TIMESTAMP,
 		              "invalid record timestamp: the year must be between 1970 and 2554");
-	/* 0 would mean that it has none. */
+	/* A time_ns of 0 means no timestamp, so store the epoch as 1 ns. */
 	attributes.time_ns += time_ms == 0;
 	attributes.null = value.data == NULL;
 	attributes.newline = !attributes.null &&
@@ -159,7 +159,7 @@ static int decompress(struct batch_unpacker *unpacker, unsigned codec, struct se
 	return rc;
 }
 
-/* Goes on after a bad record, to name the others too. */
+/* Continues after an invalid record, so that the answer can list the others too. */
 static int16_t unpack_records(struct batch_unpacker *unpacker, struct service_bytes records, int64_t first_ms)
 {
 	struct input input = {records.data, (const unsigned char *)records.data + records.size};
@@ -237,7 +237,7 @@ static int reserve(struct batch_packer *packer, size_t size, size_t size_max)
 		return -ENOBUFS;
 	if (size <= packer->capacity)
 		return 0;
-	/* Growing copies, and pages that stay unused cost nothing. */
+	/* Grow generously: each realloc may copy, while unused pages cost nothing. */
 	const size_t capacity = size < (1U << 15) ? 8 * size : size <= packer->most ? packer->most : 2 * size;
 	unsigned char *data = realloc(packer->data, capacity);
 	if (data == NULL)

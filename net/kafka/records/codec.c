@@ -12,7 +12,7 @@
 #include <zstd_errors.h>
 
 #define GZIP_WINDOW (16 + MAX_WBITS) /* zlib's way to ask for gzip's framing */
-#define XERIAL_MAGIC "\x82SNAPPY"    /* and its NUL */
+#define XERIAL_MAGIC "\x82SNAPPY"    /* the magic includes the final NUL */
 #define XERIAL_HEAD_SIZE 16u
 
 static int gunzip(struct service_bytes input, void *to, size_t *size)
@@ -34,7 +34,7 @@ static int unsnap_block(const void *data, size_t data_size, char *to, size_t *si
 	return status == SNAPPY_OK ? 0 : status == SNAPPY_BUFFER_TOO_SMALL ? -EMSGSIZE : -EBADMSG;
 }
 
-/* Java's library writes a head, and then blocks with their sizes. Others write one bare block. */
+/* Java's Snappy library writes a header, then blocks with their sizes. Other clients write one bare block. */
 static int unsnap(struct service_bytes input, char *to, size_t *size)
 {
 	const unsigned char *const data = input.data;
@@ -76,7 +76,7 @@ static int unlz4(struct service_bytes input, char *to, size_t *size)
 	return rc;
 }
 
-/* In one call, so that the window that a frame asks for is never allocated. */
+/* Decompresses in one call, so that zstd never allocates the window that a frame asks for. */
 static int unzstd(struct service_bytes input, void *to, size_t *size)
 {
 	const size_t filled = ZSTD_decompress(to, *size, input.data, input.size);

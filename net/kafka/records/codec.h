@@ -4,11 +4,11 @@
 
 #include "service/attributes.h"
 
-/* As in a batch's attributes. */
+/* The codecs, numbered as in a batch's attributes. */
 enum codec { CODEC_NONE, CODEC_GZIP, CODEC_SNAPPY, CODEC_LZ4, CODEC_ZSTD };
 
-/* Decompresses all of the input into the *size bytes at `to`, and sets *size to how many it has filled. -EMSGSIZE (they
- * are too few), -EBADMSG, -EOPNOTSUPP (no such codec), -ENOMEM. */
+/* Decompresses the whole input into the *size bytes at `to`, and sets *size to the output's size. -EMSGSIZE (the output
+ * does not fit), -EBADMSG, -EOPNOTSUPP (unknown codec), -ENOMEM. */
 int codec_decompress(unsigned codec, struct service_bytes input, void *to, size_t *size);
 
 #endif

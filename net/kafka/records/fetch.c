@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define RECORD_OVERHEAD 8u /* bytes that a record takes in a batch at least, about */
+#define RECORD_OVERHEAD 8u /* the approximate minimum overhead of a record in a batch, in bytes */
 
 #define ASKED_PARTITION(F, A, m)                                                                                       \
 	F(m, INT32, index, 0)                                                                                          \
@@ -73,7 +73,7 @@ struct part {
 	const struct asked_partition *asked;
 	struct partition *answer;
 	struct gather_part *gathered;
-	uint64_t volume; /* of its log when it was last looked at */
+	uint64_t volume; /* volume_of its log at the last check */
 	struct service_watch watch;
 };
 
@@ -82,9 +82,9 @@ struct fetch {
 	uint32_t count;
 	uint64_t deadline_ms, room_deadline_ms;
 	bool confirmed, watching;
-	struct gather_part *gathered; /* in the same order */
-	struct gather gather;         /* a pass over them */
-	int64_t missing; /* bytes that the logs have to grow by before the next pass */
+	struct gather_part *gathered; /* one for each of `parts`, in the same order */
+	struct gather gather;         /* the current attempt to read them */
+	int64_t missing;              /* bytes by which the logs must grow before the next attempt */
 };
 
 static uint64_t volume_of(const struct service_log *log)
@@ -134,8 +134,8 @@ static void on_changed(void *arg)
 
 static void look(struct request *request);
 
-/* Waits for a turn beyond the client's own wait, so that it does not ask in a tight loop. False once that has lasted
- * too long. */
+/* Waits for memory from the budget, even past the client's own deadline, so that the client does not poll in a tight
+ * loop. False if the request is cut short or has waited too long. */
 static bool await_turn(struct request *request)
 {
 	struct fetch *fetch = request->state;
@@ -171,24 +171,24 @@ static void finish_or_wait(void *arg)
 		finish(request);
 		return;
 	}
-	/* The next pass begins anew, and a request that waits takes little memory. */
+	/* The next attempt starts over, so that a waiting request takes little memory. */
 	free(gather->packer.data);
 	conn_count(request->connection);
 	request_wait(request, fetch->deadline_ms, look);
 	for (struct part *part = fetch->parts; part < fetch->parts + fetch->count; part++) {
 		service_unwatch(request->kafka->service, &part->watch);
 		service_watch_log(request->kafka->service, &part->watch, part->gathered->log, on_changed, part);
-		/* Its log may have grown while others were read. */
+		/* This part's log may have grown while the gather waited for a read. */
 		if (gather->paused)
 			on_changed(part);
 	}
 	fetch->watching = true;
 }
 
-/* ---- Looking at the logs ---- */
+/* ---- Checking the logs ---- */
 
-/* Sets a part's ends, or its error. False if that error would make a consumer give up or reset its offset, and this
- * member may just be behind. */
+/* Sets a part's first and end offsets, or its error. False if the partition or offset is unknown here: this member may
+ * just be behind, and that error would make a consumer give up or reset its offset. */
 static bool look_at(struct request *request, struct part *part, int16_t error)
 {
 	struct service_log log;

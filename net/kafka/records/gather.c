@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define READ_SIZE (192U << 10) /* bytes that are still in the processor's cache when they are packed */
-#define AHEAD_PARTS_MAX 64U    /* that have records left; adoption compares each with each */
+#define READ_SIZE (192U << 10) /* bytes per read: few enough to stay in the CPU cache until packed */
+#define AHEAD_PARTS_MAX 64U    /* the most parts to prefetch; adoption compares all pairs */
 
 enum ahead_state { AHEAD_PLANNED, AHEAD_GATHERING, AHEAD_READY };
 
@@ -46,7 +46,7 @@ static bool gather_part(struct gather *gather, struct gather_part *part)
 	while (rc == 0 && cursor->offset < part->end) {
 		const size_t room = size_max > packer->size ? size_max - packer->size : 0;
 		const bool first = packer->count == 0;
-		/* Another read for the last bit of room would be mostly in vain. */
+		/* Another read to fill the last bit of space would mostly be wasted. */
 		const bool reads = !gather->short_of_memory &&
 		                   (first ? !gather->starved : room > MIN((size_max - part->begin) / 2, READ_SIZE / 2));
 		cursor->range_size = room < READ_SIZE ? (uint32_t)room + 1 : READ_SIZE;
@@ -59,7 +59,7 @@ static bool gather_part(struct gather *gather, struct gather_part *part)
 			                !first ? size_max : gather->size == 0 ? SIZE_MAX : all_max);
 		cursor->offset += rc == 0;
 	}
-	/* An error after some records meets the client at its own place, in the next request. */
+	/* After some records, ignore the error: the client's next request starts at that offset and gets it. */
 	if (rc < 0 && rc != -ENOBUFS && packer->count == 0) {
 		part->status = rc;
 	} else if (rc != 0 && packer->count == 0 && !gather->starved) {
@@ -138,7 +138,7 @@ static void adopt_part(struct gather *gather, struct gather_part *part, const st
 	gather->urgent = gather->urgent || ready->next_offset < ready->end;
 }
 
-/* Each batch goes to one part at most, so together they keep to the limit that they were gathered under. */
+/* Takes over the prefetched batches. Each goes to at most one part, so their total stays within the size limit. */
 static void adopt(struct gather *gather, struct gather *ahead)
 {
 	for (const struct gather_part *ready = ahead->parts; ready < ahead->parts + ahead->count; ready++) {
@@ -187,7 +187,7 @@ void gather_plan_ahead(const struct gather *last)
 		return;
 	struct gather *next = &ahead->gather;
 	*next = (struct gather){connection, ahead->parts, 0, last->size_max, on_ready, ahead};
-	/* In the order of their turns. */
+	/* Start at the same partition as the next Fetch will. */
 	for (uint32_t i = 0; i < last->count && next->count < AHEAD_PARTS_MAX; i++) {
 		const struct gather_part *part = &last->parts[(connection->fetch_turn + i) % last->count];
 		const uint64_t offset = part->size > 0 ? part->next_offset : part->offset;

@@ -1,7 +1,7 @@
 /* ListOffsets: a partition's first offset, its end, or the first record whose time is at or after a given one.
  *
- * That is the time that consumers see. Times of appends rise, so a *seek* finds them by bisection. Producers' times are
- * in no order: a *scan* reads the records that the index (service/times.h) does not rule out. */
+ * A record's time is the one that consumers see. Append times never decrease, so a *seek* finds them by bisection.
+ * Producers' times are in no order: a *scan* reads the records that the index (service/times.h) does not rule out. */
 #include "net/kafka/groups/coordinator.h"
 
 #include "net/kafka/records/records.h"
@@ -11,8 +11,8 @@
 
 #define MS_NS 1000000
 #define SCAN_RANGE_SIZE (256u << 10) /* bytes of one read */
-#define SCAN_CLOCK_COUNT 256u        /* records between two looks at the clock */
-enum { LATEST = -1, EARLIEST = -2, HIGHEST = -3 /* time; from version 7 on */ };
+#define SCAN_CLOCK_COUNT 256u        /* records between two readings of the clock */
+enum { LATEST = -1, EARLIEST = -2, HIGHEST = -3 /* timestamp; since version 7 */ };
 
 #define ASKED_PARTITION(F, A, m)                                                                                       \
 	F(m, INT32, index, 0)                                                                                          \
@@ -52,15 +52,15 @@ SCHEMA(topic, TOPIC);
 SCHEMA(answer, ANSWER);
 
 struct listing {
-	uint32_t topic, partition; /* the current one */
-	int16_t error;             /* of that topic */
-	struct partition *answer;  /* that the read is for; NULL: there is none */
-	struct service_read read;  /* a scan takes its time from it */
-	/* A scan. Its cursor has no service otherwise. */
+	uint32_t topic, partition; /* the indexes of the current topic and partition */
+	int16_t error;             /* the current topic's error */
+	struct partition *answer;  /* the answer that the search will fill; NULL if there is no search */
+	struct service_read read;  /* the seek; a scan uses only its time_ns */
+	/* The state of a scan. cursor.service is NULL unless a scan is in progress. */
 	struct service_cursor cursor;
-	uint64_t end;     /* of its log */
-	uint64_t turn_ns; /* when its turn ends */
-	uint32_t scanned; /* records */
+	uint64_t end;     /* the log's end when the scan began */
+	uint64_t turn_ns; /* when the scan must yield to other work */
+	uint32_t scanned; /* records scanned so far */
 };
 
 static void resume(void *arg);
@@ -105,8 +105,8 @@ static void look_at(struct request *request, const char *topic, const struct ask
 
 /* ---- Scans ---- */
 
-/* Looks at one record, and tells the index. Returns as service_cursor_peek; with SERVICE_DONE the answer may be
- * there. */
+/* Checks one record's time and adds it to the index. Returns as service_cursor_peek does. If the record matches, this
+ * sets the answer's offset. */
 static int scan_one(struct listing *listing)
 {
 	struct service_cursor *cursor = &listing->cursor;
@@ -131,7 +131,7 @@ static void resume_later(struct request *request)
 	resume(request);
 }
 
-/* False while it waits, for a read or for its next turn. */
+/* Continues the scan. False if it must wait for a read, or has yielded to other work. */
 static bool scan(struct request *request)
 {
 	struct listing *listing = request->state;
@@ -151,7 +151,7 @@ static bool scan(struct request *request)
 	}
 	if (rc == SERVICE_PENDING)
 		return false;
-	/* A damaged record may be the one. A consumer that starts there skips nothing. */
+	/* The damaged record may be the match. A consumer that starts there skips nothing. */
 	if (rc == -EIO) {
 		listing->answer->offset = (int64_t)cursor->offset;
 		listing->answer->time_ms = (int64_t)(listing->read.time_ns / MS_NS);
@@ -166,7 +166,7 @@ static bool scan(struct request *request)
 
 /* ---- Seeks ---- */
 
-/* The read that gives the time of the record that a search has found. Only a range finds a kept record. */
+/* Builds the read for the time of the record that a seek found. Only a range can read a compacted record. */
 static struct service_read read_after(struct service *service, const struct service_read *seek)
 {
 	struct service_log log;
@@ -178,7 +178,8 @@ static struct service_read read_after(struct service *service, const struct serv
 	                             .kept = kept};
 }
 
-/* A search finds an offset, and a second read that record's time. There is no record if all are older. */
+/* Handles a finished read. The seek finds an offset, and a second read gets that record's time. The seek finds nothing
+ * if all records are older. */
 static void take_read(struct request *request, int status, bool borrowed)
 {
 	struct listing *listing = request->state;
@@ -208,7 +209,7 @@ static void on_read(struct service_read *read, void *arg);
 
 /* ---- The request ---- */
 
-/* False while it waits. */
+/* Continues the current partition's search, if it has one. False if the search must wait. */
 static bool search(struct request *request)
 {
 	struct listing *listing = request->state;

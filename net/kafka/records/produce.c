@@ -5,11 +5,11 @@
 #include <errno.h>
 #include <string.h>
 
-/* After an error that makes a client send a batch again, the batches that it sent meanwhile have a gap before them. A
- * client takes a gap for lost data, so for this long they get the same error instead. */
+/* After an error that makes a client resend a batch, the batches that it has sent meanwhile follow a gap in the
+ * sequence. Clients treat a gap as lost data, so for this long those batches get the same error instead. */
 #define GAP_EXPECTED_MS 5000u
-/* A deposed leader that cannot pass a batch on within this time answers it, so that its producer looks for the next
- * leader. Only idempotent ones: others would append it twice. */
+/* A deposed leader fails a batch that it cannot forward within this time, so that the producer looks for the new
+ * leader. This applies only to idempotent producers, because others could append the batch twice. */
 #define DEPOSED_WAIT_MS 1000u
 #define MS_NS 1000000u
 
@@ -57,18 +57,18 @@ SCHEMA(answer, ANSWER);
 
 /* A partition of a request. */
 struct part {
-	struct service_append append; /* first: its callback gets this address */
+	struct service_append append; /* must be first: on_appended casts it to the part */
 	const struct topic *topic;
 	struct partition *answer;
 	struct request *request;
 	struct service_bytes batch;
-	struct service_read *stat; /* for the time of the append, if the answer has that */
-	bool oldest; /* of its producer's unacknowledged batches (rewind.h) */
+	struct service_read *stat; /* reads the append's time, if the log uses append times */
+	bool oldest;               /* this is its producer's oldest unacknowledged batch (rewind.h) */
 };
 
 struct produce {
 	struct part *parts;
-	uint32_t count, begun, pending;
+	uint32_t count, begun, pending; /* parts in all, parts handled so far, and parts that await a callback */
 	bool confirmed; /* the leader was asked about a partition that is unknown here */
 	struct request *next_stalled;
 };
@@ -97,7 +97,7 @@ static void finish(struct request *request)
 		if (*error == KAFKA_STORAGE_ERROR && request->version < 4)
 			*error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 	}
-	/* That is the only way to tell a client that wants no answers. */
+	/* With acks=0, closing the connection is the only way to report a failure. */
 	if (failed && request->silent)
 		conn_close(connection, OBSERVE_MALFORMED, NULL);
 	request_reply(request);
@@ -142,7 +142,7 @@ static void on_stated(struct service_read *read, void *arg)
 	end_part(part->request);
 }
 
-/* Ends a part that is appended, with the time of that. */
+/* Reads the time of a part's append into its answer, and then ends the part. */
 static void end_with_time(struct part *part)
 {
 	part->stat->offset = part->append.first_offset;
@@ -197,7 +197,7 @@ static struct trace_scope begin_span(const struct service_batch *batch)
 	return trace_enter(&parent);
 }
 
-/* A client fails the records that are named, and may send the others again. */
+/* The client fails the records that the answer lists, and may resend the others. */
 static void refuse_batch(struct request *request, const struct part *part)
 {
 	const struct batch_unpacker *unpacker = &request->kafka->unpacker;
@@ -210,7 +210,8 @@ static void refuse_batch(struct request *request, const struct part *part)
 			answer->faults.items[i] = (struct fault){unpacker->faults[i].index, unpacker->faults[i].flaw};
 }
 
-/* Appends a part, or sets its error. -EAGAIN: it has to wait for room; -ENOENT: its log is not known here. */
+/* Appends a part, or sets its error. -EAGAIN: it must wait for queue space or the next tick. -ENOENT: this member does
+ * not know its log. */
 static int append_part(struct request *request, struct part *part)
 {
 	struct kafka *kafka = request->kafka;
@@ -255,7 +256,7 @@ static int append_part(struct request *request, struct part *part)
 
 static void on_confirmed(struct request *request);
 
-/* Goes through the parts in order. False if it has to wait for room. The request may be gone after true. */
+/* Appends the remaining parts in order. False if the request must stall. After true it may have been freed. */
 static bool append_parts(struct request *request)
 {
 	struct produce *produce = request->state;
@@ -279,7 +280,7 @@ static bool append_parts(struct request *request)
 	return true;
 }
 
-/* ---- Waiting for room: first come, first served ---- */
+/* ---- Waiting for queue space: first come, first served ---- */
 
 static void on_room(void *arg);
 
@@ -406,7 +407,7 @@ const struct api produce_api = {"Produce", 0, 0, 10, 9, &asked_schema, &answer_s
 #define INIT(F, A, m)                                                                                                  \
 	F(m, STRING, transaction, 0, .nullable = true)                                                                 \
 	F(m, INT32, timeout_ms, 0)                                                                                     \
-	F(m, INT64, old_id, 3) /* a producer that asks again gets a new one */                                         \
+	F(m, INT64, old_id, 3) /* ignored: every request gets a new id */                                              \
 	F(m, INT16, old_epoch, 3)
 SCHEMA(init, INIT);
 
@@ -425,7 +426,7 @@ static void answer_producer(struct request *request, int16_t error)
 	request_reply(request);
 }
 
-/* Clients ask again after 14, and Java's gives up on most other codes. */
+/* Clients retry after COORDINATOR_LOAD_IN_PROGRESS, while Java's client gives up on most other codes. */
 static void on_issued(struct service_command *command, void *arg)
 {
 	struct request *request = arg;

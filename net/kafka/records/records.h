@@ -1,6 +1,6 @@
 /* net/kafka/records/ has the requests that move records.
  *
- *   produce.c        Produce and InitProducerId; rewind.c lets a forgotten producer go on
+ *   produce.c        Produce and InitProducerId; rewind.c lets a forgotten producer continue
  *   fetch.c          Fetch; gather.c packs its records
  *   list_offsets.c   ListOffsets
  *   batch.c          Kafka's record batches; codec.c has their compression

@@ -9,7 +9,7 @@ static void end_watch(struct rewind_table *table, struct rewind_watch *watch)
 	*watch = table->watches[--table->count];
 }
 
-/* Also ends the idle watches that it passes. */
+/* Finds the watch for a batch, and ends any idle watches that the search passes. */
 static struct rewind_watch *find(struct rewind_table *table, const struct rewind_batch *batch, uint64_t now_ms)
 {
 	for (uint32_t i = table->count; i-- > 0;) {

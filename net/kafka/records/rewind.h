@@ -1,5 +1,5 @@
-/* rewind: finds the oldest unacknowledged batch of a producer that the cluster has forgotten. It does no I/O, and is
- * told the time.
+/* rewind: finds the oldest unacknowledged batch of a producer that the cluster has forgotten. It does no I/O, and the
+ * caller passes the time.
  *
  * Clients take the success of a batch as the success of all earlier ones. So a batch in the middle of a sequence must
  * not be appended while an earlier one may be missing, and without the producer's row the cluster cannot tell
@@ -14,30 +14,30 @@
 
 #include "service/service.h"
 
-#define REWIND_WATCHES_MAX 1024u /* further producers and partitions are refused until a watch ends */
+#define REWIND_WATCHES_MAX 1024u /* further producers or partitions get no watch until one ends */
 #define REWIND_IDLE_MS 120000u   /* a watch ends after this time without a batch */
 
 /* A batch as it arrives. */
 struct rewind_batch {
-	const void *connection; /* only compared */
+	const void *connection; /* only compared, never dereferenced */
 	const char *topic;
 	int32_t partition;
 	struct service_producer producer;
 };
 
 struct rewind_watch {
-	struct rewind_batch last; /* it owns the topic's name. The sequence is valid once `seen` is set */
+	struct rewind_batch last; /* the latest batch; owns `topic`. Its sequence is valid once `seen` is set */
 	bool seen;
 	uint64_t used_ms;
 };
 
-/* All zeros at first. */
+/* The active watches. Zero it to initialize it. */
 struct rewind_table {
 	uint32_t count;
 	struct rewind_watch watches[REWIND_WATCHES_MAX];
 };
 
-/* Begins to watch the batches that follow a refused one, unless that is under way or there is no room. */
+/* Starts to watch the batches that follow a refused one, unless a watch exists already or the table is full. */
 void rewind_watch(struct rewind_table *table, const struct rewind_batch *refused, uint64_t now_ms);
 /* Must be called for every batch of a producer in the order of arrival, also for one that is about to be refused.
  * Returns whether it is known to be the producer's oldest unacknowledged batch, which ends the watch. */
