@@ -68,7 +68,7 @@ static void start(struct request *request)
 		for (uint32_t i = 0; i < answer->ranges.count; i++)
 			answer->ranges.items[i] = (struct range){apis[i]->key, apis[i]->oldest,
 			                                         (int16_t)(apis[i]->newest - apis[i]->unlisted)};
-	request_reply(request);
+	request_respond(request);
 }
 
 const struct api apis_versions = {"ApiVersions", 18, 0, 4, 3, NULL, &versions_schema, 0, start, .open = true};

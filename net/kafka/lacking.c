@@ -119,5 +119,5 @@ static void refuse(struct request *request)
 	if (answer->list.count == 0) /* credentials come in two lists */
 		answer->list = answer->unread_list;
 	fill(answer, lacked->code, request_copy(request, text));
-	request_reply(request);
+	request_respond(request);
 }

@@ -105,7 +105,7 @@ static void start_handshake(struct request *request)
 	}
 	connection->bare_token = connection->mechanism != NULL && request->version == 0;
 	answer->error = connection->mechanism != NULL ? KAFKA_OK : KAFKA_UNSUPPORTED_SASL_MECHANISM;
-	request_reply(request);
+	request_respond(request);
 	if (connection->mechanism == NULL)
 		conn_close(connection, OBSERVE_UNTRUSTED, "unsupported SASL mechanism: expected PLAIN or OAUTHBEARER");
 }
@@ -126,7 +126,7 @@ static void start_authenticate(struct request *request)
 		answer->lifetime_ms = (int64_t)(until_s - now_s) * 1000;
 	/* Clients give up after a refusal but retry after a disconnect, so a temporary failure gets no answer. */
 	request->silent = connection->caller.token_status == -EAGAIN;
-	request_reply(request);
+	request_respond(request);
 	if (flaw != NULL)
 		conn_close(connection, OBSERVE_UNTRUSTED, flaw);
 }

@@ -171,7 +171,7 @@ static void finish(struct request *request)
 		}
 		listed += topic->partitions.count;
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 /* Records the outcome of an automatic creation in that topic's answer. */
@@ -224,7 +224,7 @@ static void list_all(struct request *request)
 	struct service_log log;
 	service_state(request->kafka->service, &state);
 	if (!REQUEST_ARRAY(request, answer->topics, state.log_count + 1)) {
-		request_reply(request);
+		request_respond(request);
 		return;
 	}
 	answer->topics.count = 0;
@@ -280,7 +280,7 @@ static void on_confirmed(struct request *request)
 		return;
 	}
 	if (!REQUEST_ARRAY(request, answer->topics, asked->topics.count)) {
-		request_reply(request);
+		request_respond(request);
 		return;
 	}
 	for (uint32_t i = 0; i < asked->topics.count; i++)
@@ -348,7 +348,7 @@ static void describe_cluster(struct request *request)
 			description->nodes.items[i] = (struct node){broker->id, broker->host, broker->port};
 		}
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 static void start_cluster(struct request *request)

@@ -132,7 +132,7 @@ struct api {
 	int16_t flexible;                        /* the first version with the flexible encoding, or SCHEMA_NEVER */
 	const struct schema *request, *response; /* if `request` is NULL, the body is ignored */
 	size_t state_size;
-	/* The handler. It must call request_reply, now or later. */
+	/* The handler. It must call request_respond, now or later. */
 	void (*start)(struct request *request);
 	bool open;        /* the request is allowed before login */
 	int16_t unlisted; /* the number of newest versions that are not advertised */
@@ -171,7 +171,7 @@ struct request {
 	int32_t correlation;
 	enum request_stage stage;
 	bool proceeded; /* set by request_proceed */
-	bool failed;    /* an allocation failed, so request_reply closes the connection */
+	bool failed;    /* an allocation failed, so request_respond closes the connection */
 	bool denied;    /* the gate refused `command` */
 	request_cb then;
 	uint64_t deadline_ms;
@@ -221,7 +221,7 @@ void request_resume(struct connection *connection);
 /* ---- request.c: for handlers ---- */
 
 /* Returns zeroed memory that lives as long as the request, or NULL. After NULL the handler only needs to call
- * request_reply, which then closes the connection. */
+ * request_respond, which then closes the connection. */
 void *request_allocate(struct request *request, size_t size);
 /* Allocates n zeroed items for a message's array. False if request_allocate fails. */
 #define REQUEST_ARRAY(request, array, n)                                                                               \
@@ -232,7 +232,7 @@ const char *request_copy(struct request *request, const char *string);
 /* Sends request->answer and frees the request. The answer may point to temporary memory, unless request_proceed was
  * called on this connection for a request that is still in progress. This never starts or resumes another request
  * synchronously. */
-void request_reply(struct request *request);
+void request_respond(struct request *request);
 /* Lets the connection's next request start before this one is answered, if it has the same API key. */
 void request_proceed(struct request *request);
 

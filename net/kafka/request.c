@@ -226,7 +226,7 @@ static void send_answer(const struct request *request, struct channel *channel)
 	conn_count(connection);
 }
 
-void request_reply(struct request *request)
+void request_respond(struct request *request)
 {
 	struct connection *connection = request->connection;
 	move(request, REQUEST_ANSWERED);

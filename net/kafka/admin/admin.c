@@ -130,7 +130,7 @@ static void go_on(struct request *request)
 			note_command(request);
 	}
 	topic_reveal(&admin->now.hiding);
-	request_reply(request);
+	request_respond(request);
 }
 
 static void resume(struct request *request)

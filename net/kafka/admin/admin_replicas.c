@@ -146,7 +146,7 @@ static void list(struct request *request)
 		answer->error = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
 		answer->message = request_copy(request, caller->refusal);
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 static void start_listing(struct request *request)

@@ -91,7 +91,7 @@ static void on_confirmed(struct request *request)
 		answer->error = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
 	else if (REQUEST_ARRAY(request, answer->dirs, 1))
 		describe(request, answer->dirs.items);
-	request_reply(request);
+	request_respond(request);
 }
 
 static void start(struct request *request)

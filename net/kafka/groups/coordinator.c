@@ -198,7 +198,7 @@ static struct answer find(struct request *request)
 static void start(struct request *request)
 {
 	*(struct answer *)request->answer = find(request);
-	request_reply(request);
+	request_respond(request);
 }
 
 const struct api coordinator_find_api = {"FindCoordinator", 10, 0, 3, 3, &asked_schema, &answer_schema, 0, start};

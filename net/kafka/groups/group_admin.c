@@ -69,7 +69,7 @@ static void on_confirmed(struct request *request)
 	struct survey *survey = request->state;
 	survey->code = coordinator_confirmed(request);
 	if (survey->code == KAFKA_OK && !collect(request, survey))
-		request_reply(request);
+		request_respond(request);
 	else
 		survey->then(request);
 }
@@ -168,7 +168,7 @@ static void list(struct request *request)
 			    group_find(table, survey->stored[i].name) == NULL)
 				add_listed(request, survey->stored[i].name, GROUP_CONSUMER, EMPTY);
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 static void start_list(struct request *request)
@@ -256,7 +256,7 @@ static void describe(struct request *request)
 	}
 	for (uint32_t i = 0; survey->code == KAFKA_OK && i < request->kafka->coordinator->table.count; i++)
 		request->kafka->coordinator->table.groups[i]->described = false;
-	request_reply(request);
+	request_respond(request);
 }
 
 static void start_describe(struct request *request)
@@ -331,7 +331,7 @@ static void delete_from_current(struct request *request)
 			group->error = is_withheld(survey) ? KAFKA_GROUP_AUTHORIZATION_FAILED
 			                                   : KAFKA_GROUP_ID_NOT_FOUND;
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 static void on_removed(struct request *request)
@@ -353,7 +353,7 @@ static void start_delete(struct request *request)
 	if (REQUEST_ARRAY(request, answer->groups, asked->groups.count))
 		begin_survey(request, delete_from_current);
 	else
-		request_reply(request);
+		request_respond(request);
 }
 
 const struct api group_admin_delete_api = {

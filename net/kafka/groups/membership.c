@@ -155,7 +155,7 @@ static void on_sync_saved(struct request *request, int16_t code)
 {
 	if (code != KAFKA_OK)
 		*(struct synced *)request->answer = (struct synced){.error = code};
-	request_reply(request);
+	request_respond(request);
 }
 
 /* The assignment is copied, because the member may be gone by the time that the roster is stored. */
@@ -171,14 +171,14 @@ static void answer_sync(struct request *request, int16_t code, struct service_by
 	if (code == KAFKA_OK || code == KAFKA_UNKNOWN_MEMBER_ID)
 		coordinator_await(request, on_sync_saved);
 	else
-		request_reply(request);
+		request_respond(request);
 }
 
 static void refuse_join(struct request *request, int16_t code)
 {
 	*(struct joined *)request->answer = (struct joined){
 		.error = code, .generation = -1, .member = ((const struct join *)request->asked)->member};
-	request_reply(request);
+	request_respond(request);
 }
 
 static void on_expulsion_saved(struct request *request, int16_t code)
@@ -204,7 +204,7 @@ void membership_answer(void *waiter, int16_t code, const struct group *group, co
 		if (member == group->members[0])
 			note_leader(request, group_find(&request->kafka->coordinator->table, group->name));
 		fill_joined(request, group, member);
-		request_reply(request);
+		request_respond(request);
 	} else if (code == KAFKA_UNKNOWN_MEMBER_ID) {
 		coordinator_await(request, on_expulsion_saved);
 	} else {
@@ -275,7 +275,7 @@ static void on_outcome_saved(struct request *request, int16_t code)
 {
 	if (code != KAFKA_OK)
 		((struct outcome *)request->answer)->error = code;
-	request_reply(request);
+	request_respond(request);
 }
 
 /* Checks a request that does not wait for other members. False if it was refused and has been answered. */
@@ -299,7 +299,7 @@ static void start_heartbeat(struct request *request)
 	if (outcome->error == KAFKA_UNKNOWN_MEMBER_ID)
 		coordinator_await(request, on_outcome_saved);
 	else
-		request_reply(request);
+		request_respond(request);
 	coordinator_save(kafka);
 }
 

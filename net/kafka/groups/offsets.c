@@ -159,7 +159,7 @@ static void on_committed(struct service_command *command, void *arg)
 				          "offline or needs an upgrade");
 		}
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 /* Clients reset a group by committing -1 for "latest" or -2 for "earliest". A group without an offset reads back -1, so
@@ -221,7 +221,7 @@ static int16_t admit(struct request *request)
 static void change(struct request *request, int16_t code, add_cb add)
 {
 	if (!plan_commit(request, code, add))
-		request_reply(request);
+		request_respond(request);
 	else if (offsets_give(request, ((const struct commit *)request->asked)->generation >= 0, on_committed) !=
 	         SERVICE_PENDING)
 		on_committed(&request->command, request);
@@ -330,7 +330,7 @@ static void delete_offsets(struct request *request, int16_t code)
 	if (answer->error == KAFKA_OK)
 		change(request, KAFKA_OK, add_deletion);
 	else
-		request_reply(request);
+		request_respond(request);
 }
 
 static void on_confirmed(struct request *request)

@@ -234,7 +234,7 @@ static void go_on(struct request *request)
 		answer->topics.count = answer->groups.items[0].topics.count;
 		answer->error = answer->groups.items[0].error;
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 /* A stale offset would repeat records and a missing one may skip them, so the leader first confirms that it still

@@ -112,7 +112,7 @@ static void finish(struct request *request)
 	}
 	request->owned = fetch->gather.packer.data;
 	gather_plan_ahead(&fetch->gather);
-	request_reply(request);
+	request_respond(request);
 }
 
 /* ---- Waiting ---- */
@@ -269,7 +269,7 @@ static void start(struct request *request)
 	size_t count = 0;
 	if (asked->session_epoch > 0) {
 		answer->error = KAFKA_FETCH_SESSION_ID_NOT_FOUND;
-		request_reply(request);
+		request_respond(request);
 		return;
 	}
 	const uint32_t wait_ms = asked->wait_ms < 0 ? 0 : (uint32_t)asked->wait_ms;
@@ -293,7 +293,7 @@ static void start(struct request *request)
 	if (room)
 		look(request);
 	else
-		request_reply(request);
+		request_respond(request);
 }
 
 const struct api fetch_api = {"Fetch", 1, 4, 12, 12, &asked_schema, &answer_schema, sizeof(struct fetch), start};

@@ -247,7 +247,7 @@ static void go_on(struct request *request)
 				return;
 		}
 	}
-	request_reply(request);
+	request_respond(request);
 }
 
 static void resume(void *arg)
@@ -271,7 +271,7 @@ static void start(struct request *request)
 	if (REQUEST_ARRAY(request, answer->topics, ((const struct asked *)request->asked)->topics.count))
 		request_confirm(request, resume_later);
 	else
-		request_reply(request);
+		request_respond(request);
 }
 
 const struct api list_offsets_api = {

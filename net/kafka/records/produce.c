@@ -100,7 +100,7 @@ static void finish(struct request *request)
 	/* With acks=0, closing the connection is the only way to report a failure. */
 	if (failed && request->silent)
 		conn_close(connection, OBSERVE_MALFORMED, NULL);
-	request_reply(request);
+	request_respond(request);
 }
 
 static void end_span(const struct part *part)
@@ -396,7 +396,7 @@ static void start(struct request *request)
 	if (room)
 		append_in_turn(request);
 	else
-		request_reply(request);
+		request_respond(request);
 }
 
 /* Versions below 3 carry older message formats, which batch_unpack refuses. */
@@ -423,7 +423,7 @@ static void answer_producer(struct request *request, int16_t error)
 	const bool issued = error == KAFKA_OK;
 	*(struct producer *)request->answer = (struct producer){0, error, issued ? (int64_t)request->command.id : -1,
 	                                                        issued ? 0 : -1};
-	request_reply(request);
+	request_respond(request);
 }
 
 /* Clients retry after COORDINATOR_LOAD_IN_PROGRESS, while Java's client gives up on most other codes. */
