@@ -1,5 +1,6 @@
 #include "cluster/machine/catalog.h"
 
+#include "base/search/search.h"
 #include "cluster/machine/commits.h"
 #include "cluster/machine/control.h"
 #include "cluster/mutant.h"
@@ -21,15 +22,7 @@ static int compare(const struct catalog_row *row, const char *name, size_t size)
 /* The index in table->rows of the log with this name, or where it would be inserted. */
 static uint32_t place_of(const struct catalog *table, const char *name, size_t size)
 {
-	uint32_t low = 0, high = table->count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		if (compare(table->rows[middle], name, size) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, table->count, compare(table->rows[i], name, size) >= 0);
 }
 
 struct catalog_row *catalog_named(const struct catalog *table, const char *name, size_t size)

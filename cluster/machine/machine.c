@@ -1,5 +1,6 @@
 #include "cluster/machine/machine.h"
 
+#include "base/search/search.h"
 #include "cluster/machine/configuration.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/names.h"
@@ -40,15 +41,8 @@ void machine_finish(struct machine *machine)
 
 static struct machine_session *find_session(const struct machine *machine, uint64_t id)
 {
-	size_t low = 0, high = machine->session_count;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (machine->sessions[middle]->id < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < machine->session_count && machine->sessions[low]->id == id ? machine->sessions[low] : NULL;
+	const size_t at = SEARCH_FIRST(i, 0, machine->session_count, machine->sessions[i]->id >= id);
+	return at < machine->session_count && machine->sessions[at]->id == id ? machine->sessions[at] : NULL;
 }
 
 /* Takes the session least recently used, of two the older one, out of the list: a client's, so that clients that come

@@ -1,5 +1,6 @@
 #include "cluster/machine/marks.h"
 
+#include "base/search/search.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
 #include "cluster/mutant.h"
@@ -25,15 +26,7 @@ struct marks_change marks_swap(struct marks_change change)
 /* The index in row->failed of the first failure at or above the offset. */
 static uint32_t search(const struct readers_row *row, uint64_t offset)
 {
-	uint32_t low = 0, high = row->failed_count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		if (row->failed[middle].offset < offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, row->failed_count, row->failed[i].offset >= offset);
 }
 
 uint64_t marks_unhandled(const struct readers_row *row, uint64_t offset, uint64_t *end)

@@ -10,6 +10,7 @@
 #ifndef CLOG_CLUSTER_PEERS_PEERS_H
 #define CLOG_CLUSTER_PEERS_PEERS_H
 
+#include "base/observe/limit.h"
 #include "cluster/message.h"
 #include "cluster/peers/mend.h"
 #include "cluster/peers/pace.h"
@@ -83,7 +84,8 @@ struct peer {
 	bool full;                      /* its disk is */
 	uint32_t headroom;              /* of that disk, if it is full: an enum log_headroom */
 	bool lost;                      /* it was told that it cannot be reached */
-	uint64_t dropped, told_ms;      /* messages of it that cannot be true, and when that was last told */
+	uint64_t dropped;               /* its messages that could not be true */
+	struct observe_limit dropped_event;
 	struct message_alive alive;     /* what it last told of itself */
 	uint64_t alive_start;           /* its start when it did */
 	struct message_alive told;      /* what it was last sent of this member */

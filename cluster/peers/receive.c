@@ -72,10 +72,11 @@ static void complain(struct cluster *cluster, const struct message *message, con
 {
 	struct peer *peer = peer_find(cluster, message->from, false);
 	size_t i = member_index(cluster, message->from);
-	uint64_t now_ms = cluster_now(cluster);
-	if (peer == NULL || (peer->dropped++ > 0 && now_ms < peer->told_ms + DROPPED_TELL_MS))
+	if (peer == NULL)
 		return;
-	peer->told_ms = now_ms;
+	peer->dropped++;
+	if (!observe_limit_allows(&peer->dropped_event, cluster_now(cluster), DROPPED_TELL_MS))
+		return;
 	bool known = i < cluster->machine.members.count;
 	observe_event(OBSERVE_WARNING, "message_malformed",
 	              OBSERVE_TEXT("name", known ? cluster->machine.members.members[i].name : ""),

@@ -199,9 +199,8 @@ static bool conclude(struct queue *queue, const struct readers_row *row, const s
 	queue->aside.from = status == -ENOSPC ? UINT64_MAX : offset + 1;
 	if (now_ms >= queue->aside.again_ms)
 		queue->aside.again_ms = now_ms + RETRY_MS;
-	if (now_ms < queue->aside.complain_ms)
+	if (!observe_limit_allows(&queue->aside.event, now_ms, COMPLAIN_MS))
 		return true;
-	queue->aside.complain_ms = now_ms + COMPLAIN_MS;
 	observe_event(OBSERVE_WARNING, "dead_letter_failed", OBSERVE_TEXT("log", queue_log_name(cluster, queue->log)),
 	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_NUMBER("offset", offset),
 	              OBSERVE_TEXT("error", strerror(-status)));

@@ -16,9 +16,8 @@
 /* NULL if it is too early for another event. */
 static const struct readers_row *complains(struct queue *queue, uint64_t now_ms)
 {
-	if (now_ms < queue->brake.complain_ms)
+	if (!observe_limit_allows(&queue->brake.event, now_ms, COMPLAIN_MS))
 		return NULL;
-	queue->brake.complain_ms = now_ms + COMPLAIN_MS;
 	return readers_row(&queue->cluster->machine.logs.readers, queue->reader);
 }
 

@@ -39,6 +39,7 @@
 #ifndef CLOG_CLUSTER_QUEUE_QUEUES_H
 #define CLOG_CLUSTER_QUEUE_QUEUES_H
 
+#include "base/observe/limit.h"
 #include "cluster/machine/readers.h"
 #include "cluster/queue/updates.h"
 #include "cluster/session/session.h"
@@ -101,7 +102,7 @@ struct dispatch {
 	struct ticket_list pending, proposed;    /* for the next entry; in one that is not applied */
 	uint32_t in_windows;                     /* busy tickets of all queues, each of which may need a mark */
 	uint32_t jobs;                           /* in the timetables of all queues */
-	uint64_t complain_ms;                    /* no event about a pause that is not stored before */
+	struct observe_limit level_event;        /* of the event that the level is too low to store a pause */
 	uint64_t full_ms;                        /* on a full disk no entry is made before */
 	uint64_t confirmed_ms;                   /* a majority has confirmed the term since then; 0: not yet */
 	uint64_t confirming_ms, confirming_term; /* of the question that is out; 0: none is */

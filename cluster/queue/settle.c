@@ -72,8 +72,7 @@ static bool stores_pauses(struct cluster *cluster, bool puts_off)
 		return false;
 	const int rc = propose_level(cluster, puts_off ? SERVICE_AGENDA_LEVEL : SERVICE_JOBS_LEVEL, &old_member);
 	propose_check(cluster, rc);
-	if (rc == -EPROTONOSUPPORT && cluster_now(cluster) >= dispatch->complain_ms) {
-		dispatch->complain_ms = cluster_now(cluster) + COMPLAIN_MS;
+	if (rc == -EPROTONOSUPPORT && observe_limit_allows(&dispatch->level_event, cluster_now(cluster), COMPLAIN_MS)) {
 		observe_event(OBSERVE_WARNING, "pause_not_stored", OBSERVE_NUMBER("member", old_member));
 	}
 	return rc == 0;

@@ -1,5 +1,7 @@
 #include "cluster/queue/ticket.h"
 
+#include "base/search/search.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -29,15 +31,7 @@ static const uint32_t moves[TICKET_STATES] = {
 
 uint32_t queue_search(const struct queue *queue, uint64_t offset)
 {
-	uint32_t low = 0, high = queue->count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		if (queue->window[middle]->offset < offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, queue->count, queue->window[i]->offset >= offset);
 }
 
 struct ticket *queue_ticket(const struct queue *queue, uint64_t offset)

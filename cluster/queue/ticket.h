@@ -16,6 +16,7 @@
 #ifndef CLOG_CLUSTER_QUEUE_TICKET_H
 #define CLOG_CLUSTER_QUEUE_TICKET_H
 
+#include "base/observe/limit.h"
 #include "base/state/state.h"
 #include "cluster/queue/agenda.h"
 
@@ -83,11 +84,11 @@ struct queue {
 	struct {
 		uint32_t failures;    /* first attempts that have failed in a row */
 		uint64_t probe_ms;    /* a new record may go out then in spite of the brake */
-		uint64_t complain_ms; /* no event before */
+		struct observe_limit event; /* of the events about the brake */
 	} brake;
 	struct {
 		uint64_t from, again_ms; /* jobs below that offset have failed to go, and are tried again then */
-		uint64_t complain_ms;    /* no event about that before */
+		struct observe_limit event; /* of dead_letter_failed */
 		/* Jobs below the end are past these limits of the log. The trim waits at `spared` since that time. */
 		uint64_t end, retain_bytes, retain_ns, spared, since_ms;
 	} aside;

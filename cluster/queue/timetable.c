@@ -1,5 +1,7 @@
 #include "cluster/queue/timetable.h"
 
+#include "base/search/search.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -49,15 +51,9 @@ static uint64_t offset_at(const struct timetable_node *node, uint32_t i)
 /* Of a leaf, the first job at or above the offset. Of a branch, the link that leads to the offset. */
 static uint32_t search(const struct timetable_node *node, uint64_t offset)
 {
-	uint32_t low = !node->leaf, high = node->count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		if (node->leaf ? node->jobs[middle].offset < offset : node->links[middle].offset <= offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low - !node->leaf;
+	if (node->leaf)
+		return SEARCH_FIRST(i, 0, node->count, node->jobs[i].offset >= offset);
+	return SEARCH_FIRST(i, 1, node->count, node->links[i].offset > offset) - 1;
 }
 
 /* Moves a node's jobs or links from `first` on to a place in a node, which may be the same. Both end there. */

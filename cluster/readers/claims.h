@@ -14,6 +14,7 @@
 #ifndef CLOG_CLUSTER_READERS_CLAIMS_H
 #define CLOG_CLUSTER_READERS_CLAIMS_H
 
+#include "base/observe/limit.h"
 #include "base/state/state.h"
 #include "cluster/machine/readers.h"
 
@@ -77,7 +78,7 @@ struct claims {
 	struct hold_claim *sent[READERS_PLACES_MAX];
 	struct readers_place places[READERS_PLACES_MAX];
 	struct hold_claim *slots[SERVICE_READER_SLOTS]; /* by reader */
-	uint64_t warn_ms[SERVICE_READER_SLOTS];         /* likewise: when holder_ignores_times may come again */
+	struct observe_limit warnings[SERVICE_READER_SLOTS]; /* of holder_ignores_times, for each reader */
 	/* Renewals go through all claims every second. Side by side, they cost a fraction of the cache misses. */
 	struct claims_queue unused;
 	size_t pool_count; /* that were ever used */

@@ -176,11 +176,11 @@ static void expire(struct cluster *cluster, struct hold_claim *claim, const stru
 static void warn_of_times(struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row,
                           uint64_t now_ms)
 {
-	uint64_t *const next_ms = &cluster->readers.holds.table->warn_ms[claim->reader % SERVICE_READER_SLOTS];
-	const struct catalog_row *log = now_ms < *next_ms ? NULL : catalog_row(&cluster->logs.served, row->reader.log);
-	if (log == NULL || (row->reader.delivery.delay_ns == 0 && !log->log.has_due))
+	struct observe_limit *limit = &cluster->readers.holds.table->warnings[claim->reader % SERVICE_READER_SLOTS];
+	const struct catalog_row *log = catalog_row(&cluster->logs.served, row->reader.log);
+	if (log == NULL || (row->reader.delivery.delay_ns == 0 && !log->log.has_due) ||
+	    !observe_limit_allows(limit, now_ms, WARN_MS))
 		return;
-	*next_ms = now_ms + WARN_MS;
 	observe_event(
 		OBSERVE_WARNING, "holder_ignores_times", OBSERVE_TEXT("log", log->log.name),
 		OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),

@@ -52,9 +52,9 @@ void refill_loaded(struct cluster *cluster)
 static void tell_lack(struct cluster *cluster, const struct log_span *span)
 {
 	struct service_log log;
-	if (cluster_now(cluster) < cluster->storage.refill.tell_ms || !served_log(cluster, span->log, &log))
+	if (!served_log(cluster, span->log, &log) ||
+	    !observe_limit_allows(&cluster->storage.refill.missing_event, cluster_now(cluster), TELL_MS))
 		return;
-	cluster->storage.refill.tell_ms = cluster_now(cluster) + TELL_MS;
 	observe_event(OBSERVE_WARNING, "records_missing", OBSERVE_TEXT("log", log.name),
 	              OBSERVE_NUMBER("first_offset", span->offset), OBSERVE_NUMBER("next_offset", span->next_offset));
 }

@@ -51,6 +51,7 @@
 #ifndef CLOG_CLUSTER_STORAGE_STORAGE_H
 #define CLOG_CLUSTER_STORAGE_STORAGE_H
 
+#include "base/observe/limit.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
 #include "cluster/message.h"
@@ -114,7 +115,7 @@ struct refill {
 	bool unsure; /* and those may have been trimmed by entries that are not here yet */
 	bool lacks;  /* it does, as of the last look */
 	bool missed; /* a read has failed since the last look, and knew no entry */
-	uint64_t tell_ms;
+	struct observe_limit missing_event;
 	/* The question that is out. */
 	uint64_t number, asked_ms;
 	size_t turn;
