@@ -131,7 +131,7 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	return true;
 }
 
-/* The totals of the gathered batches, which go into one frame: the draft of an entry. Its invariants:
+/* The totals of the gathered batches, which go into one frame. Their invariants:
  *
  * - Only a single batch may exceed the limits of `fits`.
  * - Without runs, all records are for the default log.

@@ -20,7 +20,7 @@
 #define REMOVE_TIMEOUTS 120U                 /* and removed */
 
 /* An entry that is being made. Its runs are placed in the machine's catalog until it is submitted. */
-struct draft {
+struct proposal {
 	struct cluster *cluster;
 	struct log_frame *frame;
 	int status;
@@ -60,95 +60,96 @@ static bool prepare(struct queue *queue)
 
 /* ---- Entries of slips ---- */
 
-static void draft_begin(struct draft *draft, struct cluster *cluster)
+static void proposal_begin(struct proposal *proposal, struct cluster *cluster)
 {
-	draft->cluster = cluster;
-	draft->frame = NULL;
-	draft->count = draft->run_count = 0;
-	draft->status = log_frame_create(&draft->frame);
+	proposal->cluster = cluster;
+	proposal->frame = NULL;
+	proposal->count = proposal->run_count = 0;
+	proposal->status = log_frame_create(&proposal->frame);
 }
 
-static void draft_add(struct draft *draft, struct queue *queue, struct job job, const char *reason)
+static void proposal_add(struct proposal *proposal, struct queue *queue, struct job job, const char *reason)
 {
 	unsigned char data[SERVICE_SLIP_SIZE_MAX];
-	struct service_slip slip = retry_slip_of_job(draft->cluster, &job);
+	struct service_slip slip = retry_slip_of_job(proposal->cluster, &job);
 	slip.reason = reason;
 	slip.reason_size = reason != NULL ? strlen(reason) : 0;
 	struct log_run run = {queue_agenda(queue)->log.id, 1, (uint32_t)service_slip_encode(&slip, data)};
-	if (draft->status == 0)
-		draft->status = log_frame_add(draft->frame, data, run.size);
-	catalog_place(&draft->cluster->machine.logs, &run);
-	if (draft->run_count > 0 && draft->runs[draft->run_count - 1].log == run.log) {
-		draft->runs[draft->run_count - 1].count++;
-		draft->runs[draft->run_count - 1].size += run.size;
+	if (proposal->status == 0)
+		proposal->status = log_frame_add(proposal->frame, data, run.size);
+	catalog_place(&proposal->cluster->machine.logs, &run);
+	if (proposal->run_count > 0 && proposal->runs[proposal->run_count - 1].log == run.log) {
+		proposal->runs[proposal->run_count - 1].count++;
+		proposal->runs[proposal->run_count - 1].size += run.size;
 	} else {
-		draft->runs[draft->run_count++] = run;
+		proposal->runs[proposal->run_count++] = run;
 	}
 	job.slip = (uint32_t)run.offset;
 	job.has_slip = job.saved = true;
 	job.has_reason = slip.reason_size > 0;
-	draft->slips[draft->count].queue = queue;
-	draft->slips[draft->count++].job = job;
+	proposal->slips[proposal->count].queue = queue;
+	proposal->slips[proposal->count++].job = job;
 }
 
 /* A mark that stays is dropped with its job, or by the next leader. */
-static void drop_failed_marks(const struct draft *draft)
+static void drop_failed_marks(const struct proposal *proposal)
 {
 	unsigned char rows[SLIPS_MAX * CONTROL_MARK_SIZE];
 	size_t size = 0;
-	for (uint32_t i = 0; i < draft->count; i++) {
-		const uint32_t reader = draft->slips[i].queue->reader;
-		const struct readers_row *row = readers_row(&draft->cluster->machine.logs.readers, reader);
+	for (uint32_t i = 0; i < proposal->count; i++) {
+		const uint32_t reader = proposal->slips[i].queue->reader;
+		const struct readers_row *row = readers_row(&proposal->cluster->machine.logs.readers, reader);
 		const struct marks_change change = marks_swap(
-			(struct marks_change){reader, 0, draft->slips[i].job.offset});
-		if (row->failed_count == 0 || marks_failures(row, draft->slips[i].job.offset) == 0)
+			(struct marks_change){reader, 0, proposal->slips[i].job.offset});
+		if (row->failed_count == 0 || marks_failures(row, proposal->slips[i].job.offset) == 0)
 			continue;
 		memcpy(rows + size, &change, CONTROL_MARK_SIZE);
 		size += CONTROL_MARK_SIZE;
 	}
 	if (size > 0)
-		settle_control(draft->cluster, &(struct control){CONTROL_SLIPPED, .value = rows, .value_size = size});
+		settle_control(proposal->cluster,
+		               &(struct control){CONTROL_SLIPPED, .value = rows, .value_size = size});
 }
 
 /* True if it has become an entry. */
-static bool draft_submit(struct draft *draft)
+static bool proposal_submit(struct proposal *proposal)
 {
-	struct cluster *cluster = draft->cluster;
-	for (uint32_t i = 0; i < draft->run_count; i++)
-		catalog_unplace(&cluster->machine.logs, &draft->runs[i]);
-	if (draft->status == 0 && draft->count > 0)
-		draft->status = log_frame_add_runs(draft->frame, draft->runs, draft->run_count);
-	const bool made = draft->status == 0 && draft->count > 0 &&
-	                  room_for_records(cluster, log_frame_size(draft->frame)) &&
-	                  propose_records(cluster, draft->frame) == 0;
-	log_frame_unref(draft->frame);
+	struct cluster *cluster = proposal->cluster;
+	for (uint32_t i = 0; i < proposal->run_count; i++)
+		catalog_unplace(&cluster->machine.logs, &proposal->runs[i]);
+	if (proposal->status == 0 && proposal->count > 0)
+		proposal->status = log_frame_add_runs(proposal->frame, proposal->runs, proposal->run_count);
+	const bool made = proposal->status == 0 && proposal->count > 0 &&
+	                  room_for_records(cluster, log_frame_size(proposal->frame)) &&
+	                  propose_records(cluster, proposal->frame) == 0;
+	log_frame_unref(proposal->frame);
 	if (made)
-		drop_failed_marks(draft);
+		drop_failed_marks(proposal);
 	return made;
 }
 
 static bool save_some_failures(struct cluster *cluster)
 {
 	const struct ticket_list *pending = &cluster->queues.dispatch.pending;
-	struct draft draft;
+	struct proposal proposal;
 	bool any = false;
 	for (const struct ticket *ticket = TAILQ_FIRST(pending); ticket != NULL; ticket = TAILQ_NEXT(ticket, link))
 		any = (ticket->state == TICKET_FAILED && prepare(ticket->queue)) || any;
 	if (!any)
 		return false;
-	draft_begin(&draft, cluster);
-	for (const struct ticket *ticket = TAILQ_FIRST(pending); ticket != NULL && draft.count < SLIPS_MAX;
+	proposal_begin(&proposal, cluster);
+	for (const struct ticket *ticket = TAILQ_FIRST(pending); ticket != NULL && proposal.count < SLIPS_MAX;
 	     ticket = TAILQ_NEXT(ticket, link))
 		if (ticket->state == TICKET_FAILED && queue_agenda(ticket->queue) != NULL)
-			draft_add(&draft, ticket->queue, retry_job_of_ticket(ticket), ticket->reason);
-	if (!draft_submit(&draft))
+			proposal_add(&proposal, ticket->queue, retry_job_of_ticket(ticket), ticket->reason);
+	if (!proposal_submit(&proposal))
 		return false;
-	for (uint32_t i = 0; i < draft.count; i++) {
-		struct ticket *ticket = queue_ticket(draft.slips[i].queue, draft.slips[i].job.offset);
+	for (uint32_t i = 0; i < proposal.count; i++) {
+		struct ticket *ticket = queue_ticket(proposal.slips[i].queue, proposal.slips[i].job.offset);
 		sessions_promise(ticket);
-		ticket_rest(ticket, &draft.slips[i].job);
+		ticket_rest(ticket, &proposal.slips[i].job);
 	}
-	return draft.count == SLIPS_MAX;
+	return proposal.count == SLIPS_MAX;
 }
 
 void slips_save_failures(struct cluster *cluster)
@@ -161,23 +162,23 @@ bool slips_save_jobs(struct queue *queue, uint64_t from)
 {
 	struct timetable *jobs = &queue->agenda.jobs;
 	char reason[SERVICE_FAILURE_SIZE];
-	struct draft draft;
+	struct proposal proposal;
 	if (timetable_count(jobs, JOBS_UNSAVED) == 0 || !prepare(queue))
 		return false;
-	draft_begin(&draft, queue->cluster);
-	for (uint32_t reasons = 0; draft.count < SLIPS_MAX && reasons < REASONS_MAX;) {
+	proposal_begin(&proposal, queue->cluster);
+	for (uint32_t reasons = 0; proposal.count < SLIPS_MAX && reasons < REASONS_MAX;) {
 		const struct job *job = timetable_next(jobs, JOBS(UNSAVED), from, 0);
 		if (job == NULL || agenda_reason(queue, job, reason) != 0)
 			break;
-		draft_add(&draft, queue, *job, reason);
+		proposal_add(&proposal, queue, *job, reason);
 		reasons += job->has_reason;
 		from = job->offset + 1;
 	}
-	if (!draft_submit(&draft))
+	if (!proposal_submit(&proposal))
 		return false;
-	for (uint32_t i = 0; i < draft.count; i++) {
-		struct ticket *ticket = queue_ticket(queue, draft.slips[i].job.offset);
-		agenda_put(queue, &draft.slips[i].job);
+	for (uint32_t i = 0; i < proposal.count; i++) {
+		struct ticket *ticket = queue_ticket(queue, proposal.slips[i].job.offset);
+		agenda_put(queue, &proposal.slips[i].job);
 		if (ticket != NULL && ticket->state == TICKET_RESTING && ticket->declined)
 			ticket_end(ticket, 0);
 	}

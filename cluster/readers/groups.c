@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 /* The entry that is being made. */
-struct draft {
+struct proposal {
 	const char *name;
 	uint32_t count, created, last_id;
 	int failure; /* of a removal, which is an entry of its own */
@@ -17,41 +17,41 @@ struct draft {
 	char texts[COMMITS_ROWS_MAX * CONTROL_COMMIT_SIZE];
 };
 
-static void begin_draft(struct draft *draft, const char *name)
+static void begin_proposal(struct proposal *proposal, const char *name)
 {
-	draft->name = name;
-	draft->count = draft->created = draft->last_id = 0;
-	draft->failure = 0;
-	draft->texts_size = draft->shared_size = 0;
+	proposal->name = name;
+	proposal->count = proposal->created = proposal->last_id = 0;
+	proposal->failure = 0;
+	proposal->texts_size = proposal->shared_size = 0;
 }
 
-static void add_row(struct draft *draft, struct commits_row row)
+static void add_row(struct proposal *proposal, struct commits_row row)
 {
-	draft->rows[draft->count++] = commits_swap(row);
+	proposal->rows[proposal->count++] = commits_swap(row);
 	if (row.flags & COMMITS_CREATES) {
-		draft->created++;
-		draft->last_id = row.reader;
+		proposal->created++;
+		proposal->last_id = row.reader;
 	}
 }
 
-/* Whether an entry has room for the draft and any further row. */
-static bool has_room(const struct draft *draft)
+/* Whether an entry has room for the proposal and any further row. */
+static bool has_room(const struct proposal *proposal)
 {
-	return (draft->count + 1) * sizeof draft->rows[0] + draft->texts_size + SERVICE_METADATA_SIZE_MAX <
-	       sizeof draft->texts;
+	return (proposal->count + 1) * sizeof proposal->rows[0] + proposal->texts_size + SERVICE_METADATA_SIZE_MAX <
+	       sizeof proposal->texts;
 }
 
-/* Proposes the draft, if it has rows, and empties it. As propose_entry. */
-static int propose(struct cluster *cluster, struct draft *draft)
+/* Proposes the proposal, if it has rows, and empties it. As propose_entry. */
+static int propose(struct cluster *cluster, struct proposal *proposal)
 {
 	const struct control control = {.type = CONTROL_COMMITS,
-	                                .key = draft->name,
-	                                .key_size = draft->created > 0 ? strlen(draft->name) : 0,
-	                                .value = draft->rows,
-	                                .value_size = draft->count * sizeof draft->rows[0],
-	                                .texts = draft->texts,
-	                                .texts_size = draft->texts_size};
-	begin_draft(draft, draft->name);
+	                                .key = proposal->name,
+	                                .key_size = proposal->created > 0 ? strlen(proposal->name) : 0,
+	                                .value = proposal->rows,
+	                                .value_size = proposal->count * sizeof proposal->rows[0],
+	                                .texts = proposal->texts,
+	                                .texts_size = proposal->texts_size};
+	begin_proposal(proposal, proposal->name);
 	if (control.value_size == 0)
 		return 0;
 	cluster->readers.groups.watching = true;
@@ -63,17 +63,18 @@ static int propose(struct cluster *cluster, struct draft *draft)
 
 /* ---- Commits ---- */
 
-static int plan_new(struct cluster *cluster, struct draft *draft, struct commits_row row)
+static int plan_new(struct cluster *cluster, struct proposal *proposal, struct commits_row row)
 {
-	row.reader = readers_free_id(&cluster->machine.logs.readers, draft->created, draft->last_id);
+	row.reader = readers_free_id(&cluster->machine.logs.readers, proposal->created, proposal->last_id);
 	row.flags |= COMMITS_CREATES;
 	if (row.reader == 0)
 		return -EMLINK;
-	add_row(draft, row);
+	add_row(proposal, row);
 	return 0;
 }
 
-static int plan_change(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
+static int plan_change(struct cluster *cluster, struct proposal *proposal, struct commits_row row,
+                       struct readers_row *old)
 {
 	const bool held = old->holder == READERS_GROUP, holds = row.flags & COMMITS_HOLDS;
 	const bool moves = (row.offset != SERVICE_COMMIT_NO_OFFSET && row.offset != old->reader.offset) ||
@@ -90,23 +91,24 @@ static int plan_change(struct cluster *cluster, struct draft *draft, struct comm
 		return moves ? -ENOSPC : 0;
 	row.reader = old->reader.id;
 	row.offset = moves ? row.offset : old->reader.offset;
-	add_row(draft, row);
+	add_row(proposal, row);
 	return 0;
 }
 
 /* SERVICE_COMMIT_RESET. */
-static int plan_reset(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old)
+static int plan_reset(struct cluster *cluster, struct proposal *proposal, struct commits_row row,
+                      struct readers_row *old)
 {
 	const struct service_reader *reader = &old->reader;
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row.log);
 	const uint64_t first = log != NULL ? service_log_start(&log->log) : 0;
 	if (!service_reader_resets(reader)) {
 		row.offset = MAX(reader->offset, first);
-		return plan_change(cluster, draft, row, old);
+		return plan_change(cluster, proposal, row, old);
 	}
 	if (old->holder != READERS_GROUP && !lease_is_free(cluster, old, old->holder))
 		return -EBUSY;
-	draft->failure = propose_control(
+	proposal->failure = propose_control(
 		cluster, &(struct control){.type = CONTROL_REMOVE_READER, .log = row.log, .reader = reader->id});
 	return 0;
 }
@@ -117,40 +119,41 @@ static bool stores_offset(const struct service_commit *commit)
 }
 
 /* Plans a row that stores an offset. old is NULL for a new reader. */
-static int plan_offset(struct cluster *cluster, struct draft *draft, struct commits_row row, struct readers_row *old,
-                       const char *metadata)
+static int plan_offset(struct cluster *cluster, struct proposal *proposal, struct commits_row row,
+                       struct readers_row *old, const char *metadata)
 {
 	const char *const before = old != NULL && old->reader.metadata != NULL ? old->reader.metadata : "";
 	const size_t size = strlen(metadata), shared = readers_shared_size(metadata);
 	const size_t added = shared - MIN(shared, readers_shared_size(before));
 	if (size > SERVICE_METADATA_SIZE_MAX ||
-	    cluster->machine.logs.readers.shared_metadata + draft->shared_size + added > SERVICE_METADATA_SHARED_SIZE)
+	    cluster->machine.logs.readers.shared_metadata + proposal->shared_size + added >
+	            SERVICE_METADATA_SHARED_SIZE)
 		return -EMSGSIZE;
 	if (strcmp(metadata, old != NULL && old->reader.offset == row.offset ? before : "") != 0)
 		row.flags |= COMMITS_METADATA;
-	const int rc = old != NULL ? plan_change(cluster, draft, row, old) : plan_new(cluster, draft, row);
+	const int rc = old != NULL ? plan_change(cluster, proposal, row, old) : plan_new(cluster, proposal, row);
 	if (rc == 0 && (row.flags & COMMITS_METADATA)) {
-		memcpy(draft->texts + draft->texts_size, metadata, size + 1);
-		draft->texts_size += size + 1;
-		draft->shared_size += added;
+		memcpy(proposal->texts + proposal->texts_size, metadata, size + 1);
+		proposal->texts_size += size + 1;
+		proposal->shared_size += added;
 	}
 	return rc;
 }
 
-/* Adds to the draft what a row of the command changes. Returns the row's status. */
-static int plan(struct cluster *cluster, struct draft *draft, const struct service_commit *commit, bool holds)
+/* Adds to the proposal what a row of the command changes. Returns the row's status. */
+static int plan(struct cluster *cluster, struct proposal *proposal, const struct service_commit *commit, bool holds)
 {
 	const struct catalog *table = &cluster->machine.logs;
 	const struct commits_row row = {
 		.log = commit->log, .offset = commit->offset, .flags = holds ? COMMITS_HOLDS : 0};
-	struct readers_row *old = readers_named(&table->readers, commit->log, draft->name, strlen(draft->name));
+	struct readers_row *old = readers_named(&table->readers, commit->log, proposal->name, strlen(proposal->name));
 	if (stores_offset(commit))
-		return plan_offset(cluster, draft, row, old, commit->metadata != NULL ? commit->metadata : "");
+		return plan_offset(cluster, proposal, row, old, commit->metadata != NULL ? commit->metadata : "");
 	if (old == NULL)
 		return 0;
 	if (commit->offset == SERVICE_COMMIT_RESET)
-		return plan_reset(cluster, draft, row, old);
-	return plan_change(cluster, draft, row, old);
+		return plan_reset(cluster, proposal, row, old);
+	return plan_change(cluster, proposal, row, old);
 }
 
 /* Refuses the rows that are wrong in themselves. Returns whether one with an offset is left. */
@@ -222,7 +225,7 @@ static int prepare_metadata(struct cluster *cluster, struct service_command *com
 /* Sets the results of the rows. VERDICT_WAIT: nothing was decided yet. Otherwise as propose_entry. */
 static int decide(struct cluster *cluster, struct service_command *command, uint64_t *member)
 {
-	struct draft draft;
+	struct proposal proposal;
 	if (room_is_scarce(cluster) && comes_too_soon(cluster, command))
 		return VERDICT_WAIT;
 	const bool raises = screen(cluster, command) && catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL;
@@ -233,16 +236,16 @@ static int decide(struct cluster *cluster, struct service_command *command, uint
 	}
 	if (rc == 0)
 		rc = prepare_metadata(cluster, command);
-	begin_draft(&draft, command->name);
+	begin_proposal(&proposal, command->name);
 	for (size_t i = 0, first = 0; rc == 0 && i < command->commit.count; i++) {
 		struct service_commit *commit = &command->commit.rows[i];
 		if (commit->status == 0)
-			commit->status = plan(cluster, &draft, commit, command->commit.holds);
-		if (draft.failure != 0)
-			return draft.failure;
-		if (has_room(&draft) && i + 1 < command->commit.count)
+			commit->status = plan(cluster, &proposal, commit, command->commit.holds);
+		if (proposal.failure != 0)
+			return proposal.failure;
+		if (has_room(&proposal) && i + 1 < command->commit.count)
 			continue;
-		rc = propose(cluster, &draft);
+		rc = propose(cluster, &proposal);
 		if (rc == -ENOSPC) {
 			refuse_rows(command, first, i + 1, rc);
 			rc = 0;
@@ -313,14 +316,15 @@ static bool has_members(const struct cluster *cluster, const struct readers_row 
 	return service->has_members != NULL && service->has_members(service->coordinator, row->reader.name);
 }
 
-/* Adds the reader's next state to the draft, if that is another one. rejoined: the groups have had time to come
+/* Adds the reader's next state to the proposal, if that is another one. rejoined: the groups have had time to come
  * back. */
-static void age(struct cluster *cluster, struct draft *draft, const struct readers_row *row, bool rejoined, bool hour)
+static void age(struct cluster *cluster, struct proposal *proposal, const struct readers_row *row, bool rejoined,
+                bool hour)
 {
 	struct commits_row next = {.reader = row->reader.id, .log = row->reader.log, .offset = row->reader.offset};
 	if (row->holder == READERS_GROUP) {
 		if ((rejoined || row->grant > cluster->ready_entry) && !has_members(cluster, row))
-			add_row(draft, next);
+			add_row(proposal, next);
 		return;
 	}
 	if (row->holder != 0 || !row->reader.of_group || (!hour && row->idle_hours == 0))
@@ -329,27 +333,30 @@ static void age(struct cluster *cluster, struct draft *draft, const struct reade
 		next.idle_hours = row->idle_hours + (hour && !row->reader.keep && !row->reader.paused &&
 		                                     row->idle_hours <= GROUPS_IDLE_HOURS_MAX);
 	if (next.idle_hours != row->idle_hours)
-		add_row(draft, next);
+		add_row(proposal, next);
 }
 
 static int age_all(struct cluster *cluster, bool rejoined, bool hour)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
-	struct draft draft;
+	struct proposal proposal;
 	bool found = false;
 	int rc = 0;
-	begin_draft(&draft, "");
+	begin_proposal(&proposal, "");
 	for (uint32_t i = 0; rc == 0 && i < readers->count; i++) {
 		struct readers_row *row = readers->rows[i];
-		row->group_ns = row->holder != READERS_GROUP ? 0 : row->group_ns != 0 ? row->group_ns : now_ns;
+		if (row->holder != READERS_GROUP)
+			row->group_ns = 0;
+		else if (row->group_ns == 0)
+			row->group_ns = now_ns;
 		found = found || row->reader.of_group || row->holder == READERS_GROUP;
-		age(cluster, &draft, row, rejoined, hour);
-		if (draft.count == COMMITS_ROWS_MAX)
-			rc = propose(cluster, &draft);
+		age(cluster, &proposal, row, rejoined, hour);
+		if (proposal.count == COMMITS_ROWS_MAX)
+			rc = propose(cluster, &proposal);
 	}
 	cluster->readers.groups.watching = found || rc != 0;
-	return rc == 0 ? propose(cluster, &draft) : rc;
+	return rc == 0 ? propose(cluster, &proposal) : rc;
 }
 
 /* The first hour that a reader counts may have begun before it became idle: hence one more than the limit. */
