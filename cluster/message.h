@@ -92,7 +92,7 @@ struct message_timeout_now {
 struct message_request {
 	uint64_t number;   /* the sender's */
 	uint64_t session;  /* FORWARD; of a JOIN: the sender's last configuration; 0: it asks to be admitted */
-	uint64_t sequence; /* FORWARD; of a CONTROL that moves a reader, 1: it must not move back; see commands/change.c */
+	uint64_t sequence; /* FORWARD; of a CONTROL that moves a reader, 1: it must not move back (commands/change.c) */
 	uint64_t expected; /* FORWARD: the offset that it must get; MESSAGE_ANYWHERE: any */
 	uint64_t member;   /* CHANGE */
 	enum message_change change;

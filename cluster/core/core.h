@@ -55,7 +55,7 @@ bool cluster_ready(const struct cluster *cluster);
 bool cluster_alone(const struct cluster *cluster);
 /* Whether this member is a spare or was removed. It gets no entries then, and must not wait for any. */
 bool cluster_detached(const struct cluster *cluster);
-/* Whether the member stops and has answered everybody. It then accepts no messages, or it would never finish writing. */
+/* Whether the member stops and has answered everybody. It then accepts no messages, or its writes would not end. */
 bool cluster_drains(const struct cluster *cluster);
 /* Saves cluster->vote. Blocks. */
 int cluster_save_vote(struct cluster *cluster, struct clog_error *err);

@@ -23,7 +23,7 @@ struct hooks {
 	void (*removed)(struct cluster *cluster);
 	/* More entries are durable on this member's disk. */
 	void (*written)(struct cluster *cluster);
-	/* Another member has the entries after `before`, up to `entry`, on its disk. Called only while tracing is on. */
+	/* Another member has the entries after `before`, up to `entry`, on its disk. Called only while tracing. */
 	void (*replicated)(struct cluster *cluster, uint64_t member, uint64_t before, uint64_t entry);
 	/* A control was applied to the served table. NULL: the table was replaced, so anything may have changed. */
 	void (*applied)(struct cluster *cluster, const struct control *control);

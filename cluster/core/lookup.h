@@ -1,8 +1,9 @@
 /* Small reads that the member's decisions need, without waiting for the disk on the event loop.
  *
  * A lookup answers at once from the page cache if it can. Otherwise it returns VERDICT_WAIT, and the read goes to
- * another thread, one at a time. When that is back, the callers ask again (the hook lookup_done), and the answer is there. So
- * a caller needs no state of its own: even a search by bisection just begins again, and gets one step further. */
+ * another thread, one at a time. When that is back, the hook lookup_done has the callers ask again, and the answer is
+ * there. So a caller needs no state of its own: even a search by bisection just begins again, and gets one step
+ * further. */
 #ifndef CLOG_CLUSTER_CORE_LOOKUP_H
 #define CLOG_CLUSTER_CORE_LOOKUP_H
 

@@ -257,18 +257,21 @@ static void begin_first_round(struct cluster *cluster)
 
 /* ---- Steps ---- */
 
+static int propose(struct cluster *cluster, const struct control *control)
+{
+	return propose_own(cluster, control, CONTROL_PASS_SIZE);
+}
+
 int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row)
 {
 	const struct catalog_row *const companion = kept_companion(&cluster->machine.logs, row);
 	if (companion == NULL || companion->log.first_offset == companion->log.next_offset)
 		return 0;
-	return propose_own(cluster,
-	                   &(struct control){.type = CONTROL_PASS,
-	                                     .log = companion->log.id,
-	                                     .offset = companion->log.next_offset,
-	                                     .position = companion->log.stream_end,
-	                                     .turn = companion->log.next_offset},
-	                   CONTROL_PASS_SIZE);
+	return propose(cluster, &(struct control){.type = CONTROL_PASS,
+	                                          .log = companion->log.id,
+	                                          .offset = companion->log.next_offset,
+	                                          .position = companion->log.stream_end,
+	                                          .turn = companion->log.next_offset});
 }
 
 /* Under whole_parts the steps trim the log only where a part begins. A full disk has no room for a part's copies. */
@@ -293,14 +296,12 @@ static int trim_source(struct cluster *cluster, struct pass_place place)
 	if (place.offset == catalog_known(&cluster->machine.logs, pass->at.source)->log.first_offset &&
 	    pass->turn == companion_of(cluster)->kept.turn)
 		return 0;
-	const int rc = propose_own(cluster,
-	                           &(struct control){.type = CONTROL_PASS,
-	                                             .log = pass->at.source,
-	                                             .offset = place.offset,
-	                                             .position = place.position,
-	                                             .turn = pass->turn,
-	                                             .forgotten = pass->forgotten},
-	                           CONTROL_PASS_SIZE);
+	const int rc = propose(cluster, &(struct control){.type = CONTROL_PASS,
+	                                                  .log = pass->at.source,
+	                                                  .offset = place.offset,
+	                                                  .position = place.position,
+	                                                  .turn = pass->turn,
+	                                                  .forgotten = pass->forgotten});
 	if (rc == 0 && pass->at.source == pass->log.id) {
 		pass->log.first_offset = place.offset;
 		pass->log.stream_begin = place.position;
@@ -343,7 +344,7 @@ static int propose_step(struct cluster *cluster)
 	            ? pass->at.offset > MAX(plan_limit(cluster, pass->log.id), pass->log.first_offset)
 	            : expires && pass->start > pass_limit(cluster, pass->log.id))
 		return VERDICT_IGNORE;
-	int rc = expires ? propose_own(cluster, &expiry, CONTROL_PASS_SIZE) : 0;
+	int rc = expires ? propose(cluster, &expiry) : 0;
 	if (rc == 0 && MUTANT(PASS_TRIMS_FIRST))
 		rc = trim_source(cluster, pass->at);
 	if (rc == 0 && pass->frame != NULL)

@@ -62,7 +62,7 @@ void members_state(const struct cluster *cluster, struct service_state *state);
 const char *rpc_address_op(struct service *service, uint64_t member);
 const char *kafka_address_op(struct service *service, uint64_t member);
 size_t members_op(struct service *service, struct service_member *members, size_t capacity);
-/* As leader: asked to join, or to change a member. Gives what request_promise wants, a verdict or an error. */
+/* As leader: asked to join, or to change a member. Returns 0 and the entry to wait for, a verdict or an error. */
 int member_join(struct cluster *cluster, const struct message *message, uint64_t *entry);
 int member_change(struct cluster *cluster, uint64_t id, enum message_change change, uint64_t *entry);
 /* As leader: the voter that is best able to take over; 0 when there is none. */
