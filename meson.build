@@ -28,6 +28,7 @@ root = include_directories('.')
 
 subdir('base/error')
 subdir('base/hash')
+subdir('base/json_out')
 subdir('base/errand')
 subdir('base/fileset')
 subdir('log')

@@ -3,7 +3,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -29,15 +28,14 @@ size_t service_change_keys(unsigned settings, const char *keys[SERVICE_CHANGE_KE
 	return count;
 }
 
-const char *service_change_list(unsigned settings, const char *quote, char text[SERVICE_CHANGE_TEXT_SIZE])
+const char *service_change_list(unsigned settings, char text[SERVICE_CHANGE_TEXT_SIZE])
 {
 	const char *keys[SERVICE_CHANGE_KEYS_MAX];
 	const size_t count = service_change_keys(settings, keys);
 	text[0] = '\0';
 	for (size_t i = 0; i < count; i++) {
 		const size_t size = strlen(text);
-		snprintf(text + size, SERVICE_CHANGE_TEXT_SIZE - size, "%s%s%s%s", i > 0 ? "," : "", quote, keys[i],
-		         quote);
+		snprintf(text + size, SERVICE_CHANGE_TEXT_SIZE - size, "%s%s", i > 0 ? "," : "", keys[i]);
 	}
 	return text;
 }
@@ -48,14 +46,6 @@ unsigned service_change_find(const char *key)
 		if (key_of(setting) != NULL && strcmp(key_of(setting), key) == 0)
 			return setting;
 	return 0;
-}
-
-const char *service_cap_json(uint64_t cap, char text[SERVICE_CAP_JSON_SIZE])
-{
-	text[0] = '\0';
-	if (cap != 0)
-		snprintf(text, SERVICE_CAP_JSON_SIZE, ",\"cap\":%" PRIu64, cap);
-	return text;
 }
 
 /* ---- Merging ---- */

@@ -30,10 +30,6 @@ static inline uint64_t service_cap_after(uint64_t change, uint64_t before)
 	return change == 0 ? before : change == SERVICE_CAP_NONE ? 0 : change;
 }
 
-#define SERVICE_CAP_JSON_SIZE 32U /* bytes, the NUL included */
-/* Writes a log's cap as a further member of a JSON object, with its comma; nothing if it has none. Returns text. */
-const char *service_cap_json(uint64_t cap, char text[SERVICE_CAP_JSON_SIZE]);
-
 /* Its settings as bits, above those of a delivery. */
 enum {
 	SERVICE_RETAIN_BYTES = 1 << 24,
@@ -46,8 +42,8 @@ enum {
 
 /* Gives the keys of the settings with these bits, such as "timeout" or "age", and returns how many. They are static. */
 size_t service_change_keys(unsigned settings, const char *keys[SERVICE_CHANGE_KEYS_MAX]);
-/* The same as one text, with commas between them and `quote` around each. Returns text. */
-const char *service_change_list(unsigned settings, const char *quote, char text[SERVICE_CHANGE_TEXT_SIZE]);
+/* The same as one text, with commas between them. Returns text. */
+const char *service_change_list(unsigned settings, char text[SERVICE_CHANGE_TEXT_SIZE]);
 /* The bit of the setting with that key; 0 if there is none. */
 unsigned service_change_find(const char *key);
 

@@ -2,6 +2,7 @@
 #include "base/error/error.h"
 #include "cmd/commands/load.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
@@ -79,26 +80,40 @@ static const struct {
 } quantiles[] = {{"p50", 500000}, {"p90", 900000}, {"p99", 990000}, {"p99.9", 999000}};
 #define QUANTILE_COUNT (sizeof quantiles / sizeof quantiles[0])
 
+static double quantile_us(const struct load *load, size_t i)
+{
+	return (double)histogram_quantile(&load->times_ns, quantiles[i].millionths) / 1e3;
+}
+
 static int print(const struct load *load, bool json, struct clog_error *err)
 {
 	const struct histogram *const times_ns = &load->times_ns;
 	const double seconds = (double)load->elapsed_ns / 1e9;
 	const double share = seconds > 0 ? 1 / seconds : 0;
+	const double requests_per_s = (double)times_ns->count * share, bytes_per_s = (double)load->bytes * share;
+	const double max_us = (double)times_ns->max / 1e3;
 	const double mean_us = times_ns->count > 0 ? times_ns->sum / (double)times_ns->count / 1e3 : 0;
+	if (json) {
+		struct json_out out = json_out_begin();
+		json_out_number(&out, "requests", times_ns->count);
+		json_out_number(&out, "bytes", load->bytes);
+		json_out_decimals(&out, "seconds", seconds, 3);
+		json_out_decimals(&out, "requests_per_second", requests_per_s, 1);
+		json_out_decimals(&out, "bytes_per_second", bytes_per_s, 1);
+		json_out_object(&out, "latency_us");
+		for (size_t i = 0; i < QUANTILE_COUNT; i++)
+			json_out_decimals(&out, quantiles[i].name, quantile_us(load, i), 1);
+		json_out_decimals(&out, "max", max_us, 1);
+		json_out_decimals(&out, "mean", mean_us, 1);
+		return json_line_finish(&out, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+	}
 	int status = output_print(
-		err,
-		json ? "{\"requests\":%" PRIu64 ",\"bytes\":%" PRIu64
-		       ",\"seconds\":%.3f,\"requests_per_second\":%.1f,\"bytes_per_second\":%.1f,"
-		       "\"latency_us\":{"
-		     : "requests %" PRIu64 "\nbytes    %" PRIu64 "\nseconds  %.3f\nrate     %.1f/s, %.1f bytes/s\n",
-		times_ns->count, load->bytes, seconds, (double)times_ns->count * share, (double)load->bytes * share);
+		err, "requests %" PRIu64 "\nbytes    %" PRIu64 "\nseconds  %.3f\nrate     %.1f/s, %.1f bytes/s\n",
+		times_ns->count, load->bytes, seconds, requests_per_s, bytes_per_s);
 	for (size_t i = 0; i < QUANTILE_COUNT && status == CLOG_OK; i++)
-		status = output_print(err, json ? "\"%s\":%.1f," : "%-8s %.1f us\n", quantiles[i].name,
-		                      (double)histogram_quantile(times_ns, quantiles[i].millionths) / 1e3);
+		status = output_print(err, "%-8s %.1f us\n", quantiles[i].name, quantile_us(load, i));
 	if (status == CLOG_OK)
-		status = output_print(err,
-		                      json ? "\"max\":%.1f,\"mean\":%.1f}}\n" : "max      %.1f us\nmean     %.1f us\n",
-		                      (double)times_ns->max / 1e3, mean_us);
+		status = output_print(err, "max      %.1f us\nmean     %.1f us\n", max_us, mean_us);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 

@@ -3,6 +3,7 @@
 #include "cmd/commands/key_text.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/input.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/record_text.h"
@@ -147,8 +148,12 @@ static int list_locks(struct remote *remote, const struct words *words, struct c
 	int status = CLOG_OK;
 	const size_t count = service_lock_rows(&command);
 	for (size_t i = 0; status == CLOG_OK && i < count; i++) {
-		(has(words, BIT(JSON)) ? service_lock_json : service_lock_print)(remote->service, &rows[i], text);
-		status = output_print(err, "%s\n", text);
+		struct json_out json = {0};
+		if (has(words, BIT(JSON)))
+			service_lock_json(&json, remote->service, &rows[i]);
+		else
+			service_lock_print(remote->service, &rows[i], text);
+		status = has(words, BIT(JSON)) ? json_line_finish(&json, err) : output_print(err, "%s\n", text);
 	}
 	if (status == CLOG_OK && count < command.lock_count)
 		fprintf(stderr, "clog: showing only the first %zu of %" PRIu64 " locks\n", count, command.lock_count);

@@ -5,6 +5,7 @@
 #include "cmd/commands/reader_list.h"
 #include "cmd/commands/redrive.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
@@ -138,9 +139,13 @@ static int show_delivery(struct remote *remote, struct words *words, const struc
                          struct clog_error *err)
 {
 	char text[SERVICE_READER_TEXT_SIZE];
+	struct json_out json = {0};
 	const char *const dead_letter = client_dead_letter(remote->clients[0], reader->id);
-	(words->json ? service_delivery_json : service_delivery_print)(&reader->delivery, dead_letter, text);
-	const int status = output_print(err, "%s\n", text);
+	if (words->json)
+		service_delivery_json(&json, &reader->delivery, dead_letter);
+	else
+		service_delivery_print(&reader->delivery, dead_letter, text);
+	const int status = words->json ? json_line_finish(&json, err) : output_print(err, "%s\n", text);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
@@ -154,8 +159,12 @@ static int list_holders(struct remote *remote, struct words *words, const struct
 	const int rc = remote_command(remote, command);
 	int status = rc == 0 ? CLOG_OK : remote_fail(remote, rc, "cannot list the jobs in progress", err);
 	for (size_t i = 0; status == CLOG_OK && i < command->holder_count && i < SERVICE_HOLDERS_MAX; i++) {
-		(words->json ? service_holder_json : service_holder_print)(remote->service, &holders[i], text);
-		status = output_print(err, "%s\n", text);
+		struct json_out json = {0};
+		if (words->json)
+			service_holder_json(&json, remote->service, &holders[i]);
+		else
+			service_holder_print(remote->service, &holders[i], text);
+		status = words->json ? json_line_finish(&json, err) : output_print(err, "%s\n", text);
 	}
 	return status == CLOG_OK ? output_flush(err) : status;
 }
@@ -163,11 +172,13 @@ static int list_holders(struct remote *remote, struct words *words, const struct
 static int print_job(const struct words *words, const struct service_failing *job, struct clog_error *err)
 {
 	char text[SERVICE_READER_TEXT_SIZE];
-	if (words->command.kind == SERVICE_FIND_WAITING)
-		(words->json ? service_waiting_json : service_waiting_print)(job, text);
+	struct json_out json = {0};
+	const bool waiting = words->command.kind == SERVICE_FIND_WAITING;
+	if (words->json)
+		service_job_json(&json, job, waiting);
 	else
-		(words->json ? service_failing_json : service_failing_print)(job, text);
-	return output_print(err, "%s\n", text);
+		(waiting ? service_waiting_print : service_failing_print)(job, text);
+	return words->json ? json_line_finish(&json, err) : output_print(err, "%s\n", text);
 }
 
 static int list_jobs(struct remote *remote, struct words *words, const struct service_reader *reader,
@@ -273,6 +284,13 @@ static int skip(struct remote *remote, struct words *words, const struct service
 	return status;
 }
 
+static int print_woken(uint64_t woken, struct clog_error *err)
+{
+	struct json_out json = json_out_begin();
+	json_out_number(&json, "woken", woken);
+	return json_line_finish(&json, err);
+}
+
 static int wake(struct remote *remote, struct words *words, const struct service_reader *reader, struct clog_error *err)
 {
 	const struct service_command *command = &words->command;
@@ -290,7 +308,7 @@ static int wake(struct remote *remote, struct words *words, const struct service
 			        command->offset);
 		woken += command->woken_count;
 	}
-	const int status = words->json ? output_print(err, "{\"woken\":%" PRIu64 "}\n", woken)
+	const int status = words->json ? print_woken(woken, err)
 	                               : output_print(err, "woke %" PRIu64 " %srecord%s\n", woken, all ? "failed " : "",
 	                                              woken == 1 ? "" : "s");
 	return status == CLOG_OK ? output_flush(err) : status;

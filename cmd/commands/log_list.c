@@ -1,6 +1,7 @@
 #include "cmd/commands/log_list.h"
 
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/report.h"
@@ -11,7 +12,7 @@
 #include <string.h>
 
 #define FLAG_FORMAT(...) "%s"
-#define FLAG_JSON(kind, field, ...) , log->field ? ",\"" #field "\":true" : ""
+#define FLAG_JSON(kind, field, ...) print_flag(&json, #field, log->field);
 #define FLAG_WORD(kind, field, word, ...) , log->field ? " " word : ""
 
 static int by_name(const void *a, const void *b)
@@ -19,23 +20,38 @@ static int by_name(const void *a, const void *b)
 	return strcmp(((const struct service_log *)a)->name, ((const struct service_log *)b)->name);
 }
 
-/* Valid names need no escaping. */
-static int print_log(const struct service_log *log, bool json, int width, struct clog_error *err)
+static void print_flag(struct json_out *json, const char *key, bool on)
+{
+	if (on)
+		json_out_bool(json, key, true);
+}
+
+static int print_json(const struct service_log *log, struct clog_error *err)
+{
+	struct json_out json = json_out_begin();
+	json_out_string(&json, "name", log->name);
+	json_out_number(&json, "first", log->first_offset);
+	json_out_number(&json, "next", log->next_offset);
+	json_out_number(&json, "bytes", log->stream_end - log->stream_begin);
+	json_out_number(&json, "retain_bytes", log->retain_bytes);
+	json_out_number(&json, "retain_ns", log->retain_ns);
+	if (log->cap != 0)
+		json_out_number(&json, "cap", log->cap);
+	SERVICE_LOG_FLAGS(FLAG_JSON)
+	if (log->compact || log->compacted > 0) {
+		json_out_number(&json, "start", service_log_start(log));
+		json_out_number(&json, "kept", log->kept_count);
+		json_out_number(&json, "kept_bytes", log->kept_size);
+	}
+	return json_line_finish(&json, err);
+}
+
+static int print_log(const struct service_log *log, int width, struct clog_error *err)
 {
 	const uint64_t size = log->stream_end - log->stream_begin;
-	char limits[REPORT_LIMITS_SIZE], cap[SERVICE_CAP_JSON_SIZE] = "", kept[128] = "";
-	if (json && (log->compact || log->compacted > 0))
-		snprintf(kept, sizeof kept, ",\"start\":%" PRIu64 ",\"kept\":%" PRIu64 ",\"kept_bytes\":%" PRIu64,
-		         service_log_start(log), log->kept_count, log->kept_size);
-	else if (log->kept_count > 0)
+	char limits[REPORT_LIMITS_SIZE], kept[128] = "";
+	if (log->kept_count > 0)
 		snprintf(kept, sizeof kept, " kept=%" PRIu64 " kept_bytes=%" PRIu64, log->kept_count, log->kept_size);
-	if (json)
-		return output_print(err,
-		                    "{\"name\":\"%s\",\"first\":%" PRIu64 ",\"next\":%" PRIu64 ",\"bytes\":%" PRIu64
-		                    ",\"retain_bytes\":%" PRIu64 ",\"retain_ns\":%" PRIu64
-		                    "%s" SERVICE_LOG_FLAGS(FLAG_FORMAT) "%s}\n",
-		                    log->name, log->first_offset, log->next_offset, size, log->retain_bytes,
-		                    log->retain_ns, service_cap_json(log->cap, cap) SERVICE_LOG_FLAGS(FLAG_JSON), kept);
 	const bool all = log->retain_bytes == 0 && log->retain_ns == 0 && !log->compact;
 	return output_print(err,
 	                    "%-*s %10" PRIu64 " %10" PRIu64 " %13" PRIu64 " %s%s" SERVICE_LOG_FLAGS(FLAG_FORMAT) "%s\n",
@@ -59,7 +75,7 @@ static int print_logs(struct remote *remote, bool json, struct clog_error *err)
 		status = output_print(err, "%-*s %10s %10s %13s  RETENTION\n", (int)width, "NAME", "FIRST", "NEXT",
 		                      "BYTES");
 	for (size_t i = 0; i < count && status == CLOG_OK; i++)
-		status = print_log(&logs[i], json, (int)width, err);
+		status = json ? print_json(&logs[i], err) : print_log(&logs[i], (int)width, err);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 

@@ -3,6 +3,7 @@
 #include "base/buffer/buffer.h"
 #include "client/client.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "service/text/reader_text.h"
 
@@ -141,7 +142,6 @@ static int print_reader(const struct listing *listing, const struct service_log 
                         const struct service_reader *reader, struct clog_error *err)
 {
 	const struct service_activity activity = service_activity(listing->remote->service, reader);
-	char text[SERVICE_READER_TEXT_SIZE];
 	if (!listing->json)
 		return output_print(err, ROW, listing->log_width, listing->all ? log->name : "", listing->name_width,
 		                    reader->name, number(reader->offset, CELL),
@@ -150,9 +150,9 @@ static int print_reader(const struct listing *listing, const struct service_log 
 		                    figure(activity.workers, CELL), figure(activity.in_flight, CELL),
 		                    figure(activity.failing, CELL), figure(activity.dead, CELL),
 		                    age(activity.age_ms, CELL), waiting_cell(figure(activity.waiting, CELL), CELL));
-	service_reader_json(log, reader, &activity, text);
-	return listing->all ? output_print(err, "{\"log\":\"%s\",%s\n", log->name, text + 1)
-	                    : output_print(err, "%s\n", text);
+	struct json_out json = {0};
+	service_reader_json(&json, log, reader, &activity, listing->all);
+	return json_line_finish(&json, err);
 }
 
 static void measure(struct listing *listing)

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/tool/clog.h"
+#include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/progress.h"
@@ -77,9 +78,11 @@ static const char *plural(uint64_t count)
 
 static int report(const struct remote *remote, const struct service_redrive *redrive, bool json, struct clog_error *err)
 {
-	char text[SERVICE_REDRIVE_JSON_SIZE];
+	struct json_out out = {0};
 	const struct service_log log = remote_log(remote);
-	const int status = json ? output_print(err, "%s", service_redrive_json(redrive, text))
+	if (json)
+		service_redrive_json(&out, redrive);
+	const int status = json ? json_line_finish(&out, err)
 	                        : output_print(err, "sent %" PRIu64 " dead letter%s back to the log %s\n",
 	                                       redrive->sent, plural(redrive->sent), log.name);
 	if (status != CLOG_OK || output_flush(err) != CLOG_OK)

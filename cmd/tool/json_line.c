@@ -8,10 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-int json_line_write(json_t *value, struct clog_error *err)
+/* Writes and frees a text, which is NULL if memory ran out. */
+static int write_line(char *text, struct clog_error *err)
 {
-	char *const text = json_dumps(value, JSON_COMPACT);
-	json_decref(value);
 	if (text == NULL) {
 		clog_error_set(err, -ENOMEM, "out of memory");
 		return CLOG_FAILED;
@@ -19,6 +18,19 @@ int json_line_write(json_t *value, struct clog_error *err)
 	const int status = output_write(text, strlen(text), err);
 	free(text);
 	return status == CLOG_OK ? output_write("\n", 1, err) : status;
+}
+
+int json_line_write(json_t *value, struct clog_error *err)
+{
+	char *const text = json_dumps(value, JSON_COMPACT);
+	json_decref(value);
+	return write_line(text, err);
+}
+
+int json_line_finish(struct json_out *json, struct clog_error *err)
+{
+	size_t size;
+	return write_line(json_out_finish(json, "", &size), err);
 }
 
 json_t *json_line_text(const char *text, size_t size)

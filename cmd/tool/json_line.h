@@ -2,6 +2,8 @@
 #ifndef CLOG_CMD_TOOL_JSON_LINE_H
 #define CLOG_CMD_TOOL_JSON_LINE_H
 
+#include "base/json_out/json_out.h"
+
 #include <jansson.h>
 #include <stddef.h>
 
@@ -10,6 +12,8 @@ struct clog_error;
 /* Writes a value and a newline with output_write, and frees the value. A NULL value is reported as out of memory.
  * Returns CLOG_OK, or CLOG_FAILED with a message. */
 int json_line_write(json_t *value, struct clog_error *err);
+/* Finishes a document, and writes it as json_line_write does. */
+int json_line_finish(struct json_out *json, struct clog_error *err);
 /* Makes a JSON string from readable text, such as a path. If that is not valid UTF-8, bytes above 127 become '?'. */
 json_t *json_line_text(const char *text, size_t size);
 /* As json_line_text, but "-", which means "no value" in the text output, becomes null. */

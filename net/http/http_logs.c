@@ -8,8 +8,6 @@
 #include "service/topic_admin/topic_admin.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -80,38 +78,23 @@ bool http_logs_state(struct http_request *request, struct service_log *log)
 
 /* ---- Describing ---- */
 
-static void print_list(FILE *file, const struct http_request *request, const struct service_log *logs, size_t count)
+static void tell_list(struct http_request *request, const struct service_log *logs, size_t count)
 {
-	fprintf(file, "{\"count\":%zu,\"logs\":[", count);
-	for (size_t i = 0; i < count && (!request->target.has_limit || i < request->target.limit); i++) {
-		if (i > 0)
-			fputc(',', file);
-		topic_admin_print_log(file, &request->caller, &logs[i]);
-	}
-	fputc(']', file);
-	topic_admin_end(file, gate_withheld(&request->caller, SERVICE_WITHHELD_LOGS), "\"logs\"");
+	struct json_out json = json_out_begin();
+	json_out_number(&json, "count", count);
+	json_out_array(&json, "logs");
+	for (size_t i = 0; i < count && (!request->target.has_limit || i < request->target.limit); i++)
+		topic_admin_print_log(&json, &request->caller, &logs[i]);
+	json_out_end(&json);
+	topic_admin_end(&json, gate_withheld(&request->caller, SERVICE_WITHHELD_LOGS), "logs");
+	http_answer_json(request, 200, NULL, &json);
 }
 
-static void describe(struct http_request *request, const struct service_log *logs, size_t count)
+static void describe(struct http_request *request, const struct service_log *log)
 {
-	char *text = NULL;
-	size_t size = 0;
-	FILE *file = open_memstream(&text, &size);
-	if (file == NULL) {
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	if (request->target.route->lists)
-		print_list(file, request, logs, count);
-	else
-		topic_admin_print_log(file, &request->caller, logs);
-	const bool failed = fputc('\n', file) == EOF || ferror(file);
-	if (fclose(file) != 0 || failed || text == NULL) {
-		free(text);
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	http_answer(request, 200, "application/json", NULL, text, size);
+	struct json_out json = {0};
+	topic_admin_print_log(&json, &request->caller, log);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 static int compare_names(const void *left, const void *right)
@@ -137,7 +120,7 @@ void http_logs_list(struct http_request *request)
 		    gate_has(&request->caller, GATE_ANY, logs[count].name))
 			count++;
 	qsort(logs, count, sizeof *logs, compare_names);
-	describe(request, logs, count);
+	tell_list(request, logs, count);
 	free(logs);
 }
 
@@ -145,9 +128,10 @@ void http_logs_list(struct http_request *request)
 
 void http_logs_created(struct http_request *request, uint64_t id)
 {
-	char text[SERVICE_LOG_NAME_SIZE + 48];
-	snprintf(text, sizeof text, "{\"name\":\"%s\",\"id\":%" PRIu64 "}\n", request->target.log, id);
-	http_answer_text(request, 201, "application/json", text);
+	struct json_out json = json_out_begin();
+	json_out_string(&json, "name", request->target.log);
+	json_out_number(&json, "id", id);
+	http_answer_json(request, 201, NULL, &json);
 }
 
 void http_logs_run(struct http_request *request)
@@ -156,7 +140,7 @@ void http_logs_run(struct http_request *request)
 	struct service_log log;
 	if (!creates && request->method != HTTP_DELETE) {
 		if (http_logs_state(request, &log))
-			describe(request, &log, 1);
+			describe(request, &log);
 	} else if (creates && request->body_size > 0) {
 		http_answer_error(request, -EINVAL, "a request to create a log must not have a body");
 	} else if (http_admin_create(request, creates ? SERVICE_CREATE_LOG : SERVICE_REMOVE_LOG) != NULL) {

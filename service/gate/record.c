@@ -100,7 +100,7 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 	*next++ = OBSERVE_TEXT("log", caller->log);
 	next = put_arguments(next, caller, command, name);
 	if (status == 0 && command->lifted != 0)
-		*next++ = OBSERVE_TEXT("lifted", service_change_list(command->lifted, "", lifted));
+		*next++ = OBSERVE_TEXT("lifted", service_change_list(command->lifted, lifted));
 	if (caller->address[0] != '\0')
 		*next++ = OBSERVE_TEXT("address", caller->address);
 	observe_event_fields(status == 0 ? OBSERVE_INFO : OBSERVE_WARNING, status == 0 ? "admin_done" : "admin_failed",

@@ -1,5 +1,6 @@
 #include "service/readers/letters.h"
 
+#include "base/json_out/json_out.h"
 #include "service/readers/due.h"
 #include "service/readers/readers.h"
 
@@ -140,11 +141,13 @@ const char *service_redrive_reason(struct service *service, const struct service
 	}
 }
 
-const char *service_redrive_json(const struct service_redrive *redrive, char text[SERVICE_REDRIVE_JSON_SIZE])
+void service_redrive_json(struct json_out *json, const struct service_redrive *redrive)
 {
-	snprintf(text, SERVICE_REDRIVE_JSON_SIZE,
-	         "{\"sent\":%" PRIu64 ",\"foreign\":%" PRIu64 ",\"unlabelled\":%" PRIu64 ",\"damaged\":%" PRIu64
-	         ",\"outdated\":%" PRIu64 "}\n",
-	         redrive->sent, redrive->foreign, redrive->unlabelled, redrive->damaged, redrive->outdated);
-	return text;
+	json_out_object(json, NULL);
+	json_out_number(json, "sent", redrive->sent);
+	json_out_number(json, "foreign", redrive->foreign);
+	json_out_number(json, "unlabelled", redrive->unlabelled);
+	json_out_number(json, "damaged", redrive->damaged);
+	json_out_number(json, "outdated", redrive->outdated);
+	json_out_end(json);
 }

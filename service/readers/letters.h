@@ -10,6 +10,8 @@
 
 #include "service/attributes.h"
 
+struct json_out;
+
 /* The reader of a dead-letter log that has handled the letters that were redriven. The first redrive creates it, and
  * its lag is the number of letters that wait. Without it, all of the log's records wait. */
 #define SERVICE_REDRIVE_READER "clog.redrive"
@@ -85,8 +87,7 @@ struct service_command;
 int service_redrive_source(struct service *service, const struct service_command *command, uint32_t *log);
 /* Why a SERVICE_REDRIVE has failed, and the way out, for service_log_reason; NULL: no cause of its own. Static. */
 const char *service_redrive_reason(struct service *service, const struct service_command *command, int status);
-/* Fills and returns text: the counts as a line of JSON. */
-#define SERVICE_REDRIVE_JSON_SIZE 192u
-const char *service_redrive_json(const struct service_redrive *redrive, char text[SERVICE_REDRIVE_JSON_SIZE]);
+/* Writes the counts as a JSON object. */
+void service_redrive_json(struct json_out *json, const struct service_redrive *redrive);
 
 #endif

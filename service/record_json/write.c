@@ -1,101 +1,83 @@
-/* write: a record as JSON. The user's bytes become base64, or go through jansson. */
+/* write: a record as JSON. The user's bytes become base64, or text if the form allows it. */
 #include "service/record_json/record_json.h"
 
+#include "base/json_out/json_out.h"
+#include "base/parse/parse.h"
 #include "service/service.h"
 #include "service/text/attribute_text.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include <jansson.h>
 #include <openssl/evp.h>
 
-#define FRAME_SIZE 256u       /* bytes of a record's JSON besides its value, key and headers, at most */
-#define HEADER_FRAME_SIZE 48u /* likewise, of a header's */
-#define ESCAPED_SIZE 6u       /* bytes for one byte of a text, at most: \u0001 */
+#define FRAME_SIZE 128u /* bytes of a typical record's JSON besides its value and attributes */
 
-/* The text has room for the whole record before the first byte is written. */
-struct writer {
-	enum record_json_form form;
-	char *at;
-};
-
-static void put(struct writer *writer, const char *text)
+static size_t base64_size(size_t size)
 {
-	writer->at = stpcpy(writer->at, text);
+	return (size + 2) / 3 * 4;
 }
 
-static void put_number(struct writer *writer, const char *field, uint64_t number)
+static size_t encode_base64(char *to, const void *data, size_t size)
 {
-	char digits[24] = "", *first = digits + sizeof digits - 1;
-	do
-		*--first = (char)('0' + number % 10);
-	while ((number /= 10) > 0);
-	put(writer, field);
-	put(writer, first);
+	return (size_t)EVP_EncodeBlock((unsigned char *)to, data, (int)size);
 }
 
-static void put_time(struct writer *writer, const char *field, uint64_t time_ns)
+static bool is_utf8(struct service_bytes bytes)
+{
+	const unsigned char *const data = bytes.data;
+	uint32_t character;
+	for (size_t at = 0, length; at < bytes.size; at += length)
+		if ((length = data[at] < 0x80 ? 1 : parse_utf8(data + at, bytes.size - at, &character)) == 0)
+			return false;
+	return true;
+}
+
+static void put_time(struct json_out *json, const char *key, uint64_t time_ns)
 {
 	char time[SERVICE_TIME_TEXT_SIZE];
 	service_time_print(time_ns, time);
-	writer->at = stpcpy(stpcpy(stpcpy(stpcpy(writer->at, field), "\""), time), "\"");
+	json_out_string(json, key, time);
 }
 
-static void put_base64(struct writer *writer, const char *field, struct service_bytes bytes)
+/* Writes bytes as text under `text_key` if `as_text` is set and they are valid UTF-8, or else as base64 or null under
+ * `key`. Returns whether it has written base64. */
+static bool put_bytes(struct json_out *json, const char *key, const char *text_key, bool as_text,
+                      struct service_bytes bytes)
 {
-	put(writer, field);
-	if (bytes.data == NULL) {
-		put(writer, "null");
-		return;
-	}
-	put(writer, "\"");
-	writer->at += EVP_EncodeBlock((unsigned char *)writer->at, bytes.data, (int)bytes.size);
-	put(writer, "\"");
+	const bool base64 = bytes.data != NULL && !(as_text && is_utf8(bytes));
+	if (base64)
+		json_out_encoded(json, key, bytes.data, bytes.size, encode_base64, base64_size(bytes.size));
+	else if (bytes.data != NULL)
+		json_out_bytes(json, text_key, bytes.data, bytes.size);
+	else
+		json_out_null(json, key);
+	return base64;
 }
 
-/* Writes nothing and returns false unless the bytes are valid UTF-8. */
-static bool put_text(struct writer *writer, const char *field, struct service_bytes bytes)
+static void put_headers(struct json_out *json, const struct service_attributes *attributes, bool as_text)
 {
-	const bool ascii = writer->form == RECORD_JSON_ASCII || writer->form == RECORD_JSON_BOOK;
-	json_t *const string = json_stringn(bytes.data, bytes.size);
-	if (string == NULL)
-		return false;
-	char *const start = stpcpy(writer->at, field);
-	const size_t size = json_dumpb(string, start, ESCAPED_SIZE * (size_t)bytes.size + 2,
-	                               JSON_ENCODE_ANY | (ascii ? JSON_ENSURE_ASCII : 0));
-	json_decref(string);
-	if (size > 0)
-		writer->at = start + size;
-	return size > 0;
-}
-
-/* Writes a value or a key as text if the form and the bytes allow it. Returns whether it has written base64. */
-static bool put_bytes(struct writer *writer, const char *field, const char *text_field, struct service_bytes bytes)
-{
-	if (writer->form == RECORD_JSON_TEXT && put_text(writer, text_field, bytes))
-		return false;
-	put_base64(writer, field, bytes);
-	return bytes.data != NULL;
-}
-
-static void put_attributes(struct writer *writer, const struct service_attributes *attributes)
-{
-	if (attributes->key.data != NULL)
-		put_bytes(writer, ",\"key\":", ",\"key_text\":", attributes->key);
+	json_out_array(json, "headers");
 	for (uint32_t i = 0; i < attributes->header_count; i++) {
 		const struct service_bytes name = attributes->headers[i].name;
-		put(writer, i == 0 ? ",\"headers\":[" : ",");
-		if (memchr(name.data, '\0', name.size) != NULL || !put_text(writer, "{\"name\":", name))
-			put_base64(writer, "{\"name_base64\":", name);
-		put_bytes(writer, ",\"value\":", ",\"text\":", attributes->headers[i].value);
-		put(writer, i + 1 == attributes->header_count ? "}]" : "}");
+		json_out_object(json, NULL);
+		put_bytes(json, "name_base64", "name", memchr(name.data, '\0', name.size) == NULL, name);
+		put_bytes(json, "value", "text", as_text, attributes->headers[i].value);
+		json_out_end(json);
 	}
+	json_out_end(json);
+}
+
+static void put_attributes(struct json_out *json, const struct service_attributes *attributes, bool as_text)
+{
+	if (attributes->key.data != NULL)
+		put_bytes(json, "key", "key_text", as_text, attributes->key);
+	if (attributes->header_count > 0)
+		put_headers(json, attributes, as_text);
 	if (attributes->time_ns != 0)
-		put_time(writer, ",\"producer_time\":", attributes->time_ns);
+		put_time(json, "producer_time", attributes->time_ns);
 	if (attributes->newline)
-		put(writer, ",\"newline\":true");
+		json_out_bool(json, "newline", true);
 }
 
 int record_json_write(enum record_json_form form, const struct service_record *record, const void *data,
@@ -105,25 +87,21 @@ int record_json_write(enum record_json_form form, const struct service_record *r
 	*output = (struct record_json_output){0};
 	if (service_attributes_decode(&attributes, record->attributes) != 0)
 		return -EBADMSG;
-	const size_t size = record->size, value_size = form == RECORD_JSON_TEXT ? ESCAPED_SIZE * size : size / 3 * 4;
-	output->text = malloc(strlen(before) + FRAME_SIZE + value_size + strlen(after) +
-	                      ESCAPED_SIZE * (size_t)record->attributes.size +
-	                      HEADER_FRAME_SIZE * (size_t)attributes.header_count);
-	if (output->text == NULL)
-		return -ENOMEM;
 	const struct service_bytes value = {attributes.null ? NULL : data != NULL ? data : "", record->size};
-	struct writer writer = {form, stpcpy(output->text, before)};
-	if (form == RECORD_JSON_BOOK) {
-		output->base64 = put_bytes(&writer, "{\"value\":", "{\"text\":", value);
-		put_number(&writer, ",\"offset\":", record->offset);
-	} else {
-		put_number(&writer, "{\"offset\":", record->offset);
-		output->base64 = put_bytes(&writer, ",\"value\":", ",\"text\":", value);
-		put_time(&writer, ",\"time\":", record->time_ns);
-	}
-	put_attributes(&writer, &attributes);
-	put(&writer, "}");
-	put(&writer, after);
-	output->size = (size_t)(writer.at - output->text);
-	return 0;
+	const bool as_text = form == RECORD_JSON_TEXT, book = form == RECORD_JSON_BOOK;
+	struct json_out json = {.ascii = form == RECORD_JSON_ASCII || book};
+	json_out_reserve(&json, FRAME_SIZE + base64_size((size_t)record->size + record->attributes.size));
+	json_out_raw(&json, before);
+	json_out_object(&json, NULL);
+	if (!book)
+		json_out_number(&json, "offset", record->offset);
+	const bool base64 = put_bytes(&json, "value", "text", as_text, value);
+	if (book)
+		json_out_number(&json, "offset", record->offset);
+	else
+		put_time(&json, "time", record->time_ns);
+	put_attributes(&json, &attributes, as_text);
+	output->text = json_out_finish(&json, after, &output->size);
+	output->base64 = base64 && output->text != NULL;
+	return output->text != NULL ? 0 : -ENOMEM;
 }

@@ -37,8 +37,9 @@ void service_time_print(uint64_t time_ns, char text[static SERVICE_TIME_TEXT_SIZ
 {
 	const time_t seconds = (time_t)(time_ns / SECOND_NS);
 	struct tm parts;
-	char whole[24];
 	gmtime_r(&seconds, &parts);
-	strftime(whole, sizeof whole, "%Y-%m-%dT%H:%M:%S", &parts);
-	snprintf(text, SERVICE_TIME_TEXT_SIZE, "%s.%09uZ", whole, (unsigned)(time_ns % SECOND_NS));
+	/* The fraction is filled in by hand, because snprintf would take a third of the time of a record's JSON. */
+	char *digit = text + strftime(text, SERVICE_TIME_TEXT_SIZE, "%Y-%m-%dT%H:%M:%S.000000000Z", &parts) - 1;
+	for (uint64_t rest = time_ns % SECOND_NS; rest > 0; rest /= 10)
+		*--digit = (char)('0' + rest % 10);
 }

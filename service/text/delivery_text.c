@@ -2,6 +2,7 @@
 #include "service/text/reader_text.h"
 
 #include "base/error/error.h"
+#include "base/json_out/json_out.h"
 #include "service/text/typed.h"
 
 #include <assert.h>
@@ -209,20 +210,17 @@ size_t service_delivery_print(const struct service_delivery *delivery, const cha
 	                                   service_delivery_settings(delivery) | SERVICE_DELIVERY_IN_FLIGHT, text);
 }
 
-size_t service_delivery_json(const struct service_delivery *delivery, const char *dead_letter,
-                             char text[SERVICE_READER_TEXT_SIZE])
+void service_delivery_json(struct json_out *json, const struct service_delivery *delivery, const char *dead_letter)
 {
-	char *end = text;
+	json_out_object(json, NULL);
 	for (const struct service_delivery_field *field = service_delivery_fields; field < FIELDS_END; field++) {
-		const char before = end == text ? '{' : ',';
-		const size_t room = SERVICE_READER_TEXT_SIZE - (size_t)(end - text);
 		uint64_t number;
 		if (field->form == SERVICE_FORM_LOG)
-			end += snprintf(end, room, "%c\"%s\":\"%s\"", before, field->json, dead_letter);
+			json_out_string(json, field->json, dead_letter);
 		else if (service_delivery_number(delivery, field, &number))
-			end += snprintf(end, room, "%c\"%s\":%" PRIu64, before, field->json, number);
+			json_out_number(json, field->json, number);
 	}
 	if (delivery->attempts != 0 && dead_letter[0] == '\0')
-		end = stpcpy(end, ",\"withheld\":[\"dead_letter\"]");
-	return (size_t)(stpcpy(end, "}") - text);
+		json_out_strings(json, SERVICE_WITHHELD, (const char *[]){"dead_letter"}, 1);
+	json_out_end(json);
 }

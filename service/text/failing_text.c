@@ -2,6 +2,7 @@
 #include "service/text/reader_text.h"
 
 #include "base/clock/clock.h"
+#include "base/json_out/json_out.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -11,47 +12,34 @@
 #define SECOND_NS UINT64_C(1000000000)
 
 struct fields {
-	char next[CLOCK_TEXT_SIZE];            /* empty while a worker has the record */
-	char reason[2 * SERVICE_FAILURE_SIZE]; /* escaped for double quotes */
+	char next[CLOCK_TEXT_SIZE];        /* empty while a worker has the record */
+	char reason[SERVICE_FAILURE_SIZE]; /* printable */
 };
-static_assert(sizeof(struct fields) + 100 <= SERVICE_READER_TEXT_SIZE, "the names and numbers take at most 100 bytes");
+static_assert(CLOCK_TEXT_SIZE + 2 * SERVICE_FAILURE_SIZE + 100 <= SERVICE_READER_TEXT_SIZE,
+              "the names and numbers take at most 100 bytes");
 
 static struct fields fields_of(const struct service_failing *failing)
 {
 	struct fields fields = {0};
-	const time_t next_s = (time_t)(failing->next_ns / SECOND_NS);
-	char reason[SERVICE_FAILURE_SIZE], *to = fields.reason;
 	if (failing->next_ns != 0)
-		clock_print_utc(next_s, fields.next);
-	service_failure_copy(reason, failing->reason, strnlen(failing->reason, sizeof failing->reason));
-	for (const char *from = reason; *from != '\0'; from++) {
-		if (*from == '"' || *from == '\\')
-			*to++ = '\\';
-		*to++ = *from;
-	}
+		clock_print_utc((time_t)(failing->next_ns / SECOND_NS), fields.next);
+	service_failure_copy(fields.reason, failing->reason, strnlen(failing->reason, sizeof failing->reason));
 	return fields;
 }
 
 static size_t print(const struct service_failing *row, bool with_why, char text[SERVICE_READER_TEXT_SIZE])
 {
 	const struct fields fields = fields_of(row);
+	char quoted[2 * SERVICE_FAILURE_SIZE] = "", *to = quoted;
+	for (const char *from = fields.reason; *from != '\0'; from++) {
+		if (*from == '"' || *from == '\\')
+			*to++ = '\\';
+		*to++ = *from;
+	}
 	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
 	                        "offset=%" PRIu64 " attempts=%" PRIu32 " next=%s%s%s reason=\"%s\"", row->offset,
 	                        row->attempts, row->next_ns != 0 ? fields.next : "running", with_why ? " why=" : "",
-	                        with_why ? service_cause_name(row->cause) : "", fields.reason);
-}
-
-static size_t print_json(const struct service_failing *row, bool with_why, char text[SERVICE_READER_TEXT_SIZE])
-{
-	const struct fields fields = fields_of(row);
-	char next[CLOCK_TEXT_SIZE + 2] = "null", why[32] = "";
-	if (row->next_ns != 0)
-		snprintf(next, sizeof next, "\"%s\"", fields.next);
-	if (with_why)
-		snprintf(why, sizeof why, ",\"why\":\"%s\"", service_cause_name(row->cause));
-	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
-	                        "{\"offset\":%" PRIu64 ",\"attempts\":%" PRIu32 ",\"next\":%s%s,\"reason\":\"%s\"}",
-	                        row->offset, row->attempts, next, why, fields.reason);
+	                        with_why ? service_cause_name(row->cause) : "", quoted);
 }
 
 size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE])
@@ -59,17 +47,20 @@ size_t service_failing_print(const struct service_failing *failing, char text[SE
 	return print(failing, false, text);
 }
 
-size_t service_failing_json(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE])
-{
-	return print_json(failing, false, text);
-}
-
 size_t service_waiting_print(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE])
 {
 	return print(waiting, true, text);
 }
 
-size_t service_waiting_json(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE])
+void service_job_json(struct json_out *json, const struct service_failing *job, bool waiting)
 {
-	return print_json(waiting, true, text);
+	const struct fields fields = fields_of(job);
+	json_out_object(json, NULL);
+	json_out_number(json, "offset", job->offset);
+	json_out_number(json, "attempts", job->attempts);
+	json_out_string(json, "next", job->next_ns != 0 ? fields.next : NULL);
+	if (waiting)
+		json_out_string(json, "why", service_cause_name(job->cause));
+	json_out_string(json, "reason", fields.reason);
+	json_out_end(json);
 }

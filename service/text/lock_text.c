@@ -1,5 +1,6 @@
 #include "service/text/lock_text.h"
 
+#include "base/json_out/json_out.h"
 #include "service/text/key_name.h"
 #include "service/text/reader_text.h"
 
@@ -36,21 +37,19 @@ size_t service_lock_print(struct service *service, const struct service_lock_row
 	                        words.worker, row->holder.pid, words.since, name);
 }
 
-size_t service_lock_json(struct service *service, const struct service_lock_row *row, char text[SERVICE_LOCK_TEXT_SIZE])
+void service_lock_json(struct json_out *json, struct service *service, const struct service_lock_row *row)
 {
-	char name[NAME_SIZE], quoted[NAME_SIZE], *to = quoted; /* a quoted byte of the key takes only two */
+	char name[NAME_SIZE];
 	const struct service_holder_words words = words_of(service, row, name);
-	for (const char *from = name; *from != '\0'; from++) {
-		if (*from == '"' || *from == '\\')
-			*to++ = '\\';
-		*to++ = *from;
-	}
-	*to = '\0';
-	return (size_t)snprintf(text, SERVICE_LOCK_TEXT_SIZE,
-	                        "{\"name\":\"%s\",\"mode\":\"%s\",\"state\":\"%s\",\"member\":\"%s\",\"user\":\"%s\","
-	                        "\"pid\":%" PRIu32 ",\"since\":\"%s\"}",
-	                        quoted, service_lock_mode_name(row->mode), row->held ? "held" : "waiting", words.member,
-	                        words.worker, row->holder.pid, words.since);
+	json_out_object(json, NULL);
+	json_out_string(json, "name", name);
+	json_out_string(json, "mode", service_lock_mode_name(row->mode));
+	json_out_string(json, "state", row->held ? "held" : "waiting");
+	json_out_string(json, "member", words.member);
+	json_out_string(json, "user", words.worker);
+	json_out_number(json, "pid", row->holder.pid);
+	json_out_string(json, "since", words.since);
+	json_out_end(json);
 }
 
 size_t service_locks_omitted_print(const struct service_command *command, char text[SERVICE_LOCK_TEXT_SIZE])

@@ -6,6 +6,8 @@
 
 #include "service/locks.h"
 
+struct json_out;
+
 #define SERVICE_LOCK_TEXT_SIZE 1200U /* bytes of the longest text that is made here, its NUL included */
 
 /* The rows that an answered command has. */
@@ -17,10 +19,11 @@ size_t service_lock_rows(const struct service_command *command);
  * because it may contain blanks. */
 size_t service_lock_print(struct service *service, const struct service_lock_row *row,
                           char text[SERVICE_LOCK_TEXT_SIZE]);
-/* The same fields as an object. The key is in "name", since "key" means base64 in all other JSON. */
-size_t service_lock_json(struct service *service, const struct service_lock_row *row,
-                         char text[SERVICE_LOCK_TEXT_SIZE]);
 /* omitted=17, the last line of a listing whose rows were cut. Returns 0 if they were not. */
 size_t service_locks_omitted_print(const struct service_command *command, char text[SERVICE_LOCK_TEXT_SIZE]);
+
+/* Writes the fields of service_lock_print as an object. The key is in "name", since "key" means base64 in all other
+ * JSON. */
+void service_lock_json(struct json_out *json, struct service *service, const struct service_lock_row *row);
 
 #endif

@@ -1,38 +1,41 @@
 #include "service/text/reader_text.h"
 
+#include "base/json_out/json_out.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define SECOND_NS UINT64_C(1000000000)
 
-/* The names of logs, readers and members need no escaping. */
-
-static void add_figure(char text[SERVICE_READER_TEXT_SIZE], const char *name, int64_t value, const char *end)
+static void add_figure(struct json_out *json, const char *key, int64_t value)
 {
-	const size_t size = strlen(text);
 	if (value < 0)
-		snprintf(text + size, SERVICE_READER_TEXT_SIZE - size, ",\"%s\":null%s", name, end);
+		json_out_null(json, key);
 	else
-		snprintf(text + size, SERVICE_READER_TEXT_SIZE - size, ",\"%s\":%" PRId64 "%s", name, value, end);
+		json_out_signed(json, key, value);
 }
 
 /* Scripts may rely on the order: new fields go at the end. */
-size_t service_reader_json(const struct service_log *log, const struct service_reader *reader,
-                           const struct service_activity *activity, char text[SERVICE_READER_TEXT_SIZE])
+void service_reader_json(struct json_out *json, const struct service_log *log, const struct service_reader *reader,
+                         const struct service_activity *activity, bool with_log)
 {
-	snprintf(text, SERVICE_READER_TEXT_SIZE,
-	         "{\"name\":\"%s\",\"offset\":%" PRIu64 ",\"lag\":%" PRIu64 ",\"keep\":%s,\"skipped\":%" PRIu64
-	         ",\"paused\":%s",
-	         reader->name, reader->offset, service_reader_lag(log, reader), reader->keep ? "true" : "false",
-	         reader->skipped, reader->paused ? "true" : "false");
-	add_figure(text, "workers", activity->workers, "");
-	add_figure(text, "in_flight", activity->in_flight, "");
-	add_figure(text, "failing", activity->failing, "");
-	add_figure(text, "dead", activity->dead, "");
-	add_figure(text, "age_ms", activity->age_ms, "");
-	add_figure(text, "waiting", activity->waiting, "}");
-	return strlen(text);
+	json_out_object(json, NULL);
+	if (with_log)
+		json_out_string(json, "log", log->name);
+	json_out_string(json, "name", reader->name);
+	json_out_number(json, "offset", reader->offset);
+	json_out_number(json, "lag", service_reader_lag(log, reader));
+	json_out_bool(json, "keep", reader->keep);
+	json_out_number(json, "skipped", reader->skipped);
+	json_out_bool(json, "paused", reader->paused);
+	add_figure(json, "workers", activity->workers);
+	add_figure(json, "in_flight", activity->in_flight);
+	add_figure(json, "failing", activity->failing);
+	add_figure(json, "dead", activity->dead);
+	add_figure(json, "age_ms", activity->age_ms);
+	add_figure(json, "waiting", activity->waiting);
+	json_out_end(json);
 }
 
 struct service_holder_words service_holder_words(struct service *service, const struct service_holder *holder)
@@ -65,13 +68,15 @@ size_t service_holder_print(struct service *service, const struct service_holder
 	                        holder->worker.pid, words.since, words.worker);
 }
 
-size_t service_holder_json(struct service *service, const struct service_holder *holder,
-                           char text[SERVICE_READER_TEXT_SIZE])
+void service_holder_json(struct json_out *json, struct service *service, const struct service_holder *holder)
 {
 	const struct service_holder_words words = service_holder_words(service, holder);
-	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
-	                        "{\"offset\":%" PRIu64 ",\"attempt\":%" PRIu32
-	                        ",\"member\":\"%s\",\"worker\":\"%s\",\"pid\":%" PRIu32 ",\"since\":\"%s\"}",
-	                        holder->offset, holder->attempt, words.member, words.worker, holder->worker.pid,
-	                        words.since);
+	json_out_object(json, NULL);
+	json_out_number(json, "offset", holder->offset);
+	json_out_number(json, "attempt", holder->attempt);
+	json_out_string(json, "member", words.member);
+	json_out_string(json, "worker", words.worker);
+	json_out_number(json, "pid", holder->worker.pid);
+	json_out_string(json, "since", words.since);
+	json_out_end(json);
 }

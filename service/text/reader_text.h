@@ -6,6 +6,8 @@
 #include "service/readers/activity.h"
 #include "service/readers/queue.h"
 
+struct json_out;
+
 #define SERVICE_READER_TEXT_SIZE 640u /* bytes of the longest text that is made here, its NUL included */
 
 /* Reads "in_flight=16 timeout=5m retry=10s..1h attempts=5 dead_letter=failed": each setting at most once, at least one,
@@ -32,27 +34,27 @@ size_t service_delivery_print(const struct service_delivery *delivery, const cha
 /* Only the settings with these bits, none of which but in_flight may have its default. */
 size_t service_delivery_print_some(const struct service_delivery *delivery, const char *dead_letter, unsigned settings,
                                    char text[SERVICE_READER_TEXT_SIZE]);
-/* {"in_flight":16,"timeout_ms":300000,"retry_ms":10000,"retry_most_ms":3600000,"attempts":5,"dead_letter":"failed"} */
-size_t service_delivery_json(const struct service_delivery *delivery, const char *dead_letter,
-                             char text[SERVICE_READER_TEXT_SIZE]);
-/* {"name":"resize","offset":7,"lag":2,"keep":false,"skipped":0,"paused":false,"workers":4,"in_flight":1,"failing":1,
- * "dead":0,"age_ms":5200,"waiting":1}; a figure that is not known is null. */
-size_t service_reader_json(const struct service_log *log, const struct service_reader *reader,
-                           const struct service_activity *activity, char text[SERVICE_READER_TEXT_SIZE]);
 /* offset=7 attempt=1 member=n1 pid=4711 since=2026-12-18T09:00:00Z worker=user:1000; for a whole reader, reader=7
  * attempt=0. */
 size_t service_holder_print(struct service *service, const struct service_holder *holder,
                             char text[SERVICE_READER_TEXT_SIZE]);
-/* The same fields as an object, always with "offset". */
-size_t service_holder_json(struct service *service, const struct service_holder *holder,
-                           char text[SERVICE_READER_TEXT_SIZE]);
 /* offset=17 attempts=3 next=2027-01-04T09:00:40Z reason="503 from the \"shop\""; next=running while a worker has it. */
 size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
-/* The same fields as an object; "next" is null while a worker has it. */
-size_t service_failing_json(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
 /* offset=17 attempts=0 next=2027-01-04T09:00:40Z why=release reason="rate limit"; why is a service_cause_name. */
 size_t service_waiting_print(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE]);
-/* The same fields as an object. */
-size_t service_waiting_json(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE]);
+
+/* These write one object, as a whole document or as an element of an array. */
+
+/* {"in_flight":16,"timeout_ms":300000,"retry_ms":10000,"retry_most_ms":3600000,"attempts":5,"dead_letter":"failed"} */
+void service_delivery_json(struct json_out *json, const struct service_delivery *delivery, const char *dead_letter);
+/* {"name":"resize","offset":7,"lag":2,"keep":false,"skipped":0,"paused":false,"workers":4,"in_flight":1,"failing":1,
+ * "dead":0,"age_ms":5200,"waiting":1}; a figure that is not known is null. `with_log` puts "log" first. */
+void service_reader_json(struct json_out *json, const struct service_log *log, const struct service_reader *reader,
+                         const struct service_activity *activity, bool with_log);
+/* The fields of service_holder_print, always with "offset". */
+void service_holder_json(struct json_out *json, struct service *service, const struct service_holder *holder);
+/* The fields of service_failing_print, or with `waiting` those of service_waiting_print. "next" is null while a worker
+ * has the job. */
+void service_job_json(struct json_out *json, const struct service_failing *job, bool waiting);
 
 #endif

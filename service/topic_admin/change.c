@@ -21,10 +21,11 @@ static void finish(struct change *change)
 	const size_t count = CREATES(change) ? service_topic_partitions(change->service, change->request.topic)
 	                                     : change->count;
 	if (failure->code == 0) {
-		const int size = asprintf(&answer.json, "{\"partitions\":%zu,\"changed\":%zu}\n", count,
-		                          change->changed);
-		answer.size = size > 0 ? (size_t)size : 0;
-		if (size < 0)
+		struct json_out json = json_out_begin();
+		json_out_number(&json, "partitions", count);
+		json_out_number(&json, "changed", change->changed);
+		answer.json = json_out_finish(&json, "\n", &answer.size);
+		if (answer.json == NULL)
 			answer = (struct topic_answer){.error = {-ENOMEM, "the change was made, but the server ran out "
 			                                                  "of memory while building the response"}};
 	} else if (change->done == change->count && change->touched) {

@@ -1,10 +1,9 @@
-/* The documents are printed directly, since a tree of JSON for all logs would hold up appends. No valid name of a log
- * or a reader needs escaping. */
+/* The documents are printed directly, since a tree of JSON for all logs would hold up appends. */
 #include "service/topic_admin/private.h"
 
 #include "service/topics/configs.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 
 #define SECOND_NS 1000000000u
 
@@ -20,11 +19,11 @@ static struct page page_of(const struct service_topic_request *request, size_t c
 	                     request->limit != 0 && request->limit < count - first ? first + request->limit : count};
 }
 
-void topic_admin_end(FILE *file, bool withheld, const char *names)
+void topic_admin_end(struct json_out *json, bool withheld, const char *field)
 {
 	if (withheld)
-		fprintf(file, ",\"withheld\":[%s]", names);
-	fputc('}', file);
+		json_out_strings(json, SERVICE_WITHHELD, &field, 1);
+	json_out_end(json);
 }
 
 /* ---- Logs and topics ---- */
@@ -46,24 +45,40 @@ static void add_reader(struct readers_sum *sum, const char *name, uint64_t lag, 
 	sum->paused += paused;
 }
 
-static void print_readers(FILE *file, const struct readers_sum *sum)
+static void print_readers(struct json_out *json, const struct readers_sum *sum)
 {
-	if (sum->count > 0)
-		fprintf(file,
-		        ",\"readers\":{\"count\":%zu,\"max_lag\":%" PRIu64 ",\"slowest\":\"%s\",\"failing\":%" PRIu64
-		        ",\"paused\":%zu}",
-		        sum->count, sum->max_lag, sum->slowest, sum->failing, sum->paused);
+	if (sum->count == 0)
+		return;
+	json_out_object(json, "readers");
+	json_out_number(json, "count", sum->count);
+	json_out_number(json, "max_lag", sum->max_lag);
+	json_out_string(json, "slowest", sum->slowest);
+	json_out_number(json, "failing", sum->failing);
+	json_out_number(json, "paused", sum->paused);
+	json_out_end(json);
+}
+
+static void print_retention(struct json_out *json, uint64_t bytes, uint64_t time_ns, uint64_t cap)
+{
+	json_out_object(json, "retention");
+	json_out_number(json, "bytes", bytes);
+	json_out_number(json, "seconds", time_ns / SECOND_NS);
+	if (cap != 0)
+		json_out_number(json, "cap", cap);
+	json_out_end(json);
 }
 
 /* Only for what is or was compacted, which keeps a list of 10,000 plain logs short. */
-static void print_compaction(FILE *file, const struct service_topic *sum)
+static void print_compaction(struct json_out *json, const struct service_topic *sum)
 {
-	if (sum->compact || sum->expire_keys || sum->mixed_flags || sum->compacted > 0)
-		fprintf(file, ",\"compact\":%s,\"expire_keys\":%s,\"kept_records\":%" PRIu64 ",\"kept_bytes\":%" PRIu64,
-		        sum->compact ? "true" : "false", sum->expire_keys ? "true" : "false", sum->kept_count,
-		        sum->kept_size);
+	if (!sum->compact && !sum->expire_keys && !sum->mixed_flags && sum->compacted == 0)
+		return;
+	json_out_bool(json, "compact", sum->compact);
+	json_out_bool(json, "expire_keys", sum->expire_keys);
+	json_out_number(json, "kept_records", sum->kept_count);
+	json_out_number(json, "kept_bytes", sum->kept_size);
 	if (sum->mixed_flags)
-		fputs(",\"mixed_compaction\":true", file);
+		json_out_bool(json, "mixed_compaction", true);
 }
 
 /* Such a caller may read the readers' lags in the metrics. */
@@ -72,50 +87,52 @@ static bool observes(const struct gate_caller *caller)
 	return gate_has(caller, AUTH_OBSERVE, SERVICE_DEFAULT_LOG_NAME);
 }
 
-void topic_admin_print_log(FILE *file, const struct gate_caller *caller, const struct service_log *log)
+void topic_admin_print_log(struct json_out *json, const struct gate_caller *caller, const struct service_log *log)
 {
 	struct readers_sum sum = {0};
 	struct service_topic alone = {0};
-	char cap[SERVICE_CAP_JSON_SIZE];
-	fprintf(file,
-	        "{\"name\":\"%s\",\"id\":%" PRIu32 ",\"first_offset\":%" PRIu64 ",\"next_offset\":%" PRIu64
-	        ",\"bytes\":%" PRIu64 ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64 "%s}",
-	        log->name, log->id, log->first_offset, log->next_offset, log->stream_end - log->stream_begin,
-	        log->retain_bytes, log->retain_ns / SECOND_NS, service_cap_json(log->cap, cap));
+	json_out_object(json, NULL);
+	json_out_string(json, "name", log->name);
+	json_out_number(json, "id", log->id);
+	json_out_number(json, "first_offset", log->first_offset);
+	json_out_number(json, "next_offset", log->next_offset);
+	json_out_number(json, "bytes", log->stream_end - log->stream_begin);
+	print_retention(json, log->retain_bytes, log->retain_ns, log->cap);
 	service_topic_add(&alone, log);
-	print_compaction(file, &alone);
+	print_compaction(json, &alone);
 	if (log->compacted > 0)
-		fprintf(file, ",\"start_offset\":%" PRIu64, service_log_start(log));
+		json_out_number(json, "start_offset", service_log_start(log));
 	for (struct service_reader reader = {0}; service_reader_next(caller->service, log->id, reader.name, &reader);)
 		add_reader(&sum, reader.name, service_reader_lag(log, &reader), reader.failing, reader.paused);
 	const bool shows_readers = gate_has(caller, GATE_SEE_READERS, log->name) || observes(caller);
 	if (shows_readers)
-		print_readers(file, &sum);
-	topic_admin_end(file, !shows_readers, "\"readers\"");
+		print_readers(json, &sum);
+	topic_admin_end(json, !shows_readers, "readers");
 }
 
 /* Leaves the object open. */
-static void print_topic(FILE *file, const struct listing *listing, const struct listed_topic *topic)
+static void print_topic(struct json_out *json, const struct listing *listing, const struct listed_topic *topic)
 {
 	const struct service_topic *sum = &topic->sum;
 	struct readers_sum readers = {0};
-	fprintf(file,
-	        "{\"name\":\"%s\",\"partitions\":%" PRIu32 ",\"records\":%" PRIu64 ",\"appended\":%" PRIu64
-	        ",\"bytes\":%" PRIu64 ",\"retention\":{\"bytes\":%" PRIu64 ",\"seconds\":%" PRIu64
-	        "%s},\"mixed_retention\":%s",
-	        topic->name, sum->partitions, sum->records, sum->appended, sum->bytes, sum->retention.bytes,
-	        sum->retention.time_ns / SECOND_NS,
-	        service_cap_json(sum->retention.cap, (char[SERVICE_CAP_JSON_SIZE]){0}), sum->mixed ? "true" : "false");
-	print_compaction(file, sum);
+	json_out_object(json, NULL);
+	json_out_string(json, "name", topic->name);
+	json_out_number(json, "partitions", sum->partitions);
+	json_out_number(json, "records", sum->records);
+	json_out_number(json, "appended", sum->appended);
+	json_out_number(json, "bytes", sum->bytes);
+	print_retention(json, sum->retention.bytes, sum->retention.time_ns, sum->retention.cap);
+	json_out_bool(json, "mixed_retention", sum->mixed);
+	print_compaction(json, sum);
 	for (size_t i = 0; i < topic->group_count; i++) {
 		const struct listed_group *group = listing_group(listing, topic->first_group + i);
 		if (group->partitions > 0)
 			add_reader(&readers, group->name, group->lag, group->failing, group->paused > 0);
 	}
-	print_readers(file, &readers);
+	print_readers(json, &readers);
 }
 
-static void print_configs(FILE *file, struct service *service, const char *topic)
+static void print_configs(struct json_out *json, struct service *service, const char *topic)
 {
 	struct service_configs_view view;
 	size_t count = 0;
@@ -124,14 +141,18 @@ static void print_configs(FILE *file, struct service *service, const char *topic
 		const char *const no_effect = service_config_no_effect(config, view.policy);
 		if (view.own.values[config] == NULL)
 			continue;
-		fprintf(file, "%s{\"name\":\"%s\",\"value\":\"", count++ > 0 ? "," : ",\"settings\":[",
-		        service_config_name(config));
-		for (const char *at = view.own.values[config]; *at != '\0'; at++)
-			fprintf(file, "%s%c", *at == '"' || *at == '\\' ? "\\" : "", *at);
-		fprintf(file, "\",\"effect\":\"%s%s\"}", no_effect != NULL ? "none: " : "enforced",
-		        no_effect != NULL ? no_effect : "");
+		if (count++ == 0)
+			json_out_array(json, "settings");
+		json_out_object(json, NULL);
+		json_out_string(json, "name", service_config_name(config));
+		json_out_string(json, "value", view.own.values[config]);
+		json_out_string(json, "effect", no_effect != NULL ? "none: " : "enforced");
+		if (no_effect != NULL)
+			json_out_more(json, no_effect);
+		json_out_end(json);
 	}
-	fputs(count > 0 ? "]" : "", file);
+	if (count > 0)
+		json_out_end(json);
 }
 
 /* ---- Groups ---- */
@@ -144,46 +165,48 @@ static const char *state_of(struct service *service, const struct listed_group *
 }
 
 /* Leaves the object open. */
-static void print_group(FILE *file, const struct listing *listing, const struct listed_group *group)
+static void print_group(struct json_out *json, const struct listing *listing, const struct listed_group *group)
 {
-	fprintf(file,
-	        "{\"topic\":\"%s\",\"name\":\"%s\",\"lag\":%" PRIu64 ",\"partitions\":%" PRIu32 ",\"failing\":%" PRIu64
-	        ",\"paused\":%" PRIu32 ",\"kafka\":%s,\"state\":\"%s\",\"member_count\":%" PRIu32,
-	        listing_topic(listing, group->topic)->name, group->name, group->lag, group->partitions, group->failing,
-	        group->paused, group->kafka ? "true" : "false", state_of(listing->caller->service, group),
-	        group->members);
+	json_out_object(json, NULL);
+	json_out_string(json, "topic", listing_topic(listing, group->topic)->name);
+	json_out_string(json, "name", group->name);
+	json_out_number(json, "lag", group->lag);
+	json_out_number(json, "partitions", group->partitions);
+	json_out_number(json, "failing", group->failing);
+	json_out_number(json, "paused", group->paused);
+	json_out_bool(json, "kafka", group->kafka);
+	json_out_string(json, "state", state_of(listing->caller->service, group));
+	json_out_number(json, "member_count", group->members);
 	/* The state and the members are about Kafka's consumers. Any other reader has workers instead. */
 	if (!group->kafka && group->workers != SERVICE_NOT_KNOWN)
-		fprintf(file, ",\"workers\":%" PRId64, group->workers);
+		json_out_signed(json, "workers", group->workers);
 }
 
-static void print_groups(FILE *file, const struct listing *listing, struct page page)
+static void print_groups(struct json_out *json, const struct listing *listing, struct page page)
 {
-	fputs("\"groups\":[", file);
+	json_out_array(json, "groups");
 	for (size_t i = page.first; i < page.end; i++) {
-		print_group(file, listing, listing_group(listing, i));
-		fputs(i + 1 < page.end ? "}," : "}", file);
+		print_group(json, listing, listing_group(listing, i));
+		json_out_end(json);
 	}
-	fputc(']', file);
+	json_out_end(json);
 }
 
-/* A client may call itself anything. With %XX for all but plain ASCII, that is harmless in JSON and on a terminal. */
-static void print_text(FILE *file, const char *key, const char *text)
+/* A client may call itself anything. With %XX for all but plain ASCII, that is harmless on a terminal. */
+static void print_text(struct json_out *json, const char *key, const char *text)
 {
-	fprintf(file, "\"%s\":\"", key);
+	json_out_string(json, key, "");
 	for (const unsigned char *at = (const unsigned char *)text; *at != '\0'; at++) {
+		char piece[sizeof "%XX"] = {(char)*at};
 		if (*at < ' ' || *at > '~' || strchr("\"\\%", *at) != NULL)
-			fprintf(file, "%%%02X", *at);
-		else
-			fputc(*at, file);
+			snprintf(piece, sizeof piece, "%%%02X", *at);
+		json_out_more(json, piece);
 	}
-	fputs("\",", file);
 }
 
 struct member_list {
-	FILE *file;
+	struct json_out *json;
 	const char *topic;
-	size_t count;
 };
 
 static int print_member(void *arg, const struct service_consumer *member)
@@ -191,39 +214,45 @@ static int print_member(void *arg, const struct service_consumer *member)
 	struct member_list *list = arg;
 	if (member->topic != NULL && strcmp(member->topic, list->topic) != 0)
 		return 0;
-	fputs(list->count++ > 0 ? ",{" : "{", list->file);
-	print_text(list->file, "id", member->id);
-	print_text(list->file, "client_id", member->client_id);
-	print_text(list->file, "host", member->host);
-	fputs("\"partitions\":[", list->file);
+	json_out_object(list->json, NULL);
+	print_text(list->json, "id", member->id);
+	print_text(list->json, "client_id", member->client_id);
+	print_text(list->json, "host", member->host);
+	json_out_array(list->json, "partitions");
 	for (uint32_t i = 0; i < member->partition_count; i++)
-		fprintf(list->file, "%s%" PRId32, i > 0 ? "," : "", member->partitions[i]);
-	fputs("]}", list->file);
+		json_out_signed(list->json, NULL, member->partitions[i]);
+	json_out_end(list->json);
+	json_out_end(list->json);
 	return 0;
 }
 
-static void print_offsets(FILE *file, const struct listing *listing, const struct service_topic_request *request)
+static void print_offsets(struct json_out *json, const struct listing *listing,
+                          const struct service_topic_request *request)
 {
 	const struct listed_topic *topic = listing_topic(listing, 0);
 	const struct page page = page_of(request, topic->sum.partitions);
 	struct service_reader reader;
 	struct service_log log;
-	fputs("\"offsets\":[", file);
+	json_out_array(json, "offsets");
 	for (size_t i = page.first; i < page.end && listing_log(listing, topic, (uint32_t)i, &log); i++) {
-		fprintf(file, "%s{\"partition\":%zu,\"log\":\"%s\",\"next_offset\":%" PRIu64, i > page.first ? "," : "",
-		        i, log.name, log.next_offset);
-		if (service_reader_find(listing->caller->service, log.id, request->group, &reader) == 0)
-			fprintf(file, ",\"offset\":%" PRIu64 ",\"lag\":%" PRIu64 "}", reader.offset,
-			        service_reader_lag(&log, &reader));
+		const bool exists = service_reader_find(listing->caller->service, log.id, request->group, &reader) == 0;
+		json_out_object(json, NULL);
+		json_out_number(json, "partition", i);
+		json_out_string(json, "log", log.name);
+		json_out_number(json, "next_offset", log.next_offset);
+		if (exists)
+			json_out_number(json, "offset", reader.offset);
 		else
-			fputs(",\"offset\":null,\"lag\":0}", file);
+			json_out_null(json, "offset");
+		json_out_number(json, "lag", exists ? service_reader_lag(&log, &reader) : 0);
+		json_out_end(json);
 	}
-	fputc(']', file);
+	json_out_end(json);
 }
 
 /* ---- The documents ---- */
 
-static int list_topics(FILE *file, struct listing *listing, const struct service_topic_request *request)
+static int list_topics(struct json_out *json, struct listing *listing, const struct service_topic_request *request)
 {
 	int rc = listing_add_all(listing, request->topic);
 	const size_t count = listing_topic_count(listing);
@@ -235,18 +264,19 @@ static int list_topics(FILE *file, struct listing *listing, const struct service
 	}
 	if (rc == 0)
 		rc = listing_add_groups(listing, NULL, false);
-	fprintf(file, "{\"count\":%zu,\"topics\":[", count);
+	json_out_object(json, NULL);
+	json_out_number(json, "count", count);
+	json_out_array(json, "topics");
 	for (size_t i = page.first; rc == 0 && i < page.end; i++) {
-		fputs(i > page.first ? "," : "", file);
-		print_topic(file, listing, listing_topic(listing, i));
-		topic_admin_end(file, !listing_topic(listing, i)->shows_readers, "\"readers\"");
+		print_topic(json, listing, listing_topic(listing, i));
+		topic_admin_end(json, !listing_topic(listing, i)->shows_readers, "readers");
 	}
-	fputc(']', file);
-	topic_admin_end(file, gate_withheld(listing->caller, SERVICE_WITHHELD_LOGS), "\"topics\"");
+	json_out_end(json);
+	topic_admin_end(json, gate_withheld(listing->caller, SERVICE_WITHHELD_LOGS), "topics");
 	return rc;
 }
 
-static int show_topic(FILE *file, struct listing *listing, const struct service_topic_request *request)
+static int show_topic(struct json_out *json, struct listing *listing, const struct service_topic_request *request)
 {
 	struct listed_topic *topic = listing_topic(listing, 0);
 	const struct page page = page_of(request, topic->sum.partitions);
@@ -256,68 +286,69 @@ static int show_topic(FILE *file, struct listing *listing, const struct service_
 	const int rc = listing_add_groups(listing, NULL, consumes);
 	if (rc != 0)
 		return rc;
-	print_topic(file, listing, topic);
-	print_configs(file, listing->caller->service, topic->name);
-	fputs(",\"logs\":[", file);
-	for (size_t i = page.first; i < page.end && listing_log(listing, topic, (uint32_t)i, &log); i++) {
-		fputs(i > page.first ? "," : "", file);
-		topic_admin_print_log(file, listing->caller, &log);
-	}
-	fputs(consumes ? "]," : "]", file);
+	print_topic(json, listing, topic);
+	print_configs(json, listing->caller->service, topic->name);
+	json_out_array(json, "logs");
+	for (size_t i = page.first; i < page.end && listing_log(listing, topic, (uint32_t)i, &log); i++)
+		topic_admin_print_log(json, listing->caller, &log);
+	json_out_end(json);
 	if (consumes)
-		print_groups(file, listing, (struct page){0, listing_group_count(listing)});
-	topic_admin_end(file, !consumes, topic->shows_readers ? "\"groups\"" : "\"readers\",\"groups\"");
+		print_groups(json, listing, (struct page){0, listing_group_count(listing)});
+	if (!topic->shows_readers)
+		json_out_strings(json, SERVICE_WITHHELD, (const char *[]){"readers", "groups"}, 2);
+	topic_admin_end(json, !consumes && topic->shows_readers, "groups");
 	return 0;
 }
 
-static int list_groups(FILE *file, struct listing *listing, const struct service_topic_request *request)
+static int list_groups(struct json_out *json, struct listing *listing, const struct service_topic_request *request)
 {
 	int rc = request->topic[0] == '\0' ? listing_add_all(listing, "") : 0;
 	if (rc == 0)
 		rc = listing_add_groups(listing, NULL, true);
 	if (rc != 0)
 		return rc;
-	fprintf(file, "{\"count\":%zu,", listing_group_count(listing));
-	print_groups(file, listing, page_of(request, listing_group_count(listing)));
-	topic_admin_end(file, request->topic[0] == '\0' && gate_withheld(listing->caller, SERVICE_WITHHELD_READERS),
-	                "\"groups\"");
+	json_out_object(json, NULL);
+	json_out_number(json, "count", listing_group_count(listing));
+	print_groups(json, listing, page_of(request, listing_group_count(listing)));
+	topic_admin_end(json, request->topic[0] == '\0' && gate_withheld(listing->caller, SERVICE_WITHHELD_READERS),
+	                "groups");
 	return 0;
 }
 
-static int show_group(FILE *file, struct listing *listing, const struct service_topic_request *request)
+static int show_group(struct json_out *json, struct listing *listing, const struct service_topic_request *request)
 {
 	struct service *service = listing->caller->service;
-	struct member_list members = {file, request->topic};
+	struct member_list members = {json, request->topic};
 	struct service_roster roster;
 	int rc = listing_add_groups(listing, request->group, true);
 	if (rc != 0 || listing_group_count(listing) == 0)
 		return rc != 0 ? rc : -ENOENT;
-	print_group(file, listing, listing_group(listing, 0));
-	fputs(",\"members\":[", file);
+	print_group(json, listing, listing_group(listing, 0));
+	json_out_array(json, "members");
 	if (listing_group(listing, 0)->members > 0 && service_roster_find(service, request->group, &roster))
 		rc = service_roster_read(service, &roster, print_member, &members);
-	fputs("],", file);
-	print_offsets(file, listing, request);
-	fputc('}', file);
+	json_out_end(json);
+	print_offsets(json, listing, request);
+	json_out_end(json);
 	return rc;
 }
 
-static int count_partitions(FILE *file, struct listing *listing, const struct service_topic_request *request)
+static int count_partitions(struct json_out *json, struct listing *listing, const struct service_topic_request *request)
 {
 	const bool sees = gate_has(listing->caller, GATE_ANY, request->topic);
+	json_out_object(json, NULL);
 	if (sees)
-		fprintf(file, "{\"partitions\":%" PRIu32,
-		        service_topic_partitions(listing->caller->service, request->topic));
+		json_out_number(json, "partitions", service_topic_partitions(listing->caller->service, request->topic));
 	else
-		fputs("{\"partitions\":null", file);
-	topic_admin_end(file, !sees, "\"partitions\"");
+		json_out_null(json, "partitions");
+	topic_admin_end(json, !sees, "partitions");
 	return 0;
 }
 
-static int print(FILE *file, struct listing *listing, const struct service_topic_request *request,
+static int print(struct json_out *json, struct listing *listing, const struct service_topic_request *request,
                  struct clog_error *err)
 {
-	static int (*const documents[])(FILE *, struct listing *, const struct service_topic_request *) = {
+	static int (*const documents[])(struct json_out *, struct listing *, const struct service_topic_request *) = {
 		[SERVICE_TOPICS_LIST] = list_topics,
 		[SERVICE_TOPIC_SHOW] = show_topic,
 		[SERVICE_GROUPS_LIST] = list_groups,
@@ -329,7 +360,7 @@ static int print(FILE *file, struct listing *listing, const struct service_topic
 	if (rc == 0 && of_one && listing_topic_count(listing) == 0)
 		return check_no_topic(request, err);
 	if (rc == 0)
-		rc = documents[request->kind](file, listing, request);
+		rc = documents[request->kind](json, listing, request);
 	if (rc == -ENOENT)
 		return check_no_group(request, err);
 	if (rc == -EMSGSIZE)
@@ -345,14 +376,12 @@ int topic_admin_show(struct gate_caller *caller, const struct service_topic_requ
 	int rc = check_request(caller, request, &answer->error);
 	if (rc != 0)
 		return rc;
-	FILE *file = open_memstream(&answer->json, &answer->size);
-	rc = file != NULL ? print(file, &listing, request, &answer->error) : -ENOMEM;
+	struct json_out json = {0};
+	rc = print(&json, &listing, request, &answer->error);
 	listing_finish(&listing);
-	if (file != NULL) {
-		const bool failed = fputc('\n', file) == EOF || ferror(file);
-		if ((fclose(file) != 0 || failed || answer->json == NULL) && rc == 0)
-			rc = -ENOMEM;
-	}
+	answer->json = json_out_finish(&json, "\n", &answer->size);
+	if (rc == 0 && answer->json == NULL)
+		rc = -ENOMEM;
 	if (rc == 0)
 		return 0;
 	free(answer->json);

@@ -12,10 +12,9 @@
 #define CLOG_SERVICE_TOPIC_ADMIN_TOPIC_ADMIN_H
 
 #include "base/error/error.h"
+#include "base/json_out/json_out.h"
 #include "service/gate/gate.h"
 #include "service/topics/topics.h"
-
-#include <stdio.h>
 
 #define TOPIC_ADMIN_GROUPS_MAX 65536u /* pairs of a topic and a group in one listing; more give -EMSGSIZE */
 #define TOPIC_ADMIN_LANES 32u         /* partitions that a change works on at once */
@@ -40,10 +39,9 @@ int topic_admin_change(struct gate_caller *caller, const struct service_topic_re
                        void *arg, struct topic_answer *refusal);
 /* The action (gate.h) that a request takes on its topic at least. */
 unsigned topic_admin_action(const struct service_topic_request *request);
-/* Prints a log's JSON object. It sums up the readers for a caller who may see them. */
-void topic_admin_print_log(FILE *file, const struct gate_caller *caller, const struct service_log *log);
-/* Ends a JSON object. If something is withheld, it first names the fields that are null, absent or incomplete for that
- * reason. `names` has them in quotes, separated by commas. */
-void topic_admin_end(FILE *file, bool withheld, const char *names);
+/* Writes a log's JSON object. It sums up the readers for a caller who may see them. */
+void topic_admin_print_log(struct json_out *json, const struct gate_caller *caller, const struct service_log *log);
+/* Ends a JSON object. With `withheld`, it first names the field that is null, absent or incomplete for lack of rights. */
+void topic_admin_end(struct json_out *json, bool withheld, const char *field);
 
 #endif

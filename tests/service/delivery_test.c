@@ -2,6 +2,7 @@
 #include "service/text/reader_text.h"
 
 #include "base/error/error.h"
+#include "tests/service/written.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -14,6 +15,7 @@
 #define ALL "in_flight=16 timeout=5m retry=10s..1h delay=90s attempts=20 dead_letter=failed"
 
 static char name[SERVICE_LOG_NAME_SIZE], text[SERVICE_READER_TEXT_SIZE];
+static struct json_out json;
 
 static struct service_delivery parsed(const char *settings, unsigned *kept)
 {
@@ -77,14 +79,14 @@ static void mistakes_are_named(void **state)
 static void json_has_the_newer_settings_only_while_they_are_set(void **state)
 {
 	struct service_delivery delivery = parsed(ALL, NULL);
-	service_delivery_json(&delivery, name, text);
-	assert_string_equal(text,
+	service_delivery_json(&json, &delivery, name);
+	assert_string_equal(written(&json),
 	                    "{\"in_flight\":16,\"timeout_ms\":300000,\"retry_ms\":10000,\"retry_most_ms\":3600000,"
 	                    "\"delay_ms\":90000,\"attempts\":20,\"dead_letter\":\"failed\"}");
 	assert_int_equal(service_delivery_level(&delivery), SERVICE_JOBS_LEVEL);
 	delivery = parsed("default", NULL);
-	service_delivery_json(&delivery, name, text);
-	assert_string_equal(text, "{\"in_flight\":1,\"timeout_ms\":0,\"attempts\":0,\"dead_letter\":\"\"}");
+	service_delivery_json(&json, &delivery, name);
+	assert_string_equal(written(&json), "{\"in_flight\":1,\"timeout_ms\":0,\"attempts\":0,\"dead_letter\":\"\"}");
 	assert_int_equal(service_delivery_level(&delivery), 1);
 }
 
@@ -95,7 +97,8 @@ static void the_longest_settings_fit(void **state)
 	                                          time_ns - 1,           time_ns,    time_ns};
 	char longest[SERVICE_LOG_NAME_SIZE] = "";
 	memset(longest, 'n', sizeof longest - 1);
-	assert_in_range(service_delivery_json(&delivery, longest, text), 400, sizeof text - 1);
+	service_delivery_json(&json, &delivery, longest);
+	assert_non_null(strstr(written(&json), longest));
 	assert_in_range(service_delivery_print(&delivery, longest, text), 400, sizeof text - 1);
 	assert_int_equal(parsed(text, NULL).retry_ns, delivery.retry_ns);
 	assert_string_equal(name, longest);
@@ -120,7 +123,7 @@ static void a_change_keeps_what_it_leaves_out_and_names_what_it_lifts(void **sta
 		const int lifted = service_delivery_merge(&delivery, kept, &old);
 		service_delivery_print(&delivery, "failed", text);
 		assert_string_equal(text, cases[i][1]);
-		assert_string_equal(service_change_list((unsigned)lifted, "", text), cases[i][2]);
+		assert_string_equal(service_change_list((unsigned)lifted, text), cases[i][2]);
 	}
 }
 
@@ -165,9 +168,9 @@ static void every_time_is_bounded(void **state)
 
 static void released_levels_keep_their_settings(void **state)
 {
-	assert_string_equal(service_change_list(SERVICE_DELIVERY_ALL & ~service_delivery_above(3), "", text),
+	assert_string_equal(service_change_list(SERVICE_DELIVERY_ALL & ~service_delivery_above(3), text),
 	                    "in_flight,timeout,attempts,dead_letter");
-	assert_string_equal(service_change_list(service_delivery_above(3) & ~service_delivery_above(4), "", text),
+	assert_string_equal(service_change_list(service_delivery_above(3) & ~service_delivery_above(4), text),
 	                    "retry,delay");
 	assert_int_equal(service_delivery_above(SERVICE_LEVEL_MAX), 0);
 }

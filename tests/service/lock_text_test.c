@@ -1,5 +1,7 @@
 #include "service/text/lock_text.h"
 
+#include "tests/service/written.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -15,6 +17,7 @@ static size_t members_op(struct service *service, struct service_member *members
 static const struct service_ops ops = {.members = members_op};
 static struct service service = {.ops = &ops};
 static char text[SERVICE_LOCK_TEXT_SIZE];
+static struct json_out json;
 
 static void a_row_names_the_lock_and_its_holder(void **state)
 {
@@ -23,9 +26,10 @@ static void a_row_names_the_lock_and_its_holder(void **state)
 	assert_string_equal(text, "mode=exclusive state=held member=n1 user=user:0 pid=42 since=1970-01-01T00:00:01Z "
 	                          "key=nightly");
 	assert_int_equal(size, strlen(text));
-	service_lock_json(&service, &row, text);
-	assert_string_equal(text, "{\"name\":\"nightly\",\"mode\":\"exclusive\",\"state\":\"held\",\"member\":\"n1\","
-	                          "\"user\":\"user:0\",\"pid\":42,\"since\":\"1970-01-01T00:00:01Z\"}");
+	service_lock_json(&json, &service, &row);
+	assert_string_equal(written(&json),
+	                    "{\"name\":\"nightly\",\"mode\":\"exclusive\",\"state\":\"held\",\"member\":\"n1\","
+	                    "\"user\":\"user:0\",\"pid\":42,\"since\":\"1970-01-01T00:00:01Z\"}");
 }
 
 static void keys_and_users_stay_text(void **state)
@@ -35,8 +39,8 @@ static void keys_and_users_stay_text(void **state)
 	service_lock_print(&service, &row, text);
 	assert_string_equal(text, "mode=shared state=waiting member=8 user=??? pid=0 since=1970-01-01T00:00:00Z "
 	                          "key=a%0A\"\\%00%1B%FF \xc3\xa9");
-	service_lock_json(&service, &row, text);
-	assert_non_null(strstr(text, "{\"name\":\"a%0A\\\"\\\\%00%1B%FF \xc3\xa9\",\"mode\""));
+	service_lock_json(&json, &service, &row);
+	assert_non_null(strstr(written(&json), "{\"name\":\"a%0A\\\"\\\\%00%1B%FF \xc3\xa9\",\"mode\""));
 }
 
 static void the_longest_row_is_whole(void **state)
@@ -48,9 +52,9 @@ static void the_longest_row_is_whole(void **state)
 		memset(row.key, *byte, sizeof row.key);
 		service_lock_print(&service, &row, text);
 		assert_int_equal(strlen(strstr(text, "key=") + 4), (*byte == '\n' ? 3 : 1) * SERVICE_LOCK_KEY_MAX);
-		const size_t size = service_lock_json(&service, &row, text);
-		assert_int_equal(size, strlen(text));
-		assert_int_equal(text[size - 1], '}');
+		service_lock_json(&json, &service, &row);
+		const char *const name = written(&json) + strlen("{\"name\":\"");
+		assert_int_equal(strstr(name, "\",\"mode\"") - name, (*byte == '\n' ? 3 : 2) * SERVICE_LOCK_KEY_MAX);
 	}
 }
 

@@ -11,6 +11,7 @@
 #include "base/error/error.h"
 #include "service/readers/words.h"
 #include "service/text/reader_text.h"
+#include "tests/service/written.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 
@@ -93,10 +94,12 @@ static void the_longest_failing_record_fits_its_text(void **state)
 	char text[SERVICE_READER_TEXT_SIZE];
 	memset(failing.reason, '"', sizeof failing.reason - 1);
 	assert_in_range(service_failing_print(&failing, text), 400, sizeof text - 1);
-	assert_in_range(service_failing_json(&failing, text), 400, sizeof text - 1);
 	failing = (struct service_failing){17, 3, 0, "a\\\"\nb"};
 	service_failing_print(&failing, text);
 	assert_string_equal(text, "offset=17 attempts=3 next=running reason=\"a\\\\\\\" b\"");
+	struct json_out json = {0};
+	service_job_json(&json, &failing, false);
+	assert_string_equal(written(&json), "{\"offset\":17,\"attempts\":3,\"next\":null,\"reason\":\"a\\\\\\\" b\"}");
 }
 
 static void a_waiting_record_also_says_why(void **state)
@@ -105,14 +108,15 @@ static void a_waiting_record_also_says_why(void **state)
 	char text[SERVICE_READER_TEXT_SIZE];
 	memset(row.reason, '"', sizeof row.reason - 1);
 	assert_in_range(service_waiting_print(&row, text), 400, sizeof text - 1);
-	assert_in_range(service_waiting_json(&row, text), 400, sizeof text - 1);
 	row = (struct service_failing){17, 1, 60 * SECOND_NS, "a \"limit\"", SERVICE_CAUSE_RELEASE};
 	service_waiting_print(&row, text);
 	assert_string_equal(text,
 	                    "offset=17 attempts=1 next=1970-01-01T00:01:00Z why=release reason=\"a \\\"limit\\\"\"");
 	row = (struct service_failing){.offset = 3, .cause = SERVICE_CAUSE_DUE_AT};
-	service_waiting_json(&row, text);
-	assert_string_equal(text, "{\"offset\":3,\"attempts\":0,\"next\":null,\"why\":\"due\",\"reason\":\"\"}");
+	struct json_out json = {0};
+	service_job_json(&json, &row, true);
+	assert_string_equal(written(&json),
+	                    "{\"offset\":3,\"attempts\":0,\"next\":null,\"why\":\"due\",\"reason\":\"\"}");
 }
 
 int main(void)

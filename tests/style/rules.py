@@ -10,7 +10,7 @@ FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 15
 FOLDER_SOURCES_MAX = 40
 
-BASICS = ("error", "buffer", "chain", "state", "clock", "parse", "search", "hash")
+BASICS = ("error", "buffer", "chain", "state", "clock", "parse", "search", "hash", "json_out")
 # What a room may include, by doors; everyone may include those of BASICS. None: everything.
 ROOMS = {
     "error": set(),
@@ -21,6 +21,7 @@ ROOMS = {
     "parse": set(),
     "search": set(),
     "hash": set(),
+    "json_out": set(),
     "log": set(),
     "service": {"trace"},
     "errand": set(),
@@ -127,6 +128,7 @@ EMPTY_NAMES = {"util", "utils", "misc", "common", "helper", "helpers"}
 BANNED = re.compile(
     r"(?<!->)(?<![\w.])(strcpy|strcat|sprintf|vsprintf|atoi|atol|atoll|gets|strtok|alloca|strdupa|strndupa)\s*\("
 )
+PRINTED_JSON = re.compile(r'[{,]\\"[\w%]+\\":(?:\\")?%')
 SLEEP = re.compile(r"(?<!->)(?<![\w.])(sleep|usleep|nanosleep|clock_nanosleep|thrd_sleep|uv_sleep)\s*\(")
 SHELL_SLEEP = re.compile(r"(?:^|[;&|({`]|\b(?:do|then|else|if|while|until)\b)\s*(?:[\w./]*/)?u?sleep(?=\s|$)")
 FIELD = r"\b(?P<base>cluster|peer)->(?P<field>\w+)(?:\.\w+|\[[^]]*\])*"
@@ -227,6 +229,9 @@ def includes(source):
 def calls(source):
     for match in BANNED.finditer(source.code):
         yield source.line(match.start()), f"{match.group(1)} is banned"
+    if room_of(source.path) not in ("tests", "bench"):
+        for match in PRINTED_JSON.finditer(source.text):
+            yield source.line(match.start()), "write JSON with base/json_out/, which escapes its strings"
     if room_of(source.path) == "tests":
         for match in SLEEP.finditer(source.code):
             yield source.line(match.start()), f"a test does not {match.group(1)}: wait for a condition, with a deadline"

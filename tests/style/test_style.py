@@ -267,6 +267,12 @@ class Rules(unittest.TestCase):
         self.assert_breach("tests/log/a.c", "#define COPY(a, b) \\\n\tstrcpy\t(a, b)\n", 2, "strcpy is banned")
         self.assert_fine("log/a.c", "int a = snprintf(b) + strtok_r(c) + x.gets(d) + x->gets(e) + my_atoi(f);\n")
 
+    def test_json_is_not_made_by_printf(self):
+        for text in r'{\"name\":\"%s\"}', r',\"%s\":%u':
+            self.assert_breach("net/http/a.c", f'int a;\nint b = printf("{text}");\n', 2, "write JSON with")
+            self.assert_fine("tests/net/a.c", f'int b = printf("{text}");\n')
+        self.assert_fine("net/http/a.c", r'int b = printf("expected {\"offset\":N}");' + "\n")
+
     def test_only_one_folder_looks_at_callers(self):
         for code in '#include "fs/caller/process.h"', 'int a = open("/proc/1/comm");', "int a = programs_have(b);":
             self.assert_breach("fs/keys/a.c", f"int b;\n{code}\n", 2, "only fs/caller/")

@@ -6,7 +6,6 @@
 #include "service/topics/topics.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,56 +65,66 @@ static void refuse(struct http_request *request, int status)
 		http_answer_error(request, status, reason);
 }
 
-/* Answers with an object. If the request is about one partition of a topic, adds a note that says so. */
-static void tell(struct http_request *request, int status, const char *object)
+/* Begins an answer. If the request is about one partition of a topic, its first field is a note that says so. */
+static struct json_out begin_answer(const struct http_request *request)
 {
-	char topic[SERVICE_LOG_NAME_SIZE], *text;
-	if (request->target.log[0] == '\0' || !service_is_partition(request->http->service, request->target.log, topic))
-		http_answer_text(request, status, "application/json", object);
-	else if (asprintf(&text,
-	                  "{\"note\":\"this affects only one partition; use /v1/topics/%s for the whole topic\"%s%s",
-	                  topic, object[1] == '}' ? "" : ",", object + 1) < 0)
+	char topic[SERVICE_LOG_NAME_SIZE];
+	struct json_out json = json_out_begin();
+	if (request->target.log[0] != '\0' &&
+	    service_is_partition(request->http->service, request->target.log, topic)) {
+		json_out_string(&json, "note", "this affects only one partition; use /v1/topics/");
+		json_out_more(&json, topic);
+		json_out_more(&json, " for the whole topic");
+	}
+	return json;
+}
+
+/* Some of these answers were released without a newline at their end. */
+static void tell(struct http_request *request, int status, struct json_out *json, const char *ending)
+{
+	size_t size;
+	char *text = json_out_finish(json, ending, &size);
+	if (text == NULL)
 		http_answer_break(request);
 	else
-		http_answer(request, status, "application/json", NULL, text, strlen(text));
+		http_answer(request, status, "application/json", NULL, text, size);
 }
 
 /* Under whole_parts a trim may stop short of its offset. */
 static void tell_trimmed(struct http_request *request)
 {
 	struct service_log log;
-	char text[48];
+	struct json_out json = begin_answer(request);
 	uint64_t first = request->target.from;
 	if (service_log(request->http->service, request->log, &log) == 0 && log.whole_parts)
 		first = log.first_offset;
-	snprintf(text, sizeof text, "{\"first_offset\":%" PRIu64 "}", first);
-	tell(request, 200, text);
+	json_out_number(&json, "first_offset", first);
+	tell(request, 200, &json, "");
 }
 
 /* Answers with the limits of a retention, or {} for a delivery; and with the settings that were lifted, if any. */
 static void tell_settings(struct http_request *request, const struct service_command *command)
 {
-	char limits[112] = "", keys[SERVICE_CHANGE_TEXT_SIZE], text[sizeof limits + sizeof keys + 32];
-	char cap[SERVICE_CAP_JSON_SIZE];
+	const char *keys[SERVICE_CHANGE_KEYS_MAX];
 	struct service_log log = {0};
+	struct json_out json = begin_answer(request);
 	service_log(request->http->service, request->log, &log);
-	if (command->kind == SERVICE_RETAIN)
-		snprintf(limits, sizeof limits, "\"bytes\":%" PRId64 ",\"seconds\":%" PRIu64 "%s",
-		         (int64_t)command->retain.bytes, command->retain.time_ns / SECOND_NS,
-		         service_cap_json(log.cap, cap));
-	if (command->lifted == 0)
-		snprintf(text, sizeof text, "{%s}%s", limits, limits[0] != '\0' ? "" : "\n");
-	else
-		snprintf(text, sizeof text, "{%s%s\"lifted\":[%s]}\n", limits, limits[0] != '\0' ? "," : "",
-		         service_change_list(command->lifted, "\"", keys));
-	tell(request, 200, text);
+	if (command->kind == SERVICE_RETAIN) {
+		json_out_signed(&json, "bytes", (int64_t)command->retain.bytes);
+		json_out_number(&json, "seconds", command->retain.time_ns / SECOND_NS);
+		if (log.cap != 0)
+			json_out_number(&json, "cap", log.cap);
+	}
+	if (command->lifted != 0)
+		json_out_strings(&json, "lifted", keys, service_change_keys(command->lifted, keys));
+	tell(request, 200, &json, command->kind == SERVICE_RETAIN && command->lifted == 0 ? "" : "\n");
 }
 
 static void tell_woken(struct http_request *request, uint64_t count)
 {
-	char text[48];
-	snprintf(text, sizeof text, "{\"woken\":%" PRIu64 "}\n", count);
-	tell(request, 200, text);
+	struct json_out json = begin_answer(request);
+	json_out_number(&json, "woken", count);
+	tell(request, 200, &json, "\n");
 }
 
 static void tell_level(struct http_request *request, uint64_t level)
@@ -166,7 +175,13 @@ static void answer(struct http_request *request, int status)
 	}
 	const enum service_command_kind kind = request->admin->command.kind;
 	const bool creates = (request->method == HTTP_POST && kind != SERVICE_SKIP) || kind == SERVICE_CREATE_READER;
-	tell(request, creates ? 201 : 200, text);
+	const int code = creates ? 201 : 200;
+	if (strncmp(text, "{}", 2) != 0) {
+		http_answer_text(request, code, "application/json", text);
+		return;
+	}
+	struct json_out json = begin_answer(request); /* an empty object may get a note */
+	tell(request, code, &json, text + 2);
 }
 
 static void done(struct service_command *command, void *arg)

@@ -6,8 +6,6 @@
 #include "net/http/protocol/protocol.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 
 static void stop_waiting(struct http_request *request)
 {
@@ -35,7 +33,6 @@ static bool tell(struct http_request *request)
 	const uint64_t cut = request->admin->command.offset;
 	const uint64_t waited_ms = uv_now(request->http->loop) - request->begun_ms;
 	struct service_log log;
-	char text[160];
 	const int rc = service_log(request->http->service, request->log, &log);
 	if (rc != 0) {
 		refuse(request, rc);
@@ -45,10 +42,12 @@ static bool tell(struct http_request *request)
 	if (!over && waited_ms < request->target.wait_ms && !request->http->stopping)
 		return false;
 	stop_waiting(request);
-	snprintf(text, sizeof text,
-	         "{\"done\":%s,\"cut\":%" PRIu64 ",\"kept_records\":%" PRIu64 ",\"kept_bytes\":%" PRIu64 "}\n",
-	         over ? "true" : "false", cut, log.kept_count, log.kept_size);
-	http_answer_text(request, over ? 200 : 202, "application/json", text);
+	struct json_out json = json_out_begin();
+	json_out_bool(&json, "done", over);
+	json_out_number(&json, "cut", cut);
+	json_out_number(&json, "kept_records", log.kept_count);
+	json_out_number(&json, "kept_bytes", log.kept_size);
+	http_answer_json(request, over ? 200 : 202, NULL, &json);
 	return true;
 }
 

@@ -6,9 +6,6 @@
 #include "service/topics/topics.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 /* Unlike the loop's clock, this one goes on while the machine is suspended. */
 static uint64_t now_ms(void)
@@ -68,50 +65,44 @@ static int count_records(const struct http_request *request, uint64_t records[HT
 	return 0;
 }
 
-static void print_latency(FILE *file, const char *name, struct http_latency latency)
+static void print_latency(struct json_out *json, const char *key, struct http_latency latency)
 {
-	if (latency.p99 > 0)
-		fprintf(file, ",\"%s\":{\"median\":%.3g,\"p99\":%.3g}", name, latency.median, latency.p99);
+	if (latency.p99 <= 0)
+		return;
+	json_out_object(json, key);
+	json_out_digits(json, "median", latency.median, 3);
+	json_out_digits(json, "p99", latency.p99, 3);
+	json_out_end(json);
 }
 
-static void print_samples(FILE *file, const struct http_samples *samples, const uint64_t records[HTTP_SAMPLES_MAX])
+static void print_samples(struct json_out *json, const struct http_samples *samples,
+                          const uint64_t records[HTTP_SAMPLES_MAX])
 {
 	const uint64_t time_ms = now_ms();
 	const struct http_sample *sample;
-	fputs("{\"samples\":[", file);
+	json_out_array(json, "samples");
 	for (size_t i = 0; (sample = http_samples_at(samples, i)) != NULL; i++) {
-		fprintf(file, "%s{\"age_ms\":%" PRIu64 ",\"span_ms\":%" PRIu64, i > 0 ? "," : "",
-		        time_ms - sample->end_ms, sample->end_ms - sample->begin_ms);
+		json_out_object(json, NULL);
+		json_out_number(json, "age_ms", time_ms - sample->end_ms);
+		json_out_number(json, "span_ms", sample->end_ms - sample->begin_ms);
 		if (sample->counted)
-			fprintf(file, ",\"records\":%" PRIu64, records[i]);
-		print_latency(file, "append_seconds", sample->appends);
-		print_latency(file, "sync_seconds", sample->syncs);
-		fputc('}', file);
+			json_out_number(json, "records", records[i]);
+		print_latency(json, "append_seconds", sample->appends);
+		print_latency(json, "sync_seconds", sample->syncs);
+		json_out_end(json);
 	}
-	fputs("]}\n", file);
+	json_out_end(json);
 }
 
 void http_history_run(struct http_request *request)
 {
 	uint64_t records[HTTP_SAMPLES_MAX] = {0};
-	char *text = NULL;
-	size_t size = 0;
 	if (count_records(request, records) != 0) {
 		http_answer_advice(request, 404, NULL, -ENOENT, "no such log or topic on this member",
 		                   "list the logs with GET /v1/logs");
 		return;
 	}
-	FILE *file = open_memstream(&text, &size);
-	if (file == NULL) {
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	print_samples(file, &request->http->samples, records);
-	const bool failed = ferror(file);
-	if (fclose(file) != 0 || failed || text == NULL) {
-		free(text);
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	http_answer(request, 200, "application/json", NULL, text, size);
+	struct json_out json = json_out_begin();
+	print_samples(&json, &request->http->samples, records);
+	http_answer_json(request, 200, NULL, &json);
 }

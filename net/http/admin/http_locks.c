@@ -6,30 +6,23 @@
 #include "service/readers/queue.h"
 #include "service/text/lock_text.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 static void on_found(struct service_command *command, void *arg)
 {
 	struct http_request *request = arg;
 	if (!http_request_answered(request))
 		return;
-	const size_t count = service_lock_rows(command);
-	char *text = command->status == 0 ? malloc((count + 1) * SERVICE_LOCK_TEXT_SIZE) : NULL;
-	if (text == NULL) {
-		http_answer_error(request, command->status != 0 ? http_status_of_lookup(command->status) : -ENOMEM,
-		                  NULL);
+	if (command->status != 0) {
+		http_answer_error(request, http_status_of_lookup(command->status), NULL);
 		return;
 	}
-	char *end = stpcpy(text, "{\"locks\":[");
+	const size_t count = service_lock_rows(command);
+	struct json_out json = json_out_begin();
+	json_out_array(&json, "locks");
 	for (size_t i = 0; i < count; i++)
-		end = stpcpy(end + service_lock_json(request->http->service, &command->locks[i], end),
-		             i + 1 < count ? "," : "");
-	end += snprintf(end, SERVICE_LOCK_TEXT_SIZE / 2, "],\"omitted\":%" PRIu64 "}\n", command->lock_count - count);
-	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
+		service_lock_json(&json, request->http->service, &command->locks[i]);
+	json_out_end(&json);
+	json_out_number(&json, "omitted", command->lock_count - count);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 void http_locks_list(struct http_request *request)

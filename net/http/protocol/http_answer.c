@@ -165,6 +165,18 @@ void http_answer_text(struct http_request *request, int status, const char *type
 		http_answer(request, status, type, NULL, body, strlen(body));
 }
 
+void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json)
+{
+	size_t size;
+	char *body = json_out_finish(json, "\n", &size);
+	if (body != NULL)
+		http_answer(request, status, "application/json", headers, body, size);
+	else if (request->method == HTTP_GET || request->method == HTTP_HEAD)
+		http_answer_error(request, -ENOMEM, NULL);
+	else
+		http_answer_break(request);
+}
+
 /* Shippers rarely show an answer to anybody. Denials and outages have events of their own. */
 static void report_lines(const struct http_request *request, int status, const char *sentence)
 {

@@ -5,6 +5,7 @@
 #ifndef CLOG_NET_HTTP_PROTOCOL_PROTOCOL_H
 #define CLOG_NET_HTTP_PROTOCOL_PROTOCOL_H
 
+#include "base/json_out/json_out.h"
 #include "net/http/private.h"
 
 /* ---- http_wire.c ---- */
@@ -57,6 +58,9 @@ void http_answer(struct http_request *request, int status, const char *type, con
 void http_answer_warn(struct http_request *request, const char *sentence);
 /* Answers with a copy of a text. */
 void http_answer_text(struct http_request *request, int status, const char *type, const char *text);
+/* Finishes a JSON document, and answers with it and a newline. Without memory, a GET or HEAD gets the error ENOMEM. Any
+ * other request loses its connection, because an error would claim that it had no effect. */
+void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json);
 /* Answers with an error: a negative errno, and a sentence or NULL for the errno's own. */
 void http_answer_error(struct http_request *request, int code, const char *sentence);
 /* The same with another status than the errno's, and more headers. */

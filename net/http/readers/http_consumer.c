@@ -97,10 +97,10 @@ static int acknowledge(struct http_consumer *consumer)
 
 static void release(struct http_consumer *consumer)
 {
-	char text[48];
+	struct json_out json = json_out_begin();
 	consumer->stay = false;
-	snprintf(text, sizeof text, "{\"offset\":%" PRIu64 "}\n", consumer->hold.offset);
-	http_answer_text(consumer->request, 200, "application/json", text);
+	json_out_number(&json, "offset", consumer->hold.offset);
+	http_answer_json(consumer->request, 200, NULL, &json);
 }
 
 /* Answers a waiting request, if it is time to. */

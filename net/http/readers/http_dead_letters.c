@@ -5,26 +5,24 @@
 #include "service/readers/activity.h"
 #include "service/topic_admin/topic_admin.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-/* The names of logs and readers need no escaping. Returns whether a reader's dead-letter log is withheld. */
-static bool print_readers(FILE *file, const struct gate_caller *caller, const struct service_log *log, size_t *count)
+/* Returns whether a reader's dead-letter log is withheld. */
+static bool print_readers(struct json_out *json, const struct gate_caller *caller, const struct service_log *log)
 {
 	char name[SERVICE_LOG_NAME_SIZE];
 	bool withheld = false;
 	for (struct service_reader reader = {0}; service_reader_next(caller->service, log->id, reader.name, &reader);) {
 		if (reader.delivery.attempts == 0 || !gate_has(caller, GATE_SEE_READERS, log->name))
 			continue;
-		if (gate_dead_letter_name(caller, &reader.delivery, name)[0] == '\0')
+		if (gate_dead_letter_name(caller, &reader.delivery, name)[0] == '\0') {
 			withheld = true;
-		else
-			fprintf(file,
-			        "%s{\"log\":\"%s\",\"reader\":\"%s\",\"dead_letter\":\"%s\",\"dead\":%" PRId64 "}",
-			        (*count)++ > 0 ? "," : "", log->name, reader.name, name,
-			        service_dead_letters(caller->service, &reader));
+			continue;
+		}
+		json_out_object(json, NULL);
+		json_out_string(json, "log", log->name);
+		json_out_string(json, "reader", reader.name);
+		json_out_string(json, "dead_letter", name);
+		json_out_signed(json, "dead", service_dead_letters(caller->service, &reader));
+		json_out_end(json);
 	}
 	return withheld;
 }
@@ -32,24 +30,12 @@ static bool print_readers(FILE *file, const struct gate_caller *caller, const st
 void http_dead_letters_list(struct http_request *request)
 {
 	struct service_log log;
-	char *text = NULL;
-	size_t size = 0, count = 0;
-	FILE *file = open_memstream(&text, &size);
-	if (file == NULL) {
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	fputs("{\"readers\":[", file);
+	struct json_out json = json_out_begin();
+	json_out_array(&json, "readers");
 	bool withheld = gate_withheld(&request->caller, SERVICE_WITHHELD_READERS);
 	for (uint32_t slot = 0; service_log_next(request->http->service, &slot, &log);)
-		withheld |= print_readers(file, &request->caller, &log, &count);
-	fputc(']', file);
-	topic_admin_end(file, withheld, "\"readers\"");
-	const bool failed = fputc('\n', file) == EOF || ferror(file);
-	if (fclose(file) != 0 || failed || text == NULL) {
-		free(text);
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	http_answer(request, 200, "application/json", NULL, text, size);
+		withheld |= print_readers(&json, &request->caller, &log);
+	json_out_end(&json);
+	topic_admin_end(&json, withheld, "readers");
+	http_answer_json(request, 200, NULL, &json);
 }

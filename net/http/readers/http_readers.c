@@ -13,11 +13,8 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-
-#define ROW_SIZE (SERVICE_READER_TEXT_SIZE + 1) /* of a reader or holder in JSON, and a comma */
 
 /* Makes the request's command one of that kind, on its log and reader. */
 static struct service_command *prepare(struct http_request *request, enum service_command_kind kind)
@@ -39,47 +36,36 @@ static void ask(struct http_request *request, service_command_cb done)
 
 /* ---- Describing ---- */
 
-static size_t print_reader(struct http_request *request, const struct service_log *log,
-                           const struct service_reader *reader, char text[SERVICE_READER_TEXT_SIZE])
+static void print_reader(struct json_out *json, struct http_request *request, const struct service_reader *reader)
 {
 	const struct service_activity activity = gate_activity(&request->caller, reader);
-	return service_reader_json(log, reader, &activity, text);
+	service_reader_json(json, &request->admin->log, reader, &activity, false);
 }
 
 void http_readers_list(struct http_request *request)
 {
-	const struct service_log *const log = &request->admin->log;
-	struct service *service = request->http->service;
-	struct service_reader reader = {0};
-	size_t count = 0;
-	while (service_reader_next(service, log->id, reader.name, &reader))
-		count++;
-	char *text = malloc((count + 1) * ROW_SIZE);
-	if (text == NULL) {
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	char *end = stpcpy(text, "{\"readers\":[");
-	for (reader.name[0] = '\0'; count > 0 && service_reader_next(service, log->id, reader.name, &reader); count--)
-		end = stpcpy(end + print_reader(request, log, &reader, end), count > 1 ? "," : "");
-	end = stpcpy(end, "]}\n");
-	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
+	struct json_out json = json_out_begin();
+	json_out_array(&json, "readers");
+	for (struct service_reader reader = {0};
+	     service_reader_next(request->http->service, request->admin->log.id, reader.name, &reader);)
+		print_reader(&json, request, &reader);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 void http_readers_show(struct http_request *request)
 {
-	char text[ROW_SIZE];
-	memcpy(text + print_reader(request, &request->admin->log, &request->admin->reader, text), "\n", 2);
-	http_answer_text(request, 200, "application/json", text);
+	struct json_out json = {0};
+	print_reader(&json, request, &request->admin->reader);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 void http_readers_delivery(struct http_request *request)
 {
 	const struct service_delivery *const delivery = &request->admin->reader.delivery;
-	char text[ROW_SIZE], name[SERVICE_LOG_NAME_SIZE];
-	gate_dead_letter_name(&request->caller, delivery, name);
-	memcpy(text + service_delivery_json(delivery, name, text), "\n", 2);
-	http_answer_text(request, 200, "application/json", text);
+	char name[SERVICE_LOG_NAME_SIZE];
+	struct json_out json = {0};
+	service_delivery_json(&json, delivery, gate_dead_letter_name(&request->caller, delivery, name));
+	http_answer_json(request, 200, NULL, &json);
 }
 
 static void tell_number(struct http_request *request, uint64_t number)
@@ -106,34 +92,29 @@ void http_readers_flag(struct http_request *request)
 	http_answer_text(request, 200, "application/json", on ? "true\n" : "false\n");
 }
 
-/* Returns room for the text of an answer with so many rows, or NULL if the request is over. */
-static char *begin_rows(struct http_request *request, const struct service_command *command, size_t count)
+/* Returns whether the command has rows to show. If not, the request is over or gets its error here. */
+static bool has_rows(struct http_request *request, const struct service_command *command)
 {
 	char reason[SERVICE_REASON_SIZE];
 	if (!http_request_answered(request))
-		return NULL;
-	char *text = command->status == 0 ? malloc((count + 1) * ROW_SIZE) : NULL;
-	if (text == NULL) {
-		const int status = command->status != 0 ? http_status_of_lookup(command->status) : -ENOMEM;
-		http_answer_error(request, status, service_log_reason(request->http->service, command, status, reason));
-	}
-	return text;
+		return false;
+	if (command->status == 0)
+		return true;
+	const int status = http_status_of_lookup(command->status);
+	http_answer_error(request, status, service_log_reason(request->http->service, command, status, reason));
+	return false;
 }
 
 static void holders_found(struct service_command *command, void *arg)
 {
 	struct http_request *request = arg;
-	const size_t count = MIN(command->holder_count, SERVICE_HOLDERS_MAX);
-	char *const text = begin_rows(request, command, count);
-	if (text == NULL)
+	if (!has_rows(request, command))
 		return;
-	char *end = stpcpy(text, "{\"holders\":[");
-	for (size_t i = 0; i < count; i++) {
-		end += service_holder_json(request->http->service, &command->holders[i], end);
-		end = stpcpy(end, i + 1 < count ? "," : "");
-	}
-	end = stpcpy(end, "]}\n");
-	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
+	struct json_out json = json_out_begin();
+	json_out_array(&json, "holders");
+	for (size_t i = 0; i < MIN(command->holder_count, SERVICE_HOLDERS_MAX); i++)
+		service_holder_json(&json, request->http->service, &command->holders[i]);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 void http_readers_holders(struct http_request *request)
@@ -148,20 +129,16 @@ static void jobs_found(struct service_command *command, void *arg)
 	const bool waiting = command->kind == SERVICE_FIND_WAITING;
 	const size_t found = MIN(command->failing_count, SERVICE_FAILING_MAX);
 	const size_t count = request->target.has_limit ? MIN(found, request->target.limit) : found;
-	char *const text = begin_rows(request, command, count);
-	if (text == NULL)
+	if (!has_rows(request, command))
 		return;
-	char *end = stpcpy(text, waiting ? "{\"waiting\":[" : "{\"failing\":[");
-	for (size_t i = 0; i < count; i++) {
-		end += (waiting ? service_waiting_json : service_failing_json)(&command->failing[i], end);
-		end = stpcpy(end, i + 1 < count ? "," : "");
-	}
+	struct json_out json = json_out_begin();
+	json_out_array(&json, waiting ? "waiting" : "failing");
+	for (size_t i = 0; i < count; i++)
+		service_job_json(&json, &command->failing[i], waiting);
+	json_out_end(&json);
 	if (count < found || service_next_page(command))
-		end += snprintf(end, ROW_SIZE / 2, "],\"next_offset\":%" PRIu64 "}\n",
-		                command->failing[count - 1].offset + 1);
-	else
-		end = stpcpy(end, "]}\n");
-	http_answer(request, 200, "application/json", NULL, text, (size_t)(end - text));
+		json_out_number(&json, "next_offset", command->failing[count - 1].offset + 1);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 static void find_jobs(struct http_request *request, enum service_command_kind kind)

@@ -15,14 +15,17 @@ static void answer(struct http_request *request, int status)
 {
 	struct service *service = request->http->service;
 	const struct http_admin *admin = request->admin;
-	char text[SERVICE_REDRIVE_JSON_SIZE], reason[SERVICE_REASON_SIZE];
-	if (status == 0)
-		http_answer_text(request, 200, "application/json", service_redrive_json(&admin->redrive, text));
-	else
+	char reason[SERVICE_REASON_SIZE];
+	if (status != 0) {
 		http_answer_advice(request, http_status_of(status)->http, NULL, status,
 		                   service_log_reason(service, &admin->command, status, reason),
 		                   "some dead letters may already have been requeued; it is safe to try again, as none "
 		                   "will be requeued twice");
+		return;
+	}
+	struct json_out json = {0};
+	service_redrive_json(&json, &admin->redrive);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 static void done(struct service_command *command, void *arg)

@@ -8,7 +8,6 @@
 #include "net/http/records/http_lines.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -32,23 +31,18 @@ static const char *path_of(const char *log, const char *ending, char path[PATH_S
 
 static void tell(struct http_request *request, const struct service_append *append)
 {
-	char path[PATH_SIZE], headers[PATH_SIZE + 128], text[96];
+	char path[PATH_SIZE], headers[PATH_SIZE + 128], digits[HTTP_DIGITS_SIZE];
+	struct json_out json = json_out_begin();
+	json_out_number(&json, "offset", append->first_offset);
 	if (request->target.route->body == HTTP_BODY_BOOK) {
-		snprintf(text, sizeof text, "{\"offset\":%" PRIu64 "}\n", append->first_offset);
-		http_answer_text(request, 200, "application/json", text);
+		http_answer_json(request, 200, NULL, &json);
 		return;
 	}
-	char digits[2][HTTP_DIGITS_SIZE];
-	const char *const offset = http_digits(append->first_offset, digits[0]);
-	const char *const count = http_digits(append->count, digits[1]);
+	const char *const offset = http_digits(append->first_offset, digits);
 	JOIN(headers, "Location: ", path_of(request->target.log, "/records/", path), offset,
 	     "\r\nClog-Offset: ", offset, "\r\n");
-	JOIN(text, "{\"offset\":", offset, ",\"count\":", count, "}\n");
-	char *body = strdup(text);
-	if (body == NULL)
-		http_answer_break(request);
-	else
-		http_answer(request, 201, "application/json", headers, body, strlen(body));
+	json_out_number(&json, "count", append->count);
+	http_answer_json(request, 201, headers, &json);
 }
 
 static void end_span(const struct http_request *request, const struct service_append *append,

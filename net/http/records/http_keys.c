@@ -145,67 +145,60 @@ static uint32_t limit_of(const struct http_target *target)
 	return target->has_limit ? (uint32_t)MIN(target->limit, HTTP_KEYS_PAGE_MAX) : HTTP_KEYS_PAGE_MAX;
 }
 
-/* Percent-encoded, a key is harmless in JSON, in a query and on a terminal. */
-static void print_name(FILE *file, const char *before, struct service_bytes name)
+/* Adds text and a percent-encoded key to the last string. So encoded, a key is harmless in a query and on a terminal. */
+static void add_name(struct json_out *json, const char *before, struct service_bytes name)
 {
 	enum { STEP = 256 };
 	char text[3 * STEP + 1];
-	fputs(before, file);
+	json_out_more(json, before);
 	for (uint32_t at = 0; at < name.size; at += STEP) {
 		service_escape((struct service_bytes){(const char *)name.data + at, MIN(STEP, name.size - at)}, text,
 		               sizeof text);
-		fputs(text, file);
+		json_out_more(json, text);
 	}
 }
 
-static void print_next(FILE *file, const struct http_request *request, struct service_bytes last)
+static void print_next(struct json_out *json, const struct http_request *request, struct service_bytes last)
 {
 	const struct http_target *target = &request->target;
-	fprintf(file, ",\"next\":\"/v1/logs/%s/keys?id=%" PRIu32 "&limit=%" PRIu32 "%s", target->log, request->log,
-	        limit_of(target), target->stale ? "&stale=true" : "");
-	if (target->has_cluster)
-		fprintf(file, "&cluster=%" PRIu64, target->cluster);
+	char text[SERVICE_LOG_NAME_SIZE + 80];
+	snprintf(text, sizeof text, "/v1/logs/%s/keys?id=%" PRIu32 "&limit=%" PRIu32 "%s", target->log, request->log,
+	         limit_of(target), target->stale ? "&stale=true" : "");
+	json_out_string(json, "next", text);
+	if (target->has_cluster) {
+		json_out_more(json, "&cluster=");
+		json_out_more(json, http_digits(target->cluster, text));
+	}
 	if (target->prefix.size > 0)
-		print_name(file, "&prefix=", target->prefix);
-	print_name(file, "&after=", last);
-	fputc('"', file);
+		add_name(json, "&prefix=", target->prefix);
+	add_name(json, "&after=", last);
 }
 
-static void print_list(FILE *file, const struct http_request *request)
+static void tell_list(struct http_request *request)
 {
 	const struct service_read *read = &request->read;
 	char tag[TAG_SIZE], time[SERVICE_TIME_TEXT_SIZE];
 	struct service_key key = {0};
 	uint32_t position = 0, count = 0;
-	fprintf(file, "{\"count\":%" PRIu64 ",\"as_of\":%" PRIu64 ",\"keys\":[", read->key_count, read->as_of);
-	while (count < limit_of(&request->target) && service_keys_next(read, &position, &key)) {
-		print_name(file, count++ > 0 ? ",{\"name\":\"" : "{\"name\":\"", key.name);
+	struct json_out json = json_out_begin();
+	json_out_number(&json, "count", read->key_count);
+	json_out_number(&json, "as_of", read->as_of);
+	json_out_array(&json, "keys");
+	for (; count < limit_of(&request->target) && service_keys_next(read, &position, &key); count++) {
 		service_time_print(key.time_ns, time);
-		tag_of(request, key.version, false, tag);
-		fprintf(file,
-		        "\",\"version\":%" PRIu64 ",\"size\":%" PRIu32 ",\"time\":\"%s\",\"etag\":\"\\%.*s\\\"\"}",
-		        key.version, key.size, time, (int)strlen(tag) - 1, tag);
+		json_out_object(&json, NULL);
+		json_out_string(&json, "name", "");
+		add_name(&json, "", key.name);
+		json_out_number(&json, "version", key.version);
+		json_out_number(&json, "size", key.size);
+		json_out_string(&json, "time", time);
+		json_out_string(&json, "etag", tag_of(request, key.version, false, tag));
+		json_out_end(&json);
 	}
-	fputc(']', file);
+	json_out_end(&json);
 	if (count > 0 && (read->more || position < read->data_size))
-		print_next(file, request, key.name);
-	fputs("}\n", file);
-}
-
-static void tell_list(struct http_request *request)
-{
-	char *text = NULL;
-	size_t size = 0;
-	FILE *file = open_memstream(&text, &size);
-	if (file != NULL)
-		print_list(file, request);
-	const bool failed = file == NULL || ferror(file);
-	if ((file != NULL && fclose(file) != 0) || failed || text == NULL) {
-		free(text);
-		http_answer_error(request, -ENOMEM, NULL);
-		return;
-	}
-	http_answer(request, 200, "application/json", NULL, text, size);
+		print_next(&json, request, key.name);
+	http_answer_json(request, 200, NULL, &json);
 }
 
 void http_keys_tell(struct http_request *request)
@@ -225,18 +218,15 @@ static void look_up(struct http_request *request);
 static void tell_changed(struct http_request *request)
 {
 	const struct service_key_change *change = &request->keys->change;
-	char tag[TAG_SIZE] = "", headers[TAG_SIZE + 96], *text;
+	char tag[TAG_SIZE] = "", headers[TAG_SIZE + 96];
 	/* After a rename the header ETag would describe the old name. */
 	const bool tagged = change->action == SERVICE_KEY_PUT;
 	snprintf(headers, sizeof headers, "%s%s%sClog-Offset: %" PRIu64 "\r\nClog-Log-Id: %" PRIu32 "\r\n",
 	         tagged ? "ETag: " : "", tagged ? tag_of(request, change->offset, false, tag) : "",
 	         tagged ? "\r\n" : "", change->offset, request->log);
-	const int size = asprintf(&text, "{\"version\":%" PRIu64 "}\n", change->offset);
-	if (size < 0)
-		http_answer_break(request);
-	else
-		http_answer(request, tagged && change->version == SERVICE_VERSION_NONE ? 201 : 200, "application/json",
-		            headers, text, (size_t)size);
+	struct json_out json = json_out_begin();
+	json_out_number(&json, "version", change->offset);
+	http_answer_json(request, tagged && change->version == SERVICE_VERSION_NONE ? 201 : 200, headers, &json);
 }
 
 static void changed(struct service_key_change *change, void *arg)

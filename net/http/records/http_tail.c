@@ -28,13 +28,29 @@ static int put_record(struct http_request *request, const struct service_record 
 	return rc;
 }
 
-static void put_event(struct http_request *request, const char *event, const char *json)
+/* Begins an event, and opens the object that has its data. */
+static struct json_out begin_event(const struct http_request *request, const char *event)
 {
-	char text[256];
-	const int size = request->websocket ? snprintf(text, sizeof text, "{\"event\":\"%s\",\"data\":%s}", event, json)
-	                                    : snprintf(text, sizeof text, "event: %s\ndata: %s\n\n", event, json);
-	if (http_answer_put(request, text, (size_t)size) != 0)
+	struct json_out json = {0};
+	if (request->websocket) {
+		json_out_object(&json, NULL);
+		json_out_string(&json, "event", event);
+	} else {
+		json_out_raw(&json, "event: ");
+		json_out_raw(&json, event);
+		json_out_raw(&json, "\ndata: ");
+	}
+	json_out_object(&json, request->websocket ? "data" : NULL);
+	return json;
+}
+
+static void put_event(struct http_request *request, struct json_out *json)
+{
+	size_t size;
+	char *text = json_out_finish(json, request->websocket ? "" : "\n\n", &size);
+	if (text == NULL || http_answer_put(request, text, size) != 0)
 		http_answer_break(request);
+	free(text);
 }
 
 static void end_removed(struct http_request *request)
@@ -45,7 +61,10 @@ static void end_removed(struct http_request *request)
 		http_answer_break(request);
 		return;
 	}
-	put_event(request, HTTP_REMOVED, "{\"code\":\"EIDRM\",\"message\":\"the log was removed\"}");
+	struct json_out json = begin_event(request, HTTP_REMOVED);
+	json_out_string(&json, "code", "EIDRM");
+	json_out_string(&json, "message", "the log was removed");
+	put_event(request, &json);
 	request->close_code = HTTP_CLOSE_REMOVED;
 	http_answer_finish(request);
 }
@@ -53,16 +72,18 @@ static void end_removed(struct http_request *request)
 static void failed(struct http_request *request, int status)
 {
 	struct service_log log = {0};
-	char json[64];
 	if (service_log(request->http->service, request->log, &log) != 0) {
 		end_removed(request);
 	} else if (status == -ESTALE && service_cursor_skip(&request->cursor) > 0) {
 		/* What was trimmed is told; then it goes on with what is kept. */
-		snprintf(json, sizeof json, "{\"first_offset\":%" PRIu64 "}", log.first_offset);
-		put_event(request, "trimmed", json);
+		struct json_out json = begin_event(request, "trimmed");
+		json_out_number(&json, "first_offset", log.first_offset);
+		put_event(request, &json);
 	} else if (status == -EIO) {
-		snprintf(json, sizeof json, "{\"code\":\"EIO\",\"offset\":%" PRIu64 "}", request->cursor.offset);
-		put_event(request, "error", json);
+		struct json_out json = begin_event(request, "error");
+		json_out_string(&json, "code", "EIO");
+		json_out_number(&json, "offset", request->cursor.offset);
+		put_event(request, &json);
 		request->close_code = HTTP_CLOSE_ERROR;
 		http_answer_finish(request);
 	} else {
