@@ -12,6 +12,7 @@ const struct session_kind queues_session_kind = {.report = MESSAGE_TAKES,
                                                  .complete_flag = 2,
                                                  .lease = LEASE_AT_LEADER,
                                                  .waits_when_slow = true,
+                                                 .prefers_vacant = true,
                                                  .receive = queues_receive};
 
 /* ---- The leader's answers ---- */

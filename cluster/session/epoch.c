@@ -113,8 +113,9 @@ size_t session_table_find(const struct session_table *table, const struct machin
 		const uint64_t owner = table->all[i]->member;
 		if (owner == member)
 			return i;
-		if ((found == SERVICE_MEMBERS_MAX || table->all[found]->member != 0) &&
-		    !machine_members_has(members, owner))
+		const bool searches = found == SERVICE_MEMBERS_MAX ||
+		                      (table->kind->prefers_vacant && table->all[found]->member != 0);
+		if (searches && !machine_members_has(members, owner))
 			found = i;
 	}
 	return found;

@@ -38,6 +38,7 @@ struct session_kind {
 	uint64_t asks_flag, complete_flag;
 	unsigned lease;       /* at the leader, in election timeouts */
 	bool waits_when_slow; /* the leader's lease does not age while a slow link delays reports (peers/slow.c) */
+	bool prefers_vacant;  /* a new member takes over a removed member's session only if no session is vacant */
 	/* Handles a report or an answer that the leader sends to itself. */
 	void (*receive)(struct cluster *cluster, const struct message *message);
 };
@@ -119,8 +120,8 @@ void session_leader_close(struct session_leader *session);
 void session_leader_forget(struct session_leader *session);
 /* Whether two epochs of a member belong to the same run of its process. */
 bool session_same_process(uint64_t epoch, uint64_t other);
-/* The index of a member's session. Failing that, the index of a vacant one or else of a removed member's, which the
- * caller resets. SERVICE_MEMBERS_MAX if all belong to other members. */
+/* The index of a member's session. Failing that, the index of a vacant one or of a removed member's, which the caller
+ * resets. SERVICE_MEMBERS_MAX if all belong to other members. */
 size_t session_table_find(const struct session_table *table, const struct machine_members *members, uint64_t member);
 
 /* ---- session.c ---- */

@@ -152,9 +152,10 @@ static void a_closed_epoch_stays_closed_and_the_next_one_starts_afresh(void **st
 	assert_false(session_same_process(EPOCH, EPOCH + (UINT64_C(1) << 32)));
 }
 
-static void the_session_of_a_removed_member_is_reused_last(void **state)
+static void a_new_member_gets_a_vacant_session_or_that_of_a_removed_one(void **state)
 {
-	const struct session_table table = vacant_table(0);
+	static const struct session_kind preferring = {.prefers_vacant = true};
+	struct session_table table = vacant_table(0);
 	struct machine_members members = {.count = SERVICE_MEMBERS_MAX};
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++)
 		ends[i].member = members.members[i].id = 1 + i;
@@ -162,6 +163,8 @@ static void the_session_of_a_removed_member_is_reused_last(void **state)
 	members.members[2].id = 99;
 	assert_int_equal(session_table_find(&table, &members, 99), 2);
 	ends[5].member = 0;
+	assert_int_equal(session_table_find(&table, &members, 99), 2);
+	table.kind = &preferring;
 	assert_int_equal(session_table_find(&table, &members, 99), 5);
 	assert_int_equal(session_table_find(&table, &members, 9), 8);
 }
@@ -275,7 +278,7 @@ int main(void)
 		cmocka_unit_test(a_lease_runs_from_the_latest_stamp_and_outlasts_its_epoch),
 		cmocka_unit_test(the_leader_accepts_only_the_next_report_or_the_first_of_a_later_epoch),
 		cmocka_unit_test(a_closed_epoch_stays_closed_and_the_next_one_starts_afresh),
-		cmocka_unit_test(the_session_of_a_removed_member_is_reused_last),
+		cmocka_unit_test(a_new_member_gets_a_vacant_session_or_that_of_a_removed_one),
 		several_test(the_grace_lasts_a_lease_unless_all_members_are_complete),
 		several_test(the_grace_waits_for_a_member_that_was_removed_or_became_a_spare),
 		several_test(takes_ask_with_the_flag_1_and_are_complete_with_2),
