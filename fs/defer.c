@@ -1,56 +1,65 @@
 /* defer: writes that found the service's queue full, in the order of their arrival. They are tried again when there is
  * room, and refused when there is none in time. What they bring is copied, so that others are served meanwhile; past a
- * bound it stays where it is, and nothing is taken from the kernel until there is room. That stall ends after
+ * bound nothing is taken from the kernel until there is room. That stall ends after
  * FS_DEADLINE_MS without progress, whatever the writes' timeout: an outage must not stop the mount's readers. */
 #include "fs/private.h"
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
-
-#define SIZE_MAX_DEFERRED (32u << 20)  /* bytes of what is copied */
-#define COUNT_MAX_DEFERRED (16u << 10) /* writes */
-#define LONG_TIMEOUT_FACTOR 8u         /* on the bytes, if writes are meant to outlast an outage */
+#include <sys/param.h>
 
 struct deferred {
-	struct pending pending;
-	struct deferred *next, **place; /* in fs->deferred */
+	struct wait wait;
 	struct write write;
-	uint64_t since_ms;    /* of the loop's clock */
-	bool borrowed;        /* it was not copied: the mount is stalled for it */
-	char data[];
+	bool stalls; /* it is past the bound */
 };
 
-static void leave_list(struct fs *fs, struct deferred *deferred)
-{
-	*deferred->place = deferred->next;
-	if (deferred->next != NULL)
-		deferred->next->place = deferred->place;
-	else
-		fs->deferred_last = deferred->place;
-	fs->deferred_count--;
-	fs->deferred_size -= deferred->borrowed ? 0 : deferred->write.size;
-	if (deferred->borrowed)
-		session_resume(fs);
-}
-
 /* Frees it, once its request is answered or on its way. */
-static void end(struct fs *fs, struct deferred *deferred)
+static void end(struct deferred *deferred)
 {
+	struct fs *fs = deferred->wait.fs;
 	struct handle *handle = handle_of(fs, &deferred->write.file);
-	leave_list(fs, deferred);
+	if (deferred->stalls && --fs->stalled == 0 && !fs->closing && !fs->over && !fs->leaving)
+		uv_poll_start(&fs->poll, UV_READABLE, fs->polled);
+	wait_end(&deferred->wait);
 	free(deferred);
 	handle_destroy(handle);
-	session_answered(fs);
 }
 
-static void gave_up(struct pending *pending)
+static void aborted(struct wait *wait)
 {
-	struct deferred *deferred = (struct deferred *)pending;
+	struct deferred *deferred = CONTAINER_OF(wait, struct deferred, wait);
 	if (deferred->write.closes)
-		lines_abandon_end(pending->fs, &deferred->write);
-	end(pending->fs, deferred);
+		lines_abandon_end(wait->fs, &deferred->write);
+	end(deferred);
 }
+
+/* When the queue counts as stuck, unless its first write gets through. */
+static uint64_t stuck_ms(const struct fs *fs)
+{
+	return TAILQ_EMPTY(&fs->deferred) ? TIMER_NEVER : TAILQ_FIRST(&fs->deferred)->since_ms + FS_DEADLINE_MS;
+}
+
+static uint64_t deadline_of(const struct deferred *deferred)
+{
+	const struct fs *fs = deferred->wait.fs;
+	return MIN(service_deadline(&fs->patience, deferred->wait.since_ms, FS_DEADLINE_MS),
+	           deferred->stalls ? stuck_ms(fs) : TIMER_NEVER);
+}
+
+static void expire(struct wait *wait)
+{
+	struct deferred *deferred = CONTAINER_OF(wait, struct deferred, wait);
+	if (uv_now(wait->fs->timers.loop) < deadline_of(deferred)) {
+		wait_set_deadline(wait, deadline_of(deferred));
+		return;
+	}
+	reply_error(wait_take(wait), -EHOSTUNREACH);
+	end(deferred);
+}
+
+/* It hurries because submit_hurry may have shortened the timeout. */
+static const struct wait_type room_wait = {.ending = WAIT_HURRIES, .due = expire, .aborted = aborted};
 
 static void ready(void *arg)
 {
@@ -74,78 +83,46 @@ void defer_finish(struct fs *fs)
 
 void defer_retry(struct fs *fs)
 {
-	while (fs->deferred != NULL) {
-		struct deferred *deferred = fs->deferred;
-		fuse_req_t req = pending_end(&deferred->pending);
+	for (struct wait *wait; (wait = TAILQ_FIRST(&fs->deferred)) != NULL;) {
+		struct deferred *deferred = CONTAINER_OF(wait, struct deferred, wait);
+		fuse_req_t req = wait_take(wait);
 		int rc = write_try(fs, &deferred->write);
 		if (rc == -EAGAIN) {
 			await_room(fs);
-			pending_start(&deferred->pending, fs, req);
+			wait_attach(wait, req);
 			return;
 		}
 		if (rc != 0)
 			reply_error(req, rc);
-		end(fs, deferred);
+		end(deferred);
 	}
-}
-
-static bool is_stuck(const struct fs *fs, uint64_t now_ms)
-{
-	return fs->deferred != NULL && now_ms - fs->deferred->since_ms >= FS_DEADLINE_MS;
 }
 
 void defer_start(struct fs *fs, const struct write *write)
 {
-	const size_t size_max = fs->patience.timeout_ms > FS_DEADLINE_MS ? LONG_TIMEOUT_FACTOR * SIZE_MAX_DEFERRED
-	                                                                 : SIZE_MAX_DEFERRED;
-	bool borrowed = fs->deferred_count >= COUNT_MAX_DEFERRED || fs->deferred_size + write->size > size_max;
-	if (borrowed && is_stuck(fs, uv_now(fs->poll.loop))) {
-		reply_error(write->req, -EHOSTUNREACH);
-		return;
-	}
-	struct deferred *deferred = malloc(sizeof *deferred + (borrowed ? 0 : write->size));
+	const uid_t user = fuse_req_ctx(write->req)->uid;
+	const bool stalls = !wait_has_room(fs, WAIT_WRITES, user, write->size);
+	const bool is_stuck = stalls && uv_now(fs->timers.loop) >= stuck_ms(fs);
+	struct deferred *deferred = is_stuck ? NULL : malloc(sizeof *deferred);
 	if (deferred == NULL) {
-		reply_error(write->req, -ENOMEM);
+		reply_error(write->req, is_stuck ? -EHOSTUNREACH : -ENOMEM);
 		return;
 	}
-	*deferred = (struct deferred){.write = *write,
-	                              .place = fs->deferred_last,
-	                              .since_ms = uv_now(fs->poll.loop),
-	                              .borrowed = borrowed,
-	                              .pending = {.closes = write->closes, .gave_up = gave_up}};
-	if (!borrowed && write->size > 0) {
-		memcpy(deferred->data, write->data, write->size);
-		deferred->write.data = deferred->data;
-	}
-	*fs->deferred_last = deferred;
-	fs->deferred_last = &deferred->next;
-	fs->deferred_count++;
-	fs->deferred_size += borrowed ? 0 : write->size;
-	if (borrowed)
-		session_stall(fs);
+	*deferred = (struct deferred){.wait.closes = write->closes, .write = *write, .stalls = stalls};
+	wait_begin(&deferred->wait, fs, &room_wait);
+	wait_join(&deferred->wait, &fs->deferred);
+	wait_charge(&deferred->wait, WAIT_WRITES, user, write->size);
+	wait_set_deadline(&deferred->wait, deadline_of(deferred));
 	handle_keep(handle_of(fs, &write->file));
-	session_wait(fs);
-	await_room(fs);
-	session_look(fs);
-	pending_start(&deferred->pending, fs, write->req);
-}
-
-static void refuse(struct fs *fs, struct deferred *deferred)
-{
-	reply_error(pending_end(&deferred->pending), -EHOSTUNREACH);
-	end(fs, deferred);
-}
-
-void defer_expire(struct fs *fs, uint64_t now_ms)
-{
-	while (fs->deferred != NULL &&
-	       service_deadline(&fs->patience, fs->deferred->since_ms, FS_DEADLINE_MS) <= now_ms)
-		refuse(fs, fs->deferred);
-	if (!fs->stalled || !is_stuck(fs, now_ms))
+	if (stalls && fs->stalled++ == 0)
+		uv_poll_stop(&fs->poll);
+	if (write->data != NULL && wait_copy(&deferred->wait, fs->at_hand) != 0) {
+		reply_error(write->req, -ENOMEM);
+		end(deferred);
 		return;
-	struct deferred *deferred = fs->deferred;
-	while (deferred != NULL && !deferred->borrowed)
-		deferred = deferred->next;
-	if (deferred != NULL)
-		refuse(fs, deferred);
+	}
+	if (write->data != NULL)
+		deferred->write.data = deferred->wait.copy + (write->data - (const char *)fs->at_hand);
+	await_room(fs);
+	wait_attach(&deferred->wait, write->req);
 }

@@ -14,19 +14,13 @@
 #include <string.h>
 
 /* Links have no operations: tree_link reads them. */
-const struct file_ops ops_none = {0};
-
-bool file_takes_attributes(const struct fs *fs, fuse_req_t req, uint64_t node)
-{
-	(void)fs, (void)req, (void)node;
-	return true;
-}
+static const struct file_ops ops_none = {0};
 
 /* Truncating and touching what can be written changes nothing, and programs that do it by habit go on. */
 static void set_nothing(struct fs *fs, fuse_req_t req, uint64_t node, const struct stat *attr, int set,
                         const struct fuse_file_info *file)
 {
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs, node);
 	struct stat now;
 	(void)file;
 	tree_attr_begin(fs, node, 0, &now);
@@ -76,16 +70,17 @@ static void read_follow(struct fs *fs, fuse_req_t req, uint64_t node, size_t siz
 	follow_read(fs, req, size, position, file);
 }
 
-const struct file_ops ops_stream = {
+static const struct file_ops ops_stream = {
 	.asks = stream_asks, .open = open_stream, .read = stream_read, .release = release_stream};
-const struct file_ops ops_follow = {.asks = follow_asks, .open = follow_open, .read = read_follow, .poll = follow_poll};
-const struct file_ops ops_part = {
+static const struct file_ops ops_follow = {
+	.asks = follow_asks, .open = follow_open, .read = read_follow, .poll = follow_poll};
+static const struct file_ops ops_part = {
 	.attr = tree_part_attr, .file_attr = parts_attr_for_read, .open = parts_open, .read = parts_read};
-const struct file_ops ops_record = {.attr = records_attr,
-                                    .xattr = records_xattr,
-                                    .list_xattr = records_list_xattr,
-                                    .open = records_open,
-                                    .read = records_read};
+static const struct file_ops ops_record = {.attr = records_attr,
+                                           .xattr = records_xattr,
+                                           .list_xattr = records_list_xattr,
+                                           .open = records_open,
+                                           .read = records_read};
 
 /* ---- Files that append ---- */
 
@@ -104,11 +99,11 @@ static void read_nothing(struct fs *fs, fuse_req_t req, uint64_t node, size_t si
 
 #define APPENDS .setattr = set_nothing, .takes_attributes = file_takes_attributes, .write = write_start
 
-const struct file_ops ops_append = {APPENDS, .open = append_open, .read = acknowledgement_answer};
-const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = acknowledgement_answer};
-const struct file_ops ops_claim = {APPENDS, .read = read_nothing};
-const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = acknowledgement_answer, .end = end_line,
-                                   .release = lines_release};
+static const struct file_ops ops_append = {APPENDS, .open = append_open, .read = acknowledgement_answer};
+static const struct file_ops ops_due_file = {APPENDS, .open = due_open, .read = acknowledgement_answer};
+static const struct file_ops ops_claim = {APPENDS, .read = read_nothing};
+static const struct file_ops ops_lines = {APPENDS, .open = lines_open, .read = acknowledgement_answer, .end = end_line,
+                                          .release = lines_release};
 
 /* ---- Texts ---- */
 
@@ -124,10 +119,10 @@ static void write_setting(struct fs *fs, const struct write *write)
 
 #define TEXT .is_text = true, .read = text_read
 
-const struct file_ops ops_text = {TEXT, .open = open_text};
-const struct file_ops ops_holders = {TEXT, .open = holders_open};
-const struct file_ops ops_setting = {TEXT, .open = open_text, .setattr = set_nothing, .write = write_setting};
-const struct file_ops ops_skip = {TEXT, .open = open_text, .setattr = set_nothing, .write = skip_write};
+static const struct file_ops ops_text = {TEXT, .open = open_text};
+static const struct file_ops ops_holders = {TEXT, .open = holders_open};
+static const struct file_ops ops_setting = {TEXT, .open = open_text, .setattr = set_nothing, .write = write_setting};
+static const struct file_ops ops_skip = {TEXT, .open = open_text, .setattr = set_nothing, .write = skip_write};
 
 /* ---- Texts that programs replace in pieces, or delete first ---- */
 
@@ -191,18 +186,18 @@ static void release_draft(struct fs *fs, fuse_req_t req, uint64_t node, const st
 }
 
 /* A creation changes nothing yet, and the command that an end sends has its own check of rights. */
-const struct file_ops ops_draft = {.skips = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_OPENER_AT_END,
-                                   .is_text = true,
-                                   .asks = draft_asks,
-                                   .create = create_draft,
-                                   .unlink = unlink_draft,
-                                   .setattr = set_nothing,
-                                   .takes_attributes = is_draft_writer,
-                                   .open = open_draft,
-                                   .read = read_draft,
-                                   .write = draft_write,
-                                   .end = draft_end,
-                                   .release = release_draft};
+static const struct file_ops ops_draft = {.skips = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_OPENER_AT_END,
+                                          .is_text = true,
+                                          .asks = draft_asks,
+                                          .create = create_draft,
+                                          .unlink = unlink_draft,
+                                          .setattr = set_nothing,
+                                          .takes_attributes = is_draft_writer,
+                                          .open = open_draft,
+                                          .read = read_draft,
+                                          .write = draft_write,
+                                          .end = draft_end,
+                                          .release = release_draft};
 
 /* ---- Jobs ---- */
 
@@ -234,16 +229,17 @@ static void end_job(struct fs *fs, fuse_req_t req, const struct fuse_file_info *
 }
 
 /* A write is a word, not a record, and a close only notes which process has ended. */
-const struct file_ops ops_job = {.skips = FILE_SKIPS_CUT_AT_WRITE | FILE_SKIPS_ONCE_AT_END | FILE_SKIPS_OPENER_AT_END,
-                                 .asks = job_asks,
-                                 .attr = job_attr,
-                                 .xattr = job_xattr,
-                                 .list_xattr = job_list_xattr,
-                                 .open = open_job,
-                                 .read = job_read,
-                                 .write = job_write,
-                                 .end = end_job,
-                                 .poll = job_poll};
+static const struct file_ops ops_job = {.skips = FILE_SKIPS_CUT_AT_WRITE | FILE_SKIPS_ONCE_AT_END |
+                                                 FILE_SKIPS_OPENER_AT_END,
+                                        .asks = job_asks,
+                                        .attr = job_attr,
+                                        .xattr = job_xattr,
+                                        .list_xattr = job_list_xattr,
+                                        .open = open_job,
+                                        .read = job_read,
+                                        .write = job_write,
+                                        .end = end_job,
+                                        .poll = job_poll};
 
 /* ---- Folders ---- */
 
@@ -278,20 +274,32 @@ static bool top_asks(const struct fs *fs, const struct fuse_in_header *head, str
 
 #define FOLDER .open = open_folder, .read = listing_read
 
-const struct file_ops ops_folder = {FOLDER};
-const struct file_ops ops_log = {FOLDER, .asks = stream_asks};
-const struct file_ops ops_since = {FOLDER, .lookup = since_lookup};
-const struct file_ops ops_parts = {FOLDER, .lookup = parts_lookup, .list = listing_add_parts};
-const struct file_ops ops_cluster = {FOLDER, .rmdir = admin_remove, .list = listing_add_members};
-const struct file_ops ops_top = {FOLDER, .asks = top_asks, .mkdir = admin_create_log, .rmdir = admin_remove_log,
-                                 .list = listing_add_top};
-const struct file_ops ops_readers = {.lookup = readers_lookup,
-                                     .mkdir = create_reader,
-                                     .rmdir = remove_reader,
-                                     .list = listing_add_readers,
-                                     .open = open_readers,
-                                     .read = listing_read};
+static const struct file_ops ops_folder = {FOLDER};
+static const struct file_ops ops_log = {FOLDER, .asks = stream_asks};
+static const struct file_ops ops_since = {FOLDER, .lookup = since_lookup};
+static const struct file_ops ops_parts = {FOLDER, .lookup = parts_lookup, .list = listing_add_parts};
+static const struct file_ops ops_cluster = {FOLDER, .rmdir = admin_remove, .list = listing_add_members};
+static const struct file_ops ops_top = {FOLDER, .asks = top_asks, .mkdir = admin_create_log, .rmdir = admin_remove_log,
+                                        .list = listing_add_top};
+static const struct file_ops ops_readers = {.lookup = readers_lookup,
+                                            .mkdir = create_reader,
+                                            .rmdir = remove_reader,
+                                            .list = listing_add_readers,
+                                            .open = open_readers,
+                                            .read = listing_read};
 /* In these two, a creation appends nothing yet. */
-const struct file_ops ops_due = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .create = due_create};
-const struct file_ops ops_records = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .lookup = records_lookup,
-                                     .create = claim_create, .list = listing_add_records};
+static const struct file_ops ops_due = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .create = due_create};
+static const struct file_ops ops_records = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .lookup = records_lookup,
+                                            .create = claim_create, .list = listing_add_records};
+
+const struct file_ops *const file_table[OPS_COUNT] = {
+	[OPS_NONE] = &ops_none,         [OPS_FOLDER] = &ops_folder,   [OPS_TOP] = &ops_top,
+	[OPS_LOG] = &ops_log,           [OPS_RECORDS] = &ops_records, [OPS_PARTS] = &ops_parts,
+	[OPS_SINCE] = &ops_since,       [OPS_DUE] = &ops_due,         [OPS_READERS] = &ops_readers,
+	[OPS_CLUSTER] = &ops_cluster,   [OPS_TEXT] = &ops_text,       [OPS_SETTING] = &ops_setting,
+	[OPS_DRAFT] = &ops_draft,       [OPS_HOLDERS] = &ops_holders, [OPS_SKIP] = &ops_skip,
+	[OPS_APPEND] = &ops_append,     [OPS_LINES] = &ops_lines,     [OPS_CLAIM] = &ops_claim,
+	[OPS_DUE_FILE] = &ops_due_file, [OPS_RECORD] = &ops_record,   [OPS_STREAM] = &ops_stream,
+	[OPS_PART] = &ops_part,         [OPS_FOLLOW] = &ops_follow,   [OPS_JOB] = &ops_job,
+	[OPS_KEYS] = &ops_keys,         [OPS_KEY] = &ops_key,
+};

@@ -51,7 +51,8 @@ struct file_ops {
 	void (*rename)(struct fs *fs, fuse_req_t req, uint64_t folder, const char *from, const char *to, bool replaces);
 	/* Adds a folder's entries from that number on (listing.c). NULL: those of the rows. */
 	void (*list)(struct listing *listing, uint64_t number);
-	/* The kernel has forgotten lookups of the node. There is no request, and no check. May be NULL. */
+	/* The kernel has taken the node from a lookup; it has forgotten so many lookups. No check. May be NULL. */
+	void (*looked_up)(struct fs *fs, uint64_t node);
 	void (*forget)(struct fs *fs, uint64_t node, uint64_t count);
 
 	/* ---- Attributes ---- */
@@ -92,14 +93,21 @@ struct file_ops {
 	void (*flock)(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file, int operation);
 };
 
-/* keys/operations.c has the last two, and file.c the others. */
-extern const struct file_ops ops_none, ops_folder, ops_top, ops_log, ops_records, ops_parts, ops_since, ops_due,
-	ops_readers, ops_cluster, ops_text, ops_setting, ops_draft, ops_holders, ops_skip, ops_append, ops_lines,
-	ops_claim, ops_due_file, ops_record, ops_stream, ops_part, ops_follow, ops_job, ops_keys, ops_key;
+/* All operations. The mount gets this table as fs->ops, and the shared code reaches a kind of file only through that. */
+extern const struct file_ops *const file_table[OPS_COUNT];
+extern const struct file_ops ops_keys, ops_key; /* of keys/operations.c */
 
-/* The operations of a node; ops_none if the id is none of ours. */
-const struct file_ops *node_ops(uint64_t id);
+/* The operations of a node; none if the id is not one of ours. */
+static inline const struct file_ops *node_ops(const struct fs *fs, uint64_t id)
+{
+	return fs->ops[node_kind(id) == NODE_NONE ? OPS_NONE : node_type(node_kind(id))->ops];
+}
+
 /* A takes_attributes for all callers. */
-bool file_takes_attributes(const struct fs *fs, fuse_req_t req, uint64_t node);
+static inline bool file_takes_attributes(const struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	(void)fs, (void)req, (void)node;
+	return true;
+}
 
 #endif

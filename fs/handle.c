@@ -1,22 +1,13 @@
 #include "fs/private.h"
 
-#include "fs/locks/locks.h"
-
 #include <errno.h>
 #include <stdlib.h>
 
-static const struct handle_type *const types[] = {&handle_append,      &handle_lines,           &handle_claim,
-                                                  &handle_reader,      &handle_follow,          &handle_text,
-                                                  &handle_draft,       &handle_seekable_reader, &handle_take_job,
-                                                  &handle_pending_job, &handle_job_opening,     &handle_newer_text,
-                                                  &handle_key,         &handle_keys};
-
-static const struct handle_type *find_type(uint32_t kind)
+static const struct handle_type *find_type(const struct handle_type *const *types, uint32_t kind)
 {
-	for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-		if (types[i]->kind == kind)
-			return types[i];
-	return NULL;
+	while (*types != NULL && (*types)->kind != kind)
+		types++;
+	return *types;
 }
 
 static uint32_t number_of(const struct handle *handle)
@@ -99,8 +90,10 @@ void handle_destroy(struct handle *handle)
 		return;
 	struct fs *const fs = handle->fs;
 	const uint32_t number = number_of(handle);
+	const struct handle_type *const type = handle->type;
 	drop(handle);
-	locks_end_handle(fs, number + UINT64_C(1));
+	if (type->destroyed != NULL)
+		type->destroyed(fs, number + UINT64_C(1));
 	keep_give(&fs->keep, number);
 }
 
@@ -156,10 +149,10 @@ int handle_save_all(struct fs *fs)
 	return rc != 0 ? rc : writers_save(fs);
 }
 
-static int load(struct fs *fs, uint32_t number)
+static int load(struct fs *fs, const struct handle_type *const *types, uint32_t number)
 {
 	struct keep_file *const kept = &fs->keep.files[number];
-	const struct handle_type *const type = find_type(kept->type);
+	const struct handle_type *const type = find_type(types, kept->type);
 	struct handle *handle;
 	char *bytes = NULL;
 	int rc = type == NULL ? -EPROTO : make(fs, number, type, &handle);
@@ -173,10 +166,10 @@ static int load(struct fs *fs, uint32_t number)
 	return rc;
 }
 
-int handle_load_all(struct fs *fs)
+int handle_load_all(struct fs *fs, const struct handle_type *const *types)
 {
 	int rc = 0;
 	for (uint32_t number = 0; number < fs->keep.head->file_end && rc == 0; number++)
-		rc = fs->keep.files[number].type == 0 ? 0 : load(fs, number);
+		rc = fs->keep.files[number].type == 0 ? 0 : load(fs, types, number);
 	return rc != 0 ? rc : writers_load(fs);
 }

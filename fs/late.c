@@ -1,12 +1,12 @@
 #include "fs/late.h"
 
-#include "fs/keys/keys.h"
-#include "fs/parked.h"
+#include "fs/core/raw.h"
 
 #include <linux/fuse.h>
+#include <stdlib.h>
 
 struct follower {
-	struct parked parked;
+	struct wait wait;
 	uint64_t number; /* of the newest change that it waits for */
 	uint64_t deadline_ms;
 	uid_t user;
@@ -24,7 +24,14 @@ void late_end(struct fs *fs, struct late *late)
 		return;
 	TAILQ_REMOVE(&fs->lates, late, link);
 	late->number = 0;
-	session_resume_soon(fs);
+	for (struct wait *wait = TAILQ_FIRST(&fs->followers); wait != NULL; wait = TAILQ_NEXT(wait, in_queue))
+		wait_set_deadline(wait, 0);
+}
+
+void late_await(struct wait *wait, struct fs *fs, const struct wait_type *type)
+{
+	wait_begin(wait, fs, type);
+	wait_join(wait, &fs->followers);
 }
 
 uint64_t late_newest(const struct fs *fs)
@@ -47,35 +54,40 @@ static bool binds(const struct fs *fs, uint64_t number, uid_t user, const uint32
 	return false;
 }
 
-static enum parked_turn turn(const struct parked *parked, uint64_t now_ms)
+static void follow_up(struct wait *wait)
 {
-	const struct follower *const follower = (const struct follower *)parked;
-	const bool waits = parked->pending.req != NULL && now_ms < follower->deadline_ms &&
-	                   binds(parked->pending.fs, follower->number, follower->user, NULL);
-	return waits ? PARKED_WAITS : PARKED_GOES_ON;
+	struct follower *const follower = CONTAINER_OF(wait, struct follower, wait);
+	if (wait->req != NULL && uv_now(wait->fs->timers.loop) < follower->deadline_ms &&
+	    binds(wait->fs, follower->number, follower->user, NULL)) {
+		wait_set_deadline(wait, follower->deadline_ms);
+		return;
+	}
+	wait_replay(wait, wait_take(wait), raw_serve);
+	free(follower);
 }
+
+static const struct wait_type follower_wait = {.due = follow_up, .aborted = follow_up};
 
 static bool holds(struct fs *fs, fuse_req_t req, const uint32_t *log, uint64_t deadline_ms)
 {
 	const uid_t user = fuse_req_ctx(req)->uid;
-	keys_begin_due(fs);
-	if (!binds(fs, fs->late_count, user, log) || parked_was(fs) || fs->draining)
+	if (!binds(fs, fs->late_count, user, log) || wait_was_parked(fs) || fs->draining)
 		return false;
-	const bool fits = parked_has_room(fs) || ((const struct fuse_in_header *)fs->at_hand)->len <= LATE_SMALL_SIZE;
-	struct follower *const follower = fits ? parked_create(fs, sizeof *follower) : NULL;
+	const bool fits = raw_size(fs) <= LATE_SMALL_SIZE || wait_has_room(fs, WAIT_PARKED, user, raw_size(fs));
+	struct follower *const follower = fits ? malloc(sizeof *follower) : NULL;
 	if (follower == NULL)
 		return false;
-	follower->parked.turn = turn;
-	follower->number = fs->late_count;
-	follower->deadline_ms = deadline_ms;
-	follower->user = user;
-	parked_start(&follower->parked, fs, req);
+	*follower = (struct follower){.number = fs->late_count, .deadline_ms = deadline_ms, .user = user};
+	follower->wait.closes = ((const struct fuse_in_header *)fs->at_hand)->opcode == FUSE_FLUSH;
+	late_await(&follower->wait, fs, &follower_wait);
+	wait_set_deadline(&follower->wait, deadline_ms);
+	wait_park(&follower->wait, req);
 	return true;
 }
 
 bool late_holds_change(struct fs *fs, fuse_req_t req)
 {
-	return holds(fs, req, NULL, UINT64_MAX);
+	return holds(fs, req, NULL, TIMER_NEVER);
 }
 
 /* Whether it shows a log's records or settings. keys/ has rule 1. */
@@ -88,8 +100,6 @@ static bool shows_log(enum node_kind kind)
 
 bool late_holds_read(struct fs *fs, fuse_req_t req, uint64_t node)
 {
-	if (TAILQ_EMPTY(&fs->lates))
-		return false;
 	const uint32_t log = shows_log(node_kind(node)) ? node_log(&fs->keep, node) : UINT32_MAX;
 	return holds(fs, req, &log, uv_now(fs->poll.loop) + LATE_READ_MS);
 }

@@ -22,6 +22,8 @@
 
 struct fs;
 struct fuse_req;
+struct wait;
+struct wait_type;
 
 /* All zero has not begun. */
 struct late {
@@ -38,8 +40,11 @@ void late_end(struct fs *fs, struct late *late);
 /* The number of the newest change under way, or 0; and whether that one or an older one still is. */
 uint64_t late_newest(const struct fs *fs);
 bool late_goes_on(const struct fs *fs, uint64_t number);
+/* Begins a wait whose due() is called whenever a late change has ended. */
+void late_await(struct wait *wait, struct fs *fs, const struct wait_type *type);
 
-/* Rule 3, for the request at hand. True: it waits, and is served again from its start. */
+/* Rule 3, for the request at hand. True: it waits, and is served again from its start. Call
+ * keys_begin_due first, so that removals which are due count. */
 bool late_holds_change(struct fs *fs, struct fuse_req *req);
 bool late_holds_read(struct fs *fs, struct fuse_req *req, uint64_t node);
 

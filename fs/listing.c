@@ -207,7 +207,7 @@ static void list(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	if (number == 1 && add(&listing, "..", parent(listing.log.id, folder), 1))
 		number = 2;
 	if (number >= 2)
-		(node_ops(folder)->list != NULL ? node_ops(folder)->list : add_named)(&listing, number);
+		(node_ops(fs, folder)->list != NULL ? node_ops(fs, folder)->list : add_named)(&listing, number);
 	if (listing.is_answered)
 		return;
 	if (listing.error != 0)

@@ -1,6 +1,5 @@
 #include "fs/node.h"
 
-#include "fs/file.h"
 #include "fs/mount/keep.h"
 #include "service/service.h"
 
@@ -12,10 +11,10 @@
 #define ALWAYS 3600
 
 /* A row's mode and operations. */
-#define FOLDER(ops) (S_IFDIR | 0755), &(ops)
-#define LINK (S_IFLNK | 0777), &ops_none
-#define WRITABLE(ops) (S_IFREG | 0644), &(ops)
-#define READABLE(ops) (S_IFREG | 0444), &(ops)
+#define FOLDER(ops) (S_IFDIR | 0755), (ops)
+#define LINK (S_IFLNK | 0777), OPS_NONE
+#define WRITABLE(ops) (S_IFREG | 0644), (ops)
+#define READABLE(ops) (S_IFREG | 0444), (ops)
 
 #define PAGE 4096u
 /* Writers that ask for st_blksize write as many whole lines at once, and less than a record may have. */
@@ -54,88 +53,88 @@ enum {
 #pragma GCC diagnostic error "-Woverride-init"
 
 #define FLAG(kind, folder, entry_s)                                                                                    \
-	folder, WRITABLE(ops_setting), AUTH_READ, AUTH_ADMIN, false, entry_s, 0, PAGE, .flag = SERVICE_##kind
+	folder, WRITABLE(OPS_SETTING), AUTH_READ, AUTH_ADMIN, false, entry_s, 0, PAGE, .flag = SERVICE_##kind
 #define LOG_FLAG(kind, field, ...) [NODE_##kind] = {#field, FLAG(kind, NODE_LOG, ALWAYS)},
 #define READER_FLAG(kind, field, ...) [NODE_##kind] = {#field, FLAG(kind, NODE_READER, 1)},
 
 static const struct node_type types[NODE_KIND_LIMIT] = {
-	[NODE_ROOT] = {"/", NODE_NONE, FOLDER(ops_top), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
+	[NODE_ROOT] = {"/", NODE_NONE, FOLDER(OPS_TOP), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_APPEND_LINK] = {"append", NODE_ROOT, LINK, AUTH_PRODUCE, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_RECORDS_LINK] = {"records", NODE_ROOT, LINK, AUTH_READ, AUTH_ADMIN, false, ALWAYS, ALWAYS, PAGE},
 	[NODE_LEADER] = {"leader", NODE_ROOT, LINK, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
 	[NODE_SELF] = {"self", NODE_ROOT, LINK, AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_ACL] = {AUTH_ACL_KEY, NODE_ROOT, WRITABLE(ops_draft), AUTH_OBSERVE, AUTH_ADMIN,
-	              false, ALWAYS, 0, PAGE, .closed = true},
-	[NODE_LOG] = {"log", NODE_ROOT, FOLDER(ops_log), AUTH_READ, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
-	[NODE_APPEND] = {"append", NODE_LOG, WRITABLE(ops_append), AUTH_PRODUCE, AUTH_PRODUCE,
-	                 true, 0, ALWAYS, WRITE_BLOCK},
-	[NODE_LINES] = {"lines", NODE_LOG, WRITABLE(ops_lines), AUTH_PRODUCE, AUTH_PRODUCE,
-	                true, 0, ALWAYS, WRITE_BLOCK},
-	[NODE_RECORDS] = {"records", NODE_LOG, FOLDER(ops_records), AUTH_READ, AUTH_PRODUCE, false, ALWAYS, 1, PAGE},
-	[NODE_RECORD] = {NULL, NODE_RECORDS, READABLE(ops_record), AUTH_READ, AUTH_PRODUCE, false, 1, ALWAYS, PAGE},
-	[NODE_CLAIM] = {NULL, NODE_RECORDS, WRITABLE(ops_claim), AUTH_READ, AUTH_PRODUCE, false, 0, 0, RECORD_BLOCK},
-	[NODE_STREAM] = {"stream", NODE_LOG, READABLE(ops_stream), AUTH_READ, AUTH_ADMIN, false, 0, 0, READ_BLOCK},
-	[NODE_FOLLOW] = {"follow", NODE_LOG, READABLE(ops_follow), AUTH_READ, AUTH_ADMIN,
-	                 false, ALWAYS, ALWAYS, READ_BLOCK},
-	[NODE_FIRST] = {"first", NODE_LOG, WRITABLE(ops_setting), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_NEXT] = {"next", NODE_LOG, READABLE(ops_text), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_RETENTION] = {"retention", NODE_LOG, WRITABLE(ops_draft), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_CLUSTER] = {"cluster", NODE_ROOT, FOLDER(ops_cluster), AUTH_OBSERVE, AUTH_ADMIN,
-	                  false, ALWAYS, ALWAYS, PAGE},
-	[NODE_MEMBER] = {NULL, NODE_CLUSTER, FOLDER(ops_folder), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_MEMBER_ID] = {"id", NODE_MEMBER, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_MEMBER_ADDRESS] = {"address", NODE_MEMBER, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN,
-	                         false, 0, 0, PAGE},
-	[NODE_MEMBER_ROLE] = {"role", NODE_MEMBER, WRITABLE(ops_setting), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_MEMBER_STATE] = {"state", NODE_MEMBER, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_MEMBER_MATCH] = {"match", NODE_MEMBER, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_MEMBER_LAG] = {"lag", NODE_MEMBER, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_STATUS] = {"status", NODE_ROOT, FOLDER(ops_folder), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
-	[NODE_HEALTH] = {"health", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_METRICS] = {"metrics", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_VERSION] = {"version", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_CONFIG] = {"config", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_TERM] = {"term", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_COMMIT] = {"commit", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_READERS] = {"readers", NODE_LOG, FOLDER(ops_readers), AUTH_READ, AUTH_CONSUME, false, ALWAYS, 1, PAGE},
-	[NODE_READER] = {NULL, NODE_READERS, FOLDER(ops_folder), AUTH_READ, AUTH_ADMIN, false, 1, 1, PAGE},
-	[NODE_READER_FOLLOW] = {"follow", NODE_READER, READABLE(ops_follow), AUTH_CONSUME, AUTH_ADMIN,
-	                        false, 1, ALWAYS, READ_BLOCK},
-	[NODE_READER_OFFSET] = {"offset", NODE_READER, WRITABLE(ops_setting), AUTH_READ, AUTH_CONSUME,
-	                        false, 1, 0, PAGE},
-	[NODE_READER_LAG] = {"lag", NODE_READER, READABLE(ops_text), AUTH_READ, AUTH_ADMIN, false, 1, 0, PAGE},
-	[NODE_PARTS] = {"parts", NODE_LOG, FOLDER(ops_parts), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 1, PAGE},
-	[NODE_PART] = {NULL, NODE_PARTS, READABLE(ops_part), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, READ_BLOCK},
-	[NODE_SINCE] = {"since", NODE_LOG, FOLDER(ops_since), AUTH_READ, AUTH_ADMIN, false, ALWAYS, ALWAYS, PAGE},
+	[NODE_ACL] = {AUTH_ACL_KEY, NODE_ROOT, WRITABLE(OPS_DRAFT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE,
+                      .closed = true},
+	[NODE_LOG] = {"log", NODE_ROOT, FOLDER(OPS_LOG), AUTH_READ, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
+	[NODE_APPEND] = {"append", NODE_LOG, WRITABLE(OPS_APPEND), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
+                         WRITE_BLOCK},
+	[NODE_LINES] = {"lines", NODE_LOG, WRITABLE(OPS_LINES), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
+                        WRITE_BLOCK},
+	[NODE_RECORDS] = {"records", NODE_LOG, FOLDER(OPS_RECORDS), AUTH_READ, AUTH_PRODUCE, false, ALWAYS, 1, PAGE},
+	[NODE_RECORD] = {NULL, NODE_RECORDS, READABLE(OPS_RECORD), AUTH_READ, AUTH_PRODUCE, false, 1, ALWAYS, PAGE},
+	[NODE_CLAIM] = {NULL, NODE_RECORDS, WRITABLE(OPS_CLAIM), AUTH_READ, AUTH_PRODUCE, false, 0, 0, RECORD_BLOCK},
+	[NODE_STREAM] = {"stream", NODE_LOG, READABLE(OPS_STREAM), AUTH_READ, AUTH_ADMIN, false, 0, 0, READ_BLOCK},
+	[NODE_FOLLOW] = {"follow", NODE_LOG, READABLE(OPS_FOLLOW), AUTH_READ, AUTH_ADMIN, false, ALWAYS, ALWAYS,
+                         READ_BLOCK},
+	[NODE_FIRST] = {"first", NODE_LOG, WRITABLE(OPS_SETTING), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_NEXT] = {"next", NODE_LOG, READABLE(OPS_TEXT), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_RETENTION] = {"retention", NODE_LOG, WRITABLE(OPS_DRAFT), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_CLUSTER] = {"cluster", NODE_ROOT, FOLDER(OPS_CLUSTER), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, ALWAYS,
+                          PAGE},
+	[NODE_MEMBER] = {NULL, NODE_CLUSTER, FOLDER(OPS_FOLDER), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_ID] = {"id", NODE_MEMBER, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_ADDRESS] = {"address", NODE_MEMBER, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0,
+                                 PAGE},
+	[NODE_MEMBER_ROLE] = {"role", NODE_MEMBER, WRITABLE(OPS_SETTING), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_STATE] = {"state", NODE_MEMBER, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_MATCH] = {"match", NODE_MEMBER, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_LAG] = {"lag", NODE_MEMBER, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_STATUS] = {"status", NODE_ROOT, FOLDER(OPS_FOLDER), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
+	[NODE_HEALTH] = {"health", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_METRICS] = {"metrics", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_VERSION] = {"version", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_CONFIG] = {"config", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_TERM] = {"term", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_COMMIT] = {"commit", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_READERS] = {"readers", NODE_LOG, FOLDER(OPS_READERS), AUTH_READ, AUTH_CONSUME, false, ALWAYS, 1, PAGE},
+	[NODE_READER] = {NULL, NODE_READERS, FOLDER(OPS_FOLDER), AUTH_READ, AUTH_ADMIN, false, 1, 1, PAGE},
+	[NODE_READER_FOLLOW] = {"follow", NODE_READER, READABLE(OPS_FOLLOW), AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS,
+                                READ_BLOCK},
+	[NODE_READER_OFFSET] = {"offset", NODE_READER, WRITABLE(OPS_SETTING), AUTH_READ, AUTH_CONSUME, false, 1, 0,
+                                PAGE},
+	[NODE_READER_LAG] = {"lag", NODE_READER, READABLE(OPS_TEXT), AUTH_READ, AUTH_ADMIN, false, 1, 0, PAGE},
+	[NODE_PARTS] = {"parts", NODE_LOG, FOLDER(OPS_PARTS), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 1, PAGE},
+	[NODE_PART] = {NULL, NODE_PARTS, READABLE(OPS_PART), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, READ_BLOCK},
+	[NODE_SINCE] = {"since", NODE_LOG, FOLDER(OPS_SINCE), AUTH_READ, AUTH_ADMIN, false, ALWAYS, ALWAYS, PAGE},
 	[NODE_READER_TAKE] = {"take", NODE_READER, LINK, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS, PAGE},
 	[NODE_READER_PENDING] = {"pending", NODE_READER, LINK, AUTH_CONSUME, AUTH_ADMIN, false, 1, ALWAYS, PAGE},
-	[NODE_TAKE_JOB] = {NULL, NODE_READER, WRITABLE(ops_job), AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
-	[NODE_PENDING_JOB] = {NULL, NODE_READER, WRITABLE(ops_job), AUTH_CONSUME, AUTH_CONSUME,
-	                      false, 1, 0, PENDING_BLOCK},
-	[NODE_READER_DELIVERY] = {"delivery", NODE_READER, WRITABLE(ops_draft), AUTH_READ, AUTH_CONSUME,
-	                          false, 1, 0, PAGE},
-	[NODE_READER_HOLDERS] = {"holders", NODE_READER, READABLE(ops_holders), AUTH_READ, AUTH_ADMIN,
-	                         false, 1, 0, PAGE},
-	[NODE_READER_SKIPPED] = {"skipped", NODE_READER, READABLE(ops_text), AUTH_READ, AUTH_ADMIN, false, 1, 0, PAGE},
-	[NODE_LEVEL] = {"level", NODE_STATUS, WRITABLE(ops_setting), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
-	[NODE_MEMBER_VERSION] = {"version", NODE_MEMBER, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN,
-	                         false, 0, 0, PAGE},
-	[NODE_READER_FAILING] = {"failing", NODE_READER, READABLE(ops_holders), AUTH_READ, AUTH_ADMIN,
-	                         false, 1, 0, PAGE},
-	[NODE_READER_SKIP] = {"skip", NODE_READER, WRITABLE(ops_skip), AUTH_READ, AUTH_CONSUME, false, 1, 0, PAGE},
-	[NODE_KEYS] = {"keys", NODE_LOG, FOLDER(ops_keys), AUTH_READ, AUTH_PRODUCE, true, ALWAYS, 0, PAGE},
-	[NODE_KEY] = {NULL, NODE_KEYS, WRITABLE(ops_key), AUTH_READ, AUTH_PRODUCE, false, 0, 0, KEY_BLOCK},
-	[NODE_COMPRESSION] = {"compression", NODE_STATUS, WRITABLE(ops_setting), AUTH_OBSERVE, AUTH_ADMIN,
-	                      false, 0, 0, PAGE},
-	[NODE_LOCKS] = {"locks", NODE_LOG, READABLE(ops_holders), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
-	[NODE_DUE] = {"due", NODE_LOG, FOLDER(ops_due), AUTH_PRODUCE, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
-	[NODE_DUE_FILE] = {NULL, NODE_DUE, WRITABLE(ops_due_file), AUTH_PRODUCE, AUTH_PRODUCE,
-	                   true, 0, ALWAYS, WRITE_BLOCK},
-	[NODE_READER_WAITING] = {"waiting", NODE_READER, READABLE(ops_holders), AUTH_READ, AUTH_ADMIN,
-	                         false, 1, 0, PAGE},
-	[NODE_READER_WAKE] = {"wake", NODE_READER, WRITABLE(ops_skip), AUTH_READ, AUTH_CONSUME, false, 1, 0, PAGE},
-	[NODE_ERRORS] = {"errors", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, 0, PAGE},
-	[NODE_HELP] = {"help", NODE_STATUS, READABLE(ops_text), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, 0, PAGE},
+	[NODE_TAKE_JOB] = {NULL, NODE_READER, WRITABLE(OPS_JOB), AUTH_CONSUME, AUTH_CONSUME, false, 1, 0, PAGE},
+	[NODE_PENDING_JOB] = {NULL, NODE_READER, WRITABLE(OPS_JOB), AUTH_CONSUME, AUTH_CONSUME, false, 1, 0,
+                              PENDING_BLOCK},
+	[NODE_READER_DELIVERY] = {"delivery", NODE_READER, WRITABLE(OPS_DRAFT), AUTH_READ, AUTH_CONSUME, false, 1, 0,
+                                  PAGE},
+	[NODE_READER_HOLDERS] = {"holders", NODE_READER, READABLE(OPS_HOLDERS), AUTH_READ, AUTH_ADMIN, false, 1, 0,
+                                 PAGE},
+	[NODE_READER_SKIPPED] = {"skipped", NODE_READER, READABLE(OPS_TEXT), AUTH_READ, AUTH_ADMIN, false, 1, 0, PAGE},
+	[NODE_LEVEL] = {"level", NODE_STATUS, WRITABLE(OPS_SETTING), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0, PAGE},
+	[NODE_MEMBER_VERSION] = {"version", NODE_MEMBER, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0,
+                                 PAGE},
+	[NODE_READER_FAILING] = {"failing", NODE_READER, READABLE(OPS_HOLDERS), AUTH_READ, AUTH_ADMIN, false, 1, 0,
+                                 PAGE},
+	[NODE_READER_SKIP] = {"skip", NODE_READER, WRITABLE(OPS_SKIP), AUTH_READ, AUTH_CONSUME, false, 1, 0, PAGE},
+	[NODE_KEYS] = {"keys", NODE_LOG, FOLDER(OPS_KEYS), AUTH_READ, AUTH_PRODUCE, true, ALWAYS, 0, PAGE},
+	[NODE_KEY] = {NULL, NODE_KEYS, WRITABLE(OPS_KEY), AUTH_READ, AUTH_PRODUCE, false, 0, 0, KEY_BLOCK},
+	[NODE_COMPRESSION] = {"compression", NODE_STATUS, WRITABLE(OPS_SETTING), AUTH_OBSERVE, AUTH_ADMIN, false, 0, 0,
+                              PAGE},
+	[NODE_LOCKS] = {"locks", NODE_LOG, READABLE(OPS_HOLDERS), AUTH_READ, AUTH_ADMIN, false, ALWAYS, 0, PAGE},
+	[NODE_DUE] = {"due", NODE_LOG, FOLDER(OPS_DUE), AUTH_PRODUCE, AUTH_PRODUCE, true, ALWAYS, ALWAYS, PAGE},
+	[NODE_DUE_FILE] = {NULL, NODE_DUE, WRITABLE(OPS_DUE_FILE), AUTH_PRODUCE, AUTH_PRODUCE, true, 0, ALWAYS,
+                           WRITE_BLOCK},
+	[NODE_READER_WAITING] = {"waiting", NODE_READER, READABLE(OPS_HOLDERS), AUTH_READ, AUTH_ADMIN, false, 1, 0,
+                                 PAGE},
+	[NODE_READER_WAKE] = {"wake", NODE_READER, WRITABLE(OPS_SKIP), AUTH_READ, AUTH_CONSUME, false, 1, 0, PAGE},
+	[NODE_ERRORS] = {"errors", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, 0, PAGE},
+	[NODE_HELP] = {"help", NODE_STATUS, READABLE(OPS_TEXT), AUTH_OBSERVE, AUTH_ADMIN, true, ALWAYS, 0, PAGE},
 	[NODE_LOG_HELP] = {"help", NODE_LOG, LINK, AUTH_READ, AUTH_ADMIN, true, ALWAYS, ALWAYS, PAGE},
 	[NODE_READER_HELP] = {"help", NODE_READER, LINK, AUTH_READ, AUTH_ADMIN, false, 1, ALWAYS, PAGE},
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
@@ -144,12 +143,6 @@ const struct node_type *node_type(enum node_kind kind)
 {
 	assert(kind > NODE_NONE && kind < NODE_KIND_LIMIT);
 	return &types[kind];
-}
-
-const struct file_ops *node_ops(uint64_t id)
-{
-	const enum node_kind kind = node_kind(id);
-	return kind == NODE_NONE ? &ops_none : types[kind].ops;
 }
 
 /* What the number's field of an id holds. */

@@ -24,7 +24,6 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-struct file_ops;
 struct keep;
 
 /* The kernel keeps these numbers while a mount goes from one version of clogd to the next: a new kind comes last. */
@@ -74,7 +73,7 @@ enum node_kind {
 	NODE_SINCE,       /* its files are streams */
 	NODE_READER_TAKE, /* links to jobs */
 	NODE_READER_PENDING,
-	NODE_TAKE_JOB, /* number: a slot (files/job.h) above the 32 bits of the reader's id */
+	NODE_TAKE_JOB, /* number: a slot (jobs/job.h) above the 32 bits of the reader's id */
 	NODE_PENDING_JOB,
 	NODE_READER_DELIVERY,
 	NODE_READER_HOLDERS,
@@ -106,12 +105,43 @@ _Static_assert(NODE_COMPRESSION == 56 && NODE_READER_HELP == 71,
 #define NODE_KIND_BITS 6
 #define NODE_NUMBER_MAX (UINT64_MAX >> (NODE_KIND_BITS + 1)) /* of an extended kind: NODE_KIND_BITS bits less */
 
+/* The sets of operations that kinds share: indexes into file_table (file.h). */
+enum node_ops {
+	OPS_NONE,
+	OPS_FOLDER,
+	OPS_TOP,
+	OPS_LOG,
+	OPS_RECORDS,
+	OPS_PARTS,
+	OPS_SINCE,
+	OPS_DUE,
+	OPS_READERS,
+	OPS_CLUSTER,
+	OPS_TEXT,
+	OPS_SETTING,
+	OPS_DRAFT,
+	OPS_HOLDERS,
+	OPS_SKIP,
+	OPS_APPEND,
+	OPS_LINES,
+	OPS_CLAIM,
+	OPS_DUE_FILE,
+	OPS_RECORD,
+	OPS_STREAM,
+	OPS_PART,
+	OPS_FOLLOW,
+	OPS_JOB,
+	OPS_KEYS,
+	OPS_KEY,
+	OPS_COUNT,
+};
+
 /* What is the same for all nodes of a kind. */
 struct node_type {
 	const char *name;        /* in its folder; NULL where the number makes the name */
 	enum node_kind folder;   /* that holds it */
 	mode_t mode;             /* its type, and the most that anyone may: access_mode has what it is shown with */
-	const struct file_ops *ops; /* see file.h */
+	enum node_ops ops;       /* what it can do */
 	enum auth_action action; /* that looking it up, asking for its attributes and opening it to read are */
 	enum auth_action change; /* that writing to it is, or making and removing something in it */
 	bool common;             /* whoever may do any action may look it up and open it to read */

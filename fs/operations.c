@@ -5,12 +5,13 @@
  * files of the mount and for ever; but for those that mean what is true: no access (the kernel checks modes itself),
  * no lseek (there are no holes), no POSIX locks (the kernel's own, of this machine). */
 #include "fs/caveats.h"
+#include "fs/core/raw.h"
 #include "fs/file.h"
 #include "fs/files/mapped.h"
 #include "fs/files/stream_inode.h"
 #include "fs/inotify/inotify.h"
+#include "fs/keys/keys.h"
 #include "fs/locks/locks.h"
-#include "fs/mount/connection.h"
 #include "fs/refuse.h"
 
 #include <errno.h>
@@ -24,9 +25,9 @@ static struct fs *fs_of(fuse_req_t req)
 	return fuse_req_userdata(req);
 }
 
-static bool skips(fuse_ino_t node, enum file_skip check)
+static bool skips(fuse_req_t req, fuse_ino_t node, enum file_skip check)
 {
-	return (node_ops(node)->skips & check) != 0;
+	return (node_ops(fs_of(req), node)->skips & check) != 0;
 }
 
 /* ---- Checks: each answers the request where it returns false ---- */
@@ -53,7 +54,7 @@ static bool allowed(fuse_req_t req, fuse_ino_t node, struct auth_principal princ
 /* For requests that may come by a path: ESTALE makes the kernel walk it again, and find the log that has the name now. */
 static bool is_present(fuse_req_t req, fuse_ino_t node)
 {
-	return logs_present(fs_of(req), req, node, -ESTALE);
+	return presence_check(fs_of(req), req, node, -ESTALE);
 }
 
 static bool caller_allowed(fuse_req_t req, fuse_ino_t node)
@@ -75,12 +76,12 @@ static bool is_open(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info
 /* Whether the user who opened the file may do that: what is done by an open file is done in that name. */
 static bool opener_allowed_to(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info *file, bool change)
 {
-	if (!is_open(req, node, file) || !logs_present(fs_of(req), req, node, -EIDRM))
+	if (!is_open(req, node, file) || !presence_check(fs_of(req), req, node, -EIDRM))
 		return false;
 	if (!handle_is_used_by(node_kind(node)))
 		return allowed(req, node, stream_inode_opener(fs_of(req), node, file->fh), change);
 	const struct handle *const handle = handle_of(fs_of(req), file);
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	return (ops->before_use == NULL || passes(req, ops->before_use(handle, &change))) &&
 	       allowed(req, node, handle->opener, change);
 }
@@ -99,13 +100,23 @@ static bool opener_allowed(fuse_req_t req, fuse_ino_t node, const struct fuse_fi
  * be done twice. */
 static bool is_first_time(fuse_req_t req)
 {
-	return passes(req, connection_resent(fs_of(req)) ? -ETIMEDOUT : 0);
+	return passes(req, raw_is_resent(fs_of(req)) ? -ETIMEDOUT : 0);
 }
 
 /* Whether a request that changes or acknowledges something overtakes no late change. If it would, it is served later. */
 static bool is_in_turn(fuse_req_t req)
 {
+	keys_begin_due(fs_of(req));
 	return !late_holds_change(fs_of(req), req);
+}
+
+/* Whether a request that only reads has to wait for a late change. It is then served later. */
+static bool is_held(fuse_req_t req, fuse_ino_t node)
+{
+	if (late_newest(fs_of(req)) == 0)
+		return false;
+	keys_begin_due(fs_of(req));
+	return late_holds_read(fs_of(req), req, node);
 }
 
 static bool may_take_effect(fuse_req_t req)
@@ -139,18 +150,18 @@ static void on_statfs(fuse_req_t req, fuse_ino_t node)
 
 static void on_lookup(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
-	if (inotify_lookup(req, folder, name) || late_holds_read(fs_of(req), req, folder))
+	if (inotify_lookup(req, folder, name) || is_held(req, folder))
 		return;
 	if (node_kind(folder) == NODE_ROOT && service_log_name_flaw(name, strlen(name)) == NULL)
-		logs_lookup(fs_of(req), req, name);
+		presence_lookup(fs_of(req), req, name);
 	else if (caller_allowed(req, folder))
 		tree_lookup(fs_of(req), req, folder, name);
 }
 
 static void on_forget(fuse_req_t req, fuse_ino_t node, uint64_t count)
 {
-	if (node_ops(node)->forget != NULL)
-		node_ops(node)->forget(fs_of(req), node, count);
+	if (node_ops(fs_of(req), node)->forget != NULL)
+		node_ops(fs_of(req), node)->forget(fs_of(req), node, count);
 	fuse_reply_none(req);
 }
 
@@ -172,9 +183,9 @@ static uint64_t owner_of(fuse_req_t req, fuse_ino_t folder, const char *name)
 static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode, struct fuse_file_info *file)
 {
 	const uint64_t node = owner_of(req, folder, name);
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	caveats_note_open(fs_of(req), req);
-	if (has(req, ops->create != NULL) && (skips(node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
+	if (has(req, ops->create != NULL) && (skips(req, node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
 	    caller_may_change(req, node))
 		ops->create(fs_of(req), req, node, name, mode, file);
 }
@@ -188,7 +199,7 @@ static void on_mknod(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t
 static void on_unlink(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
 	const uint64_t node = owner_of(req, folder, name);
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	if (!inotify_unlink(req, folder, name) && may_take_effect(req) && has(req, ops->unlink != NULL) &&
 	    caller_may_change(req, node))
 		ops->unlink(fs_of(req), req, node, name);
@@ -202,7 +213,7 @@ static bool may_change_folders(fuse_req_t req, fuse_ino_t folder)
 
 static void on_mkdir(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t mode)
 {
-	const struct file_ops *const ops = node_ops(folder);
+	const struct file_ops *const ops = node_ops(fs_of(req), folder);
 	(void)mode;
 	if (!inotify_mkdir(req, folder, name) && has(req, ops->mkdir != NULL) && may_change_folders(req, folder))
 		ops->mkdir(fs_of(req), req, folder, name);
@@ -210,7 +221,7 @@ static void on_mkdir(fuse_req_t req, fuse_ino_t folder, const char *name, mode_t
 
 static void on_rmdir(fuse_req_t req, fuse_ino_t folder, const char *name)
 {
-	const struct file_ops *const ops = node_ops(folder);
+	const struct file_ops *const ops = node_ops(fs_of(req), folder);
 	const bool is_fixed = node_find(node_kind(folder), name) != NODE_NONE;
 	if (!inotify_rmdir(req, folder, name) && has(req, ops->rmdir != NULL && !is_fixed) &&
 	    may_change_folders(req, folder))
@@ -220,8 +231,8 @@ static void on_rmdir(fuse_req_t req, fuse_ino_t folder, const char *name)
 static void on_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_ino_t to_folder, const char *to_name,
                       unsigned flags)
 {
-	const struct file_ops *const ops = node_ops(folder);
-	if (ops->rename == NULL || ops != node_ops(to_folder))
+	const struct file_ops *const ops = node_ops(fs_of(req), folder);
+	if (ops->rename == NULL || ops != node_ops(fs_of(req), to_folder))
 		reply_error(req, -EPERM);
 	else if (folder != to_folder)
 		reply_error(req, -EXDEV); /* mv then copies */
@@ -237,10 +248,9 @@ static void on_rename(fuse_req_t req, fuse_ino_t folder, const char *name, fuse_
  * do all else with it, too. The kernel does not tell the one from the other. keys/ is the exception. */
 static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	const struct file_ops *const ops = node_ops(node);
-	const bool unchecked = skips(node, FILE_SKIPS_CHECKS_AT_ATTR);
-	if (!passes(req, node_kind(node) == NODE_NONE ? -ESTALE : 0) || inotify_attr(req, node) ||
-	    late_holds_read(fs_of(req), req, node))
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
+	const bool unchecked = skips(req, node, FILE_SKIPS_CHECKS_AT_ATTR);
+	if (!passes(req, node_kind(node) == NODE_NONE ? -ESTALE : 0) || inotify_attr(req, node) || is_held(req, node))
 		return;
 	if (file != NULL && ops->file_attr != NULL) {
 		if (unchecked || opener_allowed(req, node, file))
@@ -252,7 +262,7 @@ static void on_getattr(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 
 static void on_setattr(fuse_req_t req, fuse_ino_t node, struct stat *attr, int set, struct fuse_file_info *file)
 {
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	if (!inotify_setattr(req, node) && is_in_turn(req) &&
 	    (file != NULL ? opener_allowed_to(req, node, file, true) : caller_may_change(req, node)) &&
 	    has(req, ops->setattr != NULL))
@@ -261,25 +271,25 @@ static void on_setattr(fuse_req_t req, fuse_ino_t node, struct stat *attr, int s
 
 static void on_listxattr(fuse_req_t req, fuse_ino_t node, size_t size)
 {
-	if (!skips(node, FILE_SKIPS_CALLER_AT_XATTR) && !caller_allowed(req, node))
+	if (!skips(req, node, FILE_SKIPS_CALLER_AT_XATTR) && !caller_allowed(req, node))
 		return;
-	if (node_ops(node)->list_xattr != NULL)
-		node_ops(node)->list_xattr(fs_of(req), req, node, size);
+	if (node_ops(fs_of(req), node)->list_xattr != NULL)
+		node_ops(fs_of(req), node)->list_xattr(fs_of(req), req, node, size);
 	else
 		reply_xattr(req, NULL, 0, size);
 }
 
 static void on_getxattr(fuse_req_t req, fuse_ino_t node, const char *name, size_t size)
 {
-	if (node_ops(node)->xattr == NULL)
+	if (node_ops(fs_of(req), node)->xattr == NULL)
 		reply_error(req, -ENODATA);
-	else if (skips(node, FILE_SKIPS_CALLER_AT_XATTR) || caller_allowed(req, node))
-		node_ops(node)->xattr(fs_of(req), req, node, name, size);
+	else if (skips(req, node, FILE_SKIPS_CALLER_AT_XATTR) || caller_allowed(req, node))
+		node_ops(fs_of(req), node)->xattr(fs_of(req), req, node, name, size);
 }
 
 static void on_setxattr(fuse_req_t req, fuse_ino_t node, const char *name, const char *value, size_t size, int flags)
 {
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	(void)name, (void)value, (void)size, (void)flags;
 	if (ops->takes_attributes == NULL || !ops->takes_attributes(fs_of(req), req, node))
 		reply_error(req, -EOPNOTSUPP);
@@ -292,7 +302,7 @@ static void on_setxattr(fuse_req_t req, fuse_ino_t node, const char *name, const
 /* append and lines are there to be written: who may do that opens them to read, too. */
 static bool open_allowed(fuse_req_t req, fuse_ino_t node, int flags)
 {
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	bool change = (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
 	if (change && (ops->write == NULL || ops->open == NULL))
 		return passes(req, node_kind(node) == NODE_NONE ? -ESTALE : -EPERM);
@@ -301,13 +311,14 @@ static bool open_allowed(fuse_req_t req, fuse_ino_t node, int flags)
 	if (!change && !is_closed(node))
 		return caller_allowed(req, node);
 	return caller_may_change(req, node) &&
-	       ((flags & O_ACCMODE) == O_WRONLY || skips(node, FILE_SKIPS_READER_AT_OPEN) || caller_allowed(req, node));
+	       ((flags & O_ACCMODE) == O_WRONLY || skips(req, node, FILE_SKIPS_READER_AT_OPEN) ||
+	        caller_allowed(req, node));
 }
 
 static void on_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	if (!inotify_open(req, node, file) && !late_holds_read(fs_of(req), req, node) &&
-	    open_allowed(req, node, file->flags) && passes(req, node_ops(node)->open == NULL ? -ESTALE : 0))
+	if (!inotify_open(req, node, file) && !is_held(req, node) && open_allowed(req, node, file->flags) &&
+	    passes(req, node_ops(fs_of(req), node)->open == NULL ? -ESTALE : 0))
 		settle_open(fs_of(req), req, node, file);
 }
 
@@ -322,22 +333,22 @@ static void on_read(fuse_req_t req, fuse_ino_t node, size_t size, off_t position
 {
 	const bool acknowledges = node_kind(node) == NODE_READER_FOLLOW;
 	if ((!acknowledges || is_in_turn(req)) && opener_allowed(req, node, file) &&
-	    has(req, node_ops(node)->read != NULL))
-		node_ops(node)->read(fs_of(req), req, node, size, position, file);
+	    has(req, node_ops(fs_of(req), node)->read != NULL))
+		node_ops(fs_of(req), node)->read(fs_of(req), req, node, size, position, file);
 }
 
 static void on_write(fuse_req_t req, fuse_ino_t node, const char *data, size_t size, off_t position,
                      struct fuse_file_info *file)
 {
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	const struct write write = {
 		.req = req, .node = node, .file = *file, .data = data, .size = size, .position = position};
-	if (!has(req, ops->write != NULL) || (!skips(node, FILE_SKIPS_ONCE_AT_WRITE) && !may_take_effect(req)) ||
+	if (!has(req, ops->write != NULL) || (!skips(req, node, FILE_SKIPS_ONCE_AT_WRITE) && !may_take_effect(req)) ||
 	    !opener_allowed_to(req, node, file, true))
 		return;
 	if (size == 0)
 		reply_written(req, 0);
-	else if (!skips(node, FILE_SKIPS_CUT_AT_WRITE) && write_is_cut(&write))
+	else if (!skips(req, node, FILE_SKIPS_CUT_AT_WRITE) && write_is_cut(&write))
 		reply_error(req, -EFBIG);
 	else
 		ops->write(fs_of(req), &write);
@@ -348,18 +359,18 @@ static void on_poll(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file
 	if (poll != NULL)
 		fuse_pollhandle_destroy(poll);
 	write_note_poller(fs_of(req), file);
-	if (node_ops(node)->poll != NULL && handle_of(fs_of(req), file) != NULL)
-		node_ops(node)->poll(fs_of(req), req, file);
+	if (node_ops(fs_of(req), node)->poll != NULL && handle_of(fs_of(req), file) != NULL)
+		node_ops(fs_of(req), node)->poll(fs_of(req), req, file);
 	else
 		reply_poll(req, POLLIN | POLLRDNORM | POLLOUT | POLLWRNORM); /* all others are always ready */
 }
 
 static void on_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, int operation)
 {
-	if (node_ops(node)->flock == NULL)
+	if (node_ops(fs_of(req), node)->flock == NULL)
 		locks_flock(req, node, file, operation);
 	else if (is_open(req, node, file) && is_in_turn(req))
-		node_ops(node)->flock(fs_of(req), req, file, operation);
+		node_ops(fs_of(req), node)->flock(fs_of(req), req, file, operation);
 }
 
 /* Whether the file was open on a log that is gone, and holds nothing unfinished: then its close loses nothing. */
@@ -372,13 +383,13 @@ static bool is_done_with(fuse_req_t req, fuse_ino_t node, const struct fuse_file
 
 static void end_file(fuse_req_t req, fuse_ino_t node, const struct fuse_file_info *file, enum draft_end end)
 {
-	const struct file_ops *const ops = node_ops(node);
+	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	if (!is_open(req, node, file) ||
-	    (ops->write != NULL && !skips(node, FILE_SKIPS_ONCE_AT_END) && !is_first_time(req)))
+	    (ops->write != NULL && !skips(req, node, FILE_SKIPS_ONCE_AT_END) && !is_first_time(req)))
 		return;
 	if (ops->end == NULL)
 		reply_error(req, 0);
-	else if (skips(node, FILE_SKIPS_OPENER_AT_END) || is_done_with(req, node, file) ||
+	else if (skips(req, node, FILE_SKIPS_OPENER_AT_END) || is_done_with(req, node, file) ||
 	         opener_allowed(req, node, file))
 		ops->end(fs_of(req), req, file, end);
 }
@@ -406,8 +417,8 @@ static void on_release(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *f
 	struct handle *const handle = has_handle ? handle_of(fs_of(req), file) : NULL;
 	locks_release(fs_of(req), node, file);
 	mapped_close(fs_of(req), node);
-	if (node_ops(node)->release != NULL && (handle != NULL || !has_handle))
-		node_ops(node)->release(fs_of(req), req, node, file);
+	if (node_ops(fs_of(req), node)->release != NULL && (handle != NULL || !has_handle))
+		node_ops(fs_of(req), node)->release(fs_of(req), req, node, file);
 	else
 		reply_error(req, 0);
 	if (handle != NULL)

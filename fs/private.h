@@ -9,15 +9,16 @@
 #include "fs/alias.h"
 #include "fs/caller/caller.h"
 #include "fs/caller/writers.h"
+#include "fs/core/wait.h"
 #include "fs/files/files.h"
 #include "fs/fs.h"
 #include "fs/late.h"
 #include "fs/mount/folder.h"
 #include "fs/mount/keep.h"
-#include "fs/mount/session.h"
 #include "fs/node.h"
 #include "fs/quota.h"
 #include "fs/refusals.h"
+#include "service/readers/readers.h"
 #include "service/service.h"
 
 #include <stdbool.h>
@@ -48,7 +49,7 @@ struct job_opener {
 
 struct acl_removal;
 struct answers;
-struct deferred;
+struct file_ops;
 struct follow_handle;
 struct handle;
 struct inotify;
@@ -58,7 +59,6 @@ struct listing;
 struct mapped;
 struct locks;
 struct parts_table;
-struct pending;
 struct service_worker;
 struct write;
 
@@ -66,17 +66,18 @@ struct fs {
 	struct service *service;
 	const struct auth_policy *auth;
 	const char *config;
+	const struct file_ops *const *ops; /* file_table (file.h) */
 	struct folder folder;
 	struct callers callers;
 	uid_t told_foreign[FS_TOLD_USERS_MAX]; /* users that have the line of caveats_note_open */
 	uint32_t told_foreign_count;
-	bool owes_wakeup;                                        /* see write_look */
+	struct timer wakeup;                                     /* see write_note_poller */
 	LIST_HEAD(, mover) movers;                               /* of caller/movers.c */
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */
 	bool has_draft_writer;                                   /* if there is one */
-	bool gathers_settings;                                   /* files/draft_settings.c may have some to look at */
 	struct acl_removal *acl_removal;                         /* of files/acl.c, or NULL */
 	uint32_t acl_restorations;                               /* its commands that are under way */
+	struct timer acl_timer;                                  /* retries or forgets the removal */
 	struct aliases aliases;
 	void (*ended)(void *arg);
 	void *ended_arg;
@@ -89,18 +90,18 @@ struct fs {
 	const void *at_hand;     /* the one that is being answered, as the kernel has sent it */
 	char *first_answer; /* where to put the answer to the kernel's first request; NULL: it goes to the kernel */
 	uint32_t first_answer_size;
-	uint64_t *withheld;     /* see connection_withhold */
 	struct answers *batch;  /* NULL: there is no io_uring */
 	bool answers_write;   /* what libfuse sends now may go into the batch */
 	struct fs_left *left; /* while it is taken over */
 	bool taken;           /* another process has mounted it */
 	uv_poll_t poll;
-	uv_timer_t timer;     /* runs while requests wait */
-	uv_timer_t soon;      /* of session_resume_soon */
+	uv_poll_cb polled; /* to start it again after a stall */
+	struct timers timers;
+	struct waits waits;
 	uint64_t mounted_ms;  /* when this process began to serve it */
 	uint64_t patience_ms; /* that a request may wait before the kernel cuts the mount off; 0: it never does */
 	uint64_t linger_ms;   /* of fs_options */
-	uint64_t detach_ms;   /* when a draining mount is detached; 0: it is not to be */
+	struct timer linger;  /* detaches a draining mount */
 	bool draining;        /* fs_unmount was called: what needs the service is refused */
 	bool leaving;         /* fs_leave was called: nothing is taken from the kernel */
 	bool over;            /* the kernel has ended the session */
@@ -108,19 +109,13 @@ struct fs {
 	bool closing;         /* the poll handle is closed, or being closed */
 
 	uint64_t decided;        /* of settle.c: the record below is or is not there; 0: none */
-	uint32_t waiting;        /* requests that the service has to answer, the deferred ones too */
 	struct keep keep;        /* what the next process needs to go on with the mount */
 	struct handle **handles; /* all that are open, by their numbers; NULL between them */
 	uint32_t handle_capacity;
-	struct follow_handle *follows;              /* open ones */
-	struct pending *pendings;                   /* all requests that wait */
-	struct pending *pending_next;               /* that pending_look comes to next */
-	uint32_t pending_count;                     /* of those that pending_look watched last time */
-	struct deferred *deferred, **deferred_last; /* writes that wait for room in the service's queue */
-	uint32_t deferred_count;
-	size_t deferred_size; /* bytes that they hold */
-	bool awaits_room;     /* the service was asked to tell */
-	bool stalled;         /* no more can be deferred: nothing is taken from the kernel */
+	struct follow_handle *follows; /* open ones */
+	struct wait_queue deferred;    /* writes that wait for room in the service's queue */
+	bool awaits_room;              /* the service was asked to tell */
+	uint32_t stalled;              /* deferred writes past the limit: nothing is taken from the kernel meanwhile */
 
 	struct service_patience patience; /* of appends */
 	uint32_t submit_count;            /* appends that the service has not answered, */
@@ -129,19 +124,12 @@ struct fs {
 	bool split_long_lines;
 	bool stale_keys;
 
-	LIST_HEAD(, finding) findings; /* lookups that have asked the leader for a log */
-	TAILQ_HEAD(, late) lates;      /* of late.c, oldest first */
-	uint64_t late_count;           /* that have begun */
-	TAILQ_HEAD(, parked) parked;   /* of parked.c */
-	size_t parked_size;            /* bytes that they hold */
-	struct parked *unparked;       /* the last one served: a stalled write borrows from it */
-
-	TAILQ_HEAD(, inquiry) inquiries; /* requests that wait for an errand */
-	size_t inquiries_size;           /* bytes that they hold */
-	struct inquiry *inquired;        /* as unparked */
+	TAILQ_HEAD(, late) lates;        /* of late.c, oldest first */
+	uint64_t late_count;             /* that have begun */
+	struct wait_queue followers;     /* of late_await */
 	uint64_t tell_unknown_ms;        /* when caller_unknown may next be reported */
 
-	struct job_slot *job_slots; /* of files/job_link.c */
+	struct job_slot *job_slots; /* of jobs/job_link.c */
 	uint32_t job_slot_count;
 
 	struct job_opener job_openers[JOB_OPENER_COUNT]; /* by the process's id */
@@ -157,6 +145,8 @@ struct fs {
 	bool parts_resumed;         /* the request at hand has waited for a border */
 	struct mapped *mapped;      /* NULL until a file is noted there */
 	struct inotify *inotify;    /* NULL: watchers get no events */
+	/* inotify_reply, if there is an inotify: sees and may change each entry and attributes that the kernel gets. */
+	void (*before_entry)(fuse_req_t req, struct fuse_entry_param *entry);
 	struct keys *keys;          /* of keys/ */
 	struct locks *locks;        /* of locks/ */
 	struct quota quota;
@@ -253,7 +243,7 @@ struct handle {
 	struct keep_file *kept;       /* what the next process gets of it */
 	struct auth_principal opener; /* what is done by the handle is done in that name */
 	uint32_t uses;                /* the kernel's, and those of requests that wait */
-	uint64_t write_poller;        /* see write_look; 0: none */
+	uint64_t write_poller;        /* see write_note_poller; 0: none */
 	struct starters starters;     /* of a file that takes effect as a whole */
 	struct late late;             /* from the release of such a file with changes; it ends with the handle */
 };
@@ -263,6 +253,7 @@ struct handle_type {
 	enum handle_kind kind;
 	size_t size;                           /* bytes of a struct that begins with a struct handle */
 	void (*finish)(struct handle *handle); /* frees what the handle holds */
+	void (*destroyed)(struct fs *fs, uint64_t number); /* after its last use; its number is not free yet */
 	int (*save)(struct handle *handle);    /* this process ends: adds what is not kept yet, by handle_add */
 	/* This process begins: takes it up again. bytes are what save has added; NULL where there is no save, or the process
 	 * before this one crashed. */
@@ -288,40 +279,16 @@ void handle_open(fuse_req_t req, struct fuse_file_info *file, struct handle *han
 void *handle_of(const struct fs *fs, const struct fuse_file_info *file);
 /* Adds bytes to what the next process gets of it. */
 int handle_add(struct handle *handle, const void *bytes, size_t size);
-/* Adds what all have that is not kept yet; and makes all that are kept. */
+/* Adds what all have that is not kept yet; and makes all that are kept. `types` ends with NULL. */
 int handle_save_all(struct fs *fs);
-int handle_load_all(struct fs *fs);
-
-/* ---- pending.c: requests that wait, and the end of the wait when their caller dies ---- */
-
-struct pending {
-	fuse_req_t req;                           /* NULL once the caller's signal or death has ended the wait: it is answered */
-	bool any_signal;                          /* any ends it, else only one that its caller dies of */
-	bool closes;                              /* it is a close(2), which may be part of its caller's exit */
-	void (*gave_up)(struct pending *pending); /* it did; may free it; NULL for nothing to do */
-	/* Private. */
-	struct fs *fs;
-	pid_t pid;
-	bool signalled;
-	bool probed; /* inquiry_renew was called */
-	uint64_t since_ms, look_ms; /* of the loop's clock */
-	struct pending *next, **place;
-};
-
-/* The request waits: every wait begins with this, so that its caller can be killed. any_signal, closes and gave_up are set
- * before. May give up at once. The struct stays in place until pending_end or gave_up. */
-void pending_start(struct pending *pending, struct fs *fs, fuse_req_t req);
-/* The wait is over: returns the request to answer, or NULL. */
-fuse_req_t pending_end(struct pending *pending);
-/* Ends the waits of callers that have died. Returns whether others need further looks. */
-bool pending_look(struct fs *fs, uint64_t now_ms);
+int handle_load_all(struct fs *fs, const struct handle_type *const *types);
 
 /* ---- command.c: commands on their way through the service ---- */
 
 /* A command that a request waits for. It begins a larger struct from malloc, which is freed after answered(). */
 struct command {
 	struct service_command command;
-	struct pending pending;
+	struct wait wait;
 	/* Answers the request, which may be NULL. */
 	void (*answered)(struct command *command, fuse_req_t req, int status);
 };
@@ -333,7 +300,7 @@ void command_start(struct command *command, struct fs *fs, fuse_req_t req);
 /* An append that a request waits for. It begins a larger struct from malloc, which is freed after answered(). */
 struct submit {
 	struct service_append append;
-	struct pending pending;
+	struct wait wait;
 	struct handle *handle; /* that it comes by: kept as long as this */
 	uint64_t expected;     /* the offset of the first record; SERVICE_ANYWHERE: any */
 	struct service_bytes attributes; /* of a single record, encoded; borrowed by submit_start */
@@ -373,10 +340,9 @@ struct write {
 bool write_is_cut(const struct write *write);
 /* Answers it, at once or later. */
 void write_start(struct fs *fs, const struct write *write);
-/* After EAGAIN, a writer with an edge-triggered epoll, such as any Go program, waits for a wakeup. write_look sends it
- * once there is a leader, and returns whether it is still owed. write_wake sends it now. */
+/* After EAGAIN, a writer with an edge-triggered epoll, such as any Go program, waits for a wakeup. It gets that once
+ * there is a leader, or from write_wake. */
 void write_note_poller(struct fs *fs, const struct fuse_file_info *file);
-bool write_look(struct fs *fs);
 void write_wake(struct fs *fs);
 /* Returns 0 when it is answered, or will be; else the error to answer it with, and nothing has changed. */
 int write_try(struct fs *fs, const struct write *write);
@@ -386,8 +352,6 @@ int write_try(struct fs *fs, const struct write *write);
 /* Keeps the write, and tries it when there is room. */
 void defer_start(struct fs *fs, const struct write *write);
 void defer_retry(struct fs *fs);
-/* Refuses those that have waited for too long. */
-void defer_expire(struct fs *fs, uint64_t now_ms);
 /* The service does not tell the mount of room any more. */
 void defer_finish(struct fs *fs);
 
@@ -418,20 +382,21 @@ bool settle_shows_end(const struct fs *fs, uint64_t node);
 /* Calls the node's open, after a refresh if that is needed. */
 void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 
-/* ---- logs.c: the logs' folders ---- */
+/* ---- logs.c: the log or reader that a node belongs to ---- */
 
 /* Gives the log of a node; the default one for nodes outside the logs. -EIDRM. */
 int logs_of(const struct fs *fs, uint64_t node, struct service_log *log);
+/* Gives the reader of its folder or of a file in it. -EIDRM. */
+int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader);
 /* Names a file in a log's folder, for events. */
 void logs_path(const struct fs *fs, uint64_t node, char path[static FS_PATH_SIZE]);
+
+/* ---- presence.c: logs and readers that this member does not know yet ---- */
+
 /* Whether the node's log and reader exist. If not, the request at hand is answered with the error, or served again later. */
-bool logs_present(struct fs *fs, fuse_req_t req, uint64_t node, int error);
+bool presence_check(struct fs *fs, fuse_req_t req, uint64_t node, int error);
 /* Answers the lookup of a name at the top that is valid for a new log. */
-void logs_lookup(struct fs *fs, fuse_req_t req, const char *name);
-/* Answers a lookup or a mkdir with a log's folder. */
-void logs_reply_entry(fuse_req_t req, uint32_t log);
-/* Ends the waits that are over. Returns whether others go on. */
-bool logs_look(struct fs *fs, uint64_t now_ms);
+void presence_lookup(struct fs *fs, fuse_req_t req, const char *name);
 
 /* ---- members.c ---- */
 
@@ -439,7 +404,7 @@ bool logs_look(struct fs *fs, uint64_t now_ms);
 int member_by_id(struct fs *fs, uint64_t id, struct service_member *member);
 int member_by_name(struct fs *fs, const char *name, struct service_member *member);
 
-/* ---- tree.c: names and attributes ---- */
+/* ---- tree_node.c: attributes that need no knowledge of any kind of file ---- */
 
 /* Fills in what follows from the id and the service's state alone: all but a file's size, its times and its links. */
 void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struct stat *attr);
@@ -448,6 +413,11 @@ void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struc
 void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr);
 /* The number of the node that a kind is reached by now: the leader's id, a new count... Not for a stream. */
 uint64_t tree_number(struct fs *fs, enum node_kind kind);
+/* Answers a lookup or a mkdir with a log's folder. */
+void tree_log_entry(fuse_req_t req, uint32_t log);
+
+/* ---- tree.c: names and attributes ---- */
+
 void tree_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 /* Answers a lookup with a node that is no record and no part. */
 void tree_entry(struct fs *fs, fuse_req_t req, uint64_t node);

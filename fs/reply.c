@@ -1,7 +1,6 @@
 #include "fs/private.h"
 
-#include "fs/inotify/inotify.h"
-#include "fs/keys/keys.h"
+#include "fs/file.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -30,9 +29,10 @@ void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr)
 	struct fuse_entry_param entry = {
 		.ino = node, .attr = *attr, .entry_timeout = node_entry_s(node), .attr_timeout = type->attr_s};
 	struct fs *fs = fuse_req_userdata(req);
-	inotify_reply(req, &entry);
-	if (fuse_reply_entry(req, &entry) == 0 && node_kind(node) == NODE_KEY)
-		keys_count_lookup(fs, node);
+	if (fs->before_entry != NULL)
+		fs->before_entry(req, &entry);
+	if (fuse_reply_entry(req, &entry) == 0 && node_ops(fs, node)->looked_up != NULL)
+		node_ops(fs, node)->looked_up(fs, node);
 }
 
 void reply_attr(fuse_req_t req, uint64_t node, const struct stat *attr)
@@ -43,7 +43,9 @@ void reply_attr(fuse_req_t req, uint64_t node, const struct stat *attr)
 void reply_attr_for(fuse_req_t req, uint64_t node, const struct stat *attr, uint32_t attr_s)
 {
 	struct fuse_entry_param entry = {.ino = node, .attr = *attr, .attr_timeout = attr_s};
-	inotify_reply(req, &entry);
+	const struct fs *fs = fuse_req_userdata(req);
+	if (fs->before_entry != NULL)
+		fs->before_entry(req, &entry);
 	fuse_reply_attr(req, &entry.attr, entry.attr_timeout);
 }
 

@@ -17,18 +17,18 @@
 
 struct settling {
 	struct service_read read;
-	struct pending pending;
+	struct wait wait;
 	struct settle settle;
 };
 
 static void decided(struct service_read *read, void *arg)
 {
 	struct settling *settling = arg;
-	struct fs *fs = settling->pending.fs;
+	struct fs *fs = settling->wait.fs;
 	const struct settle settle = settling->settle;
 	const uint64_t offset = read->offset;
 	const int status = read->status;
-	fuse_req_t req = pending_end(&settling->pending);
+	fuse_req_t req = wait_end(&settling->wait);
 	service_read_end(fs->service, read);
 	free(settling);
 	if (status != 0 && status != -ENOENT && status != -ESTALE && status != -EIDRM) {
@@ -38,7 +38,6 @@ static void decided(struct service_read *read, void *arg)
 		settle.again(fs, req, &settle);
 		fs->decided = 0;
 	}
-	session_answered(fs);
 }
 
 bool settle_done(const struct fs *fs)
@@ -70,8 +69,7 @@ bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	settling->read = (struct service_read){.kind = SERVICE_STAT, .log = log.id, .offset = log.next_offset};
 	const int rc = service_read(fs->service, &settling->read, decided, settling);
 	if (rc == SERVICE_PENDING) {
-		session_wait(fs);
-		pending_start(&settling->pending, fs, req);
+		wait_for_service(&settling->wait, fs, req);
 		return true;
 	}
 	if (rc == SERVICE_DONE)
@@ -84,7 +82,7 @@ bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)
 
 struct refreshing {
 	struct service_refresh refresh;
-	struct pending pending;
+	struct wait wait;
 	struct settle settle;
 	char name[];
 };
@@ -92,9 +90,9 @@ struct refreshing {
 static void refreshed(void *arg)
 {
 	struct refreshing *refreshing = arg;
-	struct fs *fs = refreshing->pending.fs;
+	struct fs *fs = refreshing->wait.fs;
 	struct service_log log;
-	fuse_req_t req = pending_end(&refreshing->pending);
+	fuse_req_t req = wait_end(&refreshing->wait);
 	refreshing->settle.freshness = refreshing->refresh.freshness;
 	/* The kernel then walks the path again, and finds the log that has the name now. */
 	if (logs_of(fs, refreshing->settle.node, &log) != 0)
@@ -102,7 +100,6 @@ static void refreshed(void *arg)
 	else if (req != NULL)
 		refreshing->settle.again(fs, req, &refreshing->settle);
 	free(refreshing);
-	session_answered(fs);
 }
 
 void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle)
@@ -127,8 +124,7 @@ void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	refreshing->settle = *settle;
 	if (settle->name != NULL)
 		refreshing->settle.name = memcpy(refreshing->name, settle->name, name_size);
-	session_wait(fs);
-	pending_start(&refreshing->pending, fs, req);
+	wait_for_service(&refreshing->wait, fs, req);
 }
 
 bool settle_shows_end(const struct fs *fs, uint64_t node)
@@ -145,7 +141,7 @@ bool settle_shows_end(const struct fs *fs, uint64_t node)
 static void open_now(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	struct fuse_file_info file = settle->file;
-	node_ops(settle->node)->open(fs, req, settle->node, &file);
+	node_ops(fs, settle->node)->open(fs, req, settle->node, &file);
 }
 
 void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
@@ -153,5 +149,5 @@ void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 	if (settle_shows_end(fs, node))
 		settle_fresh(fs, req, &(struct settle){.again = open_now, .node = node, .file = *file});
 	else
-		node_ops(node)->open(fs, req, node, file);
+		node_ops(fs, node)->open(fs, req, node, file);
 }

@@ -30,7 +30,7 @@ void submit_hurry(struct fs *fs)
 
 bool fs_awaits_outage_end(const struct fs *fs)
 {
-	return fs->patience.timeout_ms > FS_DEADLINE_MS && (fs->submit_count > 0 || fs->deferred != NULL) &&
+	return fs->patience.timeout_ms > FS_DEADLINE_MS && (fs->submit_count > 0 || !TAILQ_EMPTY(&fs->deferred)) &&
 	       uv_now(fs->poll.loop) - fs->appended_ms >= OUTAGE_MS;
 }
 
@@ -81,7 +81,7 @@ static void explain(struct fs *fs, const struct handle *handle, int status)
 static void append_answered(struct service_append *append, void *arg)
 {
 	struct submit *submit = arg;
-	struct fs *fs = submit->pending.fs;
+	struct fs *fs = submit->wait.fs;
 	struct handle *handle = submit->handle;
 	const int status = append->status;
 	fs->submit_count--;
@@ -97,10 +97,9 @@ static void append_answered(struct service_append *append, void *arg)
 		                       status == 0 ? TRACE_NUMBER("clog.offset", append->first_offset)
 		                                   : TRACE_TEXT("error.type", strerrorname_np(-status))},
 			.error = status == 0 ? NULL : strerrordesc_np(-status)});
-	submit->answered(submit, pending_end(&submit->pending), status);
+	submit->answered(submit, wait_end(&submit->wait), status);
 	free(submit);
 	handle_destroy(handle);
-	session_answered(fs);
 }
 
 int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const void *data, const uint32_t *sizes,
@@ -121,8 +120,7 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 		return rc;
 	submit->append.span = span;
 	fs->submit_count++;
-	session_wait(fs);
 	handle_keep(submit->handle);
-	pending_start(&submit->pending, fs, req);
+	wait_for_service(&submit->wait, fs, req);
 	return 0;
 }

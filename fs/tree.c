@@ -12,50 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND_NS 1000000000u
-
 /* Where a link of the root points to. */
 struct target {
 	char path[sizeof "cluster/" + SERVICE_NAME_SIZE];
 };
-
-void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struct stat *attr)
-{
-	const struct node_type *type = node_type(node_kind(node));
-	const struct timespec time = {.tv_sec = (time_t)(time_ns / SECOND_NS), .tv_nsec = (long)(time_ns % SECOND_NS)};
-	/* One link for folders, too: their subfolders are not counted. */
-	*attr = (struct stat){.st_ino = node_log_ino(&fs->keep, node),
-	                      .st_mode = access_mode(fs, node_kind(node)),
-	                      .st_nlink = 1,
-	                      .st_uid = fs->auth->owner,
-	                      .st_gid = fs->auth->group,
-	                      .st_blksize = type->block_size,
-	                      .st_atim = time,
-	                      .st_mtim = time,
-	                      .st_ctim = time};
-}
-
-uint64_t tree_number(struct fs *fs, enum node_kind kind)
-{
-	struct service_state state;
-	switch (kind) {
-	case NODE_APPEND:
-	case NODE_LINES:
-	case NODE_CLAIM:
-	case NODE_DUE_FILE:
-	case NODE_KEY:
-		/* A node of its own for each opening: the kernel lets one write at a time into a node. */
-		return fs->keep.head->lookups = (fs->keep.head->lookups + 1) & NODE_NUMBER_MAX;
-	case NODE_LEADER:
-		service_state(fs->service, &state);
-		return state.leader;
-	case NODE_SELF:
-		service_state(fs->service, &state);
-		return state.self;
-	default:
-		return 0;
-	}
-}
 
 static int link_target(struct fs *fs, uint64_t node, struct target *target)
 {
@@ -109,7 +69,7 @@ static int attributes(struct fs *fs, uint64_t node, struct stat *attr)
 		rc = link_target(fs, node, &target);
 		if (rc == 0)
 			size = strlen(target.path);
-	} else if (node_ops(node)->is_text) {
+	} else if (node_ops(fs, node)->is_text) {
 		rc = text_render(fs, node, &text, &size);
 		if (rc == 0)
 			free(text);
@@ -161,20 +121,6 @@ static int find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node
 	return 0;
 }
 
-void tree_own(const struct fs *fs, fuse_req_t req, uint64_t node, struct stat *attr)
-{
-	const enum node_kind kind = node_kind(node);
-	if (!node_appends(node) && kind != NODE_KEYS && kind != NODE_KEY)
-		return;
-	const struct auth_principal caller = access_caller(req);
-	struct service_log log;
-	if (caller.uid == 0 || caller.uid == fs->auth->owner || logs_of(fs, node, &log) != 0 ||
-	    auth_authorize(fs->auth, &caller, AUTH_PRODUCE, log.name) != 0)
-		return;
-	attr->st_uid = caller.uid;
-	attr->st_mode |= kind == NODE_KEYS ? 0700 : 0600;
-}
-
 static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 
 static void look_up_stream(struct fs *fs, fuse_req_t req, const struct settle *settle)
@@ -185,8 +131,8 @@ static void look_up_stream(struct fs *fs, fuse_req_t req, const struct settle *s
 static void look_up(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name)
 {
 	uint64_t node;
-	if (node_ops(folder)->lookup != NULL && strlen(name) <= NAME_MAX) {
-		node_ops(folder)->lookup(fs, req, folder, name);
+	if (node_ops(fs, folder)->lookup != NULL && strlen(name) <= NAME_MAX) {
+		node_ops(fs, folder)->lookup(fs, req, folder, name);
 		return;
 	}
 	/* The kernel passes longer ones on. */

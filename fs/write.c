@@ -2,7 +2,7 @@
 #include "fs/private.h"
 
 #include "base/observe/observe.h"
-#include "fs/mount/connection.h"
+#include "fs/core/raw.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,23 +45,25 @@ static bool leaderless(const struct fs *fs)
 void write_note_poller(struct fs *fs, const struct fuse_file_info *file)
 {
 	struct handle *const handle = handle_of(fs, file);
-	if (handle != NULL && connection_poller(fs) != 0 && node_appends(handle->kept->node))
-		handle->write_poller = connection_poller(fs);
+	if (handle != NULL && raw_poller(fs) != 0 && node_appends(handle->kept->node))
+		handle->write_poller = raw_poller(fs);
 }
 
 void write_wake(struct fs *fs)
 {
-	fs->owes_wakeup = false;
+	timer_stop(&fs->timers, &fs->wakeup);
 	for (uint32_t i = 0; i < fs->handle_capacity; i++)
 		if (fs->handles[i] != NULL && fs->handles[i]->write_poller != 0)
-			connection_wake(fs, fs->handles[i]->write_poller);
+			raw_wake(fs, fs->handles[i]->write_poller);
 }
 
-bool write_look(struct fs *fs)
+static void wake_if_led(struct timer *timer)
 {
-	if (fs->owes_wakeup && !leaderless(fs))
+	struct fs *fs = CONTAINER_OF(timer, struct fs, wakeup);
+	if (leaderless(fs))
+		timer_tick(&fs->timers, timer, wake_if_led);
+	else
 		write_wake(fs);
-	return fs->owes_wakeup;
 }
 
 void write_start(struct fs *fs, const struct write *write)
@@ -72,14 +74,12 @@ void write_start(struct fs *fs, const struct write *write)
 	}
 	/* One after the other: a later write may continue an earlier one's line. And without a leader there is nothing
 	 * but to wait for one. */
-	bool must_wait = fs->deferred != NULL || (!waits(write) && leaderless(fs));
+	bool must_wait = !TAILQ_EMPTY(&fs->deferred) || (!waits(write) && leaderless(fs));
 	int rc = must_wait ? -EAGAIN : write_try(fs, write);
 	if (rc == -EMSGSIZE)
 		observe_refused_appends(rc, 1);
-	if (rc == -EAGAIN && !waits(write)) {
-		fs->owes_wakeup = true;
-		session_look(fs);
-	}
+	if (rc == -EAGAIN && !waits(write) && !timer_is_set(&fs->wakeup))
+		timer_tick(&fs->timers, &fs->wakeup, wake_if_led);
 	if (rc == -EAGAIN && waits(write))
 		defer_start(fs, write);
 	else if (rc != 0)

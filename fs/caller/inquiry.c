@@ -2,33 +2,21 @@
 
 #include "base/observe/observe.h"
 #include "fs/caller/probe.h"
+#include "fs/core/raw.h"
 #include "fs/file.h"
-#include "fs/mount/connection.h"
 
 #include <linux/fuse.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
 #define TELL_MS 10000U /* between two events */
 
-enum inquiry_state {
-	AWAITS_NAME,
-	NAMED, /* or the wait for the name is over */
-	AWAITS_FACTS,
-	ANSWERED, /* NAMED and ANSWERED last only while the mount is stalled */
-};
-
 struct inquiry {
-	struct fs *fs;
-	TAILQ_ENTRY(inquiry) link;
-	enum inquiry_state state;
+	struct wait wait; /* has a copy of the request, unless it only renews facts */
 	uid_t user;
-	uint64_t since_ms;
-	struct auth_wait wait;
+	struct auth_wait name;
 	struct errand errand;
 	struct probe_question question;
-	struct process_facts facts;
-	size_t size;
-	uint64_t request[];
 };
 
 /* ---- What a request needs ---- */
@@ -81,7 +69,7 @@ const struct handle *inquiry_handle(const struct fs *fs, const struct fuse_in_he
  * node's row says so: every use of such a fact has its case there. */
 static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
-	const struct file_ops *const ops = node_ops(head->nodeid);
+	const struct file_ops *const ops = node_ops(fs, head->nodeid);
 	*question = (struct probe_question){.caller = (pid_t)head->pid, .start = fs->streams_since != 0};
 	if (question->caller == 0)
 		return false;
@@ -101,78 +89,58 @@ static void report(struct fs *fs, pid_t caller, uid_t user, const char *reason)
 	              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
 }
 
-static bool has_room(const struct fs *fs, uid_t user, size_t size, enum inquiry_state state)
-{
-	const struct inquiry *other;
-	size_t of_user = size, of_state = size;
-	if (fs->inquiries_size + size <= INQUIRY_SIZE_MAX)
-		return true;
-	TAILQ_FOREACH(other, &fs->inquiries, link)
-	{
-		of_user += other->user == user ? sizeof *other + other->size : 0;
-		of_state += other->state == state ? sizeof *other + other->size : 0;
-	}
-	return of_user <= INQUIRY_SIZE_MAX && of_state / 2 <= INQUIRY_SIZE_MAX;
-}
+static void stop_awaiting_name(struct wait *wait);
 
-/* NULL if it cannot wait. */
-static struct inquiry *create(struct fs *fs, const struct fuse_buf *request, uid_t user, enum inquiry_state state)
+static const struct wait_type inquiry_wait = {.ending = WAIT_HURRIES, .due = stop_awaiting_name};
+
+/* head may be NULL. Returns NULL if the request cannot wait. */
+static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum wait_pool pool)
 {
-	const size_t size = sizeof(struct inquiry) + request->size;
-	struct inquiry *const inquiry = !fs->draining && has_room(fs, user, size, state) ? calloc(1, size) : NULL;
+	const size_t size = sizeof(struct inquiry) + (head != NULL ? head->len : 0);
+	const bool may_wait = !fs->draining && wait_has_room(fs, pool, user, size);
+	struct inquiry *const inquiry = may_wait ? calloc(1, sizeof *inquiry) : NULL;
 	if (inquiry == NULL)
 		return NULL;
-	*inquiry = (struct inquiry){
-		.fs = fs, .state = state, .user = user, .since_ms = uv_now(fs->poll.loop), .size = request->size};
-	if (request->size > 0)
-		memcpy(inquiry->request, request->mem, request->size);
-	TAILQ_INSERT_TAIL(&fs->inquiries, inquiry, link);
-	fs->inquiries_size += size;
-	session_wait(fs);
-	session_look(fs);
-	return inquiry;
+	inquiry->user = user;
+	wait_begin(&inquiry->wait, fs, &inquiry_wait);
+	wait_charge(&inquiry->wait, pool, user, size);
+	if (head == NULL || wait_copy(&inquiry->wait, head) == 0)
+		return inquiry;
+	wait_end(&inquiry->wait);
+	free(inquiry);
+	return NULL;
 }
 
-static void ask(struct inquiry *inquiry);
-
-/* Serves a request whose wait is over, or begins its next wait. */
-static void advance(struct inquiry *inquiry)
+static void serve(struct inquiry *inquiry)
 {
-	struct fs *const fs = inquiry->fs;
-	if (inquiry->state == ANSWERED)
-		process_learn(&inquiry->facts);
-	if (fs->stalled)
-		return;
-	if (inquiry->state == NAMED && asks(fs, (const void *)inquiry->request, &inquiry->question)) {
-		ask(inquiry);
-		return;
-	}
-	TAILQ_REMOVE(&fs->inquiries, inquiry, link);
-	fs->inquiries_size -= sizeof *inquiry + inquiry->size;
-	free(fs->inquired);
-	fs->inquired = inquiry;
-	if (inquiry->size > 0)
-		connection_serve(fs, &(struct fuse_buf){.mem = inquiry->request, .size = inquiry->size});
-	session_answered(fs);
+	wait_replay(&inquiry->wait, NULL, raw_serve);
+	free(inquiry);
+}
+
+static void guess(pid_t caller)
+{
+	struct process_facts facts;
+	process_guess(caller, &facts);
+	process_learn(&facts);
 }
 
 static void answered(void *arg, int status, const struct buffer *answer)
 {
 	struct inquiry *const inquiry = arg;
+	struct process_facts facts;
 	if (status == 0) {
-		memcpy(&inquiry->facts, answer->data, sizeof inquiry->facts);
+		memcpy(&facts, answer->data, sizeof facts);
+		process_learn(&facts);
 	} else {
-		process_guess(inquiry->question.caller, &inquiry->facts);
-		report(inquiry->fs, inquiry->question.caller, inquiry->user,
+		guess(inquiry->question.caller);
+		report(inquiry->wait.fs, inquiry->question.caller, inquiry->user,
 		       status == -ETIMEDOUT ? "reading /proc timed out" : "cannot start a process to read /proc");
 	}
-	inquiry->state = ANSWERED;
-	advance(inquiry);
+	serve(inquiry);
 }
 
 static void ask(struct inquiry *inquiry)
 {
-	inquiry->state = AWAITS_FACTS;
 	inquiry->errand = (struct errand){.kind = probe_kind(),
 	                                  .owner = inquiry->user,
 	                                  .question = &inquiry->question,
@@ -182,11 +150,10 @@ static void ask(struct inquiry *inquiry)
 	errand_start(&inquiry->errand);
 }
 
-static bool await_facts(struct fs *fs, const struct fuse_buf *request, uid_t user,
+static bool await_facts(struct fs *fs, const struct fuse_in_header *head, uid_t user,
                         const struct probe_question *question)
 {
-	struct inquiry *const inquiry = create(fs, request, user, AWAITS_FACTS);
-	struct process_facts facts;
+	struct inquiry *const inquiry = create(fs, head, user, WAIT_FACTS);
 	if (inquiry != NULL) {
 		inquiry->question = *question;
 		ask(inquiry);
@@ -194,64 +161,69 @@ static bool await_facts(struct fs *fs, const struct fuse_buf *request, uid_t use
 	}
 	if (!fs->draining)
 		report(fs, question->caller, user, "too many requests are waiting for process information from /proc");
-	process_guess(question->caller, &facts);
-	process_learn(&facts);
+	guess(question->caller);
 	return false;
 }
 
+/* The wait for the name is over, and the request may need facts next. */
 static void named(void *arg)
 {
 	struct inquiry *const inquiry = arg;
-	inquiry->state = NAMED;
-	advance(inquiry);
+	struct wait *const wait = &inquiry->wait;
+	const struct fuse_in_header *const head = (const void *)wait->copy;
+	if (!asks(wait->fs, head, &inquiry->question)) {
+		serve(inquiry);
+		return;
+	}
+	wait_set_deadline(wait, TIMER_NEVER);
+	wait_charge(wait, WAIT_FACTS, inquiry->user, sizeof *inquiry + head->len);
+	ask(inquiry);
 }
 
-static bool await_name(struct fs *fs, const struct fuse_buf *request, uid_t user)
+static uint64_t name_deadline(const struct wait *wait)
 {
-	if (!auth_name_is_awaited(fs->auth, user))
-		return false;
-	struct inquiry *const inquiry = create(fs, request, user, AWAITS_NAME);
-	if (inquiry != NULL)
-		auth_wait_start(&inquiry->wait, fs->auth, user, named, inquiry);
-	return inquiry != NULL;
+	const uint64_t patience_ms = wait->fs->patience_ms;
+	return wait->since_ms + (patience_ms != 0 ? MIN(patience_ms, FS_DEADLINE_MS) : FS_DEADLINE_MS);
 }
 
-bool inquiry_holds(struct fs *fs, const struct fuse_buf *request)
+/* Without the name the request is judged by its user's number alone. */
+static void stop_awaiting_name(struct wait *wait)
+{
+	struct inquiry *const inquiry = CONTAINER_OF(wait, struct inquiry, wait);
+	const struct fuse_in_header *const head = (const void *)wait->copy;
+	if (uv_now(wait->fs->timers.loop) >= name_deadline(wait)) {
+		report(wait->fs, (pid_t)head->pid, inquiry->user, "the user name lookup timed out");
+	} else if (!wait->fs->draining) {
+		wait_set_deadline(wait, name_deadline(wait));
+		return;
+	}
+	auth_wait_stop(&inquiry->name);
+	named(inquiry);
+}
+
+static bool await_name(struct fs *fs, const struct fuse_in_header *head, uid_t user)
+{
+	struct inquiry *const inquiry = auth_name_is_awaited(fs->auth, user) ? create(fs, head, user, WAIT_NAMES)
+	                                                                     : NULL;
+	if (inquiry == NULL)
+		return false;
+	wait_set_deadline(&inquiry->wait, name_deadline(&inquiry->wait));
+	auth_wait_start(&inquiry->name, fs->auth, user, named, inquiry);
+	return true;
+}
+
+void inquiry_serve(struct fs *fs, const struct fuse_buf *request)
 {
 	const struct fuse_in_header *const head = request->mem;
 	struct probe_question question;
-	if (auth_names_matter(fs->auth) && await_name(fs, request, user_of(fs, head)))
-		return true;
-	return asks(fs, head, &question) && await_facts(fs, request, head->uid, &question);
+	if (auth_names_matter(fs->auth) && await_name(fs, head, user_of(fs, head)))
+		return;
+	if (!asks(fs, head, &question) || !await_facts(fs, head, head->uid, &question))
+		raw_serve(fs, request);
 }
 
 void inquiry_renew(struct fs *fs, pid_t caller, uid_t user)
 {
 	if (!fs->draining)
-		await_facts(fs, &(struct fuse_buf){0}, user, &(struct probe_question){.caller = caller});
-}
-
-/* Without the name the request is judged by its user's number alone. */
-static void look_at_name(struct inquiry *inquiry, uint64_t now_ms)
-{
-	struct fs *const fs = inquiry->fs;
-	const pid_t caller = (pid_t)((const struct fuse_in_header *)inquiry->request)->pid;
-	const uint64_t limit_ms = fs->patience_ms != 0 ? MIN(fs->patience_ms, FS_DEADLINE_MS) : FS_DEADLINE_MS;
-	if (now_ms - inquiry->since_ms >= limit_ms)
-		report(fs, caller, inquiry->user, "the user name lookup timed out");
-	else if (!fs->draining)
-		return;
-	auth_wait_stop(&inquiry->wait);
-	inquiry->state = NAMED;
-}
-
-void inquiry_look(struct fs *fs, uint64_t now_ms)
-{
-	for (struct inquiry *inquiry = TAILQ_FIRST(&fs->inquiries), *next; inquiry != NULL; inquiry = next) {
-		next = TAILQ_NEXT(inquiry, link);
-		if (inquiry->state == AWAITS_NAME)
-			look_at_name(inquiry, now_ms);
-		if (inquiry->state == NAMED || inquiry->state == ANSWERED)
-			advance(inquiry);
-	}
+		await_facts(fs, NULL, user, &(struct probe_question){.caller = caller});
 }

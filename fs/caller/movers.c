@@ -6,17 +6,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct mover *insert(struct fs *fs, const struct mover_state *state)
+static void check(struct timer *timer)
+{
+	struct mover *const mover = CONTAINER_OF(timer, struct mover, timer);
+	timer_tick(&mover->fs->timers, timer, check);
+	if (mover->on_due == NULL && !caller_is_running(mover->state.process))
+		movers_remove(mover);
+	else if (mover->on_due != NULL && mover->change == NULL && movers_is_due(mover, uv_now(mover->fs->timers.loop)))
+		mover->on_due(mover->fs, mover);
+}
+
+static struct mover *insert(struct fs *fs, const struct mover_state *state, movers_cb on_due)
 {
 	struct mover *const mover = calloc(1, sizeof *mover);
 	if (mover == NULL)
 		return NULL;
-	mover->state = *state;
+	*mover = (struct mover){.state = *state, .fs = fs, .on_due = on_due};
+	timer_tick(&fs->timers, &mover->timer, check);
 	LIST_INSERT_HEAD(&fs->movers, mover, link);
 	return mover;
 }
 
-struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed)
+struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed, movers_cb on_due)
 {
 	const struct fuse_ctx *const caller = fuse_req_ctx(req);
 	size_t own = 1, total = 1;
@@ -26,9 +37,8 @@ struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed)
 	}
 	if (!quota_is_fair(own, total, MOVERS_MAX))
 		return NULL;
-	session_look(fs);
-	return insert(fs,
-	              &(struct mover_state){.deed = deed, .process = caller_process(caller->pid), .uid = caller->uid});
+	const struct mover_state state = {.deed = deed, .process = caller_process(caller->pid), .uid = caller->uid};
+	return insert(fs, &state, on_due);
 }
 
 struct mover *movers_next(const struct fs *fs, fuse_req_t req, enum mover_deed deed, const struct mover *after)
@@ -42,6 +52,7 @@ struct mover *movers_next(const struct fs *fs, fuse_req_t req, enum mover_deed d
 
 void movers_remove(struct mover *mover)
 {
+	timer_stop(&mover->fs->timers, &mover->timer);
 	LIST_REMOVE(mover, link);
 	free(mover);
 }
@@ -56,24 +67,13 @@ bool movers_hold_back(const struct fs *fs, fuse_req_t req, enum mover_deed readi
 void movers_note_read(struct fs *fs, fuse_req_t req, enum mover_deed reading)
 {
 	if (movers_hold_back(fs, req, reading))
-		movers_add(fs, req, reading);
+		movers_add(fs, req, reading, NULL);
 }
 
 bool movers_is_due(const struct mover *mover, uint64_t now_ms)
 {
 	return now_ms >= mover->state.due_ms ||
 	       (!mover->state.has_failed && mover->state.process != 0 && !caller_is_running(mover->state.process));
-}
-
-bool movers_look(struct fs *fs)
-{
-	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
-		next = LIST_NEXT(mover, link);
-		const bool removes = mover->state.deed == MOVER_REMOVED_KEY || mover->state.deed == MOVER_REMOVED_DRAFT;
-		if (!removes && !caller_is_running(mover->state.process))
-			movers_remove(mover);
-	}
-	return !LIST_EMPTY(&fs->movers);
 }
 
 void movers_clear(struct fs *fs)
@@ -98,15 +98,17 @@ int movers_save(struct fs *fs)
 	return rc;
 }
 
-int movers_load(struct fs *fs)
+int movers_load(struct fs *fs, movers_cb on_key, movers_cb on_draft)
 {
+	const movers_cb on_due[] = {[MOVER_REMOVED_KEY] = on_key, [MOVER_REMOVED_DRAFT] = on_draft};
 	struct mover_state state;
 	char *bytes;
 	size_t size;
 	int rc = keep_fetch(&fs->keep, KEEP_MOVERS, &bytes, &size);
 	for (size_t at = 0; rc == 0 && at + sizeof state <= size; at += sizeof state) {
 		memcpy(&state, bytes + at, sizeof state);
-		rc = insert(fs, &state) == NULL ? -ENOMEM : 0;
+		rc = insert(fs, &state, state.deed <= MOVER_REMOVED_DRAFT ? on_due[state.deed] : NULL) == NULL ? -ENOMEM
+		                                                                                               : 0;
 	}
 	free(bytes);
 	return rc;

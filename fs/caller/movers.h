@@ -35,10 +35,17 @@ struct mover_state {
 	bool has_failed;              /* a try to remove the key */
 };
 
+struct mover;
+/* Ends a removal that is due (movers_is_due). It is called at each tick until it has removed the note. */
+typedef void (*movers_cb)(struct fs *fs, struct mover *mover);
+
 struct mover {
 	struct mover_state state;
 	const struct key_change *change; /* that removes the key and is under way, or NULL */
 	LIST_ENTRY(mover) link;
+	struct fs *fs;
+	movers_cb on_due;   /* NULL unless it is a removal */
+	struct timer timer; /* checks whether the process has ended */
 };
 
 /* Whether the caller is such a program, and has no note of that reading. */
@@ -46,17 +53,16 @@ bool movers_hold_back(const struct fs *fs, fuse_req_t req, enum mover_deed readi
 /* Notes that the caller reads, if it is such a program and there is room. */
 void movers_note_read(struct fs *fs, fuse_req_t req, enum mover_deed reading);
 /* Adds a note of the caller's. NULL: no room. */
-struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed);
+struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed, movers_cb on_due);
 /* Goes through the caller's notes of a deed: `after` is NULL at first, and the result at the end. */
 struct mover *movers_next(const struct fs *fs, fuse_req_t req, enum mover_deed deed, const struct mover *after);
 void movers_remove(struct mover *mover);
 /* Whether a removal has been held back for long enough, or its process has ended. */
 bool movers_is_due(const struct mover *mover, uint64_t now_ms);
-/* Forgets the readers and copiers that have ended. Returns whether notes of any kind are left. */
-bool movers_look(struct fs *fs);
 
 void movers_clear(struct fs *fs);
 int movers_save(struct fs *fs);
-int movers_load(struct fs *fs);
+/* The callbacks are the on_due of removed keys and of removed drafts. */
+int movers_load(struct fs *fs, movers_cb on_key, movers_cb on_draft);
 
 #endif

@@ -27,7 +27,6 @@ struct acl_removal {
 struct restoration {
 	struct command command;
 	struct gate_caller caller;
-	struct fs *fs;
 	struct write call;
 	acl_resume_cb resume;
 	char bytes[]; /* the list, and then the call's data */
@@ -38,8 +37,20 @@ static uint64_t age_ms(const struct fs *fs)
 	return uv_now(fs->poll.loop) - fs->acl_removal->since_ms;
 }
 
+static void review(struct timer *timer);
+
+/* Sets the time of the next try to restore the list, or at which the removal is forgotten. */
+static void schedule(struct fs *fs)
+{
+	const struct acl_removal *const removal = fs->acl_removal;
+	const uint64_t due_ms = removal->has_failed ? uv_now(fs->timers.loop) + RETRY_MS
+	                                            : removal->since_ms + ACL_REMEMBER_MS;
+	timer_set(&fs->timers, &fs->acl_timer, due_ms, review);
+}
+
 void acl_forget(struct fs *fs)
 {
+	timer_stop(&fs->timers, &fs->acl_timer);
 	free(fs->acl_removal);
 	fs->acl_removal = NULL;
 }
@@ -49,7 +60,7 @@ void acl_forget(struct fs *fs)
 void acl_note_copy(struct fs *fs, fuse_req_t req)
 {
 	if (movers_next(fs, req, MOVER_COPIES_LIST, NULL) == NULL)
-		movers_add(fs, req, MOVER_COPIES_LIST);
+		movers_add(fs, req, MOVER_COPIES_LIST, NULL);
 }
 
 /* Returns whether the caller was copying. */
@@ -84,7 +95,7 @@ static int remember(struct fs *fs, fuse_req_t req)
 	memcpy(removal->list, list.data, list.size);
 	acl_forget(fs);
 	fs->acl_removal = removal;
-	session_look(fs);
+	schedule(fs);
 	return 0;
 }
 
@@ -123,7 +134,7 @@ bool acl_is_gone(const struct fs *fs, fuse_req_t req)
 static void restored(struct command *command, fuse_req_t req, int status)
 {
 	struct restoration *const restoration = (struct restoration *)command;
-	struct fs *const fs = restoration->fs;
+	struct fs *const fs = command->wait.fs;
 	const struct gate_file file = {AUTH_ACL_KEY, "the list from before the removal", reply_errno(status), NULL};
 	gate_record(&restoration->caller, &command->command, status, &file);
 	fs->acl_restorations--;
@@ -132,6 +143,7 @@ static void restored(struct command *command, fuse_req_t req, int status)
 	} else if (fs->acl_removal != NULL) {
 		fs->acl_removal->has_failed = true;
 		fs->acl_removal->since_ms = uv_now(fs->poll.loop);
+		schedule(fs);
 		refusals_note(&fs->refusals, restoration->caller.principal.uid, AUTH_ACL_KEY,
 		              "there is no access list; the mount keeps trying to restore the old one: %s",
 		              submit_reason(status));
@@ -149,7 +161,6 @@ static int restore(struct fs *fs, const struct write *call, acl_resume_cb resume
 	if (restoration == NULL)
 		return -ENOMEM;
 	gate_init(&restoration->caller, "mount", fs->service, fs->auth, &principal, NULL);
-	restoration->fs = fs;
 	restoration->call = *call;
 	restoration->resume = resume;
 	if (call->data != NULL)
@@ -194,18 +205,18 @@ bool acl_restore_before(struct fs *fs, const struct write *call, acl_resume_cb r
 	return true;
 }
 
-bool acl_look(struct fs *fs)
+static void review(struct timer *timer)
 {
-	if (fs->acl_removal == NULL || fs->acl_restorations > 0 || fs->leaving || fs->draining)
-		return fs->acl_removal != NULL;
-	const bool retries = fs->acl_removal->has_failed && is_restorable(fs);
-	if (retries && age_ms(fs) >= RETRY_MS) {
+	struct fs *const fs = CONTAINER_OF(timer, struct fs, acl_timer);
+	if (fs->acl_restorations > 0 || fs->leaving || fs->draining)
+		return; /* a restoration that fails sets the timer again */
+	schedule(fs);
+	if (fs->acl_removal->has_failed && is_restorable(fs)) {
 		fs->acl_removal->since_ms = uv_now(fs->poll.loop);
 		restore(fs, &(struct write){0}, NULL);
-	} else if (!retries && age_ms(fs) >= ACL_REMEMBER_MS) {
+	} else if (age_ms(fs) >= ACL_REMEMBER_MS) {
 		acl_forget(fs);
 	}
-	return fs->acl_removal != NULL;
 }
 
 /* ---- From one process to the next ---- */
@@ -223,5 +234,10 @@ int acl_load(struct fs *fs)
 	const int rc = keep_fetch(&fs->keep, KEEP_ACL, &bytes, &size);
 	struct acl_removal *const removal = (struct acl_removal *)bytes;
 	fs->acl_removal = removal;
-	return removal != NULL && (size < sizeof *removal || removal->size != size - sizeof *removal) ? -EPROTO : rc;
+	if (removal == NULL)
+		return rc;
+	if (size < sizeof *removal || removal->size != size - sizeof *removal)
+		return -EPROTO;
+	schedule(fs);
+	return 0;
 }

@@ -35,8 +35,6 @@ void acl_note_copy(struct fs *fs, fuse_req_t req);
 /* This mount has set a new list. req may be NULL. */
 void acl_note_set(struct fs *fs, fuse_req_t req);
 
-/* Forgets an old removal, or tries rule 4. Returns whether to call it again. */
-bool acl_look(struct fs *fs);
 void acl_forget(struct fs *fs);
 int acl_save(struct fs *fs);
 int acl_load(struct fs *fs);

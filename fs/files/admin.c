@@ -73,7 +73,7 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	if (admin->then != NULL)
 		admin->then(admin->handle, req, admin->size, status);
 	else if (status == 0 && req != NULL && creates)
-		logs_reply_entry(req, (uint32_t)command->command.id);
+		tree_log_entry(req, (uint32_t)command->command.id);
 	else if (status == 0 && req != NULL && command->command.kind == SERVICE_CREATE_READER)
 		readers_reply_entry(req, command->command.log, (uint32_t)command->command.id);
 	else if (status == -EIDRM &&
@@ -386,7 +386,7 @@ static struct admin_command *prepare(struct fs *fs, const struct write *write, c
 
 void admin_write_then(struct fs *fs, const struct write *write, const char *data, size_t size, admin_cb then)
 {
-	mapped_look(fs, UINT64_MAX); /* the command may trim */
+	mapped_hurry(fs); /* the command may trim */
 	struct admin_command *admin = prepare(fs, write, data, size, then);
 	if (admin != NULL)
 		command_start(&admin->command, fs, write->req);

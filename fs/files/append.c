@@ -1,5 +1,5 @@
 /* append, and the files in due/: one write is one record. */
-#include "fs/mount/connection.h"
+#include "fs/core/raw.h"
 #include "fs/private.h"
 
 #include <errno.h>
@@ -56,10 +56,10 @@ void acknowledgement_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t
 	(void)node, (void)position;
 	struct handle *handle = handle_of(fs, file);
 	struct acknowledgement *acknowledgement = &handle->kept->acknowledgement;
-	if (acknowledgement->answered == connection_request(fs))
+	if (acknowledgement->answered == raw_number(fs))
 		acknowledgement->cursor = acknowledgement->before;
 	acknowledgement->before = acknowledgement->cursor;
-	acknowledgement->answered = connection_request(fs);
+	acknowledgement->answered = raw_number(fs);
 	/* The place asked is not looked at: it is where the writes have got to. A shell reads byte by byte. */
 	uint32_t left = acknowledgement->size - acknowledgement->cursor;
 	uint32_t piece = size < left ? (uint32_t)size : left;

@@ -310,10 +310,10 @@ static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, u
 	return used;
 }
 
-bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t request, uint32_t size)
+bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, uint32_t size)
 {
 	if (cursor->hold.status != 0) {
-		reply_error(pending_end(pending), cursor->hold.status);
+		reply_error(wait_take(wait), cursor->hold.status);
 		cursor_finish(cursor); /* the next read asks again */
 		return true;
 	}
@@ -324,7 +324,7 @@ bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t requ
 	const uint32_t room = MIN(size, SERVICE_RECORD_SIZE_MAX);
 	char *out = malloc(MIN(room, cursor->range_size));
 	if (out == NULL) {
-		reply_error(pending_end(pending), -ENOMEM);
+		reply_error(wait_take(wait), -ENOMEM);
 		return true;
 	}
 	struct keep_file *kept = cursor->handle->kept;
@@ -343,7 +343,7 @@ bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t requ
 		service_share_hold(&cursor->share, cursor->range_size);
 		cursor->several_lines = memchr(out, '\n', used - 1) != NULL;
 		report_busy(cursor, true);
-		if (!reply_data(pending_end(pending), out, used))
+		if (!reply_data(wait_take(wait), out, used))
 			retract(cursor, request);
 	}
 	free(out);

@@ -47,6 +47,6 @@ bool cursor_needs(const struct cursor *cursor, uint32_t size, struct service_rea
 int cursor_fill(struct cursor *cursor, const struct service_read *read, int status);
 /* Once it is ready and needs nothing: ends the wait and answers the request. False if it has only passed over
  * records. */
-bool cursor_answer(struct cursor *cursor, struct pending *pending, uint64_t request, uint32_t size);
+bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, uint32_t size);
 
 #endif

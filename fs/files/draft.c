@@ -79,7 +79,7 @@ bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node)
 		return true;
 	if (!movers_hold_back(fs, req, MOVER_READ_DRAFT))
 		return false;
-	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_DRAFT);
+	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_DRAFT, draft_forget_deletion);
 	if (mover != NULL) {
 		mover->state.node = node;
 		mover->state.due_ms = uv_now(fs->poll.loop) + RECREATE_MS;
@@ -93,21 +93,14 @@ bool draft_is_gone(const struct fs *fs, fuse_req_t req, uint64_t node)
 	return find_deletion(fs, req, node) != NULL || (node_kind(node) == NODE_ACL && acl_is_gone(fs, req));
 }
 
-bool draft_expire(struct fs *fs, uint64_t now_ms)
+void draft_forget_deletion(struct fs *fs, struct mover *mover)
 {
 	char path[FS_PATH_SIZE];
-	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
-		next = LIST_NEXT(mover, link);
-		if (mover->state.deed != MOVER_REMOVED_DRAFT || !movers_is_due(mover, now_ms))
-			continue;
-		if (mover->state.process != 0)
-			observe_event(OBSERVE_WARNING, "admin_refused",
-			              OBSERVE_TEXT("file", name_of(fs, mover->state.node, path)),
-			              OBSERVE_NUMBER("size", 0), OBSERVE_NUMBER("uid", mover->state.uid),
-			              OBSERVE_TEXT("reason", NOT_RECREATED));
-		movers_remove(mover);
-	}
-	return draft_settings_look(fs);
+	if (mover->state.process != 0)
+		observe_event(OBSERVE_WARNING, "admin_refused",
+		              OBSERVE_TEXT("file", name_of(fs, mover->state.node, path)), OBSERVE_NUMBER("size", 0),
+		              OBSERVE_NUMBER("uid", mover->state.uid), OBSERVE_TEXT("reason", NOT_RECREATED));
+	movers_remove(mover);
 }
 
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req)
@@ -133,6 +126,7 @@ bool draft_is_open_in(const struct fs *fs, fuse_req_t req, uint64_t node)
 static void finish(struct handle *handle)
 {
 	struct draft *const draft = (struct draft *)handle;
+	timer_stop(&handle->fs->timers, &draft->pause);
 	free(draft->shown);
 	buffer_finish(&draft->text);
 }
@@ -167,7 +161,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	struct saved saved;
 	handle->kept->dirty |= (handle->kept->value & DRAFT_WAS_DIRTY) != 0;
 	handle->kept->value &= ~DRAFT_WAS_DIRTY;
-	handle->fs->gathers_settings = true;
+	draft_settings_await_pause(draft);
 	draft->lost = draft->spoiled = bytes == NULL && handle->kept->dirty;
 	if (bytes == NULL)
 		return 0;

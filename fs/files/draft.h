@@ -25,7 +25,8 @@ struct draft {
 	bool lost;            /* likewise: the text went with the process that had it, and closes fail */
 	bool is_applied;      /* a list of its own has gone to the cluster */
 	int refusal;          /* the error that has spoiled gathered lines, if this process has given it; else 0 */
-	uint32_t quiet_looks; /* calls of draft_settings_look since the last write was answered */
+	uint32_t quiet_ticks; /* since the last write was answered */
+	struct timer pause;   /* counts them */
 };
 
 /* ---- draft.c ---- */
@@ -48,7 +49,7 @@ void draft_settings_apply(struct draft *draft, fuse_req_t req);
 void draft_settings_try(struct draft *draft, fuse_req_t req);
 /* Its opener has closed a descriptor, and no text was applied. */
 void draft_settings_opener_closed(struct draft *draft);
-/* Ends the texts whose writers have fallen silent. Returns whether to call it again. */
-bool draft_settings_look(struct fs *fs);
+/* Ends a gathered text once its writer has fallen silent. */
+void draft_settings_await_pause(struct draft *draft);
 
 #endif

@@ -17,8 +17,8 @@
 #include <fcntl.h>
 #include <string.h>
 
-/* About 2 s. Looks are counted, because a time would also pass while this process is paused and a line waits for it. */
-#define QUIET_LOOKS 40U
+/* About 2 s. Ticks are counted, because a time would also pass while this process is paused and a line waits for it. */
+#define QUIET_TICKS 40U
 #define TEXT_SIZE_MAX (ADMIN_TEXT_SIZE - 1)
 
 static bool ends_line(const struct draft *draft)
@@ -154,10 +154,8 @@ void draft_settings_write(struct draft *draft, const struct write *write)
 	const bool gathered = is_gathered(draft, write);
 	kept->value &= DRAFT_REDIRECTED | DRAFT_SEPARATE;
 	kept->value |= ((unsigned)write->file.flags & O_APPEND) | (gathered ? DRAFT_GATHERS : 0);
-	if (gathered) {
-		fs->gathers_settings = true;
-		session_look(fs);
-	}
+	if (gathered)
+		draft_settings_await_pause(draft);
 	if (gathered && refuses(draft, write))
 		return;
 	/* A line that was added is done with. To set it again would undo what others have changed since. */
@@ -174,7 +172,7 @@ void draft_settings_write(struct draft *draft, const struct write *write)
 		draft->text.size = 0;
 		right = extends(draft, write);
 	}
-	draft->quiet_looks = 0;
+	draft->quiet_ticks = 0;
 	draft->spoiled = !right && gathered;
 	kept->dirty = right && (gathered || draft_settings_line_goes_on(write));
 	if (kept->dirty) {
@@ -204,21 +202,21 @@ static bool awaits_pause(const struct draft *draft)
 	return (draft->handle.kept->value & DRAFT_GATHERS) && !draft->lost && (draft->spoiled || may_apply(draft));
 }
 
-bool draft_settings_look(struct fs *fs)
+static void count_tick(struct timer *timer)
 {
-	if (!fs->gathers_settings || fs->stalled || fs->leaving)
-		return fs->gathers_settings;
-	fs->gathers_settings = false;
-	for (uint32_t i = 0; i < fs->handle_capacity; i++) {
-		struct draft *const draft = (struct draft *)fs->handles[i];
-		if (draft == NULL || draft->handle.type != &handle_draft || !awaits_pause(draft))
-			continue;
-		if (draft->handle.uses > 1 || ++draft->quiet_looks < QUIET_LOOKS)
-			fs->gathers_settings = true;
-		else if (draft->spoiled)
-			forget(draft);
-		else if (!draft->handle.starters.interrupted)
-			draft_settings_apply(draft, NULL);
-	}
-	return fs->gathers_settings;
+	struct draft *const draft = CONTAINER_OF(timer, struct draft, pause);
+	const struct fs *const fs = draft->handle.fs;
+	if (fs->leaving || !awaits_pause(draft))
+		return;
+	if (fs->stalled || draft->handle.uses > 1 || ++draft->quiet_ticks < QUIET_TICKS)
+		draft_settings_await_pause(draft);
+	else if (draft->spoiled)
+		forget(draft);
+	else if (!draft->handle.starters.interrupted)
+		draft_settings_apply(draft, NULL);
+}
+
+void draft_settings_await_pause(struct draft *draft)
+{
+	timer_tick(&draft->handle.fs->timers, &draft->pause, count_tick);
 }

@@ -4,12 +4,14 @@
 
 #define FUSE_USE_VERSION 314
 
+#include "fs/core/timer.h"
 #include "fs/node.h"
 
 #include <fuse_lowlevel.h>
 
 struct fs;
 struct handle;
+struct mover;
 struct write;
 
 /* ---- admin.c: what changes the log and the cluster ---- */
@@ -56,9 +58,8 @@ void draft_read_by(struct fs *fs, fuse_req_t req);
 /* Answers and returns true where the text stays: a caller that deletes the file only to create it again finds it gone,
  * and one that /proc hides is refused. */
 bool draft_delete(struct fs *fs, fuse_req_t req, uint64_t node);
-/* Forgets deletions that no creation has followed, and applies settings whose writer has fallen silent. Returns whether
- * to call it again for those. */
-bool draft_expire(struct fs *fs, uint64_t now_ms);
+/* Forgets a deletion that no creation has followed in time. */
+void draft_forget_deletion(struct fs *fs, struct mover *mover);
 /* Whether the caller was the last to write to such a file. */
 bool draft_is_written_by(const struct fs *fs, fuse_req_t req);
 /* Whether the caller's process has the file open to write, and has set no list through it. */
@@ -132,13 +133,14 @@ struct stream_ahead {
 	uint32_t log;
 	uint64_t position;
 	uint64_t until_ms;              /* of the loop's clock; 0: the place is free */
-	struct stream_request *request; /* NULL: nothing is */
+	struct stream_request *request; /* NULL: nothing is read ahead */
+	struct timer timer;             /* drops the request at until_ms */
 };
 #define STREAM_AHEAD_COUNT 8
 #define STREAM_OPENS_MAX 4096u /* open streams of a mount that keep their inode number (stream_inode.h) */
 
-/* Drops what was read ahead and has not been asked for in time; with UINT64_MAX all. Returns whether some is left. */
-bool stream_expire(struct fs *fs, uint64_t now_ms);
+/* Drops all pieces that were read ahead. */
+void stream_finish(struct fs *fs);
 /* With file->keep_cache the kernel caches it. Returns as reply_open. */
 bool stream_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 /* Whether a read fills the kernel's cache. */
@@ -155,18 +157,8 @@ void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
 void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
 void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
-/* Wakes those who waited by poll when the process before this one crashed. */
-void follow_resume(struct fs *fs);
-/* Ends reads that have waited for as long as the kernel lets them. */
-void follow_expire(struct fs *fs, uint64_t now_ms);
-/* Refuses those who wait. */
-void follow_drain(struct fs *fs);
-/* Keeps the requests of those who wait, FOLLOW_REQUEST_SIZE bytes each, for the next process, and ends them here. A
- * longer request takes a multiple of that. */
-int follow_save(struct fs *fs);
-#define FOLLOW_REQUEST_SIZE 80u
-#define FOLLOW_REQUEST_ROOM(size)                                                                                      \
-	(((size_t)(size) + FOLLOW_REQUEST_SIZE - 1) / FOLLOW_REQUEST_SIZE * FOLLOW_REQUEST_SIZE)
+/* Makes all programs that wait by poll ask again, when the mount begins or ends. */
+void follow_wake_all(struct fs *fs);
 
 /* ---- text.c: small files that are made when they are asked for ---- */
 

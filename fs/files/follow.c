@@ -9,25 +9,21 @@
 
 #include "base/chain/chain.h"
 #include "fs/caller/splicing.h"
-#include "fs/mount/connection.h"
+#include "fs/core/raw.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fuse.h>
 #include <poll.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
-
-static_assert(FOLLOW_REQUEST_SIZE == sizeof(struct fuse_in_header) + sizeof(struct fuse_read_in), "a read is as large");
 
 struct follow_handle {
 	struct handle handle;
 	struct service_watch watch;
 	struct cursor cursor;                /* of a named reader */
-	struct follow_read *reads;           /* that wait, the first one first */
+	struct wait_queue reads;             /* of follow_reads */
 	struct follow_read *asked;           /* the one that the service is reading for; NULL for none */
+	struct wait asking;                  /* for that answer of the service */
 	struct follow_handle *next, **place; /* in fs->follows */
 	struct splicing splicing;
 	bool warned; /* of a pipe that may be locked */
@@ -35,14 +31,12 @@ struct follow_handle {
 
 struct follow_read {
 	struct service_read read;
-	struct pending pending;
+	struct wait wait;
 	struct follow_handle *handle;
-	struct follow_read *next;
-	uint64_t since_ms, number, position;
+	uint64_t number, position;
 	uint32_t size;
 	size_t pipe_size; /* of a pipe that it may lock with earlier answers inside; else 0 */
 	bool nonblocking;
-	char request[FOLLOW_REQUEST_SIZE]; /* as the kernel has sent it */
 };
 
 static bool is_named(const struct follow_handle *handle)
@@ -73,6 +67,7 @@ static void changed(void *arg);
 static void begin(struct follow_handle *handle)
 {
 	struct fs *fs = handle->handle.fs;
+	TAILQ_INIT(&handle->reads);
 	CHAIN_JOIN(fs->follows, handle, next, place);
 	service_watch_log(fs->service, &handle->watch, node_log(&fs->keep, handle->handle.kept->node), changed, handle);
 	if (is_named(handle)) {
@@ -134,32 +129,38 @@ void follow_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 	handle_open(req, file, &handle->handle);
 }
 
-/* Takes a read off the handle's list, and frees it; its request is answered. */
+static struct follow_read *first_read(const struct follow_handle *handle)
+{
+	struct wait *wait = TAILQ_FIRST(&handle->reads);
+	return wait != NULL ? CONTAINER_OF(wait, struct follow_read, wait) : NULL;
+}
+
+/* Frees a read; its request is answered. */
 static void end(struct follow_read *read)
 {
 	struct follow_handle *handle = read->handle;
-	struct follow_read **at = &handle->reads;
-	while (*at != read)
-		at = &(*at)->next;
-	*at = read->next;
+	wait_end(&read->wait);
 	free(read);
 	handle_destroy(&handle->handle);
 }
 
-/* A signal has ended the wait. One that the service is reading for goes when that has answered. */
-static void gave_up(struct pending *pending)
+/* One that the service is reading for goes when that has answered. */
+static void aborted(struct wait *wait)
 {
-	struct follow_read *read = (struct follow_read *)((char *)pending - offsetof(struct follow_read, pending));
+	struct follow_read *read = CONTAINER_OF(wait, struct follow_read, wait);
 	if (read->handle->asked != read)
 		end(read);
 }
+
+/* Most programs take EINTR as a reason to read again. */
+static const struct wait_type read_wait = {.ending = WAIT_IS_OPEN_ENDED, .timeout_error = -EINTR, .aborted = aborted};
 
 /* Answers with what the service has given. */
 static void answer(struct follow_read *read, int status)
 {
 	struct follow_handle *handle = read->handle;
 	struct service_log log;
-	fuse_req_t req = pending_end(&read->pending);
+	fuse_req_t req = wait_take(&read->wait);
 	if (req == NULL)
 		return;
 	if (status == 0) {
@@ -187,9 +188,9 @@ static void taken(struct follow_read *read, int status, bool held)
 	if (held)
 		service_read_end(fs->service, &read->read);
 	handle->asked = NULL;
-	if (read->pending.req == NULL)
+	wait_end(&handle->asking);
+	if (read->wait.req == NULL)
 		end(read);
-	session_answered(fs);
 }
 
 static void serve(struct follow_handle *handle);
@@ -208,8 +209,8 @@ static void read_answered(struct service_read *service_read, void *arg)
 static void serve(struct follow_handle *handle)
 {
 	struct fs *fs = handle->handle.fs;
-	while (handle->asked == NULL && handle->reads != NULL && !fs->draining) {
-		struct follow_read *read = handle->reads;
+	struct follow_read *read;
+	while (handle->asked == NULL && (read = first_read(handle)) != NULL) {
 		int rc = is_named(handle) ? cursor_seek(&handle->cursor, read->number, read->position, read->pipe_size)
 		                          : 0;
 		if (rc == 0 && !has_more(handle))
@@ -218,7 +219,7 @@ static void serve(struct follow_handle *handle)
 		if (rc == 0)
 			rc = access_ask(fs, handle->handle.opener, handle->handle.kept->node, false);
 		if (rc != 0) {
-			reply_error(pending_end(&read->pending), rc);
+			reply_error(wait_take(&read->wait), rc);
 			end(read);
 			continue;
 		}
@@ -227,19 +228,19 @@ static void serve(struct follow_handle *handle)
 		                                   .position = handle->handle.kept->value,
 		                                   .size = read->size};
 		if (is_named(handle) && !cursor_needs(&handle->cursor, read->size, &read->read)) {
-			if (cursor_answer(&handle->cursor, &read->pending, read->number, read->size))
+			if (cursor_answer(&handle->cursor, &read->wait, read->number, read->size))
 				end(read);
 			continue;
 		}
 		handle->asked = read;
-		session_wait(fs);
+		wait_for_service(&handle->asking, fs, NULL);
 		rc = service_read(fs->service, &read->read, read_answered, read);
 		if (rc != SERVICE_PENDING)
 			taken(read, rc < 0 ? rc : read->read.status, rc == SERVICE_DONE);
 	}
-	while (handle->asked == NULL && handle->reads != NULL && (fs->draining || handle->reads->nonblocking)) {
-		reply_error(pending_end(&handle->reads->pending), fs->draining ? -ESHUTDOWN : -EAGAIN);
-		end(handle->reads);
+	while (handle->asked == NULL && (read = first_read(handle)) != NULL && read->nonblocking) {
+		reply_error(wait_take(&read->wait), -EAGAIN);
+		end(read);
 	}
 }
 
@@ -269,9 +270,9 @@ void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, con
 		return;
 	}
 	if (!is_named(handle))
-		keep_retract(handle->handle.kept, &handle->handle.kept->value, connection_request(fs));
+		keep_retract(handle->handle.kept, &handle->handle.kept->value, raw_number(fs));
 	/* serve() refuses the first read that must not wait, once that has acknowledged. */
-	if (fs->draining || size == 0 || (handle->reads != NULL && (file->flags & O_NONBLOCK))) {
+	if (fs->draining || size == 0 || (!TAILQ_EMPTY(&handle->reads) && (file->flags & O_NONBLOCK))) {
 		reply_error(req, fs->draining ? -ESHUTDOWN : size == 0 ? 0 : -EAGAIN);
 		return;
 	}
@@ -280,25 +281,17 @@ void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, con
 		reply_error(req, -ENOMEM);
 		return;
 	}
-	struct follow_read **last = &handle->reads;
-	while (*last != NULL)
-		last = &(*last)->next;
-	*last = read;
 	read->handle = handle;
-	read->number = connection_request(fs);
+	read->number = raw_number(fs);
 	read->position = (uint64_t)position;
 	read->pipe_size = splices == GUESS_UNKNOWN ? guess_pipe(handle, size, read->position) : 0;
 	read->nonblocking = file->flags & O_NONBLOCK;
-	memcpy(read->request, fs->at_hand, sizeof read->request);
 	read->size = size < SERVICE_READ_SIZE_MAX ? (uint32_t)size : SERVICE_READ_SIZE_MAX;
-	read->since_ms = uv_now(fs->timer.loop);
-	if (fs->patience_ms != 0)
-		session_look(fs);
-	read->pending.any_signal = true;
-	read->pending.gave_up = gave_up;
 	handle_keep(&handle->handle); /* the read's own */
 	handle_keep(&handle->handle);
-	pending_start(&read->pending, fs, req);
+	wait_begin(&read->wait, fs, &read_wait);
+	wait_join(&read->wait, &handle->reads);
+	wait_attach(&read->wait, req);
 	serve(handle);
 	handle_destroy(&handle->handle);
 }
@@ -306,8 +299,8 @@ void follow_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, con
 void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file)
 {
 	struct follow_handle *handle = handle_of(fs, file);
-	if (connection_poller(fs) != 0)
-		handle->handle.kept->poller = connection_poller(fs);
+	if (raw_poller(fs) != 0)
+		handle->handle.kept->poller = raw_poller(fs);
 	const bool again = is_named(handle) && cursor_poll(&handle->cursor, fuse_req_ctx(req)->pid);
 	reply_poll(req, has_more(handle) || again || fs->draining ? POLLIN | POLLRDNORM : 0);
 }
@@ -315,11 +308,11 @@ void follow_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *fil
 static void wake(struct follow_handle *handle)
 {
 	struct keep_file *kept = handle->handle.kept;
-	if (kept->poller != 0 && connection_wake(handle->handle.fs, kept->poller))
+	if (kept->poller != 0 && raw_wake(handle->handle.fs, kept->poller))
 		kept->poller = 0;
 }
 
-void follow_resume(struct fs *fs)
+void follow_wake_all(struct fs *fs)
 {
 	for (struct follow_handle *handle = fs->follows; handle != NULL; handle = handle->next)
 		wake(handle);
@@ -331,7 +324,7 @@ static void changed(void *arg)
 	if (handle->handle.fs->closing)
 		return;
 	const bool more = has_more(handle);
-	if (is_named(handle) && handle->reads == NULL)
+	if (is_named(handle) && TAILQ_EMPTY(&handle->reads) && handle->asked == NULL)
 		cursor_unattended(&handle->cursor, more);
 	/* A process that polls for a reader that it has lost must poll again, and so show that it is not hung. */
 	if (!more && (!is_named(handle) || handle->cursor.hold.held))
@@ -340,61 +333,4 @@ static void changed(void *arg)
 	serve(handle);
 	wake(handle);
 	handle_destroy(&handle->handle);
-}
-
-/* Answers the reads that wait since then, or longer. */
-static void refuse(struct follow_handle *handle, uint64_t since_ms, int error)
-{
-	for (struct follow_read *read = handle->reads, *after; read != NULL; read = after) {
-		after = read->next;
-		if (read == handle->asked || read->since_ms > since_ms)
-			continue;
-		reply_error(pending_end(&read->pending), error);
-		end(read);
-	}
-}
-
-void follow_expire(struct fs *fs, uint64_t now_ms)
-{
-	for (struct follow_handle *handle = fs->follows, *next; handle != NULL; handle = next) {
-		handle_keep(&handle->handle);
-		/* What most programs take as a reason to read again. */
-		if (now_ms >= fs->patience_ms)
-			refuse(handle, now_ms - fs->patience_ms, -EINTR);
-		next = handle->next;
-		handle_destroy(&handle->handle);
-	}
-}
-
-void follow_drain(struct fs *fs)
-{
-	for (struct follow_handle *handle = fs->follows, *next; handle != NULL; handle = next) {
-		handle_keep(&handle->handle);
-		refuse(handle, UINT64_MAX, -ESHUTDOWN);
-		wake(handle);
-		next = handle->next;
-		handle_destroy(&handle->handle);
-	}
-}
-
-int follow_save(struct fs *fs)
-{
-	int rc = 0;
-	for (struct follow_handle *handle = fs->follows, *next; handle != NULL; handle = next) {
-		handle_keep(&handle->handle);
-		while (handle->reads != NULL) {
-			struct follow_read *read = handle->reads;
-			const fuse_req_t req = pending_end(&read->pending);
-			uint64_t place;
-			if (req != NULL && rc == 0)
-				rc = keep_add(&fs->keep, read->request, sizeof read->request, &place);
-			if (req != NULL)
-				fuse_reply_none(req); /* the kernel gets no answer */
-			end(read);
-		}
-		wake(handle); /* who polls asks the next process */
-		next = handle->next;
-		handle_destroy(&handle->handle);
-	}
-	return rc;
 }

@@ -102,7 +102,7 @@ static bool needs_leader(const struct fs *fs, uint64_t node)
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	struct holders_opening model = {
-		.command = {.command = question_for(fs, node), .pending.any_signal = true, .answered = answered},
+		.command = {.command = question_for(fs, node), .wait.any_signal = true, .answered = answered},
 		.node = node,
 		.file = *file};
 	if (!needs_leader(fs, node)) {

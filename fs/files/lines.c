@@ -279,7 +279,7 @@ static int submit_lines(struct fs *fs, const struct write *write, const void *da
 	request->submit.handle = &handle->handle;
 	request->submit.expected = SERVICE_ANYWHERE;
 	request->submit.answered = answered;
-	request->submit.pending.closes = write->closes;
+	request->submit.wait.closes = write->closes;
 	rc = submit_start(&request->submit, fs, write->req, data, sizes, count);
 	if (rc != 0)
 		goto fail;

@@ -27,21 +27,21 @@ struct mapped_file {
 	struct state state;
 	char *copy;
 	bool filling;
+	struct fs *fs;
+	struct timer idle; /* set to state.idle_ms */
 };
 
 struct mapped {
 	LIST_HEAD(mapped_bucket, mapped_file) buckets[1U << BUCKET_BITS];
 	uint32_t count;
-	size_t size;   /* of all copies */
-	bool has_idle; /* a file may have an idle_ms */
+	size_t size; /* of all copies */
 };
 
 /* A copy under way. It finds its file anew at each step, since that may be closed meanwhile. */
 struct filling {
 	struct service_read read;
-	struct pending pending; /* the read that waits for it, if any */
+	struct wait wait; /* has the read that waits for the copy, if any */
 	struct settle settle;
-	struct fs *fs;
 };
 
 /* ---- The table ---- */
@@ -70,6 +70,7 @@ static struct mapped_file *create(struct fs *fs, uint64_t node)
 	if (file == NULL)
 		return NULL;
 	file->state = (struct state){.node = node, .opens = 1};
+	file->fs = fs;
 	LIST_INSERT_HEAD(bucket_of(fs->mapped, node), file, link);
 	fs->mapped->count++;
 	return file;
@@ -103,6 +104,7 @@ static void drop_copy(struct mapped *mapped, struct mapped_file *file)
 static void destroy(struct mapped *mapped, struct mapped_file *file)
 {
 	drop_copy(mapped, file);
+	timer_stop(&file->fs->timers, &file->idle);
 	LIST_REMOVE(file, link);
 	mapped->count--;
 	free(file);
@@ -147,7 +149,7 @@ static bool next_piece(struct fs *fs, struct mapped_file *file, struct service_r
 /* Takes the service's answer. Returns whether the copy has grown. */
 static bool take_piece(struct filling *filling)
 {
-	struct fs *const fs = filling->fs;
+	struct fs *const fs = filling->wait.fs;
 	const struct service_read *const read = &filling->read;
 	struct mapped_file *const file = find(fs, filling->settle.node);
 	const bool fits = file != NULL && file->copy != NULL && read->status == 0 &&
@@ -170,22 +172,21 @@ static void serve(struct fs *fs, fuse_req_t req, const struct settle *settle)
 /* After a failure the copy keeps what it has, and the next fault tries again. */
 static void end_filling(struct filling *filling)
 {
-	struct fs *const fs = filling->fs;
+	struct fs *const fs = filling->wait.fs;
 	struct mapped_file *const file = find(fs, filling->settle.node);
 	if (file != NULL)
 		file->filling = false;
 	if (file != NULL && file->state.begin == file->state.end)
 		drop_copy(fs->mapped, file);
-	serve(fs, filling->pending.req != NULL ? pending_end(&filling->pending) : NULL, &filling->settle);
+	serve(fs, wait_end(&filling->wait), &filling->settle);
 	free(filling);
-	session_answered(fs);
 }
 
 static void piece_answered(struct service_read *read, void *arg);
 
 static void fill(struct filling *filling)
 {
-	struct fs *const fs = filling->fs;
+	struct fs *const fs = filling->wait.fs;
 	while (next_piece(fs, find(fs, filling->settle.node), &filling->read)) {
 		const int rc = service_read(fs->service, &filling->read, piece_answered, filling);
 		if (rc == SERVICE_PENDING)
@@ -212,33 +213,31 @@ static bool start_filling(struct fs *fs, struct mapped_file *file, fuse_req_t re
 	struct filling *const filling = due ? calloc(1, sizeof *filling) : NULL;
 	if (filling == NULL)
 		return false;
-	filling->fs = fs;
 	filling->settle = *settle;
 	file->filling = true;
-	session_wait(fs);
-	if (req != NULL)
-		pending_start(&filling->pending, fs, req);
+	wait_for_service(&filling->wait, fs, req);
 	fill(filling);
 	return true;
 }
 
-static void look_at(struct fs *fs, struct mapped_file *file, void *now_ms)
+static void copy_if_idle(struct fs *fs, struct mapped_file *file, void *arg)
 {
-	if (file->state.idle_ms != 0 && file->state.idle_ms <= *(const uint64_t *)now_ms) {
-		file->state.idle_ms = 0;
-		start_filling(fs, file, NULL, &(struct settle){.node = file->state.node});
-	}
-	fs->mapped->has_idle |= file->state.idle_ms != 0;
+	(void)arg;
+	if (file->state.idle_ms == 0 || fs->draining || fs->leaving)
+		return;
+	file->state.idle_ms = 0;
+	start_filling(fs, file, NULL, &(struct settle){.node = file->state.node});
 }
 
-bool mapped_look(struct fs *fs, uint64_t now_ms)
+static void idle_for_long(struct timer *timer)
 {
-	struct mapped *const mapped = fs->mapped;
-	if (mapped == NULL || !mapped->has_idle || fs->draining || fs->leaving)
-		return false;
-	mapped->has_idle = false;
-	visit_all(fs, look_at, &now_ms);
-	return mapped->has_idle;
+	struct mapped_file *const file = CONTAINER_OF(timer, struct mapped_file, idle);
+	copy_if_idle(file->fs, file, NULL);
+}
+
+void mapped_hurry(struct fs *fs)
+{
+	visit_all(fs, copy_if_idle, NULL);
 }
 
 /* ---- Requests ---- */
@@ -257,8 +256,7 @@ void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node)
 	file->state.opener = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	file->state.reading_ms = 0;
 	file->state.idle_ms = uv_now(fs->poll.loop) + MAPPED_IDLE_MS;
-	fs->mapped->has_idle = true;
-	session_look(fs);
+	timer_set(&fs->timers, &file->idle, file->state.idle_ms, idle_for_long);
 }
 
 void mapped_close(struct fs *fs, uint64_t node)
@@ -355,7 +353,7 @@ static uint64_t load_file(struct fs *fs, uint64_t place)
 		return 0;
 	file->state = state;
 	fs->mapped->size += state.copy_size;
-	fs->mapped->has_idle = true;
+	timer_set(&fs->timers, &file->idle, MAX(state.idle_ms, timers_next_tick_ms(&fs->timers)), idle_for_long);
 	return sizeof state + state.copy_size;
 }
 

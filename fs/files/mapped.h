@@ -29,9 +29,8 @@ void mapped_start(struct fs *fs);
 void mapped_save(struct fs *fs);
 /* Frees everything. Only while the service has nothing to answer. */
 void mapped_finish(struct fs *fs);
-/* Copies the parts whose openers are idle; with UINT64_MAX without waiting for MAPPED_IDLE_MS. Returns whether others
- * need further looks. */
-bool mapped_look(struct fs *fs, uint64_t now_ms);
+/* Copies the parts whose openers are idle, without waiting for MAPPED_IDLE_MS. */
+void mapped_hurry(struct fs *fs);
 
 /* The caller opens a part or a record, before the answer. Each call has one of mapped_close, which takes any node. */
 void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node);

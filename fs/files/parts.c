@@ -33,7 +33,7 @@ enum question { BORDER, END_TIME, PART_TIME, AGE_BORDER };
 
 struct locating {
 	struct service_read read;
-	struct pending pending;
+	struct wait wait;
 	struct settle settle;
 	struct parts_waiter *waiter;
 	enum question question;
@@ -168,9 +168,9 @@ static int take_answer(struct fs *fs, struct locating *locating)
 static void located(struct service_read *read, void *arg)
 {
 	struct locating *locating = arg;
-	struct fs *fs = locating->pending.fs;
+	struct fs *fs = locating->wait.fs;
 	struct service_log log;
-	fuse_req_t req = pending_end(&locating->pending);
+	fuse_req_t req = wait_end(&locating->wait);
 	const bool trimmed = service_log(fs->service, read->log, &log) == 0 && read->position < log.stream_begin;
 	const int status = take_answer(fs, locating);
 	fs->parts_resumed = true;
@@ -184,7 +184,6 @@ static void located(struct service_read *read, void *arg)
 	}
 	fs->parts_resumed = false;
 	free(locating);
-	session_answered(fs);
 }
 
 /* Asks about the record at a position; for AGE_BORDER about the first one from a time on. False as of parts_border. */
@@ -199,7 +198,6 @@ static bool ask(const struct parts_query *query, enum question question, uint64_
 	if (query->waiter == NULL)
 		locating->settle = *query->settle;
 	locating->waiter = query->waiter;
-	locating->pending.fs = fs;
 	locating->question = question;
 	locating->span_ns = query->span_ns;
 	locating->read = (struct service_read){.kind = question == AGE_BORDER ? SERVICE_SEEK : SERVICE_LOCATE,
@@ -208,11 +206,9 @@ static bool ask(const struct parts_query *query, enum question question, uint64_
 	                                       .time_ns = time_ns};
 	int rc = service_read(fs->service, &locating->read, located, locating);
 	if (rc == SERVICE_PENDING) {
-		session_wait(fs);
 		if (query->waiter != NULL)
 			query->waiter->waits = true;
-		else
-			pending_start(&locating->pending, fs, query->req);
+		wait_for_service(&locating->wait, fs, query->waiter == NULL ? query->req : NULL);
 		return false;
 	}
 	if (rc == SERVICE_DONE)

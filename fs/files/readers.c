@@ -14,11 +14,6 @@ struct refresh {
 	char name[SERVICE_LOG_NAME_SIZE];
 };
 
-int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader)
-{
-	return service_reader(fs->service, (uint32_t)node_log_number(&fs->keep, node), reader);
-}
-
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader)
 {
 	struct fs *fs = fuse_req_userdata(req);

@@ -5,8 +5,6 @@
 #include "fs/private.h"
 #include "service/readers/readers.h"
 
-/* Gives the reader of its folder or of a file in it. -EIDRM. */
-int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader);
 /* Answers a lookup or a mkdir with a reader's folder. */
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 

@@ -22,7 +22,7 @@ static const char xattr_names[] = "user.clog.offset\0user.clog.term\0user.clog.i
 /* A question to the service about a record, for a request that waits for the answer. */
 struct record_request {
 	struct service_read read;
-	struct pending pending; /* once it waits; then the request is there */
+	struct wait wait; /* once it waits; then the request is there */
 	struct fs *fs;
 	fuse_req_t req;
 	enum purpose purpose;
@@ -92,18 +92,16 @@ static void answer(struct record_request *request, int status)
 
 static void end(struct record_request *request, int status, bool held)
 {
-	struct fs *fs = request->fs;
 	answer(request, status);
 	if (held)
-		service_read_end(fs->service, &request->read);
+		service_read_end(request->fs->service, &request->read);
 	free(request);
-	session_answered(fs);
 }
 
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct record_request *request = arg;
-	request->req = pending_end(&request->pending);
+	request->req = wait_end(&request->wait);
 	end(request, read->status, true);
 }
 
@@ -122,10 +120,9 @@ static void ask(struct fs *fs, fuse_req_t req, const struct record_request *ques
 	request->fs = fs;
 	request->req = req;
 	request->read.kind = request->purpose == READ || request->purpose == XATTR ? SERVICE_RECORD : SERVICE_STAT;
-	session_wait(fs);
 	int rc = service_read(fs->service, &request->read, read_answered, request);
 	if (rc == SERVICE_PENDING)
-		pending_start(&request->pending, fs, req);
+		wait_for_service(&request->wait, fs, req);
 	else if (rc == SERVICE_DONE)
 		end(request, request->read.status, true);
 	else if (rc < 0)

@@ -11,7 +11,7 @@
 
 struct seeking {
 	struct service_read read;
-	struct pending pending;
+	struct wait wait;
 };
 
 /* Answers the lookup, and ends the read. */
@@ -31,10 +31,8 @@ static void answer(struct fs *fs, fuse_req_t req, struct service_read *read)
 static void found(struct service_read *read, void *arg)
 {
 	struct seeking *seeking = arg;
-	struct fs *fs = seeking->pending.fs;
-	answer(fs, pending_end(&seeking->pending), read);
+	answer(seeking->wait.fs, wait_end(&seeking->wait), read);
 	free(seeking);
-	session_answered(fs);
 }
 
 static void seek(struct fs *fs, fuse_req_t req, const struct settle *settle)
@@ -50,8 +48,7 @@ static void seek(struct fs *fs, fuse_req_t req, const struct settle *settle)
 		.kind = SERVICE_SEEK, .log = node_log(&fs->keep, settle->node), .time_ns = settle->time_ns};
 	const int rc = service_read(fs->service, &seeking->read, found, seeking);
 	if (rc == SERVICE_PENDING) {
-		session_wait(fs);
-		pending_start(&seeking->pending, fs, req);
+		wait_for_service(&seeking->wait, fs, req);
 		return;
 	}
 	if (rc == SERVICE_DONE)

@@ -34,7 +34,7 @@ static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping);
 static void answered(struct command *command, fuse_req_t req, int status)
 {
 	struct skipping *skipping = ((struct skip_step *)command)->skipping;
-	struct fs *fs = command->pending.fs;
+	struct fs *fs = command->wait.fs;
 	char path[FS_PATH_SIZE], text[24] = "all", reason[SERVICE_REASON_SIZE];
 	logs_path(fs, skipping->node, path);
 	if (command->command.offset != SERVICE_WAKE_ALL)
@@ -73,8 +73,7 @@ static void skip_next(struct fs *fs, fuse_req_t req, struct skipping *skipping)
 		reply_error(req, rc == 0 ? -ENOMEM : rc == -EAGAIN ? -EACCES : rc);
 		return;
 	}
-	*step = (struct skip_step){.command = {.command = command, .pending.fs = fs, .answered = answered},
-	                           .skipping = skipping};
+	*step = (struct skip_step){.command = {.command = command, .answered = answered}, .skipping = skipping};
 	command_start(&step->command, fs, req);
 }
 

@@ -15,7 +15,7 @@
 /* A read of the stream, which the service may answer in several pieces. */
 struct stream_request {
 	struct service_read read;
-	struct pending pending; /* while it waits; then the request is there */
+	struct wait wait; /* while the service reads; then the request is there */
 	struct fs *fs;
 	fuse_req_t req;
 	char *joined;   /* the pieces so far, once there are two */
@@ -46,6 +46,7 @@ static struct stream_request *create(struct fs *fs, uint32_t log, uint64_t posit
 static void drop(struct fs *fs, struct stream_ahead *ahead)
 {
 	struct stream_request *request = ahead->request;
+	timer_stop(&fs->timers, &ahead->timer);
 	*ahead = (struct stream_ahead){0};
 	if (request == NULL)
 		return;
@@ -56,15 +57,16 @@ static void drop(struct fs *fs, struct stream_ahead *ahead)
 	}
 }
 
-bool stream_expire(struct fs *fs, uint64_t now_ms)
+static void expire(struct timer *timer)
 {
-	bool left = false;
-	for (struct stream_ahead *ahead = fs->aheads; ahead < fs->aheads + STREAM_AHEAD_COUNT; ahead++) {
-		if (now_ms >= ahead->until_ms)
-			drop(fs, ahead);
-		left = left || ahead->request != NULL;
-	}
-	return left;
+	struct stream_ahead *ahead = CONTAINER_OF(timer, struct stream_ahead, timer);
+	drop(ahead->request->fs, ahead);
+}
+
+void stream_finish(struct fs *fs)
+{
+	for (struct stream_ahead *ahead = fs->aheads; ahead < fs->aheads + STREAM_AHEAD_COUNT; ahead++)
+		drop(fs, ahead);
 }
 
 /* Notes where a large read has ended, in the place that has waited longest. */
@@ -79,7 +81,8 @@ static void read_ahead(const struct stream_request *last, uint64_t position)
 	for (struct stream_ahead *other = ahead + 1; other < fs->aheads + STREAM_AHEAD_COUNT; other++)
 		ahead = other->until_ms < ahead->until_ms ? other : ahead;
 	drop(fs, ahead);
-	*ahead = (struct stream_ahead){log.id, position, uv_now(fs->poll.loop) + AHEAD_MS};
+	*ahead = (struct stream_ahead){
+		.log = log.id, .position = position, .until_ms = uv_now(fs->poll.loop) + AHEAD_MS};
 	struct stream_request *request = last->sequential ? create(fs, log.id, position,
 	                                                           (uint32_t)MIN(last->size, log.stream_end - position))
 	                                                  : NULL;
@@ -91,9 +94,9 @@ static void read_ahead(const struct stream_request *last, uint64_t position)
 	request->ahead = true;
 	request->ready = rc == SERVICE_DONE;
 	if (!request->ready)
-		session_wait(fs);
+		wait_for_service(&request->wait, fs, NULL);
 	ahead->request = request;
-	session_look(fs);
+	timer_set(&fs->timers, &ahead->timer, ahead->until_ms, expire);
 }
 
 /* Takes what was read ahead from a position, if that is of use. *sequential: a large read has ended there. */
@@ -121,12 +124,10 @@ static struct stream_request *take_ahead(struct fs *fs, const struct service_log
 
 static void end(struct stream_request *request)
 {
-	struct fs *fs = request->fs;
 	if (request->found == request->size && request->size >= AHEAD_SIZE_MIN)
 		read_ahead(request, request->read.position);
 	free(request->joined);
 	free(request);
-	session_answered(fs);
 }
 
 /* Takes a piece. Returns true when the request is answered. */
@@ -176,7 +177,7 @@ static void step(struct stream_request *request)
 		read->size = request->size - request->found;
 		int rc = service_read(service, read, read_answered, request);
 		if (rc == SERVICE_PENDING) {
-			pending_start(&request->pending, request->fs, request->req);
+			wait_for_service(&request->wait, request->fs, request->req);
 			return;
 		}
 		if (rc < 0)
@@ -203,13 +204,11 @@ static void read_answered(struct service_read *read, void *arg)
 {
 	struct stream_request *request = arg;
 	(void)read;
-	if (request->ahead) {
+	request->req = wait_end(&request->wait);
+	if (request->ahead)
 		request->ready = true;
-		session_answered(request->fs);
-		return;
-	}
-	request->req = pending_end(&request->pending);
-	resume(request);
+	else
+		resume(request);
 }
 
 static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, uint64_t position, uint32_t size,
@@ -229,12 +228,9 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 	request->size = size;
 	request->sequential = sequential;
 	request->paged = paged;
-	if (ahead && !request->ready) {
-		pending_start(&request->pending, fs, req);
-		return;
-	}
-	session_wait(fs);
-	if (ahead)
+	if (ahead && !request->ready)
+		wait_attach(&request->wait, req);
+	else if (ahead)
 		resume(request);
 	else
 		step(request);

@@ -304,7 +304,7 @@ static void open_next(struct fs *fs, fuse_req_t req, uint64_t node, const struct
 	opening->file = *file;
 	opening->command.command.kind = SERVICE_END;
 	opening->command.command.log = node_log(&fs->keep, node);
-	opening->command.pending.any_signal = true;
+	opening->command.wait.any_signal = true;
 	opening->command.answered = end_told;
 	command_start(&opening->command, fs, req);
 }

@@ -209,8 +209,8 @@ static void read_answered(struct service_read *read, void *arg)
 	struct watched_log *const log = arg;
 	(void)read;
 	log->changes.reading = false;
+	wait_end(&log->changes.wait);
 	take_read(log);
-	session_answered(log->inotify->fs);
 }
 
 static void start_read(struct watched_log *log, struct service_read question)
@@ -222,7 +222,7 @@ static void start_read(struct watched_log *log, struct service_read question)
 	const int rc = service_read(fs->service, &changes->read, read_answered, log);
 	changes->reading = rc == SERVICE_PENDING;
 	if (changes->reading)
-		session_wait(fs);
+		wait_for_service(&changes->wait, fs, NULL);
 	else if (rc == SERVICE_DONE)
 		take_read(log);
 	else

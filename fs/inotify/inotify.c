@@ -45,11 +45,11 @@ static void queue_retries(struct inotify *inotify)
 		}
 }
 
-static void begin_round(uv_timer_t *timer)
+static void begin_round(struct timer *timer)
 {
-	struct inotify *const inotify = timer->data;
+	struct inotify *const inotify = CONTAINER_OF(timer, struct inotify, timer);
 	inotify->dozing = false;
-	if (inotify->retry_ms != 0 && uv_now(timer->loop) >= inotify->retry_ms)
+	if (inotify->retry_ms != 0 && uv_now(inotify->fs->timers.loop) >= inotify->retry_ms)
 		queue_retries(inotify);
 	inotify->top_jobs = TOP_JOBS_A_ROUND;
 	inotify->turns = inotify->queued;
@@ -58,11 +58,10 @@ static void begin_round(uv_timer_t *timer)
 
 void inotify_wake(struct inotify *inotify)
 {
-	const uint64_t now_ms = uv_now(inotify->timer.loop);
-	if (inotify->busy || (uv_is_active((const uv_handle_t *)&inotify->timer) && !inotify->dozing))
+	if (inotify->busy || (timer_is_set(&inotify->timer) && !inotify->dozing))
 		return;
 	inotify->dozing = false;
-	uv_timer_start(&inotify->timer, begin_round, inotify->next_ms > now_ms ? inotify->next_ms - now_ms : 0, 0);
+	timer_set(&inotify->fs->timers, &inotify->timer, inotify->next_ms, begin_round);
 }
 
 void inotify_retry(struct watched_log *log)
@@ -70,7 +69,7 @@ void inotify_retry(struct watched_log *log)
 	struct inotify *const inotify = log->inotify;
 	log->retries = true;
 	if (inotify->retry_ms == 0)
-		inotify->retry_ms = uv_now(inotify->timer.loop) + RETRY_MS;
+		inotify->retry_ms = uv_now(inotify->fs->timers.loop) + RETRY_MS;
 	inotify_wake(inotify);
 }
 
@@ -121,7 +120,7 @@ static bool next_eviction(struct inotify *inotify)
 {
 	struct touch *const job = &inotify->job;
 	struct toucher_job *const message = &job->message;
-	const uint64_t now_ms = uv_now(inotify->timer.loop);
+	const uint64_t now_ms = uv_now(inotify->fs->timers.loop);
 	struct service_log log;
 	message->call = TOUCHER_EVICT;
 	job->node = 0;
@@ -148,8 +147,8 @@ static bool next_eviction(struct inotify *inotify)
 
 static void end_round(struct inotify *inotify)
 {
-	const uint64_t now_ms = uv_now(inotify->timer.loop);
-	uv_timer_stop(&inotify->timer);
+	const uint64_t now_ms = uv_now(inotify->fs->timers.loop);
+	timer_stop(&inotify->fs->timers, &inotify->timer);
 	inotify->next_ms = now_ms + (inotify->failures >= FAILURES_QUICK ? RETRY_MS : PAUSE_MS);
 	const uint64_t due_ms = MIN(inotify->retry_ms != 0 ? inotify->retry_ms : UINT64_MAX,
 	                            inotify->hidden_in_use ? inotify->evicted_ms + EVICT_MS : UINT64_MAX);
@@ -157,7 +156,7 @@ static void end_round(struct inotify *inotify)
 		inotify_wake(inotify);
 	} else if (due_ms != UINT64_MAX) {
 		inotify->dozing = true;
-		uv_timer_start(&inotify->timer, begin_round, MAX(due_ms, inotify->next_ms) - now_ms, 0);
+		timer_set(&inotify->fs->timers, &inotify->timer, MAX(due_ms, inotify->next_ms), begin_round);
 	}
 }
 
@@ -230,7 +229,7 @@ static int start_toucher(struct inotify *inotify)
 	uv_poll_t *const poll = malloc(sizeof *poll);
 	int rc = poll != NULL ? toucher_start(&inotify->toucher) : -ENOMEM;
 	if (rc == 0)
-		rc = uv_poll_init(inotify->timer.loop, poll, inotify->toucher.socket);
+		rc = uv_poll_init(inotify->fs->timers.loop, poll, inotify->toucher.socket);
 	if (rc != 0) {
 		free(poll);
 		return rc;
@@ -274,7 +273,7 @@ static void run(struct inotify *inotify)
 		end_round(inotify);
 		return;
 	}
-	uv_timer_stop(&inotify->timer);
+	timer_stop(&inotify->fs->timers, &inotify->timer);
 	inotify->busy = true;
 	inotify->hidden_in_use |= strncmp(inotify->job.message.folder, TOUCHER_FOLDER, strlen(TOUCHER_FOLDER)) == 0;
 }
@@ -315,23 +314,17 @@ void inotify_start(struct fs *fs, bool wanted)
 	fs->inotify = inotify;
 	if (inotify != NULL) {
 		inotify->fs = fs;
+		fs->before_entry = inotify_reply;
 		inotify->uid = geteuid();
 		snprintf(inotify->job.message.mount, sizeof inotify->job.message.mount, "%s", fs->folder.path);
 		TAILQ_INIT(&inotify->queue);
 		TAILQ_INIT(&inotify->names);
 		entries_init(&inotify->top.entries, &inotify->top.size);
-		uv_timer_init(fs->poll.loop, &inotify->timer);
-		inotify->timer.data = inotify;
 	}
 	watched_load(fs);
 	const bool loaded = saved_load(fs);
 	if (inotify != NULL)
 		top_start(inotify, loaded);
-}
-
-static void closed(uv_handle_t *timer)
-{
-	free(timer->data);
 }
 
 void inotify_stop(struct fs *fs)
@@ -345,5 +338,6 @@ void inotify_stop(struct fs *fs)
 		saved_store(inotify);
 	top_stop(inotify);
 	watched_finish(inotify);
-	uv_close((uv_handle_t *)&inotify->timer, closed);
+	timer_stop(&fs->timers, &inotify->timer);
+	free(inotify);
 }

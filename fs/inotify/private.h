@@ -60,6 +60,7 @@ struct watched_changes {
 	struct entries entries;
 	struct service_read read;
 	bool reading;
+	struct wait wait; /* for that read */
 	uint64_t end; /* watchers know of the records below, once no entry is due */
 
 	enum watched_listing listing;
@@ -131,7 +132,7 @@ struct inotify {
 	uid_t uid; /* of this process and the toucher */
 	struct toucher toucher;
 	uv_poll_t *poll;  /* of its socket, while it runs */
-	uv_timer_t timer; /* until the next round */
+	struct timer timer; /* until the next round */
 
 	struct watched_log *logs[SERVICE_LOG_SLOTS];
 	struct watched_top top;

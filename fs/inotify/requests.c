@@ -196,7 +196,7 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 	else if (node_kind(folder) == NODE_ROOT && strcmp(name, TOUCHER_FOLDER) == 0)
 		tree_entry(fs, req, INOTIFY_HIDDEN);
 	else if (node_kind(folder) == NODE_ROOT && service_log_find(fs->service, name, &log) == 0)
-		logs_reply_entry(req, log.id);
+		tree_log_entry(req, log.id);
 	else
 		reply_error(req, NOT_NOW);
 	return true;

@@ -21,7 +21,7 @@ bool watched_in_kernel(const struct fs *fs, uint64_t node)
 
 static uint64_t now_ms(const struct inotify *inotify)
 {
-	return uv_now(inotify->timer.loop);
+	return uv_now(inotify->fs->timers.loop);
 }
 
 void watched_set(struct inotify *inotify, struct watched *known, uint64_t value)

@@ -44,13 +44,12 @@ static int end_read(struct job *job)
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct job *job = arg;
-	struct fs *fs = job->handle.fs;
 	(void)read;
+	wait_end(&job->reading);
 	job->error = end_read(job);
 	job_changed(job);
 	job->error = 0;
 	handle_destroy(&job->handle);
-	session_answered(fs);
 }
 
 int job_ask(struct job *job, struct service_read read, int (*take)(struct job *job))
@@ -69,7 +68,7 @@ int job_ask(struct job *job, struct service_read read, int (*take)(struct job *j
 	if (rc == SERVICE_DONE)
 		return end_read(job);
 	handle_keep(&job->handle);
-	session_wait(fs);
+	wait_for_service(&job->reading, fs, NULL);
 	return JOB_BUSY;
 }
 
@@ -146,6 +145,7 @@ static int enter(struct job *job)
 {
 	static const struct service_share_ops share_ops = {.evict = evict_copy};
 	service_share_init(&job->share, job->handle.fs->service, SERVICE_COPIES, &share_ops, job);
+	TAILQ_INIT(&job->waits);
 	job->source = job->handle.type == &handle_take_job ? &job_take_source : &job_pending_source;
 	return job_link_enter(job);
 }
@@ -250,10 +250,17 @@ void job_resume(struct fs *fs)
 	}
 	uint32_t slot = 0;
 	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
+		job_callers_watch(job);
 		if (job->openings == NULL)
 			handle_destroy(&job->handle);
 		else
 			job_changed(job);
 	}
-	session_look(fs);
+}
+
+void job_drain(struct fs *fs)
+{
+	uint32_t slot = 0;
+	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;)
+		job_changed(job);
 }

@@ -15,7 +15,7 @@
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold
  *
- * May use: caller/, mount/, files/readers.c and files/xattr.c.
+ * May use: caller/, core/, files/readers.c and files/xattr.c.
  *
  * A failed handler's children do not keep its record. The attempt fails once the handler has exited with an error
  * and left processes behind, the opener has closed the file and has exited or opened take again, and none of those
@@ -60,10 +60,7 @@ bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *qu
 
 /* Goes on with the jobs of the process before this one. Before any request is served. */
 void job_resume(struct fs *fs);
-/* Ends the waits that have lasted too long, and all for records once the mount drains. Returns whether to call it
- * again. */
-bool job_expire(struct fs *fs, uint64_t now_ms);
-/* As follow_save. */
-int job_save(struct fs *fs);
+/* Once the mount drains: wakes the programs that poll for a record. */
+void job_drain(struct fs *fs);
 
 #endif

@@ -125,6 +125,7 @@ static void unwatch_exit(struct job *job)
 
 void job_callers_finish(struct job *job)
 {
+	timer_stop(&job->handle.fs->timers, &job->callers.timer);
 	unwatch_exit(job);
 }
 
@@ -169,7 +170,7 @@ void job_callers_closed(struct job *job, pid_t caller)
 		job->callers.exit_fd = caller_watch(process);
 		job->callers.watches_exit = job->callers.exit_fd >= 0;
 	}
-	session_look(job->handle.fs);
+	job_callers_watch(job);
 }
 
 static bool has_ended(pid_t pid)
@@ -258,7 +259,7 @@ void job_callers_sized(struct job *job, pid_t caller)
 		return;
 	job->callers.sizer = caller;
 	job->callers.sized_ms = now_of(job);
-	session_look(job->handle.fs);
+	job_callers_watch(job);
 }
 
 bool job_callers_is_starved(const struct job *job)
@@ -318,10 +319,18 @@ static bool look_at_pool(struct job *job, uint64_t now_ms)
 	return !due;
 }
 
-bool job_callers_look(struct job *job, uint64_t now_ms)
+static void check(struct timer *timer)
 {
-	if (job->source != &job_take_source || !job_take_is_unanswered(job))
-		return false;
+	struct job *const job = CONTAINER_OF(timer, struct job, callers.timer);
+	const struct fs *const fs = job->handle.fs;
+	if (fs->draining || fs->leaving || job->source != &job_take_source || !job_take_is_unanswered(job))
+		return;
 	const bool awaits_opener = look_at_handler(job);
-	return (job_take_is_unanswered(job) && look_at_pool(job, now_ms)) || awaits_opener;
+	if ((job_take_is_unanswered(job) && look_at_pool(job, now_of(job))) || awaits_opener)
+		job_callers_watch(job);
+}
+
+void job_callers_watch(struct job *job)
+{
+	timer_tick(&job->handle.fs->timers, &job->callers.timer, check);
 }

@@ -14,7 +14,7 @@
 #define WRITE_SIZE_MAX 65536U /* bytes that are copied: far more than any word has */
 
 struct raising {
-	struct pending pending;
+	struct wait wait;
 	pthread_t thread;
 	uv_async_t done;
 	struct fuse_session *session;
@@ -37,14 +37,13 @@ static void *store(void *arg)
 static void serve(uv_handle_t *done)
 {
 	struct raising *const raising = done->data;
-	struct fs *const fs = raising->pending.fs;
-	if (pending_end(&raising->pending) != NULL) {
+	struct fs *const fs = raising->wait.fs;
+	if (wait_end(&raising->wait) != NULL) {
 		fuse_req_interrupt_func(raising->write.req, NULL, NULL);
 		raising->job->raised = true;
 		job_write(fs, &raising->write);
 	}
 	free(raising);
-	session_answered(fs);
 }
 
 static void stored(uv_async_t *done)
@@ -73,8 +72,7 @@ bool job_size_raises(struct job *job, const struct write *write, uint64_t positi
 		return false;
 	*raising = (struct raising){.done.data = raising, .session = fs->session, .job = job, .write = *write};
 	raising->write.data = memcpy(raising->data, write->data, write->size);
-	session_wait(fs);
-	pending_start(&raising->pending, fs, write->req);
+	wait_for_service(&raising->wait, fs, write->req);
 	uv_async_init(fs->poll.loop, &raising->done, stored); /* the loop has its eventfd already */
 	if (!start_thread(raising))
 		uv_close((uv_handle_t *)&raising->done, serve);

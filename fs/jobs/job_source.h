@@ -48,6 +48,7 @@ struct job_callers {
 	uint64_t sized_ms; /* of the loop's clock */
 	uint64_t look_ms;  /* when to look at that thread again */
 	bool starved;      /* that thread waits for another record */
+	struct timer timer;
 };
 
 /* A handle that the kernel does not know. Its openings keep it, and so does a read of the service. */
@@ -55,8 +56,8 @@ struct job {
 	struct handle handle;
 	const struct job_source *source;
 	struct job_opening *openings;
-	struct job_wait *waits; /* the first one first */
-	pid_t reopener;         /* see job.c */
+	struct wait_queue waits; /* of job_wait.c */
+	pid_t reopener;          /* see job.c */
 	bool raised; /* the kernel has a size beyond JOB_FAR_SIZE */
 	struct job_callers callers;
 
@@ -68,6 +69,7 @@ struct job {
 	struct service_watch watch;
 	bool watching;
 	struct service_read read;
+	struct wait reading;               /* for that read */
 	int (*take_read)(struct job *job); /* not NULL while the service reads */
 	int error;                         /* of that read, while the requests that wait are told */
 
@@ -151,8 +153,8 @@ void job_callers_sized(struct job *job, pid_t caller);
 void job_callers_read(const struct job *job, pid_t caller);
 /* Whether the opener had no thread left to read its record. */
 bool job_callers_is_starved(const struct job *job);
-/* Hands back a record that nobody is going to answer for. Returns whether to call it again. */
-bool job_callers_look(struct job *job, uint64_t now_ms);
+/* Checks from the next tick on whether anybody is going to answer for the record, and hands it back if not. */
+void job_callers_watch(struct job *job);
 void job_callers_finish(struct job *job);
 
 /* ---- job_take.c ---- */

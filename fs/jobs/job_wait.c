@@ -2,8 +2,8 @@
 
 #include "base/observe/observe.h"
 #include "fs/caller/splicing.h"
+#include "fs/core/raw.h"
 #include "fs/files/xattr.h"
-#include "fs/mount/connection.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +21,7 @@
 #define IDLE_PENDING_SIZE JOB_FAR_SIZE
 #define SEVERAL                                                                                                        \
 	UINT64_MAX /* as keep_file.value, which is otherwise 1 more than the pid that has asked for the size, or 0 */
+#define XATTR_NAME_POSITION (sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in)) /* in its request */
 #define XATTR_OFFSET "user.clog.offset"
 #define XATTR_ATTEMPT "user.clog.attempt"
 
@@ -29,20 +30,20 @@ static const char take_names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
 enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING, DECLINE };
 
 struct job_wait {
-	struct pending pending;
+	struct wait wait;
 	struct job *job;
-	struct job_wait *next;
 	enum purpose purpose;
 	struct job_opening *opening; /* whose position a read or a write moves */
 	uint64_t position;           /* in the job's bytes: to read from, or to acknowledge up to */
 	uint64_t file_position;      /* of a write, likewise */
 	size_t size;                 /* of a read or a write; the room for an extended attribute */
 	bool nonblocking;
-	uint64_t since_ms;
-	const char *name; /* of an ATTRIBUTE, within the request */
-	size_t request_size;
-	char request[]; /* as the kernel has sent it, unless it is a write */
 };
+
+static struct job_wait *owner_of(struct wait *wait)
+{
+	return wait != NULL ? CONTAINER_OF(wait, struct job_wait, wait) : NULL;
+}
 
 static bool is_write(const struct job_wait *wait)
 {
@@ -72,17 +73,10 @@ static void shift_by_write(struct job_opening *opening, uint64_t position, size_
 
 /* ---- Answering ---- */
 
-/* Takes a wait off the list and frees it. Returns the request to answer. */
+/* Frees a wait. Returns the request to answer. */
 static fuse_req_t end(struct job_wait *wait)
 {
-	struct job *job = wait->job;
-	fuse_req_t req = pending_end(&wait->pending);
-	struct job_wait **at = &job->waits;
-	while (*at != wait)
-		at = &(*at)->next;
-	*at = wait->next;
-	if (is_write(wait))
-		session_answered(job->handle.fs);
+	fuse_req_t req = wait_end(&wait->wait);
 	free(wait);
 	return req;
 }
@@ -112,7 +106,7 @@ static int answer_read(struct job_wait *wait)
 	if (rc != 0)
 		return rc;
 	if (!(kept->flags & JOB_READ))
-		job_callers_read(job, fuse_req_ctx(wait->pending.req)->pid);
+		job_callers_read(job, fuse_req_ctx(wait->wait.req)->pid);
 	kept->flags |= JOB_READ;
 	kept->furthest = size > 0 ? MAX(kept->furthest, position + size) : kept->furthest;
 	if (shift != NULL)
@@ -146,7 +140,7 @@ static int answer(struct job_wait *wait)
 	if (wait->purpose == READ)
 		return answer_read(wait);
 	if (wait->purpose == ATTR) {
-		note_sizer(job, fuse_req_ctx(wait->pending.req)->pid);
+		note_sizer(job, fuse_req_ctx(wait->wait.req)->pid);
 		reply_size(job->handle.fs, end(wait), job->handle.kept->node, kept->size);
 		return 0;
 	}
@@ -155,12 +149,13 @@ static int answer(struct job_wait *wait)
 		rc = job->bytes == NULL ? job->source->fill(job, 0, 1) : 0; /* the attributes come with any copy */
 		if (rc != 0)
 			return rc;
-		const fuse_req_t req = pending_end(&wait->pending);
+		const char *const name = wait->wait.copy + XATTR_NAME_POSITION;
+		const fuse_req_t req = wait_take(&wait->wait);
 		if (wait->purpose == LIST)
 			xattr_reply_list(req, (struct service_bytes){take_names, sizeof take_names}, job->attributes,
 			                 room);
 		else
-			xattr_reply(req, job->attributes, wait->name, room);
+			xattr_reply(req, job->attributes, name, room);
 		end(wait);
 		return 0;
 	}
@@ -202,7 +197,7 @@ static int answer_write(struct job_wait *wait)
 	if (rc != 0)
 		return rc;
 	shift_by_write(wait->opening, wait->file_position, wait->size);
-	reply_written(pending_end(&wait->pending), wait->size);
+	reply_written(wait_end(&wait->wait), wait->size);
 	/* Only now: a program that hears no success, also after a crash of this process, may write the same `ok N`
 	 * again. */
 	if (wait->purpose != WORKING && job->source->count != NULL)
@@ -245,14 +240,14 @@ static void wake(struct job *job)
 {
 	for (struct job_opening *opening = job->openings; opening != NULL; opening = opening->next) {
 		struct keep_file *kept = opening->handle.kept;
-		if (kept->poller != 0 && is_ready(job) && connection_wake(job->handle.fs, kept->poller))
+		if (kept->poller != 0 && is_ready(job) && raw_wake(job->handle.fs, kept->poller))
 			kept->poller = 0;
 	}
 }
 
 static void rest_if_idle(struct job *job)
 {
-	bool idle = job->waits == NULL;
+	bool idle = TAILQ_EMPTY(&job->waits);
 	for (struct job_opening *opening = job->openings; opening != NULL; opening = opening->next)
 		idle = idle && opening->handle.kept->poller == 0;
 	if (idle && job->source->rest != NULL)
@@ -268,8 +263,8 @@ void job_changed(struct job *job)
 	 * waits. */
 	if (error == 0 && (job_kept(job)->flags & JOB_SHOWN || job->source == &job_pending_source))
 		job->source->prepare(job, false);
-	for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
-		next = wait->next;
+	for (struct job_wait *wait = owner_of(TAILQ_FIRST(&job->waits)), *next; wait != NULL; wait = next) {
+		next = owner_of(TAILQ_NEXT(&wait->wait, in_queue));
 		int rc = is_write(wait) && error == -ESHUTDOWN ? 0 : error;
 		if (rc == 0)
 			rc = is_write(wait) ? answer_write(wait) : answer(wait);
@@ -282,27 +277,29 @@ void job_changed(struct job *job)
 
 bool job_wait_is_idle(const struct job *job, pid_t thread)
 {
-	const struct job_wait *wait = job_kept(job)->flags & JOB_SHOWN ? NULL : job->waits;
-	while (wait != NULL && (wait->nonblocking || fuse_req_ctx(wait->pending.req)->pid != thread))
-		wait = wait->next;
+	struct wait *wait = job_kept(job)->flags & JOB_SHOWN ? NULL : TAILQ_FIRST(&job->waits);
+	while (wait != NULL && (owner_of(wait)->nonblocking || fuse_req_ctx(wait->req)->pid != thread))
+		wait = TAILQ_NEXT(wait, in_queue);
 	return wait != NULL;
 }
 
 /* ---- Requests ---- */
 
-static void gave_up(struct pending *pending)
+static void aborted(struct wait *wait)
 {
-	struct job *job = ((struct job_wait *)pending)->job;
-	end((struct job_wait *)pending);
-	rest_if_idle(job);
+	struct job *job = owner_of(wait)->job;
+	end(owner_of(wait));
+	if (!job->handle.fs->closing) /* else the next process goes on waiting */
+		rest_if_idle(job);
 }
+
+static const struct wait_type record_wait = {.ending = WAIT_IS_OPEN_ENDED, .timeout_error = -EINTR, .aborted = aborted};
+static const struct wait_type write_wait = {.timeout_error = -ETIMEDOUT, .aborted = aborted};
 
 static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 {
 	struct fs *fs = job->handle.fs;
-	const size_t size = !is_write(asked) ? ((const struct fuse_in_header *)fs->at_hand)->len : 0;
-	struct job_wait *wait = fs->draining ? NULL : calloc(1, sizeof *wait + FOLLOW_REQUEST_ROOM(size));
-	struct job_wait **last = &job->waits;
+	struct job_wait *wait = fs->draining ? NULL : malloc(sizeof *wait);
 	if (wait == NULL) {
 		reply_error(req, fs->draining ? -ESHUTDOWN : -ENOMEM);
 		return;
@@ -311,22 +308,11 @@ static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 	wait->job = job;
 	if (wait->purpose == READ || is_write(wait))
 		job->callers.user = fuse_req_ctx(req)->pid;
-	wait->request_size = FOLLOW_REQUEST_ROOM(size);
-	if (wait->purpose == ATTRIBUTE)
-		wait->name = wait->request + sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in);
-	wait->since_ms = uv_now(fs->poll.loop);
-	wait->pending.any_signal = !is_write(wait);
-	wait->pending.gave_up = gave_up;
-	while (*last != NULL)
-		last = &(*last)->next;
-	*last = wait;
+	wait_begin(&wait->wait, fs, is_write(wait) ? &write_wait : &record_wait);
+	wait_join(&wait->wait, &job->waits);
 	if (is_write(wait))
-		session_wait(fs);
-	else
-		memcpy(wait->request, fs->at_hand, size);
-	if (is_write(wait) || fs->patience_ms != 0)
-		session_look(fs);
-	pending_start(&wait->pending, fs, req);
+		wait_set_deadline(&wait->wait, wait->wait.since_ms + FS_DEADLINE_MS);
+	wait_attach(&wait->wait, req);
 	job_changed(job);
 }
 
@@ -435,46 +421,7 @@ void job_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file)
 {
 	struct job_opening *opening = handle_of(fs, file);
 	const bool asks = file->poll_events & (POLLIN | POLLRDNORM), ready = asks && is_ready(opening->job);
-	if (asks && !ready && connection_poller(fs) != 0)
-		opening->handle.kept->poller = connection_poller(fs);
+	if (asks && !ready && raw_poller(fs) != 0)
+		opening->handle.kept->poller = raw_poller(fs);
 	reply_poll(req, POLLOUT | POLLWRNORM | (ready ? POLLIN | POLLRDNORM : 0));
-}
-
-/* ---- All jobs ---- */
-
-bool job_expire(struct fs *fs, uint64_t now_ms)
-{
-	bool again = false;
-	uint32_t slot = 0;
-	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
-		bool changed = fs->draining;
-		for (struct job_wait *wait = job->waits, *next; wait != NULL; wait = next) {
-			const uint64_t limit_ms = is_write(wait) ? FS_DEADLINE_MS : fs->patience_ms;
-			const bool expired = limit_ms != 0 && now_ms >= wait->since_ms + limit_ms;
-			next = wait->next;
-			changed = changed || expired;
-			again = again || limit_ms != 0;
-			if (expired)
-				refuse(wait, is_write(wait) ? -ETIMEDOUT : -EINTR);
-		}
-		if (changed)
-			job_changed(job);
-		again = (!fs->draining && !fs->leaving && job_callers_look(job, now_ms)) || again;
-	}
-	return again;
-}
-
-int job_save(struct fs *fs)
-{
-	int rc = 0;
-	uint32_t slot = 0;
-	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
-		while (job->waits != NULL) {
-			uint64_t place;
-			if (rc == 0)
-				rc = keep_add(&fs->keep, job->waits->request, job->waits->request_size, &place);
-			fuse_reply_none(end(job->waits)); /* the kernel gets its answer from the next process */
-		}
-	}
-	return rc;
 }

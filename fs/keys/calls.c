@@ -47,15 +47,15 @@ static int outcome(const struct fs *fs, const struct key_query *query, int statu
 static void end_query(struct fs *fs, struct key_query *query, int status, bool held)
 {
 	struct handle *const handle = query->handle;
-	fuse_req_t req = pending_end(&query->pending);
+	fuse_req_t req = wait_take(&query->wait);
 	if (req != NULL)
 		query->answered(fs, req, query, query->reads ? outcome(fs, query, status) : 0);
 	if (held)
 		service_read_end(fs->service, &query->read);
+	wait_end(&query->wait);
 	free(query);
 	if (handle != NULL)
 		handle_destroy(handle);
-	session_answered(fs);
 }
 
 static void send_read(struct fs *fs, struct key_query *query);
@@ -91,13 +91,13 @@ static void take_read(struct fs *fs, struct key_query *query, int status, bool h
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct key_query *const query = arg;
-	take_read(query->pending.fs, query, read->status, true);
+	take_read(query->wait.fs, query, read->status, true);
 }
 
 static void send_read(struct fs *fs, struct key_query *query)
 {
 	int rc = -ESHUTDOWN;
-	if (query->reads && !fs->draining && query->pending.req != NULL)
+	if (query->reads && !fs->draining && query->wait.req != NULL)
 		rc = service_read(fs->service, &query->read, read_answered, query);
 	if (rc != SERVICE_PENDING)
 		take_read(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
@@ -140,10 +140,11 @@ static void begin_query(struct fs *fs, fuse_req_t req, const struct key_query *q
 		query->read.key = keys_key(&query->name);
 	if (query->handle != NULL)
 		handle_keep(query->handle);
-	session_wait(fs);
-	pending_start(&query->pending, fs, req);
+	wait_for_service(&query->wait, fs, req);
+	if (query->copies && wait_copy(&query->wait, fs->at_hand) != 0)
+		reply_error(wait_take(&query->wait), -ENOMEM);
 	if (awaited != NULL)
-		STAILQ_INSERT_TAIL(&awaited->waiting, query, link);
+		wait_join(&query->wait, &awaited->waiting);
 	else
 		go_on(fs, query);
 }
@@ -224,23 +225,21 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	}
 	locks_unfence(fs, change->change.lock);
 	locks_unfence(fs, change->change.to_lock);
-	change->answered(fs, pending_end(&change->pending), change, status);
-	for (struct key_query *query; (query = STAILQ_FIRST(&change->waiting)) != NULL;) {
-		STAILQ_REMOVE_HEAD(&change->waiting, link);
-		go_on(fs, query);
+	change->answered(fs, wait_end(&change->wait), change, status);
+	for (struct wait *wait; (wait = TAILQ_FIRST(&change->waiting)) != NULL;) {
+		wait_leave(wait);
+		go_on(fs, CONTAINER_OF(wait, struct key_query, wait));
 	}
 	if (change->handle != NULL)
 		handle_destroy(change->handle);
 	quota_set(&fs->quota, &change->charge, 0);
 	free(change);
-	session_answered(fs);
 }
 
 static void take_status(struct fs *fs, struct key_change *change, int status)
 {
-	change->queued = status == -EAGAIN;
-	if (change->queued)
-		session_look(fs);
+	if (status == -EAGAIN)
+		wait_set_deadline(&change->wait, timers_next_tick_ms(&fs->timers));
 	else
 		end_change(fs, change, status);
 }
@@ -248,30 +247,28 @@ static void take_status(struct fs *fs, struct key_change *change, int status)
 static void changed(struct service_key_change *service_change, void *arg)
 {
 	struct key_change *const change = arg;
-	take_status(change->pending.fs, change, service_change->status);
+	take_status(change->wait.fs, change, service_change->status);
 }
 
 static void send_change(struct fs *fs, struct key_change *change)
 {
-	change->queued = false;
 	const int rc = fs->draining ? -ESHUTDOWN : service_key_change(fs->service, &change->change, changed, change);
 	if (rc != SERVICE_PENDING)
 		take_status(fs, change, rc == SERVICE_DONE ? change->change.status : rc);
 }
 
-bool keys_retry(struct fs *fs, uint64_t now_ms)
+/* The change has found the service's queue full a tick ago. */
+static void retry(struct wait *wait)
 {
-	bool waits = false;
-	for (struct key_change *change = TAILQ_FIRST(&fs->keys->changes), *next; change != NULL; change = next) {
-		next = TAILQ_NEXT(change, link);
-		waits = waits || change->queued;
-		if (change->queued && service_deadline(&fs->patience, change->since_ms, FS_DEADLINE_MS) <= now_ms)
-			end_change(fs, change, -EHOSTUNREACH);
-		else if (change->queued)
-			send_change(fs, change);
-	}
-	return waits;
+	struct key_change *const change = CONTAINER_OF(wait, struct key_change, wait);
+	struct fs *const fs = wait->fs;
+	if (service_deadline(&fs->patience, wait->since_ms, FS_DEADLINE_MS) <= uv_now(fs->timers.loop))
+		end_change(fs, change, -EHOSTUNREACH);
+	else
+		send_change(fs, change);
 }
+
+static const struct wait_type change_wait = {.due = retry};
 
 struct key_change *calls_prepare(enum service_key_action action, uint32_t log, const void *value, size_t size)
 {
@@ -293,16 +290,13 @@ void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change)
 	change->change.key = keys_key(&change->name);
 	change->change.to = keys_key(&change->to);
 	change->change.patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL;
-	change->since_ms = uv_now(fs->poll.loop);
-	STAILQ_INIT(&change->waiting);
+	TAILQ_INIT(&change->waiting);
 	TAILQ_INSERT_TAIL(&fs->keys->changes, change, link);
 	if (change->handle != NULL)
 		handle_keep(change->handle);
 	fs->submit_count++;
-	session_wait(fs);
-	change->pending.fs = fs;
-	if (req != NULL)
-		pending_start(&change->pending, fs, req);
+	wait_begin(&change->wait, fs, &change_wait);
+	wait_attach(&change->wait, req);
 	int rc = locks_fence(fs, change->change.log, change->change.key, &change->change.lock);
 	if (rc == 0 && change->change.action == SERVICE_KEY_RENAME)
 		rc = locks_fence(fs, change->change.log, change->change.to, &change->change.to_lock);

@@ -118,7 +118,7 @@ static struct key_change *prepare(struct fs *fs, fuse_req_t req, struct key_file
 	nodes_name(file->node, &change->name);
 	change->change.version = file->expected;
 	change->handle = &file->handle;
-	change->pending.closes = true;
+	change->wait.closes = true;
 	file->commit = change;
 	return change;
 }
@@ -205,7 +205,7 @@ static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *in
 	/* The next commit needs the version that this one makes. */
 	if (file->commit != NULL) {
 		calls_wait(fs, req,
-		           &(struct key_query){.pending = {.closes = end == DRAFT_CLOSED},
+		           &(struct key_query){.wait = {.closes = end == DRAFT_CLOSED},
 		                               .answered = go_on_after_commit,
 		                               .handle = &file->handle,
 		                               .file = *info,
@@ -249,6 +249,7 @@ void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info,
 	} else if (key_file_is_dirty(file) && !key_file_is_unlinked(file)) {
 		names_note_written(fs, req, file->node, file->blind, key_file_content(file)->size);
 		/* This comes after check_killed, since a close that waits may end unserved. */
+		keys_begin_due(fs);
 		if (late_holds_change(fs, req))
 			return;
 	}

@@ -305,5 +305,9 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	return 0;
 }
 
-const struct handle_type handle_key = {
-	.kind = HANDLE_KEY, .size = sizeof(struct key_file), .finish = finish, .save = save, .load = load};
+const struct handle_type handle_key = {.kind = HANDLE_KEY,
+                                       .size = sizeof(struct key_file),
+                                       .finish = finish,
+                                       .destroyed = locks_end_handle,
+                                       .save = save,
+                                       .load = load};

@@ -71,7 +71,8 @@ struct key_file {
 	struct writers writers;
 	LIST_ENTRY(key_file) link;
 	TAILQ_ENTRY(key_file) in_overdue; /* see overdue.c */
-	uint64_t retry_ms;                /* likewise; 0: it has never been overdue */
+	struct timer retry;               /* set while the file is overdue */
+	bool was_overdue;
 };
 
 static inline bool key_file_writes(const struct key_file *file)

@@ -39,13 +39,12 @@ void keys_table_destroy(struct fs *fs);
 int keys_save(struct fs *fs);
 int keys_load(struct fs *fs);
 
-/* Repeats changes that found the queue full. Returns whether some still wait. */
-bool keys_retry(struct fs *fs, uint64_t now_ms);
-/* Starts the removals that were held back and are due, as late changes. */
+/* Starts a removal that was held back, as a late change; and all such removals that are due. */
+void keys_remove_held(struct fs *fs, struct mover *mover);
 void keys_begin_due(struct fs *fs);
-/* Appends the temporary files that were abandoned; with UINT64_MAX, before the mount ends, all that are complete.
- * Returns whether some are left. */
-bool keys_expire(struct fs *fs, uint64_t now_ms);
+/* Before the mount ends: starts the removals that are held back, and commits overdue jobs and the temporary files that
+ * are complete. */
+void keys_drain(struct fs *fs);
 
 /* ---- For inotify/ ---- */
 

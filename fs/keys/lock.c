@@ -4,6 +4,8 @@
  * brought to the current version when it gets the lock, and one with changes is committed before it gives it up. */
 #include "fs/keys/private.h"
 
+#include "fs/core/raw.h"
+
 #include <errno.h>
 #include <sys/file.h>
 
@@ -81,9 +83,9 @@ static void take(struct fs *fs, fuse_req_t req, struct key_file *file, int opera
 static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct key_file *const file = (struct key_file *)query->handle;
-	(void)status;
+	(void)fs, (void)status;
 	if (!key_file_has_failed(file)) {
-		lock_key(fs, req, file, (int)query->number);
+		wait_replay(&query->wait, req, raw_serve);
 		return;
 	}
 	locks_unlock(&file->handle);
@@ -97,9 +99,7 @@ void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operatio
 	if (file->node != NULL && has_changes && locks_is_owner(&file->handle)) {
 		if (file->commit == NULL)
 			close_commit(fs, NULL, file, false);
-		calls_wait(fs, req,
-		           &(struct key_query){
-				   .answered = committed, .handle = &file->handle, .number = (unsigned)operation},
+		calls_wait(fs, req, &(struct key_query){.answered = committed, .handle = &file->handle, .copies = true},
 		           file->commit);
 	} else if (operation & LOCK_UN) {
 		locks_unlock(&file->handle);

@@ -86,7 +86,7 @@ static bool is_worth_repeating(int status)
 	       status == -EDQUOT || status == -ENOMEM || status == -ENOLCK || status == -ESHUTDOWN;
 }
 
-static void settled(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+static void held_removal_answered(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	struct mover *mover = LIST_FIRST(&fs->movers);
 	(void)req;
@@ -107,28 +107,40 @@ static void settled(struct fs *fs, fuse_req_t req, struct key_change *change, in
 		movers_remove(mover);
 }
 
-void move_settle(struct fs *fs, uint64_t now_ms)
+void keys_remove_held(struct fs *fs, struct mover *mover)
 {
-	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL && !fs->leaving; mover = next) {
+	struct key_change *const change = fs->leaving ? NULL
+	                                              : calls_prepare(SERVICE_KEY_REMOVE, mover->state.log, NULL, 0);
+	if (change == NULL)
+		return;
+	change->change.version = mover->state.version;
+	change->name = mover->state.name;
+	change->late = true;
+	change->answered = held_removal_answered;
+	late_begin(fs, &change->order, mover->state.uid, mover->state.log);
+	mover->change = change;
+	calls_change(fs, NULL, change);
+}
+
+static void begin_removals(struct fs *fs, uint64_t now_ms)
+{
+	for (struct mover *mover = LIST_FIRST(&fs->movers), *next; mover != NULL; mover = next) {
 		next = LIST_NEXT(mover, link);
-		if (mover->state.deed != MOVER_REMOVED_KEY || mover->change != NULL || !movers_is_due(mover, now_ms))
-			continue;
-		struct key_change *const change = calls_prepare(SERVICE_KEY_REMOVE, mover->state.log, NULL, 0);
-		if (change == NULL)
-			return;
-		change->change.version = mover->state.version;
-		change->name = mover->state.name;
-		change->late = true;
-		change->answered = settled;
-		late_begin(fs, &change->order, mover->state.uid, mover->state.log);
-		mover->change = change;
-		calls_change(fs, NULL, change);
+		if (mover->state.deed == MOVER_REMOVED_KEY && mover->change == NULL && movers_is_due(mover, now_ms))
+			keys_remove_held(fs, mover);
 	}
 }
 
 void keys_begin_due(struct fs *fs)
 {
-	move_settle(fs, uv_now(fs->poll.loop));
+	begin_removals(fs, uv_now(fs->poll.loop));
+}
+
+void keys_drain(struct fs *fs)
+{
+	begin_removals(fs, UINT64_MAX);
+	overdue_drain(fs);
+	temporary_drain(fs);
 }
 
 /* ---- Unlinking ---- */
@@ -208,7 +220,7 @@ static void hold_back(struct fs *fs, fuse_req_t req, struct key_query *query, in
 		reply_error(req, keys_is_blind(status) ? 0 : status);
 		return;
 	}
-	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_KEY);
+	struct mover *const mover = movers_add(fs, req, MOVER_REMOVED_KEY, keys_remove_held);
 	if (mover == NULL) {
 		remove_key(fs, req, log, &query->name);
 		return;

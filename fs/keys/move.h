@@ -18,7 +18,5 @@ void move_opened(struct key_file *file, fuse_req_t req);
 bool move_lookup_asks(const struct fs *fs, const struct fuse_in_header *head);
 /* The error of a lookup that cannot show the caller a key, because it is blind or the name has a condition. */
 int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
-/* Starts the removals that are due, as late changes; with UINT64_MAX, all of them. */
-void move_settle(struct fs *fs, uint64_t now_ms);
 
 #endif

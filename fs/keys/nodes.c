@@ -4,8 +4,6 @@
  * is stale, and the kernel looks its name up again. */
 #include "fs/keys/private.h"
 
-#include "fs/caller/movers.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -212,6 +210,7 @@ int keys_table_create(struct fs *fs)
 		return -ENOMEM;
 	for (int list = 0; list < KEY_LIST_COUNT; list++)
 		TAILQ_INIT(&fs->keys->lists[list]);
+	fs->keys->fs = fs;
 	TAILQ_INIT(&fs->keys->changes);
 	TAILQ_INIT(&fs->keys->overdue);
 	const int rc = visits_create(fs);
@@ -222,7 +221,7 @@ int keys_table_create(struct fs *fs)
 
 void keys_table_clear(struct fs *fs)
 {
-	movers_clear(fs);
+	timer_stop(&fs->timers, &fs->keys->expiry);
 	for (int list = 0; list < KEY_LIST_COUNT; list++)
 		for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[list]), *next; node != NULL; node = next) {
 			next = TAILQ_NEXT(node, link);
@@ -265,7 +264,6 @@ int keys_save(struct fs *fs)
 	if (rc == 0 && all.size > sizeof fs->keys->callers)
 		rc = keep_put(&fs->keep, KEEP_KEYS, all.data, all.size);
 	buffer_finish(&all);
-	rc = rc != 0 ? rc : movers_save(fs);
 	return rc != 0 ? rc : visits_save(fs);
 }
 
@@ -307,7 +305,7 @@ int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, co
 
 int keys_load(struct fs *fs)
 {
-	int rc = nodes_load_bytes(fs, KEEP_KEYS, load_nodes);
-	rc = rc != 0 ? rc : movers_load(fs);
+	const int rc = nodes_load_bytes(fs, KEEP_KEYS, load_nodes);
+	temporary_review(fs);
 	return rc != 0 ? rc : visits_load(fs);
 }

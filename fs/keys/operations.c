@@ -2,8 +2,8 @@
 #include "fs/keys/private.h"
 
 #include "fs/caller/inquiry.h"
+#include "fs/core/raw.h"
 #include "fs/file.h"
-#include "fs/mount/connection.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -161,7 +161,7 @@ static void on_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 		names_reply_attr(fs, req, node, file_meant(fs, req, node, info));
 	else if (!(set & FUSE_SET_ATTR_SIZE))
 		write_touch(fs, req, node, draft_meant(fs, req, node, info));
-	else if (passes(req, connection_resent(fs) ? -ETIMEDOUT : 0)) /* the last process may have truncated it */
+	else if (passes(req, raw_is_resent(fs) ? -ETIMEDOUT : 0)) /* the last process may have truncated it */
 		write_truncate(fs, req, node, draft_meant(fs, req, node, info), (uint64_t)attr->st_size);
 }
 
@@ -273,7 +273,8 @@ static void on_flock(struct fs *fs, fuse_req_t req, const struct fuse_file_info 
 
 /* A write changes only the draft, and a cut one spoils it. A commit has its own check of rights. A caller that cannot
  * read keys is blind, and sees no more than it has written. */
-const struct file_ops ops_key = {.skips = FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_CUT_AT_WRITE |
+const struct file_ops ops_key = {.looked_up = keys_count_lookup,
+                                 .skips = FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_CUT_AT_WRITE |
                                           FILE_SKIPS_OPENER_AT_END | FILE_SKIPS_READER_AT_OPEN |
                                           FILE_SKIPS_CHECKS_AT_ATTR | FILE_SKIPS_CALLER_AT_XATTR,
                                  .asks = key_asks,

@@ -16,19 +16,38 @@ bool overdue_has(const struct key_file *file)
 	return file->in_overdue.tqe_prev != NULL;
 }
 
+void overdue_forget(struct key_file *file)
+{
+	struct fs *const fs = file->handle.fs;
+	if (overdue_has(file))
+		TAILQ_REMOVE(&fs->keys->overdue, file, in_overdue);
+	file->in_overdue.tqe_prev = NULL;
+	timer_stop(&fs->timers, &file->retry);
+}
+
+static void retry(struct key_file *file, bool is_last)
+{
+	if (file->handle.fs->leaving)
+		return;
+	overdue_forget(file);
+	if (is_last)
+		key_file_change(file); /* ends the promise */
+	close_commit(file->handle.fs, NULL, file, true);
+	handle_destroy(&file->handle);
+}
+
+static void retry_is_due(struct timer *timer)
+{
+	retry(CONTAINER_OF(timer, struct key_file, retry), false);
+}
+
 void overdue_add(struct key_file *file)
 {
 	struct fs *const fs = file->handle.fs;
 	key_file_note_trial(file, 0);
-	file->retry_ms = fs->poll.loop != NULL ? uv_now(fs->poll.loop) + RETRY_MS : 1; /* no loop during a hand-over */
+	file->was_overdue = true;
+	timer_set(&fs->timers, &file->retry, uv_now(fs->timers.loop) + RETRY_MS, retry_is_due);
 	TAILQ_INSERT_TAIL(&fs->keys->overdue, file, in_overdue);
-}
-
-void overdue_forget(struct key_file *file)
-{
-	if (overdue_has(file))
-		TAILQ_REMOVE(&file->handle.fs->keys->overdue, file, in_overdue);
-	file->in_overdue.tqe_prev = NULL;
 }
 
 bool overdue_takes(struct key_file *file, const struct key_change *change, int status)
@@ -41,41 +60,33 @@ bool overdue_takes(struct key_file *file, const struct key_change *change, int s
 		return false;
 	(void)snprintf(reason, sizeof reason, "%s; the mount keeps the job in memory, and tries again every second",
 	               submit_reason(status));
-	if (file->retry_ms == 0)
+	if (!file->was_overdue)
 		calls_report(fs, log.id, change->change.key, file->handle.opener.uid, status, reason);
 	file->committed -= key_file_appends(file) ? change->change.value.size : 0;
 	key_file_change(file);
 	handle_keep(&file->handle);
 	late_end(fs, &file->handle.late);
 	overdue_add(file);
-	session_look(fs);
 	return true;
 }
 
 /* log may be NULL for any. A commit that is refused at once puts its file at the end of the list again. */
-static void retry(struct fs *fs, const uint32_t *log, uint64_t now_ms, bool is_last)
+static void retry_all(struct fs *fs, const uint32_t *log, bool is_last)
 {
-	struct key_file *file = TAILQ_FIRST(&fs->keys->overdue), *const last = TAILQ_LAST(&fs->keys->overdue,
-	                                                                                  key_files);
-	for (struct key_file *next; file != NULL && !fs->leaving; file = next) {
+	struct key_file *const last = TAILQ_LAST(&fs->keys->overdue, key_files);
+	for (struct key_file *file = TAILQ_FIRST(&fs->keys->overdue), *next; file != NULL; file = next) {
 		next = file != last ? TAILQ_NEXT(file, in_overdue) : NULL;
-		if (now_ms < file->retry_ms || (log != NULL && *log != file->node->state.log))
-			continue;
-		overdue_forget(file);
-		if (is_last)
-			key_file_change(file); /* ends the promise */
-		close_commit(fs, NULL, file, true);
-		handle_destroy(&file->handle);
+		if (log == NULL || *log == file->node->state.log)
+			retry(file, is_last);
 	}
 }
 
-bool overdue_retry(struct fs *fs, uint64_t now_ms)
+void overdue_drain(struct fs *fs)
 {
-	retry(fs, NULL, now_ms, now_ms == UINT64_MAX);
-	return !TAILQ_EMPTY(&fs->keys->overdue);
+	retry_all(fs, NULL, true);
 }
 
 void overdue_hurry(struct fs *fs, uint32_t log)
 {
-	retry(fs, &log, UINT64_MAX, false);
+	retry_all(fs, &log, false);
 }

@@ -77,6 +77,8 @@ struct key_caller {
 };
 
 struct keys {
+	struct fs *fs;
+	struct timer expiry; /* of the next temporary file */
 	LIST_HEAD(, key_node) by_id[KEYS_BUCKETS], by_key[KEYS_BUCKETS];
 	TAILQ_HEAD(key_nodes, key_node) lists[KEY_LIST_COUNT]; /* oldest first */
 	uint32_t counts[KEY_LIST_COUNT];
@@ -140,7 +142,7 @@ int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, co
 
 /* A request that waits for a read by key, or for a change of this mount's. */
 struct key_query {
-	struct pending pending;
+	struct wait wait;
 	struct service_read read; /* its key is the name's, unless it is set */
 	/* req is not NULL. status is the read's, but -EMEDIUMTYPE or -EACCES for a caller that is blind. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct key_query *query, int status);
@@ -151,17 +153,17 @@ struct key_query {
 	uint64_t number; /* for answered() */
 	size_t size;     /* likewise */
 	bool may_consume;
+	bool copies;        /* the wait gets a copy of the request at hand, so that answered() can replay it */
 	bool accepts_stale; /* without a leader, the last known state will do. read.fresh is then false in the answer */
 	/* Private. */
 	bool reads;
 	bool repeated; /* it is read a second time, the other way */
-	STAILQ_ENTRY(key_query) link;
 	char key[];
 };
 
 /* A change on its way. It is freed after answered(). */
 struct key_change {
-	struct pending pending;
+	struct wait wait;
 	struct service_key_change change; /* its keys are set from the names */
 	/* Answers the request, which may be NULL. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct key_change *change, int status);
@@ -174,9 +176,7 @@ struct key_change {
 	struct late order;          /* of a late change that has no handle */
 	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
 	/* Private. */
-	bool queued; /* it waits for room */
-	uint64_t since_ms;
-	STAILQ_HEAD(, key_query) waiting;
+	struct wait_queue waiting; /* key_queries that go on after the change */
 	TAILQ_ENTRY(key_change) link;
 	char value[];
 };
@@ -319,8 +319,8 @@ void overdue_add(struct key_file *file);
 bool overdue_has(const struct key_file *file);
 /* Before the file is freed. */
 void overdue_forget(struct key_file *file);
-/* Commits those that are due; with UINT64_MAX all of them, for the last time. Returns whether some are left. */
-bool overdue_retry(struct fs *fs, uint64_t now_ms);
+/* Commits all of them, for the last time. */
+void overdue_drain(struct fs *fs);
 /* Commits those of the log now, ahead of a newer job. */
 void overdue_hurry(struct fs *fs, uint32_t log);
 
@@ -355,5 +355,9 @@ bool temporary_is_visible(const struct key_node *node, uid_t uid);
 struct key_node *temporary_find(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 /* Whether an open file of the node has writes that are neither synced nor closed. */
 bool temporary_is_incomplete(const struct key_node *node);
+/* Has the abandoned temporary files appended, from the next tick on and for as long as there are any. */
+void temporary_review(struct fs *fs);
+/* Appends all that are complete. */
+void temporary_drain(struct fs *fs);
 
 #endif

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define EDITORS_MS 10000U
 #define VIM_PROBE 4913U /* its first name; if that exists, it adds the step */
@@ -80,7 +81,7 @@ int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal 
 	node->state.blind = blind;
 	node->state.used_ms = uv_now(fs->poll.loop);
 	nodes_move(fs, node, KEY_TEMPORARY);
-	session_look(fs);
+	temporary_review(fs);
 	return 0;
 }
 
@@ -135,7 +136,7 @@ static void appended(struct fs *fs, fuse_req_t req, struct key_change *change, i
 		temporary_remove(fs, node);
 }
 
-static void settle_one(struct fs *fs, struct key_node *node)
+static void append_or_drop(struct fs *fs, struct key_node *node)
 {
 	if ((node->state.of_editor && node->state.blind) || node->state.spoiled) {
 		temporary_remove(fs, node);
@@ -169,18 +170,33 @@ bool temporary_is_incomplete(const struct key_node *node)
 	return false;
 }
 
-bool keys_expire(struct fs *fs, uint64_t now_ms)
+static void expire(struct timer *timer)
 {
-	const bool ends_now = now_ms == UINT64_MAX;
-	move_settle(fs, now_ms);
-	const bool has_overdue = overdue_retry(fs, now_ms);
+	struct fs *const fs = CONTAINER_OF(timer, struct keys, expiry)->fs;
+	uint64_t first_ms = TIMER_NEVER;
+	if (fs->leaving || fs->draining)
+		return;
 	for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]), *next; node != NULL; node = next) {
 		next = TAILQ_NEXT(node, link);
-		const uint64_t limit_ms = node->state.of_editor && !node->state.blind ? EDITORS_MS : KEYS_TEMPORARY_MS;
-		const bool abandoned = LIST_EMPTY(&node->files) && now_ms - node->state.used_ms >= limit_ms &&
-		                       !fs->leaving && !fs->draining && settle_done(fs);
-		if (!node->is_sent && (ends_now ? !temporary_is_incomplete(node) : abandoned))
-			settle_one(fs, node);
+		const uint64_t due_ms = node->state.used_ms +
+		                        (node->state.of_editor && !node->state.blind ? EDITORS_MS : KEYS_TEMPORARY_MS);
+		first_ms = MIN(first_ms, due_ms);
+		if (due_ms <= uv_now(fs->timers.loop) && !node->is_sent && LIST_EMPTY(&node->files) && settle_done(fs))
+			append_or_drop(fs, node);
 	}
-	return has_overdue || fs->keys->counts[KEY_TEMPORARY] > 0;
+	timer_set(&fs->timers, timer, MAX(first_ms, timers_next_tick_ms(&fs->timers)), expire);
+}
+
+void temporary_review(struct fs *fs)
+{
+	timer_tick(&fs->timers, &fs->keys->expiry, expire);
+}
+
+void temporary_drain(struct fs *fs)
+{
+	for (struct key_node *node = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]), *next; node != NULL; node = next) {
+		next = TAILQ_NEXT(node, link);
+		if (!node->is_sent && !temporary_is_incomplete(node))
+			append_or_drop(fs, node);
+	}
 }

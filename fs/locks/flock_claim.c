@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define TELL_LOCAL_MS 60000U /* between two events */
+#define REVIEW_MS 250U       /* between two checks of all locks */
 
 /* A lock's log and key, as events name them. */
 struct words {
@@ -131,7 +132,7 @@ void flock_claim_ask(struct lock *lock)
 	const int rc = lock->fs->draining ? -ESHUTDOWN : service_lock(lock->fs->service, claim, changed, lock);
 	if (rc == 0)
 		lock->reach = LOCK_OFFERED;
-	/* Just after a restart the member may not know the log or the level yet: flock_claim_review asks again. */
+	/* Just after a restart the member may not know the log or the level yet: review() asks again. */
 	else if (lock->state == LOCK_ASKED || settle_done(lock->fs))
 		take_failure(lock, rc);
 }
@@ -166,7 +167,7 @@ static bool is_revoked(const struct lock *lock, const struct service_state *stat
 	return !gate_has(&caller, GATE_LOCK, log.name) && !auth_name_is_awaited(fs->auth, lock->user.uid);
 }
 
-void flock_claim_review(struct lock *lock)
+static void review(struct lock *lock)
 {
 	struct service_state state;
 	service_state(lock->fs->service, &state);
@@ -179,4 +180,24 @@ void flock_claim_review(struct lock *lock)
 	           (lock->claim.grant != 0 || state.level >= SERVICE_LOCKS_LEVEL)) {
 		flock_claim_ask(lock);
 	}
+}
+
+static void review_all(struct timer *timer)
+{
+	struct fs *const fs = CONTAINER_OF(timer, struct locks, review)->fs;
+	if (fs->leaving || fs->draining || fs->locks->key_pool.size == 0)
+		return;
+	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
+		next = TAILQ_NEXT(lock, in_all);
+		if (lock->reach != LOCK_LOCAL)
+			review(lock);
+	}
+	timer_set(&fs->timers, timer, uv_now(fs->timers.loop) + REVIEW_MS, review_all);
+	flock_queue_settle(fs);
+}
+
+void flock_claim_watch(struct fs *fs)
+{
+	if (!timer_is_set(&fs->locks->review))
+		timer_tick(&fs->timers, &fs->locks->review, review_all);
 }

@@ -1,14 +1,10 @@
-/* flock_keep: takes locks and their waiters to the next process.
+/* flock_keep: takes locks to the next process.
  *
  * Each lock is a keep_file marked KEEP_LOCK, and its key fills further ones. They are written as the lock changes, so
  * it survives a crash. A waiter does not: the next process gets its request again, from this one or the kernel. */
 #include "fs/locks/private.h"
 
-#include "fs/mount/connection.h"
-
 #include <errno.h>
-#include <fcntl.h>
-#include <linux/fuse.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/param.h>
@@ -135,53 +131,6 @@ void locks_resume(struct fs *fs)
 		if (lock->released)
 			flock_queue_end(lock, 0);
 	}
+	flock_claim_watch(fs);
 	flock_queue_settle(fs);
-}
-
-/* Adds the request of a waiter as the kernel would send it, and leaves the kernel without an answer. */
-static int save_request(struct fs *fs, const struct lock *lock, bool adds)
-{
-	const struct handle *const handle = lock->call->handle;
-	fuse_req_t req = pending_end(&lock->call->pending);
-	const struct fuse_ctx caller = *fuse_req_ctx(req);
-	union {
-		struct {
-			struct fuse_in_header head;
-			struct fuse_lk_in in;
-		} sent;
-		char room[2 * FOLLOW_REQUEST_SIZE];
-	} request = {.room = {0}};
-	_Static_assert(sizeof request == FOLLOW_REQUEST_ROOM(sizeof request.sent), "as connection_resume reads it");
-	uint64_t place;
-	request.sent.head = (struct fuse_in_header){.len = sizeof request.sent,
-	                                            .opcode = FUSE_SETLKW,
-	                                            .unique = connection_withhold(fs, req),
-	                                            .nodeid = handle != NULL ? handle->kept->node : lock->name->node,
-	                                            .uid = caller.uid,
-	                                            .gid = caller.gid,
-	                                            .pid = (uint32_t)caller.pid};
-	request.sent.in = (struct fuse_lk_in){.fh = handle != NULL ? lock->owner : 0,
-	                                      .owner = lock->owner,
-	                                      .lk.type = lock->claim.mode == SERVICE_LOCK_SHARED ? F_RDLCK : F_WRLCK,
-	                                      .lk_flags = FUSE_LK_FLOCK};
-	return adds ? keep_add(&fs->keep, &request, sizeof request, &place) : 0;
-}
-
-int locks_save(struct fs *fs)
-{
-	int rc = 0;
-	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
-		next = TAILQ_NEXT(lock, in_all);
-		if (lock->call == NULL)
-			continue;
-		const int saved = save_request(fs, lock, rc == 0);
-		rc = rc != 0 ? rc : saved;
-		/* An unlock may not get out any more, so the next process ends the claim. */
-		flock_keep_update(lock);
-		flock_claim_withdraw(lock, true);
-		lock->kept = NULL;
-		flock_queue_end(lock, -EINTR);
-	}
-	flock_queue_settle(fs);
-	return rc;
 }

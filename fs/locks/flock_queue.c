@@ -37,7 +37,7 @@ void flock_queue_move(struct lock *lock, enum lock_state state)
 static void decide(struct lock *lock, int status)
 {
 	struct lock_call *const call = lock->call;
-	call->req = pending_end(&call->pending);
+	call->req = wait_end(&call->wait);
 	call->status = status;
 	call->lock = NULL;
 	lock->call = NULL;
@@ -50,13 +50,37 @@ void flock_queue_pin(struct lock *lock)
 		LIST_INSERT_HEAD(&lock->fs->locks->pinned, lock, in_pinned);
 }
 
+void flock_queue_unpin(struct lock *lock)
+{
+	if (--lock->pins > 0)
+		return;
+	LIST_REMOVE(lock, in_pinned);
+	if (lock->ended)
+		flock_queue_end(lock, 0);
+}
+
+static void late_change_ended(struct wait *wait)
+{
+	struct lock *const lock = CONTAINER_OF(wait, struct lock, delay);
+	struct fs *const fs = lock->fs;
+	if (late_goes_on(fs, lock->late))
+		return;
+	wait_end(wait);
+	flock_queue_unpin(lock);
+	flock_queue_settle(fs);
+}
+
+static const struct wait_type delay_wait = {.due = late_change_ended};
+
 void flock_queue_end(struct lock *lock, int status)
 {
 	if (lock->call != NULL)
 		decide(lock, status);
 	if (!lock->ended && lock->state == LOCK_HELD && lock->reach == LOCK_OFFERED &&
-	    lock->claim.mode != SERVICE_LOCK_CREATION && (lock->late = late_newest(lock->fs)) != 0)
+	    lock->claim.mode != SERVICE_LOCK_CREATION && (lock->late = late_newest(lock->fs)) != 0) {
 		flock_queue_pin(lock);
+		late_await(&lock->delay, lock->fs, &delay_wait);
+	}
 	if (lock->pins > 0) {
 		lock->released = lock->ended = true;
 		flock_keep_update(lock);
@@ -146,8 +170,6 @@ static void answer(struct fs *fs, struct lock_call *call)
 	call->answered(fs, call->req, call->handle, call->status);
 	if (call->handle != NULL)
 		handle_destroy(call->handle);
-	if (!call->waits)
-		session_answered(fs);
 	free(call);
 }
 

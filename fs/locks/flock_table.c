@@ -163,6 +163,7 @@ int locks_create(struct fs *fs)
 	fs->locks = calloc(1, sizeof *fs->locks);
 	if (fs->locks == NULL)
 		return -ENOMEM;
+	fs->locks->fs = fs;
 	TAILQ_INIT(&fs->locks->all);
 	STAILQ_INIT(&fs->locks->changes);
 	STAILQ_INIT(&fs->locks->answers);
@@ -171,11 +172,9 @@ int locks_create(struct fs *fs)
 
 void locks_clear(struct fs *fs)
 {
+	timer_stop(&fs->timers, &fs->locks->review);
 	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_all);
-		/* Its late changes are over, but locks_end_delayed has not had its turn. */
-		if (lock->late != 0 && --lock->pins == 0)
-			LIST_REMOVE(lock, in_pinned);
 		flock_claim_withdraw(lock, fs->leaving);
 		flock_table_remove(lock);
 	}

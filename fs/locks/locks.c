@@ -7,14 +7,23 @@
 #include <stdlib.h>
 #include <sys/file.h>
 
-#define LOOK_MS 250U /* between two looks at all locks */
-
-static void gave_up(struct pending *pending)
+static void aborted(struct wait *wait)
 {
-	struct fs *const fs = pending->fs;
-	flock_queue_end(((struct lock_call *)pending)->lock, -EINTR);
+	struct fs *const fs = wait->fs;
+	struct lock *const lock = CONTAINER_OF(wait, struct lock_call, wait)->lock;
+	/* After a hand-over an unlock may not get out any more, so the next process ends the claim. */
+	if (fs->closing && fs->leaving) {
+		flock_keep_update(lock);
+		flock_claim_withdraw(lock, true);
+		lock->kept = NULL;
+	}
+	flock_queue_end(lock, -EINTR);
 	flock_queue_settle(fs);
 }
+
+/* Not EINTR: the kernel takes that for a signal, and would give the program an errno of its own. */
+static const struct wait_type lock_wait = {.ending = WAIT_IS_OPEN_ENDED, .timeout_error = -ENOLCK, .aborted = aborted};
+static const struct wait_type try_wait = {.timeout_error = -ENOLCK, .aborted = aborted};
 
 /* Adds a lock and its call. -ENOLCK, -ENOMEM. */
 static int add(struct fs *fs, const struct lock_plan *plan, const struct lock_call *model, struct lock **added)
@@ -30,13 +39,13 @@ static int add(struct fs *fs, const struct lock_plan *plan, const struct lock_ca
 	}
 	*call = *model;
 	call->lock = lock;
-	call->pending = (struct pending){.any_signal = call->waits, .gave_up = gave_up};
+	wait_begin(&call->wait, fs, call->waits ? &lock_wait : &try_wait);
+	if (fs->patience_ms != 0)
+		wait_set_deadline(&call->wait, call->wait.since_ms + fs->patience_ms);
 	lock->call = call;
 	lock->claim.since_ns = clock_ns(CLOCK_REALTIME);
 	if (call->handle != NULL)
 		handle_keep(call->handle);
-	if (!call->waits)
-		session_wait(fs); /* a hand-over or a stop awaits only these */
 	flock_table_note_change(fs, lock->name);
 	*added = lock;
 	return 0;
@@ -64,9 +73,9 @@ static void take(struct fs *fs, fuse_req_t req, const struct lock_plan *plan, co
 		TAILQ_REMOVE(&lock->name->queue, lock, in_name);
 		TAILQ_INSERT_HEAD(&lock->name->queue, lock, in_name);
 	}
-	if (plan->reach != LOCK_LOCAL || fs->patience_ms != 0)
-		session_look(fs);
-	pending_start(&lock->call->pending, fs, req);
+	if (plan->reach != LOCK_LOCAL)
+		flock_claim_watch(fs);
+	wait_attach(&lock->call->wait, req);
 	flock_queue_settle(fs);
 }
 
@@ -166,15 +175,6 @@ int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uin
 	return 0;
 }
 
-static void unpin(struct lock *lock)
-{
-	if (--lock->pins > 0)
-		return;
-	LIST_REMOVE(lock, in_pinned);
-	if (lock->ended)
-		flock_queue_end(lock, 0);
-}
-
 void locks_unfence(struct fs *fs, uint64_t token)
 {
 	struct lock *lock = LIST_FIRST(&fs->locks->pinned);
@@ -182,19 +182,7 @@ void locks_unfence(struct fs *fs, uint64_t token)
 		lock = LIST_NEXT(lock, in_pinned);
 	if (lock == NULL)
 		return;
-	unpin(lock);
-	flock_queue_settle(fs);
-}
-
-void locks_end_delayed(struct fs *fs)
-{
-	for (struct lock *lock = LIST_FIRST(&fs->locks->pinned), *next; lock != NULL; lock = next) {
-		next = LIST_NEXT(lock, in_pinned);
-		if (lock->late != 0 && !late_goes_on(fs, lock->late)) {
-			lock->late = 0;
-			unpin(lock);
-		}
-	}
+	flock_queue_unpin(lock);
 	flock_queue_settle(fs);
 }
 
@@ -226,37 +214,4 @@ void locks_release(struct fs *fs, uint64_t node, const struct fuse_file_info *fi
 {
 	if (file->flock_release)
 		end_owned(fs, node, file->lock_owner, false);
-}
-
-/* ---- Time ---- */
-
-bool locks_look(struct fs *fs, uint64_t now_ms)
-{
-	struct locks *const locks = fs->locks;
-	if (fs->leaving || fs->draining || (locks->key_pool.size == 0 && fs->patience_ms == 0))
-		return false;
-	if (now_ms < locks->look_ms)
-		return true;
-	locks->look_ms = now_ms + LOOK_MS;
-	for (struct lock *lock = TAILQ_FIRST(&locks->all), *next; lock != NULL; lock = next) {
-		next = TAILQ_NEXT(lock, in_all);
-		/* Not EINTR: the kernel takes that for a signal, and would give the program an errno of its own. */
-		if (lock->call != NULL && fs->patience_ms != 0 &&
-		    now_ms - lock->call->pending.since_ms >= fs->patience_ms)
-			flock_queue_end(lock, -ENOLCK);
-		else if (lock->reach != LOCK_LOCAL)
-			flock_claim_review(lock);
-	}
-	flock_queue_settle(fs);
-	return !TAILQ_EMPTY(&locks->all);
-}
-
-void locks_drain(struct fs *fs)
-{
-	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
-		next = TAILQ_NEXT(lock, in_all);
-		if (lock->call != NULL && lock->call->waits)
-			flock_queue_end(lock, -ESHUTDOWN);
-	}
-	flock_queue_settle(fs);
 }

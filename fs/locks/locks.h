@@ -9,9 +9,9 @@
  *     flock_table.c  finds locks by name and by owner, and bounds their number
  *     flock_queue.c  decides who gets a name next in this mount
  *     flock_claim.c  takes a key's lock in the cluster
- *     flock_keep.c   takes locks and their waiters to the next process
+ *     flock_keep.c   takes locks to the next process
  *
- * May use: caller/, mount/.
+ * May use: caller/, core/, mount/.
  *
  * FUSE hands over all flock(2) calls or none, so the mount serves them for every file. The kept answer to the
  * kernel's first request names flock only once a program has used it: 0.4.0 compares that answer, and can continue
@@ -33,10 +33,10 @@ struct locks_request {
 	uint32_t log;
 	struct service_bytes key; /* copied */
 	enum service_lock_mode mode;
-	bool waits;
+	bool waits; /* only for the request at hand, which must be a flock(2) */
 	bool local; /* it covers only this mount, as for a temporary file */
-	/* Answers the request. A conflict is -EWOULDBLOCK. req is NULL if a signal or a hand-over has ended the wait,
-	 * and the lock is then not taken. The next process gets such a request from the start. */
+	/* Answers the request. A conflict is -EWOULDBLOCK. req is NULL if the wait was aborted (core/wait.h), and the
+	 * lock is then not taken. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
 };
 
@@ -81,14 +81,6 @@ int locks_create(struct fs *fs);
 /* Forgets all locks once nobody waits, before handle_destroy_all. A mount that is left keeps them in the cluster. */
 void locks_clear(struct fs *fs);
 void locks_destroy(struct fs *fs);
-/* Does what is due. Returns whether it needs further looks. */
-bool locks_look(struct fs *fs, uint64_t now_ms);
-/* Ends the locks that have only waited for late changes (late.h). */
-void locks_end_delayed(struct fs *fs);
-/* Refuses those who wait. */
-void locks_drain(struct fs *fs);
-/* Adds the requests of those who wait, as follow_save does. Held locks are in the keep already. */
-int locks_save(struct fs *fs);
 /* Takes up the locks of the previous process; and, once the mount is certain to go on, resumes them in the cluster. */
 int locks_load(struct fs *fs);
 void locks_resume(struct fs *fs);

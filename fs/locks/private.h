@@ -37,7 +37,7 @@ struct lock_name {
 
 /* A request that has no answer yet. */
 struct lock_call {
-	struct pending pending;
+	struct wait wait;
 	STAILQ_ENTRY(lock_call) link;
 	struct lock *lock;     /* NULL once it is decided */
 	struct handle *handle; /* NULL: not of a key */
@@ -61,7 +61,8 @@ struct lock {
 	bool released;          /* it is about to end */
 	bool ended;             /* it has no owner any more, and stays only for its pins */
 	uint32_t pins;          /* changes under way that carry its token, and one for the next field */
-	uint64_t late;          /* the number of the late change that its end waits for; or 0 */
+	uint64_t late;          /* the number of the late change that its end waits for */
+	struct wait delay;      /* for that change */
 	struct lock_call *call; /* exactly while it is QUEUED or ASKED */
 	struct keep_file *kept;
 	struct quota *pool;
@@ -76,7 +77,8 @@ struct locks {
 	STAILQ_HEAD(, lock_name) changes;  /* names whose queues have to be looked at */
 	STAILQ_HEAD(, lock_call) answers;  /* calls that are decided */
 	struct quota local_pool, key_pool; /* of LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
-	uint64_t look_ms;                  /* when locks_look has work again, by the loop's clock */
+	struct fs *fs;
+	struct timer review;               /* runs while there are locks in the cluster */
 	uint64_t tell_local_ms;            /* when lock_local may next be reported */
 };
 
@@ -112,7 +114,9 @@ void flock_table_tidy(struct lock_name *name);
 
 /* ---- flock_queue.c: nothing here answers a request but flock_queue_settle ---- */
 
+/* A pinned lock outlasts its end. The last unpin may free it. */
 void flock_queue_pin(struct lock *lock);
+void flock_queue_unpin(struct lock *lock);
 /* Ends a lock, which stays while it is pinned or earlier late changes go on. If it has a call, that gets the status. */
 void flock_queue_end(struct lock *lock, int status);
 /* The lock is held, and its call succeeds. */
@@ -127,8 +131,9 @@ void flock_queue_settle(struct fs *fs);
 void flock_claim_ask(struct lock *lock);
 /* Takes it back from the service, if that has it. */
 void flock_claim_withdraw(struct lock *lock, bool stay);
-/* Asks for a held lock that the cluster can now take; ends one whose user has lost the right. */
-void flock_claim_review(struct lock *lock);
+/* From now on checks all locks at intervals: asks for a held one that the cluster can now take, and ends one whose user
+ * has lost the right. */
+void flock_claim_watch(struct fs *fs);
 /* Returns 0 if the user may lock the log's keys; or -EACCES, or -EIDRM. */
 int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t log);
 

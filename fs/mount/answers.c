@@ -16,6 +16,7 @@ struct answer {
 
 struct answers {
 	uv_idle_t idle; /* active while there are answers */
+	struct wait wait; /* lasts while there are answers */
 	struct io_uring ring;
 	bool failed; /* the ring is never entered again */
 	unsigned count;
@@ -86,14 +87,14 @@ static void flush(uv_idle_t *idle)
 			break;
 	batch->count = 0;
 	uv_idle_stop(idle);
-	session_answered(fs);
+	wait_end(&batch->wait);
 }
 
 bool answers_add(struct fs *fs, const struct iovec *pieces, int count)
 {
 	struct answers *batch = fs->batch;
 	/* A lone writer does not wait for the end of the turn. */
-	if (batch == NULL || batch->failed || (batch->count == 0 && fs->waiting <= 1))
+	if (batch == NULL || batch->failed || (batch->count == 0 && waits_are_idle(fs)))
 		return false;
 	struct answer *answer = &batch->answers[batch->count];
 	if (count != 2 || pieces[0].iov_len != sizeof answer->head || pieces[1].iov_len != sizeof answer->written)
@@ -101,7 +102,7 @@ bool answers_add(struct fs *fs, const struct iovec *pieces, int count)
 	memcpy(&answer->head, pieces[0].iov_base, sizeof answer->head);
 	memcpy(&answer->written, pieces[1].iov_base, sizeof answer->written);
 	if (batch->count++ == 0) {
-		session_wait(fs);
+		wait_for_service(&batch->wait, fs, NULL);
 		uv_idle_start(&batch->idle, flush);
 	}
 	if (batch->count == ANSWERS_MAX)

@@ -3,6 +3,7 @@
 #include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "fs/caller/inquiry.h"
+#include "fs/caller/movers.h"
 #include "fs/files/acl.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
@@ -25,10 +26,8 @@
 
 #define MOUNT_OPTIONS "subtype=clog,nosuid,nodev,default_permissions,max_read=1048576"
 
-/* Since Linux 6.9 the kernel sends again, when it is asked to, what it has had no answer to. Older headers lack
- * both. */
+/* Since Linux 6.9 the kernel can be asked to send all unanswered requests again. Older headers lack the number. */
 #define NOTIFY_RESEND 7
-#define RESENT (UINT64_C(1) << 63) /* in the number of such a request */
 
 /* What libfuse said last: its calls fail without an errno. */
 static char complaint[256];
@@ -56,10 +55,6 @@ static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userda
 	/* A notice may come from another thread. */
 	if (((const struct fuse_out_header *)pieces[0].iov_base)->unique == 0 && fs->first_answer == NULL)
 		return writev(fd, pieces, count);
-	if (fs->withheld != NULL) {
-		*fs->withheld = ((const struct fuse_out_header *)pieces[0].iov_base)->unique;
-		return (ssize_t)pieces[0].iov_len;
-	}
 	if (fs->answers_write && answers_add(fs, pieces, count))
 		return (ssize_t)(pieces[0].iov_len + pieces[1].iov_len);
 	if (fs->first_answer == NULL)
@@ -202,6 +197,22 @@ void connection_end(struct fs *fs)
 
 /* ---- From one process to the next ---- */
 
+static const struct handle_type *const handle_types[] = {&handle_append,
+                                                         &handle_lines,
+                                                         &handle_claim,
+                                                         &handle_reader,
+                                                         &handle_follow,
+                                                         &handle_text,
+                                                         &handle_draft,
+                                                         &handle_seekable_reader,
+                                                         &handle_take_job,
+                                                         &handle_pending_job,
+                                                         &handle_job_opening,
+                                                         &handle_newer_text,
+                                                         &handle_key,
+                                                         &handle_keys,
+                                                         NULL};
+
 static int take_session(struct fs *fs, const struct fs_options *options)
 {
 	int rc = new_session(fs, options);
@@ -223,6 +234,7 @@ static void give_back(struct fs *fs)
 	locks_clear(fs);
 	handle_destroy_all(fs);
 	keys_table_clear(fs);
+	movers_clear(fs);
 	acl_forget(fs);
 	if (fs->session != NULL) {
 		/* libfuse closes the one that it has. */
@@ -249,9 +261,11 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	if (rc == 0)
 		rc = keys_load(fs);
 	if (rc == 0)
+		rc = movers_load(fs, keys_remove_held, draft_forget_deletion);
+	if (rc == 0)
 		rc = acl_load(fs);
 	if (rc == 0)
-		rc = handle_load_all(fs);
+		rc = handle_load_all(fs, handle_types);
 	if (rc == 0 && head->ended == 0)
 		rc = ask_again(fuse_session_fd(fs->session));
 	if (rc == 0)
@@ -269,106 +283,38 @@ int connection_take(struct fs *fs, const struct fs_options *options)
 	return 0;
 }
 
-static void process_saved(struct fs *fs, char *requests, uint64_t size)
-{
-	for (uint64_t at = 0, room; at + FOLLOW_REQUEST_SIZE <= size; at += room) {
-		room = FOLLOW_REQUEST_ROOM(((const struct fuse_in_header *)(requests + at))->len);
-		if (room == 0 || room > size - at)
-			return;
-		connection_process(fs, &(struct fuse_buf){.mem = requests + at, .size = room});
-	}
-}
-
 void connection_resume(struct fs *fs)
 {
-	const struct keep_head *const head = fs->keep.head;
-	char *requests = NULL;
 	locks_resume(fs);
 	job_resume(fs);
-	if (!head->sends_flock)
+	if (!fs->keep.head->sends_flock)
 		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
 		              OBSERVE_TEXT("advice", "flock locks on key files apply only to this mount; to make them "
 		                                     "cluster-wide, restart clogd (a reload is not enough)"));
-	if (head->ended != 0 && keep_read(&fs->keep, head->waiting, head->waiting_size, &requests) == 0)
-		process_saved(fs, requests, head->waiting_size);
-	free(requests);
+	waits_load(fs, inquiry_serve);
 	keep_clear(&fs->keep);
-	follow_resume(fs);
+	follow_wake_all(fs);
 }
 
 int connection_save(struct fs *fs, struct fs_left *left)
 {
-	struct keep_head *const head = fs->keep.head;
-	write_wake(fs); /* they poll again, and so the next process learns of them */
-	head->waiting = head->end;
-	int rc = follow_save(fs);
-	const int jobs_rc = job_save(fs), locks_rc = locks_save(fs);
-	rc = rc != 0 ? rc : jobs_rc != 0 ? jobs_rc : locks_rc;
-	head->waiting_size = head->end - head->waiting;
+	/* They poll again, and so the next process learns of them. */
+	write_wake(fs);
+	follow_wake_all(fs);
+	int rc = waits_save(fs);
 	if (rc == 0)
 		rc = handle_save_all(fs);
 	if (rc == 0)
 		rc = keys_save(fs);
 	if (rc == 0)
+		rc = movers_save(fs);
+	if (rc == 0)
 		rc = acl_save(fs);
 	*left = (struct fs_left){.device = fcntl(fuse_session_fd(fs->session), F_DUPFD_CLOEXEC, 0),
 	                         .kept = fcntl(fs->keep.fd, F_DUPFD_CLOEXEC, 0),
 	                         .folder = fcntl(fs->folder.fd, F_DUPFD_CLOEXEC, 0)};
-	head->ended = rc == 0;
+	fs->keep.head->ended = rc == 0;
 	return rc;
-}
-
-/* ---- Requests ---- */
-
-void connection_process(struct fs *fs, const struct fuse_buf *request)
-{
-	if (!inquiry_holds(fs, request))
-		connection_serve(fs, request);
-}
-
-void connection_serve(struct fs *fs, const struct fuse_buf *request)
-{
-	const uint32_t opcode = ((const struct fuse_in_header *)request->mem)->opcode;
-	if (opcode == FUSE_SETLK || opcode == FUSE_SETLKW)
-		handshake_note_flock(fs);
-	fs->at_hand = request->mem;
-	fuse_session_process_buf(fs->session, request);
-	fs->at_hand = NULL;
-}
-
-uint64_t connection_request(const struct fs *fs)
-{
-	return ((const struct fuse_in_header *)fs->at_hand)->unique | RESENT;
-}
-
-uint64_t connection_withhold(struct fs *fs, fuse_req_t req)
-{
-	uint64_t number = 0;
-	fs->withheld = &number;
-	reply_error(req, 0);
-	fs->withheld = NULL;
-	return number;
-}
-
-uint64_t connection_poller(const struct fs *fs)
-{
-	struct fuse_poll_in poll;
-	memcpy(&poll, (const char *)fs->at_hand + sizeof(struct fuse_in_header), sizeof poll);
-	return poll.flags & FUSE_POLL_SCHEDULE_NOTIFY ? poll.kh : 0;
-}
-
-bool connection_wake(const struct fs *fs, uint64_t poller)
-{
-	const struct {
-		struct fuse_out_header header;
-		struct fuse_notify_poll_wakeup_out wakeup;
-	} notice = {.header = {.len = sizeof notice, .error = FUSE_NOTIFY_POLL}, .wakeup = {.kh = poller}};
-	return write(fuse_session_fd(fs->session), &notice, sizeof notice) == (ssize_t)sizeof notice;
-}
-
-bool connection_resent(const struct fs *fs)
-{
-	return (((const struct fuse_in_header *)fs->at_hand)->unique & RESENT) != 0;
 }
 
 /* ---- What is left of a mount ---- */

@@ -17,21 +17,5 @@ void connection_resume(struct fs *fs);
 int connection_save(struct fs *fs, struct fs_left *left);
 /* Takes the mount off and ends the session. */
 void connection_end(struct fs *fs);
-/* Has a request answered. */
-void connection_process(struct fs *fs, const struct fuse_buf *request);
-/* The same for one that inquiry.c has let through. */
-void connection_serve(struct fs *fs, const struct fuse_buf *request);
-/* Whether the request at hand was read by a process that crashed before it had answered: what it asks for may be
- * done. */
-bool connection_resent(const struct fs *fs);
-/* The number of the request at hand: never 0, and the same when it is sent again. */
-uint64_t connection_request(const struct fs *fs);
-/* Ends a request in this process, and leaves the kernel without an answer. Returns its number, as the kernel has it. */
-uint64_t connection_withhold(struct fs *fs, fuse_req_t req);
-/* Of the poll at hand: the kernel's number for the open file if somebody waits on it, else 0. Unlike libfuse's handle,
- * it is valid in the next process, too. */
-uint64_t connection_poller(const struct fs *fs);
-/* Makes those who wait on that file poll again. Returns whether the kernel took the notice. */
-bool connection_wake(const struct fs *fs, uint64_t poller);
 
 #endif

@@ -68,12 +68,12 @@ struct keep_reader {
 };
 _Static_assert(sizeof(struct keep_reader) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
 
-/* The records of an open take or pending (files/job.h). */
+/* The records of an open take or pending (jobs/job.h). */
 struct keep_job {
 	uint64_t token; /* of its service_take or service_hold */
 	union {
 		uint64_t grant;   /* pending: of its hold */
-		uint64_t handler; /* take: a pid, or 0; see files/job_callers.c */
+		uint64_t handler; /* take: a pid, or 0; see jobs/job_callers.c */
 	};
 	uint64_t offset, end;  /* of its first record; for pending, the log's end at the opening */
 	uint64_t size;         /* of the file */
@@ -139,7 +139,7 @@ struct keep_file {
 	uint64_t value;
 	union {
 		uint64_t rest;   /* where the bytes are that a process has added at its end */
-		uint64_t poller; /* follow, which adds none: connection_poller while somebody waits by poll */
+		uint64_t poller; /* follow, which adds none: raw_poller while somebody waits by poll */
 	};
 	union {
 		uint64_t rest_size;

@@ -5,8 +5,9 @@
  * gets its answer, or learns that its record was refused; only what comes in the last moment is cut off. If that
  * takes long, the mount is detached from its folder first, and only open files are served. */
 #include "fs/caveats.h"
+#include "fs/file.h"
+#include "fs/locks/locks.h"
 #include "fs/mount/connection.h"
-#include "fs/parked.h"
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
@@ -19,7 +20,6 @@
 #include "fs/inotify/inotify.h"
 #include "fs/jobs/job.h"
 #include "fs/keys/keys.h"
-#include "fs/locks/locks.h"
 #include "fs/mount/answers.h"
 
 #include <assert.h>
@@ -33,38 +33,20 @@
 /* Requests that are taken from the kernel before the loop turns to others. */
 #define REQUESTS_A_TURN 256
 
-#define LOOK_MS 50 /* between looks at the requests that wait */
-
 static void closed(uv_handle_t *poll);
 
-static void timer_closed(uv_handle_t *timer)
+static void timers_closed(uv_handle_t *alarm)
 {
-	struct fs *fs = timer->data;
-	uv_close((uv_handle_t *)&fs->poll, closed);
+	uv_close((uv_handle_t *)&CONTAINER_OF(alarm, struct fs, timers.alarm)->poll, closed);
 }
 
-/* Ends the session when nothing is under way any more. It goes on in closed(), out of everybody's way. */
-static void close_if_idle(struct fs *fs)
+/* Ends the session, now that nothing is under way any more. It goes on in closed(), out of everybody's way. */
+static void close_session(struct fs *fs)
 {
-	if (!(fs->draining || fs->leaving) || fs->closing || fs->waiting > 0)
-		return;
 	fs->closing = true;
 	answers_close(fs);
 	inotify_stop(fs);
-	uv_close((uv_handle_t *)&fs->soon, NULL);
-	uv_close((uv_handle_t *)&fs->timer, timer_closed);
-}
-
-void session_wait(struct fs *fs)
-{
-	fs->waiting++;
-}
-
-void session_answered(struct fs *fs)
-{
-	assert(fs->waiting > 0);
-	fs->waiting--;
-	close_if_idle(fs);
+	timers_close(&fs->timers, timers_closed);
 }
 
 /* Serves requests that the kernel has at hand, but not without an end. */
@@ -83,7 +65,7 @@ static void serve(struct fs *fs)
 		}
 		observe_add(OBSERVE_FUSE_REQUESTS, 1);
 		served++;
-		connection_process(fs, &fs->request);
+		inquiry_serve(fs, &fs->request);
 	}
 }
 
@@ -103,74 +85,11 @@ static void polled(uv_poll_t *poll, int status, int events)
 	}
 }
 
-void session_stall(struct fs *fs)
+static void detach(struct timer *timer)
 {
-	fs->stalled = true;
-	uv_poll_stop(&fs->poll);
-}
-
-void session_resume(struct fs *fs)
-{
-	fs->stalled = false;
-	if (!fs->closing && !fs->over && !fs->leaving)
-		uv_poll_start(&fs->poll, UV_READABLE, polled);
-}
-
-/* Detaches a draining mount when its time has come. Returns whether that is still ahead. */
-static bool linger(struct fs *fs, uint64_t now_ms)
-{
-	if (fs->detach_ms == 0 || now_ms < fs->detach_ms)
-		return fs->detach_ms != 0;
-	fs->detach_ms = 0;
+	struct fs *fs = CONTAINER_OF(timer, struct fs, linger);
 	if (!fs->over || folder_is_dead(&fs->folder))
 		folder_detach(&fs->folder);
-	return false;
-}
-
-static void look(uv_timer_t *timer)
-{
-	struct fs *fs = timer->data;
-	inquiry_look(fs, uv_now(timer->loop));
-	const bool watches = pending_look(fs, uv_now(timer->loop));
-	defer_expire(fs, uv_now(timer->loop));
-	if (fs->patience_ms != 0)
-		follow_expire(fs, uv_now(timer->loop));
-	const bool awaits_logs = logs_look(fs, uv_now(timer->loop));
-	const bool has_parked = parked_look(fs, uv_now(timer->loop));
-	const bool awaits_jobs = job_expire(fs, uv_now(timer->loop));
-	const bool reads_ahead = stream_expire(fs, uv_now(timer->loop));
-	const bool awaits_copies = mapped_look(fs, uv_now(timer->loop));
-	const bool awaits_room = keys_retry(fs, uv_now(timer->loop));
-	const bool has_temporary = keys_expire(fs, uv_now(timer->loop));
-	const bool has_locks = locks_look(fs, uv_now(timer->loop));
-	const bool has_settings = draft_expire(fs, uv_now(timer->loop));
-	const bool has_movers = movers_look(fs);
-	const bool has_removal = acl_look(fs);
-	const bool owes_wakeup = write_look(fs);
-	const bool lingers = linger(fs, uv_now(timer->loop));
-	if (!awaits_logs && !awaits_jobs && !reads_ahead && !awaits_room && !has_temporary && !watches && !has_locks &&
-	    !has_movers && !owes_wakeup && !awaits_copies && TAILQ_EMPTY(&fs->inquiries) && !has_settings &&
-	    !has_removal && !has_parked && !lingers && fs->deferred == NULL &&
-	    (fs->patience_ms == 0 || fs->follows == NULL))
-		uv_timer_stop(timer);
-}
-
-void session_look(struct fs *fs)
-{
-	if (!fs->closing && !uv_is_active((const uv_handle_t *)&fs->timer))
-		uv_timer_start(&fs->timer, look, LOOK_MS, LOOK_MS);
-}
-
-static void resume(uv_timer_t *soon)
-{
-	locks_end_delayed(soon->data);
-	parked_look(soon->data, uv_now(soon->loop));
-}
-
-void session_resume_soon(struct fs *fs)
-{
-	if (!fs->closing)
-		uv_timer_start(&fs->soon, resume, 0, 0);
 }
 
 static void release(struct fs *fs)
@@ -179,15 +98,14 @@ static void release(struct fs *fs)
 	handle_destroy_all(fs);
 	locks_destroy(fs);
 	keys_table_destroy(fs);
+	movers_clear(fs);
 	acl_forget(fs);
 	keep_close(&fs->keep);
 	parts_finish(fs);
 	mapped_finish(fs);
-	stream_expire(fs, UINT64_MAX);
+	stream_finish(fs);
 	free(fs->job_slots);
 	free(fs->request.mem);
-	free(fs->unparked);
-	free(fs->inquired);
 	free(fs->joined);
 	free(fs->sizes);
 	free(fs);
@@ -216,13 +134,14 @@ static void closed(uv_handle_t *poll)
 	void (*done)(void *arg) = fs->done;
 	void *arg = fs->done_arg;
 
-	assert(fs->waiting == 0);
+	assert(waits_are_idle(fs));
 	defer_finish(fs);
 	if (fs->leaving) {
 		leave(fs);
 		return;
 	}
 	serve(fs);
+	waits_drain(fs);
 	folder_end(&fs->folder);
 	connection_end(fs);
 	observe_event(OBSERVE_INFO, "unmounted", OBSERVE_TEXT("folder", fs->folder.path));
@@ -239,8 +158,7 @@ void fs_leave(struct fs *fs, void (*done)(void *arg, const struct fs_left *left)
 	fs->leaving = true;
 	uv_poll_stop(&fs->poll);
 	submit_hurry(fs);
-	session_look(fs);
-	close_if_idle(fs);
+	waits_hurry(fs, close_session);
 }
 
 void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
@@ -248,16 +166,16 @@ void fs_unmount(struct fs *fs, void (*done)(void *arg), void *arg)
 	assert(!fs->draining);
 	fs->done = done;
 	fs->done_arg = arg;
-	keys_expire(fs, UINT64_MAX);
+	keys_drain(fs);
 	fs->draining = true;
 	submit_hurry(fs);
 	defer_retry(fs); /* to be refused */
-	follow_drain(fs);
-	locks_drain(fs);
-	job_expire(fs, uv_now(fs->timer.loop));
-	fs->detach_ms = fs->linger_ms != 0 ? uv_now(fs->timer.loop) + fs->linger_ms : 0;
-	session_look(fs);
-	close_if_idle(fs);
+	waits_drain(fs);
+	follow_wake_all(fs);
+	job_drain(fs);
+	if (fs->linger_ms != 0)
+		timer_set(&fs->timers, &fs->linger, uv_now(fs->timers.loop) + fs->linger_ms, detach);
+	waits_hurry(fs, close_session);
 }
 
 struct fs_left fs_descriptors(const struct fs *fs)
@@ -281,8 +199,7 @@ static bool go_on(struct fs *fs, const struct fs_options *options)
 
 static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 {
-	uv_timer_init(fs->poll.loop, &fs->timer);
-	uv_timer_init(fs->poll.loop, &fs->soon);
+	timers_start(&fs->timers);
 	caveats_note_mount(options->allow_other);
 	answers_open(fs);
 	stream_inode_start(fs);
@@ -293,10 +210,8 @@ static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 	fs->linger_ms = options->linger_ms;
 	fs->stale_keys = options->stale_keys;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
-	if (goes_on) {
+	if (goes_on)
 		connection_resume(fs);
-		session_look(fs); /* for temporary files and locks */
-	}
 }
 
 int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service, const struct fs_options *options,
@@ -314,15 +229,16 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->mounted_ms = uv_now(loop);
 	fs->auth = options->auth;
 	fs->config = options->config;
+	fs->ops = file_table;
 	fs->ended = ended;
 	fs->ended_arg = arg;
 	fs->poll.data = fs;
-	fs->timer.data = fs;
-	fs->deferred_last = &fs->deferred;
-	fs->soon.data = fs;
+	fs->polled = polled;
+	fs->timers.loop = loop;
+	waits_init(fs);
+	TAILQ_INIT(&fs->deferred);
 	TAILQ_INIT(&fs->lates);
-	TAILQ_INIT(&fs->parked);
-	TAILQ_INIT(&fs->inquiries);
+	TAILQ_INIT(&fs->followers);
 	fs->keep.fd = -1;
 
 	const bool goes_on = go_on(fs, options);

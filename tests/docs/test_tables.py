@@ -64,7 +64,7 @@ LIMITS = {
     },
     "A mount": {
         "mounts": "CONFIG_MOUNTS_MAX",
-        "writes waiting": "COUNT_MAX_DEFERRED SIZE_MAX_DEFERRED SIZE_MAX_DEFERRED*LONG_TIMEOUT_FACTOR",
+        "writes waiting": "WAIT_WRITES_MAX WAIT_WRITES_SIZE_MAX WAIT_WRITES_SIZE_MAX*WAIT_OUTAGE_FACTOR",
         "files open": "KEEP_FILES_MAX",
         "open `stream`": "STREAM_OPENS_MAX",
         "copies of": "MAPPED_SIZE_MAX MAPPED_FILES_MAX",
@@ -162,7 +162,7 @@ LIMITS = {
         "Kafka's requests": "SERVICE_REQUESTS_SIZE>>20 SERVICE_OVERDRAFT_SIZE>>20 KAFKA_UNREAD_SIZE>>20",
         "Kafka's consumer": "GROUP_ALL_DATA_SIZE>>20 SERVICE_ROSTERS_SIZE_MAX>>20 GROUP_ROSTER_SIZE_MAX>>20",
         "appends": "CLUSTER_QUEUE_SIZE_MAX>>20",
-        "writes": "SIZE_MAX_DEFERRED>>20 PARKED_SIZE_MAX>>20",
+        "writes": "WAIT_WRITES_SIZE_MAX>>20 WAIT_PARKED_SIZE_MAX>>20",
         "entries": "FLOW_WINDOW_SIZE>>20",
         "indexes": "LOG_INDEX_MEMORY_MAX>>20",
     },

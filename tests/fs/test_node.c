@@ -104,12 +104,13 @@ static void what_may_be_written_is_known(void **state)
 static void each_kind_has_the_operations_that_its_mode_promises(void **state)
 {
 	(void)state;
-	assert_ptr_equal(node_ops(0), &ops_none);
+	static const struct fs fs = {.ops = file_table};
+	assert_ptr_equal(node_ops(&fs, 0), file_table[OPS_NONE]);
 	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++) {
 		const mode_t mode = node_type(kind)->mode;
 		if (mode == 0)
 			continue;
-		const struct file_ops *const ops = node_ops(node_id(kind, 0));
+		const struct file_ops *const ops = node_ops(&fs, node_id(kind, 0));
 		const bool changes_names = ops->mkdir != NULL || ops->rmdir != NULL || ops->rename != NULL ||
 		                           ops->create != NULL || ops->unlink != NULL;
 		assert_int_equal(ops->open != NULL, !S_ISLNK(mode) && kind != NODE_CLAIM);
@@ -130,7 +131,7 @@ static void only_keys_jobs_and_drafts_skip_checks_of_rights(void **state)
 	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++) {
 		const bool is_job = kind == NODE_TAKE_JOB || kind == NODE_PENDING_JOB;
 		if (node_type(kind)->mode != 0 && kind != NODE_KEY)
-			assert_int_equal(node_type(kind)->ops->skips & ~others,
+			assert_int_equal(file_table[node_type(kind)->ops]->skips & ~others,
 			                 is_job || draft_is(kind) ? FILE_SKIPS_OPENER_AT_END : 0);
 	}
 }
