@@ -34,6 +34,9 @@ struct mover_state {
 	struct service_key_name name; /* of the key */
 	bool has_failed;              /* a try to remove the key */
 };
+FORMAT(service_key_name, 272, AT(version, 0) && AT(size, 8) && AT(key, 12));
+FORMAT(mover_state, 320, AT(deed, 0) && AT(process, 4) && AT(uid, 8) && AT(log, 12) && AT(due_ms, 16) && AT(node, 24) &&
+       AT(version, 32) && AT(name, 40) && AT(has_failed, 312));
 
 struct mover;
 /* Ends a removal that is due (movers_is_due). It is called at each tick until it has removed the note. */

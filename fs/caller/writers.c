@@ -177,6 +177,9 @@ struct saved {
 	uint32_t number; /* of the handle */
 	struct starters starters;
 };
+FORMAT(starters, 40, AT(processes, 0) && AT(killed, 32) && AT(threaded, 36) && AT(reach_opener, 37) &&
+       AT(interrupted, 38));
+FORMAT(saved, 44, AT(number, 0) && AT(starters, 4));
 
 int writers_save(struct fs *fs)
 {

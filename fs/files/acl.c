@@ -22,6 +22,8 @@ struct acl_removal {
 	uint64_t size;       /* 0: there was no list */
 	char list[];
 };
+FORMAT(acl_removal, 32, AT(since_ms, 0) && AT(principal, 8) && AT(process, 16) && AT(has_failed, 20) && AT(size, 24) &&
+       AT(list, 32));
 
 /* A removed list on its way back, and the call that waits for it. */
 struct restoration {

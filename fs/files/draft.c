@@ -137,6 +137,7 @@ struct saved {
 	int32_t opener, writer;
 	uint32_t spoiled;
 };
+FORMAT(saved, 24, AT(shown_size, 0) && AT(opener, 8) && AT(writer, 12) && AT(spoiled, 16));
 
 static int save(struct handle *handle)
 {

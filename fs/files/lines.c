@@ -93,6 +93,7 @@ struct saved {
 	int32_t untold;
 	uint16_t goes_on, dropping;
 };
+FORMAT(saved, 16, AT(untold_size, 0) && AT(untold, 8) && AT(goes_on, 12) && AT(dropping, 14));
 
 static int save(struct handle *handle)
 {

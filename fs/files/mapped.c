@@ -21,6 +21,8 @@ struct state {
 	uint32_t begin, end; /* positions of the bytes that the copy has */
 	uint32_t copy_size;  /* size, or 0 without a copy */
 };
+FORMAT(state, 48, AT(node, 0) && AT(reading_ms, 8) && AT(idle_ms, 16) && AT(opens, 24) && AT(opener, 28) &&
+       AT(size, 32) && AT(begin, 36) && AT(end, 40) && AT(copy_size, 44));
 
 struct mapped_file {
 	LIST_ENTRY(mapped_file) link;

@@ -13,11 +13,16 @@ struct saved_table {
 	uint64_t count;
 	struct watched_keys_state state; /* of the top folder only owes_nameless */
 };
+FORMAT(watched_keys_state, 16, AT(start, 0) && AT(begun, 8) && AT(shown, 9) && AT(complete, 10) &&
+       AT(wants_listing, 11) && AT(owes_nameless, 12));
+FORMAT(entry_state, 16, AT(version, 0) && AT(exists, 8) && AT(announced, 9) && AT(replaced, 10) && AT(due, 11));
+FORMAT(saved_table, 32, AT(node, 0) && AT(count, 8) && AT(state, 16));
 
 struct saved_entry {
 	struct entry_state state;
 	uint32_t name_size;
 };
+FORMAT(saved_entry, 24, AT(state, 0) && AT(name_size, 16));
 
 static int add_list(struct buffer *all, const struct entry_list *list, uint64_t *count)
 {

@@ -227,7 +227,10 @@ struct saved {
 	bool writes, appends, exclusive, blind, shares, written, unlinked;
 	bool is_overdue; /* 0.5.0 ignores it, and sets it only for a file without a node */
 };
-_Static_assert(sizeof(struct saved) == 72 && offsetof(struct saved, writes) == 60, "other versions read this");
+FORMAT(key_stamp, 24, AT(version, 0) && AT(time_ns, 8) && AT(size, 16));
+FORMAT(saved, 72, AT(stamp, 0) && AT(expected, 24) && AT(committed, 32) && AT(command, 40) && AT(opener, 48) &&
+       AT(writer, 52) && AT(error, 56) && AT(writes, 60) && AT(appends, 61) && AT(exclusive, 62) && AT(blind, 63) &&
+       AT(shares, 64) && AT(written, 65) && AT(unlinked, 66) && AT(is_overdue, 67));
 
 static void finish(struct handle *handle)
 {

@@ -28,6 +28,7 @@ struct folder_state {
 	bool more;           /* further pages follow */
 	bool told;           /* an event has said that keys are left out */
 };
+FORMAT(folder_state, 24, AT(first, 0) && AT(end, 8) && AT(last, 16) && AT(more, 20) && AT(told, 21));
 
 struct key_folder {
 	struct handle handle;

@@ -244,6 +244,13 @@ struct saved {
 	struct key_node_state state;
 	uint32_t key_size, content_size;
 };
+_Static_assert(KEYS_CALLERS == 256, "other versions read so many");
+FORMAT(key_caller, 40, AT(until_ms, 0) && AT(written, 8) && AT(size, 16) && AT(deleted, 24) && AT(process, 32) &&
+       AT(has_read, 36) && AT(is_unstored, 37));
+FORMAT(key_node_state, 80, AT(id, 0) && AT(lookups, 8) && AT(condition, 16) && AT(used_ms, 24) && AT(creator, 32) &&
+       AT(stamp, 40) && AT(log, 64) && AT(list, 68) && AT(blind, 72) && AT(of_editor, 73) && AT(spoiled, 74) &&
+       AT(announced, 75));
+FORMAT(saved, 88, AT(state, 0) && AT(key_size, 80) && AT(content_size, 84));
 
 static int add_saved(struct buffer *all, const struct key_node *node)
 {

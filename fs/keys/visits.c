@@ -20,16 +20,19 @@ struct visit {
 	uint32_t shown;  /* the generation in the attributes that the thread has asked for, plus one; 0: it has not */
 	uint32_t wanted; /* likewise, of its visit before this one */
 };
+FORMAT(visit, 40, AT(hash, 0) && AT(node, 8) && AT(since_ms, 16) && AT(thread, 24) && AT(shown, 28) && AT(wanted, 32));
 
 struct retry {
 	uint64_t until_ms;
 	int32_t thread;
 };
+FORMAT(retry, 16, AT(until_ms, 0) && AT(thread, 8));
 
 struct visits {
 	struct visit visits[VISITS_COUNT];
 	struct retry retries[RETRIES_COUNT];
 };
+FORMAT(visits, 458752, AT(visits, 0) && AT(retries, 327680));
 
 int visits_create(struct fs *fs)
 {
@@ -302,6 +305,9 @@ struct saved {
 	uint64_t node;
 	struct visits_node visits;
 };
+FORMAT(visits_node, 40, AT(visitor_until_ms, 0) && AT(crowded_until_ms, 8) && AT(changed_until_ms, 16) &&
+       AT(visitor, 24) && AT(generation, 28) && AT(reserved, 32) && AT(bound, 33) && AT(confirmed, 34));
+FORMAT(saved, 48, AT(node, 0) && AT(visits, 8));
 
 int visits_save(struct fs *fs)
 {

@@ -7,6 +7,8 @@
 #ifndef CLOG_FS_MOUNT_KEEP_H
 #define CLOG_FS_MOUNT_KEEP_H
 
+#include "fs/mount/format.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -54,6 +56,7 @@ struct acknowledgement {
 	uint32_t before;   /* the cursor before the last read, which the kernel may send again after a crash, */
 	uint64_t answered; /* and that read's number */
 };
+FORMAT(acknowledgement, 56, AT(text, 0) && AT(size, 36) && AT(cursor, 40) && AT(before, 44) && AT(answered, 48));
 
 /* Where an open follow of a named reader stands. */
 struct keep_reader {
@@ -66,7 +69,8 @@ struct keep_reader {
 	uint32_t taken_before;
 	uint64_t before, answered;
 };
-_Static_assert(sizeof(struct keep_reader) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
+FORMAT(keep_reader, 56, AT(token, 0) && AT(grant, 8) && AT(handled, 16) && AT(offset, 24) && AT(taken, 32) &&
+       AT(taken_before, 36) && AT(before, 40) && AT(answered, 48));
 
 /* The records of an open take or pending (jobs/job.h). */
 struct keep_job {
@@ -80,12 +84,14 @@ struct keep_job {
 	uint64_t furthest;     /* position that a read has reached */
 	uint32_t attempt, flags;
 };
-_Static_assert(sizeof(struct keep_job) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
+FORMAT(keep_job, 56, AT(token, 0) && AT(grant, 8) && AT(handler, 8) && AT(offset, 16) && AT(end, 24) && AT(size, 32) &&
+       AT(furthest, 40) && AT(attempt, 48) && AT(flags, 52));
 
 /* Of one opening of a job: the positions from begin to end lie `size` bytes past those in the job's records. */
 struct keep_shift {
 	uint64_t begin, end, size;
 };
+FORMAT(keep_shift, 24, AT(begin, 0) && AT(end, 8) && AT(size, 16));
 
 /* An open stream. */
 struct keep_stream {
@@ -98,7 +104,8 @@ struct keep_stream {
 	uint64_t size;      /* that its process was told last */
 	uint32_t announced; /* questions for attributes that lookups and opens of its process account for */
 };
-_Static_assert(sizeof(struct keep_stream) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
+FORMAT(keep_stream, 48, AT(handle, 0) && AT(inode, 8) && AT(pid, 16) && AT(use, 20) && AT(read_end, 24) &&
+       AT(size, 32) && AT(announced, 40));
 
 enum keep_lock_state {
 	KEEP_LOCK_OVER, /* it was still awaited, or its file was closed: the next process ends it */
@@ -117,13 +124,15 @@ struct keep_lock {
 	bool local : 1;
 	bool unlisted : 1;
 };
-_Static_assert(sizeof(struct keep_lock) <= sizeof(struct acknowledgement), "a keep_file keeps its size");
+FORMAT(keep_lock, 56, AT(token, 0) && AT(grant, 8) && AT(since_ns, 16) && AT(pieces, 24) && AT(log, 44) &&
+       AT(pid, 48) && AT(key_size, 52) && AT(mode, 53) && AT(state, 54));
 
 /* An open key. 0.5.0 leaves it 0. */
 struct keep_key {
 	uint64_t shown_inos[2]; /* see names_note_ino */
 	bool is_outdated;       /* it has appended to another writer's value, which its own content lacks */
 };
+FORMAT(keep_key, 24, AT(shown_inos, 0) && AT(is_outdated, 16));
 
 /* An open file. Its place among the others is the number that the kernel knows it by. */
 struct keep_file {
@@ -157,6 +166,8 @@ struct keep_file {
 		char lock_key[sizeof(struct acknowledgement)];
 	};
 };
+FORMAT(keep_file, 104, AT(type, 0) && AT(dirty, 4) && AT(node, 8) && AT(opener, 16) && AT(value, 24) && AT(rest, 32) &&
+       AT(rest_size, 40) && AT(acknowledgement, 48));
 
 struct keep_head {
 	char magic[8];
@@ -175,6 +186,11 @@ struct keep_head {
 	char asked[KEEP_PATH_SIZE];     /* the mount's folder, as its options name it */
 	char path[KEEP_PATH_SIZE];      /* and its true path */
 };
+_Static_assert(KEEP_FILES_MAX == 262144 && KEEP_WINDOWS_MAX == 1048576, "other versions map these tables");
+FORMAT(keep_head, 8784, AT(magic, 0) && AT(version, 8) && AT(file_end, 12) && AT(lookups, 16) && AT(end, 24) &&
+       AT(waiting, 32) && AT(waiting_size, 40) && AT(ended, 48) && AT(flags, 52) && AT(made, 56) && AT(guarded, 60) &&
+       AT(placed, 64) && AT(init_size, 68) && AT(answer_size, 72) && AT(init, 76) && AT(sends_flock, 328) &&
+       AT(answer, 332) && AT(asked, 588) && AT(path, 4684));
 
 struct keep {
 	int fd;                 /* -1: closed */
