@@ -6,6 +6,7 @@
 #ifndef CLOG_FS_PRIVATE_H
 #define CLOG_FS_PRIVATE_H
 
+#include "base/observe/limit.h"
 #include "fs/alias.h"
 #include "fs/caller/caller.h"
 #include "fs/caller/writers.h"
@@ -120,14 +121,14 @@ struct fs {
 	struct service_patience patience; /* of appends */
 	uint32_t submit_count;            /* appends that the service has not answered, */
 	uint64_t appended_ms;             /* and when it last acknowledged one */
-	uint64_t explain_ms;              /* when an event may next explain a refused append */
+	struct observe_limit explained;   /* of events that explain a refused append */
 	bool split_long_lines;
 	bool stale_keys;
 
 	TAILQ_HEAD(, late) lates;        /* of late.c, oldest first */
 	uint64_t late_count;             /* that have begun */
 	struct wait_queue followers;     /* of late_await */
-	uint64_t tell_unknown_ms;        /* when caller_unknown may next be reported */
+	struct observe_limit caller_unknown; /* of the event of that name */
 
 	struct job_slot *job_slots; /* of jobs/job_link.c */
 	uint32_t job_slot_count;

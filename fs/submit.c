@@ -41,10 +41,7 @@ bool submit_refused(int status)
 
 bool submit_may_explain(struct fs *fs)
 {
-	if (uv_now(fs->poll.loop) < fs->explain_ms)
-		return false;
-	fs->explain_ms = uv_now(fs->poll.loop) + EXPLAIN_MS;
-	return true;
+	return observe_limit_allows(&fs->explained, uv_now(fs->poll.loop), EXPLAIN_MS);
 }
 
 const char *submit_reason(int status)

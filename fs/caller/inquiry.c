@@ -82,11 +82,9 @@ static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_
 
 static void report(struct fs *fs, pid_t caller, uid_t user, const char *reason)
 {
-	if (uv_now(fs->poll.loop) < fs->tell_unknown_ms)
-		return;
-	fs->tell_unknown_ms = uv_now(fs->poll.loop) + TELL_MS;
-	observe_event(OBSERVE_WARNING, "caller_unknown", OBSERVE_NUMBER("pid", (uint64_t)caller),
-	              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
+	if (observe_limit_allows(&fs->caller_unknown, uv_now(fs->poll.loop), TELL_MS))
+		observe_event(OBSERVE_WARNING, "caller_unknown", OBSERVE_NUMBER("pid", (uint64_t)caller),
+		              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
 }
 
 static void stop_awaiting_name(struct wait *wait);

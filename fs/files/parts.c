@@ -1,5 +1,6 @@
 #include "fs/files/parts.h"
 
+#include "base/search/search.h"
 #include "fs/files/mapped.h"
 
 #include <errno.h>
@@ -102,15 +103,7 @@ static struct parts_ages *ages_of(const struct fs *fs, uint32_t log)
 /* The index of the first known part at or after a position. */
 static size_t aged_from(const struct parts_ages *ages, uint64_t position)
 {
-	size_t low = 0, high = ages->count;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-		if (ages->parts[middle].position < position)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, ages->count, ages->parts[i].position >= position);
 }
 
 static struct aged *aged_at(const struct parts_ages *ages, uint64_t position)

@@ -4,6 +4,8 @@
  * is stale, and the kernel looks its name up again. */
 #include "fs/keys/private.h"
 
+#include "base/hash/hash.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -78,10 +80,15 @@ struct key_node *nodes_find(const struct fs *fs, uint64_t id)
 	return node;
 }
 
+static size_t bucket_of(uint32_t log, struct service_bytes key)
+{
+	return hash_name(log, key.data, key.size) % KEYS_BUCKETS;
+}
+
 struct key_node *nodes_next(const struct fs *fs, uint32_t log, struct service_bytes key, const struct key_node *after)
 {
 	struct key_node *node = after != NULL ? LIST_NEXT(after, by_key)
-	                                      : LIST_FIRST(&fs->keys->by_key[keys_hash(log, key) % KEYS_BUCKETS]);
+	                                      : LIST_FIRST(&fs->keys->by_key[bucket_of(log, key)]);
 	while (node != NULL &&
 	       (node->state.log != log || node->key_size != key.size || memcmp(node->key, key.data, key.size) != 0))
 		node = LIST_NEXT(node, by_key);
@@ -165,7 +172,7 @@ int nodes_rename(struct fs *fs, struct key_node *node, const struct service_key_
 	node->key_size = name->size;
 	node->state.condition = name->version;
 	node->hash = keys_hash(node->state.log, keys_key(name));
-	LIST_INSERT_HEAD(&fs->keys->by_key[node->hash % KEYS_BUCKETS], node, by_key);
+	LIST_INSERT_HEAD(&fs->keys->by_key[bucket_of(node->state.log, keys_key(name))], node, by_key);
 	return 0;
 }
 

@@ -113,6 +113,7 @@ static inline pid_t keys_pid(fuse_req_t req)
 
 /* ---- nodes.c ---- */
 
+/* Inode numbers show this hash and a hand-over saves it, so it has no key and must never change. */
 uint64_t keys_hash(uint32_t log, struct service_bytes key);
 /* The same with the name's condition. */
 uint64_t keys_hash_name(uint32_t log, const struct service_key_name *name);

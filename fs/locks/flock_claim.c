@@ -33,9 +33,9 @@ static void tell_local(const struct lock *lock)
 	struct locks *const locks = lock->fs->locks;
 	const uint64_t now_ms = uv_now(lock->fs->poll.loop);
 	struct words words;
-	if (lock->claim.mode == SERVICE_LOCK_CREATION || now_ms < locks->tell_local_ms)
+	if (lock->claim.mode == SERVICE_LOCK_CREATION ||
+	    !observe_limit_allows(&locks->lock_local, now_ms, TELL_LOCAL_MS))
 		return;
-	locks->tell_local_ms = now_ms + TELL_LOCAL_MS;
 	name_lock(lock, &words);
 	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", words.log.name),
 	              OBSERVE_TEXT("key", words.key), OBSERVE_NUMBER("uid", lock->user.uid),

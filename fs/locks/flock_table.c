@@ -1,6 +1,7 @@
 /* flock_table: finds locks by name and by owner, and bounds their number. */
 #include "fs/locks/private.h"
 
+#include "base/hash/hash.h"
 #include "service/gate/gate.h"
 
 #include <assert.h>
@@ -8,13 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GOLDEN UINT64_C(0x9e3779b97f4a7c15)
-
 static size_t bucket_of(uint64_t number, struct service_bytes key)
 {
-	for (uint32_t i = 0; i < key.size; i++)
-		number = (number ^ ((const unsigned char *)key.data)[i]) * GOLDEN;
-	return (number * GOLDEN >> 32) % LOCKS_BUCKETS;
+	return hash_name(number, key.data, key.size) % LOCKS_BUCKETS;
 }
 
 struct lock_name *flock_table_name(const struct fs *fs, uint64_t node, uint32_t log, struct service_bytes key)

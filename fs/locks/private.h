@@ -79,7 +79,7 @@ struct locks {
 	struct quota local_pool, key_pool; /* of LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
 	struct fs *fs;
 	struct timer review;               /* runs while there are locks in the cluster */
-	uint64_t tell_local_ms;            /* when lock_local may next be reported */
+	struct observe_limit lock_local;   /* of the event of that name */
 };
 
 /* ---- flock_table.c ---- */
