@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 # The largest cycle of each has at most a third of the module's files.
-UNTANGLED = ('cluster',)
+UNTANGLED = ('cluster', 'fs')
 
 # The layers of cluster/, from the bottom: folders, or single files. A file uses only its own layer and those below it.
 FEATURES = ('append', 'keys', 'locks', 'queue', 'readers', 'retention')
