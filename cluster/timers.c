@@ -86,7 +86,7 @@ static void repeat(struct cluster *cluster)
 /* A row that lacks either half does not compile. */
 #define TIMER(condition, work)                                                                                         \
 	{                                                                                                              \
-		.wanted = condition, .tick = work                                                                      \
+		.wanted = (condition), .tick = (work)                                                                  \
 	}
 
 static const struct timer {

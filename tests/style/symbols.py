@@ -3,8 +3,9 @@
     symbols.py BUILD                 checks the rules below
     symbols.py BUILD MODULE          lists the module's cycles, and each use within them
 
-A file uses another if it calls a function or names a variable that the other defines. A cycle is a set of files in which
-each reaches all others. A call through a pointer is no use of the callee: the file that supplies the pointer uses it.
+A file uses another if it calls a function or names a variable that the other defines. A cycle is a set of files in
+which each reaches all others. A call through a pointer is no use of the callee: the file that supplies the pointer
+uses it.
 """
 import collections
 import json
