@@ -1,5 +1,7 @@
 #include "base/errand/private.h"
 
+#include "base/descriptor/descriptor.h"
+
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -11,27 +13,6 @@
 /* After an upgrade of the tarball the program at our path may be another version, which has other questions. */
 #define OPTION "--errands-" CLOG_VERSION
 #define LINGER_US 100000 /* that the server waits for its runners before it ends, which kills them */
-
-/* One byte with a descriptor. */
-struct order {
-	char byte;
-	struct iovec piece;
-	_Alignas(struct cmsghdr) char rights[CMSG_SPACE(sizeof(int))];
-	struct msghdr message;
-};
-
-static struct cmsghdr *init_order(struct order *order)
-{
-	struct cmsghdr *const rights = (struct cmsghdr *)order->rights;
-	*order = (struct order){.piece = {&order->byte, 1},
-	                        .message = {.msg_iov = &order->piece,
-	                                    .msg_iovlen = 1,
-	                                    .msg_control = rights,
-	                                    .msg_controllen = sizeof order->rights}};
-	*rights = (struct cmsghdr){
-		.cmsg_len = CMSG_LEN(sizeof(int)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-	return rights;
-}
 
 /* ---- In a runner ---- */
 
@@ -78,12 +59,10 @@ static void become_runner(int socket)
 
 static bool serve_one(void)
 {
-	struct order order;
-	struct cmsghdr *const rights = init_order(&order);
+	char byte;
 	int socket;
-	if (recvmsg(STDIN_FILENO, &order.message, 0) <= 0 || order.message.msg_controllen == 0)
+	if (descriptor_receive(STDIN_FILENO, &byte, 1, 0, &socket) <= 0 || socket < 0)
 		return false;
-	memcpy(&socket, CMSG_DATA(rights), sizeof socket);
 	if (fork() == 0)
 		become_runner(socket);
 	close(socket);
@@ -132,12 +111,12 @@ static void stop_server(void)
 
 static int send_order(int socket)
 {
-	struct order order;
+	struct descriptor_message order;
 	const int rc = server.pid != 0 ? 0 : errand_spawn(ERRAND_NAME, OPTION, &server.pid, &server.socket);
 	if (rc != 0)
 		return rc;
-	memcpy(CMSG_DATA(init_order(&order)), &socket, sizeof socket);
-	return sendmsg(server.socket, &order.message, MSG_DONTWAIT | MSG_NOSIGNAL) == 1 ? 0 : -errno;
+	descriptor_message(&order, "", 1, socket);
+	return sendmsg(server.socket, &order.head, MSG_DONTWAIT | MSG_NOSIGNAL) == 1 ? 0 : -errno;
 }
 
 static int hire(int socket)

@@ -2,10 +2,11 @@
  * waits for a disk. */
 #include "base/observe/metrics.h"
 
+#include "base/parse/parse.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdbool.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -28,15 +29,11 @@ static double start_time(void)
 {
 	static double start_s;
 	char text[1024];
-	unsigned long long ticks;
 	struct timespec now, up;
 	if (start_s > 0 || !read_file("/proc/self/stat", text, sizeof text))
 		return start_s;
-	/* The program's name, in brackets, may have blanks and brackets in it. What follows begins with the third
-	 * field. */
-	const char *const rest = strrchr(text, ')');
-	if (rest == NULL ||
-	    sscanf(rest + 1, "%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%*s%llu", &ticks) != 1)
+	const uint64_t ticks = parse_stat_field(text, PARSE_STAT_START_TIME);
+	if (ticks == 0)
 		return 0;
 	clock_gettime(CLOCK_REALTIME, &now);
 	clock_gettime(CLOCK_BOOTTIME, &up);

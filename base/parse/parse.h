@@ -129,4 +129,21 @@ static inline bool parse_is_name(const char *text, size_t size, size_t capacity)
 	return true;
 }
 
+/* Fields of /proc/PID/stat, counted from 1 as in proc(5). */
+#define PARSE_STAT_PARENT 4
+#define PARSE_STAT_START_TIME 22
+
+/* Reads a numeric field from the text of /proc/PID/stat, which here ends with a NUL. Returns 0 if the field is missing or
+ * negative. The count starts after the second field, the program's name, which may contain blanks and brackets. */
+static inline uint64_t parse_stat_field(const char *text, int field)
+{
+	uint64_t number = 0;
+	const char *at = strrchr(text, ')');
+	for (int before = 2; before < field && at != NULL; before++)
+		at = strchr(at + 1, ' ');
+	if (at != NULL)
+		parse_decimal(at + 1, strcspn(at + 1, " \n"), UINT64_MAX, &number);
+	return number;
+}
+
 #endif

@@ -1,5 +1,7 @@
 #include "cmd/commands/fstab_origin.h"
 
+#include "base/parse/parse.h"
+
 #include <errno.h>
 #include <getopt.h>
 #include <glob.h>
@@ -103,15 +105,12 @@ void fstab_origin_find(struct fstab_origin *origin)
 {
 	size_t size = 0;
 	long pid = getppid();
-	for (int i = 0; i < ANCESTORS_MAX && size == 0; i++) {
+	for (int i = 0; i < ANCESTORS_MAX && size == 0 && pid > 0; i++) {
 		char status[128]; /* PID (NAME) STATE PARENT ... */
 		read_process(pid, "stat", status, sizeof status);
-		const char *const name_end = strrchr(status, ')');
-		if (name_end == NULL || strlen(name_end) < sizeof ") S")
-			break;
 		if (strstr(status, " (mount) ") != NULL)
 			size = read_process(pid, "cmdline", origin->line, sizeof origin->line);
-		pid = strtol(name_end + strlen(") S"), NULL, 10);
+		pid = (long)parse_stat_field(status, PARSE_STAT_PARENT);
 	}
 	parse(origin, size);
 }

@@ -1,9 +1,10 @@
 #include "cmd/consume/sidecar.h"
 
+#include "base/descriptor/descriptor.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -11,11 +12,6 @@
 #include <unistd.h>
 
 #define STOP_MS 100 /* that clog waits for a sidecar to end */
-
-union control {
-	struct cmsghdr head;
-	char bytes[CMSG_SPACE(sizeof(int))];
-};
 
 /* Keeps nothing of clog's that another process may wait for: its pipes, its connections, its folder. */
 static void detach(const char *name, int socket, bool keeps_stderr)
@@ -67,15 +63,8 @@ void sidecar_stop(struct sidecar *sidecar)
 
 int sidecar_send(int socket, const void *message, size_t size, int fd)
 {
-	union control control = {
-		.head = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
-	struct iovec part = {(void *)message, size};
-	const struct msghdr head = {.msg_iov = &part,
-	                            .msg_iovlen = 1,
-	                            .msg_control = &control,
-	                            .msg_controllen = fd < 0 ? 0 : sizeof control};
-	memcpy(CMSG_DATA(&control.head), &fd, sizeof fd);
-	while (sendmsg(socket, &head, MSG_NOSIGNAL) < 0)
+	struct descriptor_message sent;
+	while (sendmsg(socket, descriptor_message(&sent, message, size, fd), MSG_NOSIGNAL) < 0)
 		if (errno != EINTR)
 			return -errno;
 	return 0;
@@ -83,16 +72,10 @@ int sidecar_send(int socket, const void *message, size_t size, int fd)
 
 int sidecar_receive(int socket, void *message, size_t size, int *fd, bool waits)
 {
-	union control control;
-	struct iovec part = {message, size};
-	struct msghdr head = {
-		.msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
+	const int flags = MSG_CMSG_CLOEXEC | (waits ? 0 : MSG_DONTWAIT);
 	ssize_t received;
-	*fd = -1;
-	while ((received = recvmsg(socket, &head, MSG_CMSG_CLOEXEC | (waits ? 0 : MSG_DONTWAIT))) < 0)
+	while ((received = descriptor_receive(socket, message, size, flags, fd)) < 0)
 		if (errno != EINTR)
 			return -errno;
-	if (head.msg_controllen >= CMSG_LEN(sizeof *fd))
-		memcpy(fd, CMSG_DATA(&control.head), sizeof *fd);
 	return received == (ssize_t)size ? 0 : -EPIPE;
 }

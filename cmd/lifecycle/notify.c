@@ -1,5 +1,7 @@
 #include "cmd/lifecycle/notify.h"
 
+#include "base/descriptor/descriptor.h"
+
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,28 +16,20 @@ bool notify_send(const char *lines, int fd, int flags)
 {
 	const char *const path = getenv("NOTIFY_SOCKET");
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	union {
-		struct cmsghdr header;
-		char bytes[CMSG_SPACE(sizeof fd)];
-	} rights = {.header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
+	struct descriptor_message message;
 	const size_t size = path != NULL ? strlen(path) : 0;
 	if (size < 2 || size > sizeof address.sun_path || (path[0] != '/' && path[0] != '@'))
 		return false;
 	memcpy(address.sun_path, path, size);
 	if (path[0] == '@') /* an abstract address */
 		address.sun_path[0] = '\0';
-	memcpy(CMSG_DATA(&rights.header), &fd, sizeof fd);
-	struct iovec text = {.iov_base = (void *)lines, .iov_len = strlen(lines)};
-	const struct msghdr message = {.msg_name = &address,
-	                               .msg_namelen = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size),
-	                               .msg_iov = &text,
-	                               .msg_iovlen = 1,
-	                               .msg_control = fd >= 0 ? &rights : NULL,
-	                               .msg_controllen = fd >= 0 ? sizeof rights : 0};
+	descriptor_message(&message, lines, strlen(lines), fd);
+	message.head.msg_name = &address;
+	message.head.msg_namelen = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + size);
 	const int to = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (to < 0)
 		return false;
-	const ssize_t sent = sendmsg(to, &message, flags | MSG_NOSIGNAL);
+	const ssize_t sent = sendmsg(to, &message.head, flags | MSG_NOSIGNAL);
 	close(to);
 	return sent >= 0;
 }

@@ -2,6 +2,7 @@
 
 #include "base/channel/local.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/tool/target.h"
 
 #include <dirent.h>
@@ -64,20 +65,19 @@ static bool prefers_port(const struct found *found, bool starting)
  * serving clogd do not count. */
 static bool is_starting(const char *pid, const struct stat *own_table, const struct found *found)
 {
-	static const char program[] = " (clogd) ";
 	char path[NAME_MAX + 32], line[128] = "";
 	struct stat table;
 	snprintf(path, sizeof path, "/proc/%s/stat", pid);
 	FILE *const file = fopen(path, "re");
 	if (file == NULL)
 		return false;
-	const char *const name = fgets(line, sizeof line, file) != NULL ? strstr(line, program) : NULL;
+	const bool is_clogd = fgets(line, sizeof line, file) != NULL && strstr(line, " (clogd) ") != NULL;
 	fclose(file);
 	/* The inode of this file differs between network namespaces, and a zombie has no such file. */
 	snprintf(path, sizeof path, "/proc/%s/net/unix", pid);
-	if (name == NULL || stat(path, &table) != 0 || table.st_ino != own_table->st_ino)
+	if (!is_clogd || stat(path, &table) != 0 || table.st_ino != own_table->st_ino)
 		return false;
-	const long self = strtol(pid, NULL, 10), parent = strtol(name + strlen(program) + 1, NULL, 10);
+	const long self = strtol(pid, NULL, 10), parent = (long)parse_stat_field(line, PARSE_STAT_PARENT);
 	for (size_t i = 0; i < found->count; i++)
 		if (found->members[i].pid == self || found->members[i].pid == parent)
 			return false;

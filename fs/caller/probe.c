@@ -1,5 +1,7 @@
 #include "fs/caller/probe.h"
 
+#include "base/parse/parse.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -11,8 +13,7 @@
 
 #define PATH_SIZE 64U
 #define STAT_SIZE 2048U
-#define STAT_FLAGS 9 /* the fields of /proc/PID/stat, counted from 1 */
-#define STAT_START_TIME 22
+#define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
 #define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
 #define FLAG_FORKED 0x40U    /* the kernel's PF_FORKNOEXEC */
 #define FLAG_SIGNALED 0x400U /* the kernel's PF_SIGNALED: a signal has ended this thread */
@@ -25,10 +26,7 @@ static unsigned long read_stat(pid_t pid, int field)
 {
 	char text[STAT_SIZE];
 	process_read(pid, "stat", text, sizeof text);
-	const char *at = strrchr(text, ')');
-	for (int before = 2; before < field && at != NULL; before++)
-		at = strchr(at + 1, ' ');
-	return at != NULL ? strtoul(at, NULL, 10) : 0;
+	return (unsigned long)parse_stat_field(text, field);
 }
 
 /* Only reads the link: to follow it would be a request to the mount. Returns 0 or a negative errno. */
@@ -191,7 +189,7 @@ static int run(const void *data, size_t size, struct buffer *answer)
 	if (question->call)
 		find_call(&facts);
 	if (question->start)
-		facts.start_ticks = read_stat(caller_process(facts.caller), STAT_START_TIME);
+		facts.start_ticks = read_stat(caller_process(facts.caller), PARSE_STAT_START_TIME);
 	if (question->inode != 0 || question->name[0] != '\0')
 		facts.has_file = search(question);
 	if (question->inode != 0 && facts.has_file != GUESS_UNKNOWN)

@@ -83,6 +83,16 @@ static void a_switch_has_four_spellings_in_any_letter_case(void **state)
 	assert_true(parse_switch("only", 2, &on) && on);
 }
 
+static void the_fields_of_stat_are_counted_past_any_name(void **state)
+{
+	static const char text[] = "12 (a) S 9 (b\n) R 7 -1 18446744073709551615\n";
+	assert_int_equal(parse_stat_field(text, PARSE_STAT_PARENT), 7);
+	assert_int_equal(parse_stat_field(text, 5), 0);
+	assert_int_equal(parse_stat_field(text, 6), UINT64_MAX);
+	assert_int_equal(parse_stat_field(text, 7), 0);
+	assert_int_equal(parse_stat_field("", PARSE_STAT_PARENT), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -92,6 +102,7 @@ int main(void)
 		cmocka_unit_test(an_escape_has_two_hexadecimal_digits),
 		cmocka_unit_test(utf8_is_the_shortest_form_of_a_scalar_value),
 		cmocka_unit_test(a_name_is_a_portable_file_name_that_is_not_hidden),
+		cmocka_unit_test(the_fields_of_stat_are_counted_past_any_name),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
