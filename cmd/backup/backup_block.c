@@ -4,7 +4,13 @@
 #include "cmd/tool/progress.h"
 #include "cmd/tool/ranges.h"
 
+#include <assert.h>
 #include <string.h>
+
+/* The bytes up to which copy_alike fills a chunk. One more record may follow, and then the chunk's compressed copy. */
+#define ALIKE_SIZE_MAX (BACKUP_CHUNK_SIZE_MAX / 4)
+static_assert(2 * (size_t)(LOG_RECORD_SIZE_MAX + LOG_ATTRIBUTES_SIZE_MAX) <= ALIKE_SIZE_MAX,
+              "any record fits behind them");
 
 /* A block on its way into a log of the backup. */
 struct adding {
@@ -67,11 +73,15 @@ static int add_whole(const struct adding *adding, struct clog_error *err)
 	return rc;
 }
 
-/* Records without a stamp and attributes have the same bytes in a block and in a chunk. */
+/* Records without a stamp and attributes have the same bytes in a block and in a chunk, so they are copied
+ * together. If the rest of the block might not fit, this copies nothing, and the caller goes on record by record. */
 static void copy_alike(const struct adding *adding)
 {
 	struct backup *const backup = adding->backup;
-	const struct log_bytes bytes = log_cursor_pass(&adding->block->cursor, adding->end - adding->log->next_offset);
+	struct log_cursor *const cursor = &adding->block->cursor;
+	if (backup->chunk_size + (size_t)(cursor->end - cursor->at) > ALIKE_SIZE_MAX)
+		return;
+	const struct log_bytes bytes = log_cursor_pass(cursor, adding->end - adding->log->next_offset);
 	memcpy(backup->chunk + backup->chunk_size, bytes.data, bytes.size);
 	backup->chunk_size += bytes.size;
 	extend(adding);

@@ -26,6 +26,8 @@ test('clog_cert', find_program('/usr/bin/python3'), args: ['-B', files('test_cer
 
 test('backup_files', executable('backup_test', 'backup/backup_test.c', '../log/fixture/folder.c', include_directories: root,
   dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: ['cmd', 'exhaustive', 'slow'], timeout: 300, priority: 1)
+test('backup_block', executable('backup_block_test', 'backup/backup_block_test.c', '../log/fixture/folder.c',
+  include_directories: root, dependencies: [backup_dep, test_disk_dep, dependency('cmocka')]), suite: 'cmd')
 test('backup_slips', executable('backup_slips_test', 'backup/backup_slips_test.c', '../log/fixture/folder.c',
   include_directories: root, dependencies: [backup_dep, isal_dep, dependency('cmocka')]), suite: 'cmd')
 
