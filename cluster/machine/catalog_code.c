@@ -5,7 +5,7 @@
  * is: so an older version refuses the bytes. Each reader's name is then followed by its delivery and its marks. Both
  * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. From SERVICE_AGENDA_LEVEL on only its failed
  * marks are listed, and its ranges follow these as run lengths (ranges.h). A companion's name is followed by its state
- * (kept.h, agendas.h), and a log's by its cap and its configs, if it has any. */
+ * (kept.h, agendas.h), and any other log's by its cap and its configs, if it has any. A companion has neither. */
 #include "cluster/machine/catalog.h"
 
 #include "cluster/machine/input.h"
@@ -96,11 +96,14 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 		htole64(log->first_offset), htole64(log->next_offset), htole64(log->stream_begin),
 		htole64(log->stream_end),   htole64(log->time_ns),     htole64(log->retain_bytes),
 		htole64(log->retain_ns),    htole64(from->token)};
+	assert(hidden == 0 || (log->cap == 0 && log->configs == NULL));
 	at = mempcpy(mempcpy(at, &row, sizeof row), log->name, size);
+	if (hidden == AGENDA_FLAG)
+		return mempcpy(at, &agenda, sizeof agenda);
+	if (hidden == COMPANION_FLAG)
+		return mempcpy(at, &kept, sizeof kept);
 	at = log->cap != 0 ? mempcpy(at, &cap, sizeof cap) : at;
-	at = log->configs != NULL ? put_text(at, log->configs) : at;
-	at = hidden == AGENDA_FLAG ? mempcpy(at, &agenda, sizeof agenda) : at;
-	return hidden == COMPANION_FLAG ? mempcpy(at, &kept, sizeof kept) : at;
+	return log->configs != NULL ? put_text(at, log->configs) : at;
 }
 
 /* Level 2 has no field for skipped records. Their count takes the place of the token, which has served its purpose by
@@ -208,7 +211,7 @@ size_t catalog_encode(const struct catalog *table, unsigned char *data)
 static bool take_cap(struct input *input, const struct catalog *table, struct catalog_row *to)
 {
 	uint64_t cap;
-	if (table->level < SERVICE_CAP_LEVEL || to->is_companion || !input_take(input, &cap, sizeof cap))
+	if (table->level < SERVICE_CAP_LEVEL || !input_take(input, &cap, sizeof cap))
 		return false;
 	to->log.cap = le64toh(cap);
 	return service_cap_after(to->log.cap, 0) != 0;
@@ -218,8 +221,8 @@ static int take_configs(struct input *input, struct catalog *table, struct catal
 {
 	char text[SERVICE_CONFIGS_SIZE];
 	uint16_t size;
-	if (table->level < SERVICE_CONFIGS_LEVEL || to->is_companion || !input_take(input, &size, sizeof size) ||
-	    size == 0 || le16toh(size) >= sizeof text || !input_take(input, text, le16toh(size)))
+	if (table->level < SERVICE_CONFIGS_LEVEL || !input_take(input, &size, sizeof size) || size == 0 ||
+	    le16toh(size) >= sizeof text || !input_take(input, text, le16toh(size)))
 		return -EBADMSG;
 	return configs_set(table, to, text, le16toh(size));
 }
@@ -239,6 +242,31 @@ static bool take_hidden(struct input *input, unsigned flags, struct catalog_row 
 	return true;
 }
 
+/* Sets a row's flags. Returns false for unknown ones, and for those that its kind or the table's level cannot have. */
+static bool take_flags(const struct catalog *table, unsigned flags, struct catalog_row *to)
+{
+	const unsigned own = flags & ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG | AGENDA_FLAG | DUE_FLAG);
+	to->log.has_due = (flags & DUE_FLAG) != 0;
+	to->is_companion = (flags & (COMPANION_FLAG | AGENDA_FLAG)) != 0;
+	service_log_set_flags(&to->log, ~0u, own);
+	if (to->is_companion && (flags & (CAP_FLAG | CONFIGS_FLAG | DUE_FLAG)) != 0)
+		return false;
+	if (to->log.has_due && table->level < SERVICE_AGENDA_LEVEL)
+		return false;
+	return service_log_flags(&to->log) == own && catalog_flags_level(own) <= table->level;
+}
+
+static bool take_name(struct input *input, size_t size, char name[static SERVICE_LOG_NAME_SIZE])
+{
+	return size < SERVICE_LOG_NAME_SIZE && input_take(input, name, size) && strlen(name) == size;
+}
+
+static bool has_valid_bounds(const struct service_log *log)
+{
+	return log->first_offset <= log->next_offset && log->next_offset < LOG_RUN_VOID &&
+	       log->stream_begin <= log->stream_end && log->stream_end < LOG_RUN_VOID;
+}
+
 /* Rows are sorted by name: `last` is the name before, and gets this one. */
 static int take_row(struct input *input, struct catalog *table, char last[static SERVICE_LOG_NAME_SIZE])
 {
@@ -255,23 +283,17 @@ static int take_row(struct input *input, struct catalog *table, char last[static
 	                                 .retain_ns = le64toh(row.retain_ns)},
 	                         .token = le64toh(row.token)};
 	struct service_log *log = &to.log;
-	const size_t size = le16toh(row.name_size);
-	const unsigned flags = le16toh(row.flags) &
-	                       ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG | AGENDA_FLAG | DUE_FLAG);
-	log->has_due = (le16toh(row.flags) & DUE_FLAG) != 0;
-	to.is_companion = (le16toh(row.flags) & (COMPANION_FLAG | AGENDA_FLAG)) != 0;
-	service_log_set_flags(log, ~0u, flags);
-	if (service_log_flags(log) != flags || catalog_flags_level(flags) > table->level ||
-	    (log->has_due && (table->level < SERVICE_AGENDA_LEVEL || to.is_companion)) ||
-	    size >= SERVICE_LOG_NAME_SIZE || !input_take(input, log->name, size) || strlen(log->name) != size ||
-	    ((le16toh(row.flags) & CAP_FLAG) != 0 && !take_cap(input, table, &to)) || strcmp(log->name, last) <= 0 ||
-	    !take_hidden(input, le16toh(row.flags), &to) || log->first_offset > log->next_offset ||
-	    log->stream_begin > log->stream_end || log->next_offset >= LOG_RUN_VOID || log->stream_end >= LOG_RUN_VOID)
+	const unsigned flags = le16toh(row.flags);
+	if (!take_flags(table, flags, &to) || !has_valid_bounds(log))
+		return -EBADMSG;
+	if (!take_name(input, le16toh(row.name_size), log->name) || strcmp(log->name, last) <= 0)
+		return -EBADMSG;
+	if (!take_hidden(input, flags, &to) || ((flags & CAP_FLAG) != 0 && !take_cap(input, table, &to)))
 		return -EBADMSG;
 	if (catalog_active(table))
 		memcpy(last, log->name, sizeof log->name);
 	const int rc = catalog_add(table, &to);
-	if (rc != 0 || (le16toh(row.flags) & CONFIGS_FLAG) == 0)
+	if (rc != 0 || (flags & CONFIGS_FLAG) == 0)
 		return rc;
 	return take_configs(input, table, catalog_known(table, log->id));
 }
@@ -287,7 +309,6 @@ static int take_reader(struct input *input, struct catalog *table)
 		.holder = le64toh(row.holder),
 		.grant = le64toh(row.grant),
 		.idle_hours = le16toh(row.idle_hours)};
-	const size_t size = le32toh(row.name_size);
 	if (table->level == CATALOG_LEVEL && to.token >> SKIPPED_BITS == SKIPPED_TAG)
 		to.reader.skipped = to.token & SKIPPED_MAX;
 	service_reader_set_flags(&to.reader, ~0u, le16toh(row.flags));
@@ -295,8 +316,8 @@ static int take_reader(struct input *input, struct catalog *table)
 		return -EBADMSG;
 	if (to.reader.of_group ? table->level < SERVICE_GROUP_LEVEL : to.idle_hours != 0)
 		return -EBADMSG;
-	if (service_reader_flags(&to.reader) != le16toh(row.flags) || size >= SERVICE_LOG_NAME_SIZE ||
-	    !input_take(input, to.reader.name, size) || strlen(to.reader.name) != size)
+	if (service_reader_flags(&to.reader) != le16toh(row.flags) ||
+	    !take_name(input, le32toh(row.name_size), to.reader.name))
 		return -EBADMSG;
 	const int rc = readers_add(table, &to);
 	return rc == 0 && table->readers.rows[table->readers.count - 1]->reader.id != to.reader.id ? -EBADMSG : rc;

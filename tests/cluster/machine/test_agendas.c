@@ -76,6 +76,49 @@ static void an_agenda_is_a_hidden_log_that_users_cannot_change(void **state)
 		assert_int_equal(tables_command(wrong[i]), -EBADMSG);
 }
 
+/* Decodes the table with one more flag in an agenda's row, and these bytes inserted so far behind its name. */
+static int decode_with(unsigned flag, size_t behind, const void *more, size_t more_size)
+{
+	enum { FLAGS_BEFORE_NAME = 66 };
+	static const char name[] = "jobs/agenda.2";
+	unsigned char bytes[4096];
+	struct catalog decoded = {0};
+	const size_t size = catalog_encode(&tables[0], bytes);
+	unsigned char *const found = memmem(bytes, size, name, strlen(name));
+	assert_non_null(found);
+	unsigned char *const at = found + strlen(name) + behind;
+	found[1 - FLAGS_BEFORE_NAME] |= (unsigned char)(flag >> 8);
+	memmove(at + more_size, at, (size_t)(bytes + size - at));
+	memcpy(at, more, more_size);
+	const int rc = catalog_decode(&decoded, bytes, size + more_size);
+	catalog_finish(&decoded);
+	return rc;
+}
+
+/* So the format needs no order between these and a hidden log's state. */
+static void a_hidden_log_never_has_configs_or_a_cap(void **state)
+{
+	enum { STATE_SIZE = 24, CAP_FLAG = 0x4000, CONFIGS_FLAG = 0x2000, COMPANION = 9 };
+	assert_int_equal(TABLES(LOG_FLAG, .log = TABLES_LOG, .flag = 1, .on = true), 0);
+	assert_int_equal(TABLES(COMPANION, .log = TABLES_LOG, .companion = COMPANION), 0);
+	const uint32_t logs[] = {FIRST, COMPANION, TABLES_LOG};
+	for (size_t i = 0; i < sizeof logs / sizeof *logs; i++) {
+		const int expected = logs[i] == TABLES_LOG ? 0 : -EBADMSG;
+		assert_int_equal(TABLES(CONFIGS, .log = logs[i], .value = "A1\n", .value_size = 3), expected);
+		assert_int_equal(TABLES(RETAIN_LOG, .log = logs[i], .cap = 7), expected);
+	}
+	unsigned char bytes[4096];
+	const size_t size = catalog_encode(&tables[0], bytes);
+	static const char released[] = "jobs\7\0\0\0\0\0\0\0\3\0A1\n"; /* the name, the cap, the configs */
+	assert_non_null(memmem(bytes, size, released, sizeof released - 1));
+	assert_int_equal(tables_reload(), size);
+	for (size_t behind = 0; behind <= STATE_SIZE; behind += STATE_SIZE) {
+		assert_int_equal(decode_with(0, behind, "", 0), 0);
+		assert_int_equal(decode_with(CONFIGS_FLAG, behind, "\3\0A1\n", 5), -EBADMSG);
+		assert_int_equal(decode_with(CAP_FLAG, behind, "\7\0\0\0\0\0\0\0", 8), -EBADMSG);
+	}
+}
+
 static void rows_that_no_leader_makes_are_refused(void **state)
 {
 	const struct agendas_change wrong[] = {
@@ -207,6 +250,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(agendas_need_level_5),
 		TEST(an_agenda_is_a_hidden_log_that_users_cannot_change),
+		TEST(a_hidden_log_never_has_configs_or_a_cap),
 		TEST(rows_that_no_leader_makes_are_refused),
 		TEST(the_leader_trims_an_agenda_and_removes_it_when_empty),
 		TEST(a_decoded_reader_has_its_agenda_and_its_figures),
