@@ -62,8 +62,8 @@ void json_out_bytes(struct json_out *json, const char *key, const void *data, si
 void json_out_more(struct json_out *json, const char *text);
 /* Writes an array of strings. */
 void json_out_strings(struct json_out *json, const char *key, const char *const *texts, size_t count);
-/* Writes a string that `encode` makes of the data directly in the buffer. This is for base64 and the like: `encode` must
- * write at most `room` bytes, none of which needs escaping, and return how many. It may add a NUL after them. */
+/* Lets `encode` turn the data into a string directly in the buffer, as for base64. It must write at most `room` bytes,
+ * none of which needs escaping, and return how many. It may add a NUL after them. */
 typedef size_t (*json_out_encode_cb)(char *to, const void *data, size_t size);
 void json_out_encoded(struct json_out *json, const char *key, const void *data, size_t size, json_out_encode_cb encode,
                       size_t room);

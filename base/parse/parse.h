@@ -133,8 +133,8 @@ static inline bool parse_is_name(const char *text, size_t size, size_t capacity)
 #define PARSE_STAT_PARENT 4
 #define PARSE_STAT_START_TIME 22
 
-/* Reads a numeric field from the text of /proc/PID/stat, which here ends with a NUL. Returns 0 if the field is missing or
- * negative. The count starts after the second field, the program's name, which may contain blanks and brackets. */
+/* Reads a numeric field from the text of /proc/PID/stat, which must end with a NUL. Returns 0 if the field is missing
+ * or negative. Counting starts after field 2, the program's name, which may contain blanks and brackets. */
 static inline uint64_t parse_stat_field(const char *text, int field)
 {
 	uint64_t number = 0;

@@ -41,7 +41,8 @@ int topic_admin_change(struct gate_caller *caller, const struct service_topic_re
 unsigned topic_admin_action(const struct service_topic_request *request);
 /* Writes a log's JSON object. It sums up the readers for a caller who may see them. */
 void topic_admin_print_log(struct json_out *json, const struct gate_caller *caller, const struct service_log *log);
-/* Ends a JSON object. With `withheld`, it first names the field that is null, absent or incomplete for lack of rights. */
+/* Ends a JSON object. With `withheld`, it first names the field that the caller's rights leave null, absent or
+ * incomplete. */
 void topic_admin_end(struct json_out *json, bool withheld, const char *field);
 
 #endif

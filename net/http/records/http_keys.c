@@ -145,7 +145,7 @@ static uint32_t limit_of(const struct http_target *target)
 	return target->has_limit ? (uint32_t)MIN(target->limit, HTTP_KEYS_PAGE_MAX) : HTTP_KEYS_PAGE_MAX;
 }
 
-/* Adds text and a percent-encoded key to the last string. So encoded, a key is harmless in a query and on a terminal. */
+/* Adds text and a percent-encoded key to the last string. Such a key is harmless in a query and on a terminal. */
 static void add_name(struct json_out *json, const char *before, struct service_bytes name)
 {
 	enum { STEP = 256 };
