@@ -42,8 +42,11 @@ void call_release(struct call *call)
 	struct rpc *rpc = call->rpc;
 	if (--call->uses > 0)
 		return;
-	if (call->method != NULL)
-		call->method->finish(call);
+	if (call->state != NULL && call->method->state_size > 0) {
+		if (call->method->finish != NULL)
+			call->method->finish(call);
+		pool_free(call->state, &rpc->pool);
+	}
 	rpc->input_size -= call->saved_size;
 	pool_free(call->saved, &rpc->pool);
 	free(call->message);
@@ -315,8 +318,11 @@ void call_begin(struct call *call)
 			return;
 		if (request->timed || method->timeout_ms != 0)
 			set_deadline(call);
-		if (method->begin(call) != 0)
+		if (method->state_size > 0 &&
+		    (call->state = pool_calloc(1, method->state_size, &call->rpc->pool)) == NULL)
 			call_fail(call, -ENOMEM);
+		else if (method->begin != NULL)
+			method->begin(call);
 	}
 }
 

@@ -213,8 +213,9 @@ struct method {
 	bool client_streams; /* its client sends any number of messages, and not just one */
 	bool lasts;          /* it may go on for long: whether its client still may is asked again and again */
 	uint32_t timeout_ms; /* of a client that gives no time; 0: none */
-	/* Makes what it needs, call->state. -ENOMEM. */
-	int (*begin)(struct call *call);
+	size_t state_size;   /* bytes of call->state, which starts zeroed; 0: the method may use that pointer freely */
+	/* Sets up call->state before the first message. NULL: zeros will do. */
+	void (*begin)(struct call *call);
 	/* A message has come, borrowed for the call. Returns false when it cannot be taken in now: then the call was paused,
 	 * and it comes again. */
 	bool (*message)(struct call *call, const void *data, size_t size);
@@ -225,9 +226,10 @@ struct method {
 	void (*more)(struct call *call);
 	/* The member is stopping. NULL: the call will soon be done anyway. */
 	void (*drain)(struct call *call);
-	/* The call is done: it waits for nothing any more. What the service still owes it comes later. NULL: it never waits. */
+	/* The call is done: it waits for nothing any more. What the service still owes it comes later. NULL: it never waits.
+	 * call->state is NULL if the call was refused before it began. */
 	void (*stop)(struct call *call);
-	/* Frees call->state, which may be NULL. */
+	/* Frees the memory that call->state owns, just before the state itself is freed. NULL: it owns none. */
 	void (*finish)(struct call *call);
 };
 

@@ -169,26 +169,22 @@ static void ask(struct call *call)
 /* ---- The methods ---- */
 
 /* Takes the kind from the method, where that has a row. */
-static int begin(struct call *call)
+static void begin(struct call *call)
 {
-	struct command *command = call->state = calloc(1, sizeof *command);
-	for (enum service_command_kind kind = 0; command != NULL && kind < SERVICE_COMMAND_KINDS; kind++) {
+	struct command *command = call->state;
+	for (enum service_command_kind kind = 0; kind < SERVICE_COMMAND_KINDS; kind++) {
 		const struct service_command_row *row = service_command_row(kind);
 		if (row->method != NULL && strcmp(row->method, call->method->path) == 0) {
 			command->command.kind = kind;
 			command->only_asks = row->read_only;
 		}
 	}
-	return command == NULL ? -ENOMEM : 0;
 }
 
-static int begin_change(struct call *call)
+static void begin_change(struct call *call)
 {
-	const int rc = begin(call);
 	struct command *command = call->state;
-	if (rc == 0)
-		command->command.kind = call->method == &command_change_delivery ? SERVICE_DELIVERY : SERVICE_RETAIN;
-	return rc;
+	command->command.kind = call->method == &command_change_delivery ? SERVICE_DELIVERY : SERVICE_RETAIN;
 }
 
 /* Checks the request's setting, whatever its kind. False: the call is done. */
@@ -455,14 +451,13 @@ static void stop(struct call *call)
 static void finish(struct call *call)
 {
 	struct command *command = call->state;
-	if (command == NULL)
-		return;
 	retries_finish(&command->retries);
 	free(command->buffer);
-	free(command);
 }
 
-#define METHOD(name, take) .path = "/clog.v1.Clog/" name, .message = (take), .stop = stop, .finish = finish
+#define METHOD(name, take)                                                                                             \
+	.path = "/clog.v1.Clog/" name, .state_size = sizeof(struct command), .message = (take), .stop = stop,          \
+	.finish = finish
 #define COMMAND(name, take) METHOD(name, take), .begin = begin
 #define CHANGE(name, take) METHOD(name, take), .begin = begin_change
 

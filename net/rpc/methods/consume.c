@@ -158,14 +158,10 @@ void consume_serve(struct call *call)
 
 /* ---- The methods ---- */
 
-static int begin(struct call *call)
+static void begin(struct call *call)
 {
-	struct consume *consume = calloc(1, sizeof *consume);
-	if (consume == NULL)
-		return -ENOMEM;
+	struct consume *consume = call->state;
 	consume->streams = call->method == &consume_stream;
-	call->state = consume;
-	return 0;
 }
 
 static bool take_since(struct call *call, const Log__V1__ConsumeRequest *request)
@@ -209,15 +205,10 @@ static void drain(struct call *call)
 		call_fail(call, -ESHUTDOWN);
 }
 
-static void finish(struct call *call)
-{
-	free(call->state);
-}
-
 /* What both have alike. */
 #define CONSUME                                                                                                        \
-	.action = AUTH_READ, .begin = begin, .message = message, .more = consume_serve, .drain = drain,                \
-	.stop = consume_stop, .leave = METHOD_LOG, .finish = finish
+	.action = AUTH_READ, .state_size = sizeof(struct consume), .begin = begin, .message = message,                 \
+	.more = consume_serve, .drain = drain, .stop = consume_stop, .leave = METHOD_LOG
 
 const struct method consume_one = {.path = "/log.v1.Log/Consume", .timeout_ms = RPC_ANSWER_MS, CONSUME};
 const struct method consume_stream = {.path = "/log.v1.Log/ConsumeStream", .lasts = true, CONSUME};

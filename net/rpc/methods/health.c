@@ -25,15 +25,6 @@ static void reply(struct call *call, Grpc__Health__V1__HealthCheckResponse__Serv
 	call_reply(call, &response.base);
 }
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
-static void finish(struct call *call)
-{
-}
-
 /* Whether the service that is asked for is one of those here; sends an answer where it is none. */
 static bool is_known(struct call *call, const void *data, size_t size)
 {
@@ -92,14 +83,7 @@ void health_tick(struct rpc *rpc)
 	}
 }
 
-const struct method health_check = {.path = "/grpc.health.v1.Health/Check",
-                                    .leave = METHOD_EVERYBODY,
-                                    .begin = begin,
-                                    .message = check,
-                                    .finish = finish};
-const struct method health_watch = {.path = "/grpc.health.v1.Health/Watch",
-                                    .leave = METHOD_EVERYBODY,
-                                    .begin = begin,
-                                    .message = watch,
-                                    .drain = drain,
-                                    .finish = finish};
+const struct method health_check = {
+	.path = "/grpc.health.v1.Health/Check", .leave = METHOD_EVERYBODY, .message = check};
+const struct method health_watch = {
+	.path = "/grpc.health.v1.Health/Watch", .leave = METHOD_EVERYBODY, .message = watch, .drain = drain};

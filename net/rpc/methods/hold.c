@@ -196,11 +196,6 @@ void hold_forget(const struct connection *connection)
 		hold->connection = hold->connection == connection ? NULL : hold->connection;
 }
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
 /* Whether this is `clog read --exec` from before 0.4.0, which cannot see the reader's delay. It asks for a hold, but
  * only takes obey a delay. */
 static bool would_run_early(const struct call *call, const Clog__V1__HoldRequest *request,
@@ -238,7 +233,5 @@ static void detach(struct call *call)
 const struct method hold_reader = {.path = "/clog.v1.Clog/HoldReader",
                                    .leave = METHOD_LOG,
                                    .action = AUTH_CONSUME,
-                                   .begin = begin,
                                    .message = message,
-                                   .stop = detach,
-                                   .finish = detach};
+                                   .stop = detach};

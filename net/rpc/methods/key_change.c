@@ -193,12 +193,6 @@ static bool rename_key(struct call *call, const void *data, size_t size)
 
 /* ---- The methods ---- */
 
-static int begin(struct call *call)
-{
-	call->state = pool_calloc(1, sizeof(struct key_call), &call->rpc->pool);
-	return call->state == NULL ? -ENOMEM : 0;
-}
-
 /* Sets the outcome of a failed call. Once the service has the change, that is unknown: it may still commit, or may have
  * committed without space for the answer. */
 static void stop(struct call *call)
@@ -211,12 +205,12 @@ static void stop(struct call *call)
 static void finish(struct call *call)
 {
 	struct key_call *own = call->state;
-	if (own != NULL)
-		free(own->attributes);
-	pool_free(own, &call->rpc->pool);
+	free(own->attributes);
 }
 
-#define CHANGE .leave = METHOD_LOG, .action = AUTH_PRODUCE, .begin = begin, .stop = stop, .finish = finish
+#define CHANGE                                                                                                         \
+	.leave = METHOD_LOG, .action = AUTH_PRODUCE, .state_size = sizeof(struct key_call), .stop = stop,              \
+	.finish = finish
 
 const struct method key_change_put = {.path = "/log.v1.Log/PutKey", .message = put, CHANGE};
 const struct method key_change_delete = {.path = "/log.v1.Log/DeleteKey", .message = delete_key, CHANGE};

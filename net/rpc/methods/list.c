@@ -314,11 +314,6 @@ static void give(struct call *call, const Clog__V1__ListLogsRequest *request)
 	call_finish(call, STATUS_OK, NULL);
 }
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
 static bool message(struct call *call, const void *data, size_t size)
 {
 	const Clog__V1__ListLogsRequest *request = arena_unpack(&call->rpc->arena,
@@ -330,9 +325,4 @@ static bool message(struct call *call, const void *data, size_t size)
 	return call->done;
 }
 
-static void finish(struct call *call)
-{
-}
-
-const struct method list_logs = {
-	.path = "/clog.v1.Clog/ListLogs", .leave = METHOD_ANY, .begin = begin, .message = message, .finish = finish};
+const struct method list_logs = {.path = "/clog.v1.Clog/ListLogs", .leave = METHOD_ANY, .message = message};

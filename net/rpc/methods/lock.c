@@ -252,13 +252,9 @@ void lock_tick(struct rpc *rpc, uint64_t now_ms)
 	}
 }
 
-static int begin(struct call *call)
+static void begin(struct call *call)
 {
-	call->state = calloc(1, sizeof(struct locker));
-	if (call->state == NULL)
-		return -ENOMEM;
 	call_wait(call, &call->rpc->locking);
-	return 0;
 }
 
 static void more(struct call *call)
@@ -284,20 +280,15 @@ static void stop(struct call *call)
 	end_all(call, true);
 }
 
-static void finish(struct call *call)
-{
-	free(call->state);
-}
-
 const struct method lock_keys = {.path = "/clog.v1.Clog/Lock",
                                  .leave = METHOD_LOG,
                                  .action = GATE_LOCK,
                                  .client_streams = true,
                                  .lasts = true,
+                                 .state_size = sizeof(struct locker),
                                  .begin = begin,
                                  .message = message,
                                  .ended = ended,
                                  .more = more,
                                  .drain = drain,
-                                 .stop = stop,
-                                 .finish = finish};
+                                 .stop = stop};

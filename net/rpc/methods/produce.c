@@ -358,30 +358,17 @@ static void stop(struct call *call)
 		batch_finish(&produce->batch); /* it is not counted any more */
 }
 
-static int begin(struct call *call)
-{
-	struct produce *produce = pool_calloc(1, sizeof *produce, &call->rpc->pool);
-	if (produce == NULL)
-		return -ENOMEM;
-	batch_clear(&produce->batch);
-	produce->last = &produce->first;
-	call->state = produce;
-	return 0;
-}
-
-static void finish(struct call *call)
+static void begin(struct call *call)
 {
 	struct produce *produce = call->state;
-	if (produce == NULL)
-		return;
-	batch_finish(&produce->batch);
-	pool_free(produce, &call->rpc->pool);
+	batch_clear(&produce->batch);
+	produce->last = &produce->first;
 }
 
 /* What all have alike. */
 #define PRODUCE                                                                                                        \
-	.action = AUTH_PRODUCE, .begin = begin, .message = message, .gap = gap, .ended = ended, .more = more,          \
-	.leave = METHOD_LOG, .drain = drain, .stop = stop, .finish = finish
+	.action = AUTH_PRODUCE, .state_size = sizeof(struct produce), .begin = begin, .message = message, .gap = gap,  \
+	.ended = ended, .more = more, .leave = METHOD_LOG, .drain = drain, .stop = stop
 
 const struct method produce_one = {.path = "/log.v1.Log/Produce", PRODUCE};
 const struct method produce_to = {.path = "/log.v1.Log/ProduceTo", PRODUCE};

@@ -147,12 +147,6 @@ void read_serve(struct call *call)
 
 /* ---- The method ---- */
 
-int read_begin(struct call *call)
-{
-	call->state = pool_calloc(1, sizeof(struct read), &call->rpc->pool);
-	return call->state == NULL ? -ENOMEM : 0;
-}
-
 bool read_save_keys(struct call *call)
 {
 	struct service_read *read = &((struct read *)call->state)->read;
@@ -218,11 +212,6 @@ void read_drain(struct call *call)
 	const struct read *read = call->state;
 	if (read->watching)
 		call_fail(call, -ESHUTDOWN);
-}
-
-void read_finish(struct call *call)
-{
-	pool_free(call->state, &call->rpc->pool);
 }
 
 const struct method read_one = {.path = "/clog.v1.Clog/Read", .message = message, READ_METHOD};

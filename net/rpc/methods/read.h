@@ -28,12 +28,10 @@ void read_serve(struct call *call);
 
 /* The fields of a struct method that all reads share: everything but `path` and `message`. */
 #define READ_METHOD                                                                                                    \
-	.leave = METHOD_LOG, .action = AUTH_READ, .timeout_ms = RPC_ANSWER_MS, .begin = read_begin,                    \
-	.more = read_more, .drain = read_drain, .stop = read_stop, .finish = read_finish
-int read_begin(struct call *call);
+	.leave = METHOD_LOG, .action = AUTH_READ, .timeout_ms = RPC_ANSWER_MS, .state_size = sizeof(struct read),      \
+	.more = read_more, .drain = read_drain, .stop = read_stop
 void read_more(struct call *call);
 void read_drain(struct call *call);
 void read_stop(struct call *call);
-void read_finish(struct call *call);
 
 #endif

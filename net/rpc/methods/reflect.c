@@ -87,11 +87,6 @@ static void give_services(struct call *call, Grpc__Reflection__V1__ServerReflect
 
 /* ---- The methods ---- */
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
 static bool message(struct call *call, const void *data, size_t size)
 {
 	Grpc__Reflection__V1__ServerReflectionResponse response =
@@ -147,14 +142,10 @@ static void drain(struct call *call)
 	call_fail(call, -ESHUTDOWN);
 }
 
-static void finish(struct call *call)
-{
-}
-
 /* What both have alike. */
 #define REFLECT                                                                                                        \
-	.leave = METHOD_ANY, .client_streams = true, .lasts = true, .begin = begin, .message = message,                \
-	.ended = ended, .more = more, .drain = drain, .finish = finish
+	.leave = METHOD_ANY, .client_streams = true, .lasts = true, .message = message, .ended = ended, .more = more,  \
+	.drain = drain
 
 const struct method reflect = {.path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", REFLECT};
 const struct method reflect_alpha = {.path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", REFLECT};

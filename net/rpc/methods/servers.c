@@ -5,11 +5,6 @@
 
 #include <errno.h>
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
@@ -43,9 +38,4 @@ static bool message(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-static void finish(struct call *call)
-{
-}
-
-const struct method servers_list = {
-	.path = "/log.v1.Log/GetServers", .leave = METHOD_ANY, .begin = begin, .message = message, .finish = finish};
+const struct method servers_list = {.path = "/log.v1.Log/GetServers", .leave = METHOD_ANY, .message = message};

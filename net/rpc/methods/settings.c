@@ -5,11 +5,6 @@
 
 #include <errno.h>
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
 static void give(struct call *call, uint64_t entry)
 {
 	struct service_setting settings[SERVICE_SETTINGS_MAX];
@@ -51,12 +46,4 @@ static bool message(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-static void finish(struct call *call)
-{
-}
-
-const struct method settings_list = {.path = "/clog.v1.Clog/GetSettings",
-                                     .action = AUTH_ADMIN,
-                                     .begin = begin,
-                                     .message = message,
-                                     .finish = finish};
+const struct method settings_list = {.path = "/clog.v1.Clog/GetSettings", .action = AUTH_ADMIN, .message = message};

@@ -159,12 +159,6 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 	}
 }
 
-static int begin(struct call *call)
-{
-	call->state = calloc(1, sizeof(struct subscription));
-	return call->state == NULL ? -ENOMEM : 0;
-}
-
 static void drain(struct call *call)
 {
 	call_fail(call, -ESHUTDOWN);
@@ -178,21 +172,15 @@ static void stop(struct call *call)
 		service_release(call->rpc->service, &own->hold, false);
 }
 
-static void finish(struct call *call)
-{
-	free(call->state);
-}
-
 const struct method subscribe_reader = {.path = "/log.v1.Log/ConsumeReader",
                                         .leave = METHOD_LOG,
                                         .action = AUTH_CONSUME,
                                         .client_streams = true,
                                         .lasts = true,
-                                        .begin = begin,
+                                        .state_size = sizeof(struct subscription),
                                         .message = message,
                                         .gap = advance,
                                         .ended = advance,
                                         .more = consume_serve,
                                         .drain = drain,
-                                        .stop = stop,
-                                        .finish = finish};
+                                        .stop = stop};

@@ -89,14 +89,4 @@ static bool message(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-static int begin(struct call *call)
-{
-	return 0;
-}
-
-static void finish(struct call *call)
-{
-}
-
-const struct method topics_method = {
-	.path = "/clog.v1.Clog/Topics", .leave = METHOD_ANY, .begin = begin, .message = message, .finish = finish};
+const struct method topics_method = {.path = "/clog.v1.Clog/Topics", .leave = METHOD_ANY, .message = message};

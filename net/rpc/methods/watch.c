@@ -253,11 +253,9 @@ void watch_tell(struct rpc *rpc, bool table_only)
 
 /* ---- The method ---- */
 
-static int begin(struct call *call)
+static void begin(struct call *call)
 {
 	call->unconfirmed = true;
-	call->state = calloc(1, sizeof(struct watch));
-	return call->state == NULL ? -ENOMEM : 0;
 }
 
 static bool message(struct call *call, const void *data, size_t size)
@@ -304,17 +302,12 @@ static void stop(struct call *call)
 	call->rpc->followed_count--;
 }
 
-static void finish(struct call *call)
-{
-	free(call->state);
-}
-
 const struct method watch_state = {.path = "/clog.v1.Clog/Watch",
                                    .leave = METHOD_ANY,
                                    .lasts = true,
+                                   .state_size = sizeof(struct watch),
                                    .begin = begin,
                                    .message = message,
                                    .more = more,
                                    .drain = drain,
-                                   .stop = stop,
-                                   .finish = finish};
+                                   .stop = stop};

@@ -189,13 +189,10 @@ void work_tick(struct rpc *rpc, uint64_t now_ms)
 	}
 }
 
-static int begin(struct call *call)
+static void begin(struct call *call)
 {
-	struct work *work = call->state = calloc(1, sizeof *work);
-	if (work == NULL)
-		return -ENOMEM;
+	struct work *work = call->state;
 	work->unsent_last = &work->unsent;
-	return 0;
 }
 
 static void more(struct call *call)
@@ -240,20 +237,15 @@ static void stop(struct call *call)
 		work->cursor.share = NULL; /* a fetch may outlive the connection */
 }
 
-static void finish(struct call *call)
-{
-	free(call->state);
-}
-
 const struct method work_queue = {.path = "/log.v1.Log/Work",
                                   .leave = METHOD_LOG,
                                   .action = AUTH_CONSUME,
                                   .client_streams = true,
                                   .lasts = true,
+                                  .state_size = sizeof(struct work),
                                   .begin = begin,
                                   .message = message,
                                   .ended = ended,
                                   .more = more,
                                   .drain = drain,
-                                  .stop = stop,
-                                  .finish = finish};
+                                  .stop = stop};
