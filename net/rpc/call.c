@@ -264,6 +264,11 @@ void call_fail(struct call *call, int error)
 	call_refuse(call, error, status_sentence(error));
 }
 
+void call_shut_down(struct call *call)
+{
+	call_fail(call, -ESHUTDOWN);
+}
+
 /* ---- Beginning ---- */
 
 /* Answers what is no call of gRPC at all, as HTTP does. */

@@ -294,6 +294,8 @@ void call_closed(struct call *call);
 void call_keep(struct call *call);
 void call_release(struct call *call);
 
+/* Unpacks a request as arena_unpack does. If it is malformed, refuses the call and returns NULL. */
+void *call_unpack(struct call *call, const ProtobufCMessageDescriptor *type, const void *data, size_t size);
 /* Copies fields of the message into memory that lasts as long as the call, and points them there; null ones stay so.
  * Once for a call. False: the call has failed. */
 bool call_save(struct call *call, struct service_bytes *const *fields, size_t count);
@@ -313,6 +315,8 @@ void call_finish(struct call *call, enum status status, const char *message);
 /* The same with what a negative errno of the service comes to; and with a sentence of one's own. */
 void call_fail(struct call *call, int error);
 void call_refuse(struct call *call, int error, const char *message);
+/* Fails the call with -ESHUTDOWN: the `drain` of a method that has nothing to complete first. */
+void call_shut_down(struct call *call);
 /* No more messages are taken in; they are again. */
 void call_pause(struct call *call);
 void call_resume(struct call *call);

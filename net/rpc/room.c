@@ -1,10 +1,22 @@
-/* room: a call's memory: the saved parts of its request, backpressure on its output, and the order in which calls
- * resume once there is space again. */
+/* room: a call's memory: its unpacked request and the saved parts of that, backpressure on its output, and the order in
+ * which calls resume once there is space again. */
 #include "net/rpc/private.h"
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+
+void *call_unpack(struct call *call, const ProtobufCMessageDescriptor *type, const void *data, size_t size)
+{
+	void *const request = arena_unpack(&call->rpc->arena, type, data, size);
+	if (request == NULL) {
+		char message[RPC_MESSAGE_SIZE];
+		snprintf(message, sizeof message, "malformed request: not a valid %s", type->short_name);
+		call_refuse(call, -EINVAL, message);
+	}
+	return request;
+}
 
 bool call_save(struct call *call, struct service_bytes *const *fields, size_t count)
 {

@@ -238,12 +238,9 @@ static bool take_arguments(struct call *call, const Clog__V1__CommandRequest *re
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__CommandRequest *request = arena_unpack(&call->rpc->arena,
-	                                                       &clog__v1__command_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid CommandRequest");
+	const Clog__V1__CommandRequest *request = call_unpack(call, &clog__v1__command_request__descriptor, data, size);
+	if (request == NULL)
 		return true;
-	}
 	const struct service_command_row *row = request->kind < SERVICE_COMMAND_KINDS
 	                                                ? service_command_row(request->kind)
 	                                                : NULL;
@@ -271,12 +268,10 @@ static bool message(struct call *call, const void *data, size_t size)
 static bool open_session(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__OpenSessionRequest *request = arena_unpack(
-		&call->rpc->arena, &clog__v1__open_session_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid OpenSessionRequest");
+	const Clog__V1__OpenSessionRequest *request = call_unpack(call, &clog__v1__open_session_request__descriptor,
+	                                                          data, size);
+	if (request == NULL)
 		return true;
-	}
 	if (request->key == 0) {
 		call_refuse(call, -EINVAL, "the session key must not be 0");
 		return true;
@@ -289,12 +284,10 @@ static bool open_session(struct call *call, const void *data, size_t size)
 static bool raise_level(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__RaiseLevelRequest *request = arena_unpack(
-		&call->rpc->arena, &clog__v1__raise_level_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid RaiseLevelRequest");
+	const Clog__V1__RaiseLevelRequest *request = call_unpack(call, &clog__v1__raise_level_request__descriptor, data,
+	                                                         size);
+	if (request == NULL)
 		return true;
-	}
 	command->command.level = request->level;
 	ask(call);
 	return true;
@@ -303,11 +296,11 @@ static bool raise_level(struct call *call, const void *data, size_t size)
 static bool set_compression(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__CompressionRequest *request = arena_unpack(
-		&call->rpc->arena, &clog__v1__compression_request__descriptor, data, size);
+	const Clog__V1__CompressionRequest *request = call_unpack(call, &clog__v1__compression_request__descriptor,
+	                                                          data, size);
 	if (request == NULL)
-		call_refuse(call, -EINVAL, "malformed request: not a valid CompressionRequest");
-	else if (!service_compression_parse(request->codec, &command->command.on))
+		return true;
+	if (!service_compression_parse(request->codec, &command->command.on))
 		call_refuse(call, -EINVAL, "unknown codec: expected " SERVICE_COMPRESSION_WORDS);
 	else
 		ask(call);
@@ -317,12 +310,9 @@ static bool set_compression(struct call *call, const void *data, size_t size)
 static bool about_log(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__LogRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__log_request__descriptor, data,
-	                                                   size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid LogRequest");
+	const Clog__V1__LogRequest *request = call_unpack(call, &clog__v1__log_request__descriptor, data, size);
+	if (request == NULL)
 		return true;
-	}
 	if (service_command_has_log(service_command_row(command->command.kind))) {
 		if (!lookup_log(call, request->log, request->log_id))
 			return false;
@@ -405,12 +395,9 @@ static bool take_change(struct call *call, const Clog__V1__ReaderRequest *reques
 static bool about_reader(struct call *call, const void *data, size_t size)
 {
 	struct command *command = call->state;
-	const Clog__V1__ReaderRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__reader_request__descriptor,
-	                                                      data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid ReaderRequest");
+	const Clog__V1__ReaderRequest *request = call_unpack(call, &clog__v1__reader_request__descriptor, data, size);
+	if (request == NULL)
 		return true;
-	}
 	const enum service_subject subject = request->reader[0] != '\0' || request->reader_id != 0 ? SERVICE_OF_READER
 	                                                                                           : SERVICE_OF_LOG;
 	if (call->method == &command_flag && !service_flag_find(subject, request->flag, &command->command.kind)) {

@@ -181,13 +181,8 @@ static bool take_since(struct call *call, const Log__V1__ConsumeRequest *request
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct consume *consume = call->state;
-	const Log__V1__ConsumeRequest *request = arena_unpack(&call->rpc->arena, &log__v1__consume_request__descriptor,
-	                                                      data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid ConsumeRequest");
-		return true;
-	}
-	if (!lookup_log(call, request->log, request->log_id))
+	const Log__V1__ConsumeRequest *request = call_unpack(call, &log__v1__consume_request__descriptor, data, size);
+	if (request == NULL || !lookup_log(call, request->log, request->log_id))
 		return false;
 	consume_start(call, request->offset);
 	if (request->since[0] != '\0' && (!take_since(call, request) || !lookup_synced(call)))

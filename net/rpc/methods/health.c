@@ -28,12 +28,10 @@ static void reply(struct call *call, Grpc__Health__V1__HealthCheckResponse__Serv
 /* Whether the service that is asked for is one of those here; sends an answer where it is none. */
 static bool is_known(struct call *call, const void *data, size_t size)
 {
-	const Grpc__Health__V1__HealthCheckRequest *request = arena_unpack(
-		&call->rpc->arena, &grpc__health__v1__health_check_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid HealthCheckRequest");
+	const Grpc__Health__V1__HealthCheckRequest *request = call_unpack(
+		call, &grpc__health__v1__health_check_request__descriptor, data, size);
+	if (request == NULL)
 		return false;
-	}
 	if (request->service[0] == '\0' || strcmp(request->service, "log.v1.Log") == 0)
 		return true;
 	/* As the health protocol has it: one that watches may wait for the service to appear. */

@@ -142,13 +142,8 @@ static bool take_headers(struct call *call, const Log__V1__PutKeyRequest *reques
 static bool put(struct call *call, const void *data, size_t size)
 {
 	struct key_call *own = call->state;
-	const Log__V1__PutKeyRequest *request = arena_unpack(&call->rpc->arena, &log__v1__put_key_request__descriptor,
-	                                                     data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid PutKeyRequest");
-		return true;
-	}
-	if (!lookup_log(call, request->log, request->log_id))
+	const Log__V1__PutKeyRequest *request = call_unpack(call, &log__v1__put_key_request__descriptor, data, size);
+	if (request == NULL || !lookup_log(call, request->log, request->log_id))
 		return false;
 	own->change.action = request->append ? SERVICE_KEY_APPEND : SERVICE_KEY_PUT;
 	own->change.value = record_bytes(request->value, true);
@@ -160,13 +155,9 @@ static bool put(struct call *call, const void *data, size_t size)
 static bool delete_key(struct call *call, const void *data, size_t size)
 {
 	struct key_call *own = call->state;
-	const Log__V1__DeleteKeyRequest *request = arena_unpack(&call->rpc->arena,
-	                                                        &log__v1__delete_key_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid DeleteKeyRequest");
-		return true;
-	}
-	if (!lookup_log(call, request->log, request->log_id))
+	const Log__V1__DeleteKeyRequest *request = call_unpack(call, &log__v1__delete_key_request__descriptor, data,
+	                                                       size);
+	if (request == NULL || !lookup_log(call, request->log, request->log_id))
 		return false;
 	own->change.action = SERVICE_KEY_REMOVE;
 	start(call, request->key, request->condition);
@@ -176,13 +167,9 @@ static bool delete_key(struct call *call, const void *data, size_t size)
 static bool rename_key(struct call *call, const void *data, size_t size)
 {
 	struct key_call *own = call->state;
-	const Log__V1__RenameKeyRequest *request = arena_unpack(&call->rpc->arena,
-	                                                        &log__v1__rename_key_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid RenameKeyRequest");
-		return true;
-	}
-	if (!lookup_log(call, request->log, request->log_id))
+	const Log__V1__RenameKeyRequest *request = call_unpack(call, &log__v1__rename_key_request__descriptor, data,
+	                                                       size);
+	if (request == NULL || !lookup_log(call, request->log, request->log_id))
 		return false;
 	own->change.action = SERVICE_KEY_RENAME;
 	own->change.to = record_bytes(request->new_key, true);

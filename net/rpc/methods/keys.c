@@ -38,13 +38,8 @@ static void give_value(struct call *call)
 static bool get(struct call *call, const void *data, size_t size)
 {
 	struct read *read = call->state;
-	const Log__V1__GetKeyRequest *request = arena_unpack(&call->rpc->arena, &log__v1__get_key_request__descriptor,
-	                                                     data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid GetKeyRequest");
-		return true;
-	}
-	if (!lookup_log(call, request->log, request->log_id))
+	const Log__V1__GetKeyRequest *request = call_unpack(call, &log__v1__get_key_request__descriptor, data, size);
+	if (request == NULL || !lookup_log(call, request->log, request->log_id))
 		return false;
 	read->read.kind = SERVICE_KEY;
 	read->read.log = call->log.id;
@@ -96,12 +91,12 @@ static void give_keys(struct call *call)
 static bool list(struct call *call, const void *data, size_t size)
 {
 	struct read *read = call->state;
-	const Log__V1__ListKeysRequest *request = arena_unpack(&call->rpc->arena,
-	                                                       &log__v1__list_keys_request__descriptor, data, size);
-	if (request == NULL || request->size > SERVICE_READ_SIZE_MAX) {
-		call_refuse(call, -EINVAL,
-		            request == NULL ? "malformed request: not a valid ListKeysRequest"
-		                            : "page size too large (at most 1048576 bytes)");
+	const Log__V1__ListKeysRequest *request = call_unpack(call, &log__v1__list_keys_request__descriptor, data,
+	                                                      size);
+	if (request == NULL)
+		return true;
+	if (request->size > SERVICE_READ_SIZE_MAX) {
+		call_refuse(call, -EINVAL, "page size too large (at most 1048576 bytes)");
 		return true;
 	}
 	if (!lookup_log(call, request->log, request->log_id))

@@ -316,11 +316,9 @@ static void give(struct call *call, const Clog__V1__ListLogsRequest *request)
 
 static bool message(struct call *call, const void *data, size_t size)
 {
-	const Clog__V1__ListLogsRequest *request = arena_unpack(&call->rpc->arena,
-	                                                        &clog__v1__list_logs_request__descriptor, data, size);
-	if (request == NULL)
-		call_refuse(call, -EINVAL, "malformed request: not a valid ListLogsRequest");
-	else if (lookup_current(call, ANY_NAME))
+	const Clog__V1__ListLogsRequest *request = call_unpack(call, &clog__v1__list_logs_request__descriptor, data,
+	                                                       size);
+	if (request != NULL && lookup_current(call, ANY_NAME))
 		give(call, request);
 	return call->done;
 }

@@ -189,8 +189,6 @@ static bool ask(struct call *call, const Clog__V1__LockRequest *request)
 
 static const char *flaw_of(const Clog__V1__LockRequest *request)
 {
-	if (request == NULL)
-		return "malformed request: not a valid LockRequest";
 	if ((unsigned)request->action > ACTION(CHECK) || (unsigned)request->mode > SERVICE_LOCK_CREATION)
 		return "unknown lock action or mode";
 	if (request->token == 0 && request->action != ACTION(CHECK))
@@ -207,8 +205,9 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_pause(call);
 		return false;
 	}
-	const Clog__V1__LockRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__lock_request__descriptor,
-	                                                    data, size);
+	const Clog__V1__LockRequest *request = call_unpack(call, &clog__v1__lock_request__descriptor, data, size);
+	if (request == NULL)
+		return true;
 	const char *const flaw = flaw_of(request);
 	if (flaw != NULL) {
 		call_refuse(call, -EINVAL, flaw);
@@ -270,11 +269,6 @@ static void ended(struct call *call)
 	call_finish(call, STATUS_OK, NULL);
 }
 
-static void drain(struct call *call)
-{
-	call_fail(call, -ESHUTDOWN);
-}
-
 static void stop(struct call *call)
 {
 	end_all(call, true);
@@ -290,5 +284,5 @@ const struct method lock_keys = {.path = "/clog.v1.Clog/Lock",
                                  .message = message,
                                  .ended = ended,
                                  .more = more,
-                                 .drain = drain,
+                                 .drain = call_shut_down,
                                  .stop = stop};

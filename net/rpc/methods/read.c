@@ -168,11 +168,10 @@ static bool serves(const struct call *call, enum service_read_kind kind)
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct read *read = call->state;
-	const Clog__V1__ReadRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__read_request__descriptor,
-	                                                    data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid ReadRequest");
-	} else if (!serves(call, request->kind)) {
+	const Clog__V1__ReadRequest *request = call_unpack(call, &clog__v1__read_request__descriptor, data, size);
+	if (request == NULL)
+		return true;
+	if (!serves(call, request->kind)) {
 		call_refuse(call, -EINVAL, "invalid request: unsupported value for 'kind'");
 	} else if (request->kind != SERVICE_STAT && request->kind != SERVICE_RECORD &&
 	           request->size > SERVICE_READ_SIZE_MAX) {

@@ -99,12 +99,10 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_pause(call);
 		return false;
 	}
-	Grpc__Reflection__V1__ServerReflectionRequest *request = arena_unpack(
-		&call->rpc->arena, &grpc__reflection__v1__server_reflection_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid ServerReflectionRequest");
+	Grpc__Reflection__V1__ServerReflectionRequest *request = call_unpack(
+		call, &grpc__reflection__v1__server_reflection_request__descriptor, data, size);
+	if (request == NULL)
 		return true;
-	}
 	response.valid_host = request->host;
 	response.original_request = request;
 	switch (request->message_request_case) {
@@ -127,25 +125,15 @@ static bool message(struct call *call, const void *data, size_t size)
 	return true;
 }
 
-static void more(struct call *call)
-{
-	call_resume(call);
-}
-
 static void ended(struct call *call)
 {
 	call_finish(call, STATUS_OK, NULL);
 }
 
-static void drain(struct call *call)
-{
-	call_fail(call, -ESHUTDOWN);
-}
-
 /* What both have alike. */
 #define REFLECT                                                                                                        \
-	.leave = METHOD_ANY, .client_streams = true, .lasts = true, .message = message, .ended = ended, .more = more,  \
-	.drain = drain
+	.leave = METHOD_ANY, .client_streams = true, .lasts = true, .message = message, .ended = ended,                \
+	.more = call_resume, .drain = call_shut_down
 
 const struct method reflect = {.path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo", REFLECT};
 const struct method reflect_alpha = {.path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", REFLECT};

@@ -13,10 +13,8 @@ static bool message(struct call *call, const void *data, size_t size)
 	char addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	const struct connection *connection = call->connection;
 	struct service_state state;
-	if (arena_unpack(&call->rpc->arena, &log__v1__get_servers_request__descriptor, data, size) == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid GetServersRequest");
+	if (call_unpack(call, &log__v1__get_servers_request__descriptor, data, size) == NULL)
 		return true;
-	}
 	service_state(call->rpc->service, &state);
 	size_t count = service_members(call->rpc->service, members, SERVICE_MEMBERS_MAX);
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {

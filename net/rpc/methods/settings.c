@@ -30,9 +30,9 @@ static bool message(struct call *call, const void *data, size_t size)
 {
 	struct service_state state;
 	service_state(call->rpc->service, &state);
-	if (arena_unpack(&call->rpc->arena, &clog__v1__get_settings_request__descriptor, data, size) == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid GetSettingsRequest");
-	} else if (!state.settings_known && state.settled && state.leader == state.self && state.voters == 1) {
+	if (call_unpack(call, &clog__v1__get_settings_request__descriptor, data, size) == NULL)
+		return true;
+	if (!state.settings_known && state.settled && state.leader == state.self && state.voters == 1) {
 		call_refuse(call, -EUCLEAN,
 		            "cannot read the cluster settings: the data on disk is corrupt and there is no other "
 		            "member to repair it from; restore from a backup");

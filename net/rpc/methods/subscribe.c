@@ -121,11 +121,11 @@ static bool subscribe(struct call *call, const Log__V1__ConsumeReaderRequest *re
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct subscription *own = call->state;
-	const Log__V1__ConsumeReaderRequest *request = arena_unpack(
-		&call->rpc->arena, &log__v1__consume_reader_request__descriptor, data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid ConsumeReaderRequest");
-	} else if (request->next_offset > own->consume.cursor.offset) {
+	const Log__V1__ConsumeReaderRequest *request = call_unpack(call, &log__v1__consume_reader_request__descriptor,
+	                                                           data, size);
+	if (request == NULL)
+		return true;
+	if (request->next_offset > own->consume.cursor.offset) {
 		call_refuse(
 			call, -EINVAL,
 			"invalid 'next_offset': cannot acknowledge a record that has not been delivered on this call");
@@ -159,11 +159,6 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms)
 	}
 }
 
-static void drain(struct call *call)
-{
-	call_fail(call, -ESHUTDOWN);
-}
-
 static void stop(struct call *call)
 {
 	struct subscription *own = call->state;
@@ -182,5 +177,5 @@ const struct method subscribe_reader = {.path = "/log.v1.Log/ConsumeReader",
                                         .gap = advance,
                                         .ended = advance,
                                         .more = consume_serve,
-                                        .drain = drain,
+                                        .drain = call_shut_down,
                                         .stop = stop};

@@ -261,13 +261,8 @@ static void begin(struct call *call)
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct watch *watch = call->state;
-	const Clog__V1__WatchRequest *request = arena_unpack(&call->rpc->arena, &clog__v1__watch_request__descriptor,
-	                                                     data, size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid WatchRequest");
-		return true;
-	}
-	if (!changes_start(&watch->changes, call, request))
+	const Clog__V1__WatchRequest *request = call_unpack(call, &clog__v1__watch_request__descriptor, data, size);
+	if (request == NULL || !changes_start(&watch->changes, call, request))
 		return true;
 	watch->watching = true;
 	watch->pace = request->pace;
@@ -284,11 +279,6 @@ static void more(struct call *call)
 	const struct watch *watch = call->state;
 	if (watch->watching)
 		tell(call);
-}
-
-static void drain(struct call *call)
-{
-	call_fail(call, -ESHUTDOWN);
 }
 
 static void stop(struct call *call)
@@ -309,5 +299,5 @@ const struct method watch_state = {.path = "/clog.v1.Clog/Watch",
                                    .begin = begin,
                                    .message = message,
                                    .more = more,
-                                   .drain = drain,
+                                   .drain = call_shut_down,
                                    .stop = stop};

@@ -134,11 +134,10 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_pause(call);
 		return false;
 	}
-	const Log__V1__WorkRequest *request = arena_unpack(&call->rpc->arena, &log__v1__work_request__descriptor, data,
-	                                                   size);
-	if (request == NULL) {
-		call_refuse(call, -EINVAL, "malformed request: not a valid WorkRequest");
-	} else if (request->take > (request->token != 0 ? 1 : WORK_TAKES_MAX)) {
+	const Log__V1__WorkRequest *request = call_unpack(call, &log__v1__work_request__descriptor, data, size);
+	if (request == NULL)
+		return true;
+	if (request->take > (request->token != 0 ? 1 : WORK_TAKES_MAX)) {
 		call_refuse(call, -EINVAL,
 		            "invalid request: 'take' must be at most 4096 (at most 1 if 'token' is set)");
 	} else if (has_stray_field(request)) {
