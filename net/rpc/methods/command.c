@@ -111,7 +111,7 @@ static void give(struct call *call, const struct service_command *asked)
 		fail(call, -ECONNABORTED);
 	if (list_rows(asked, &response) != 0)
 		fail(call, -ENOMEM);
-	call_reply(call, call->method == &command_session ? &session.base : &response.base);
+	call_reply(call, asked->kind == SERVICE_OPEN_SESSION ? &session.base : &response.base);
 	call_finish(call, STATUS_OK, NULL);
 	free(response.readers);
 	free(response.holders);
@@ -317,11 +317,11 @@ static bool about_log(struct call *call, const void *data, size_t size)
 		if (!lookup_log(call, request->log, request->log_id))
 			return false;
 		command->command.log = call->log.id;
-		if (call->method == &command_parts)
+		if (command->command.kind == SERVICE_WHOLE_PARTS)
 			command->command.on = request->whole_parts;
-		if (call->method == &command_compact)
+		if (command->command.kind == SERVICE_COMPACT_NOW)
 			command->command.offset = request->limit_case != 0 ? request->below : UINT64_MAX;
-		if (call->method == &command_locks)
+		if (command->command.kind == SERVICE_FIND_LOCKS)
 			command->command.locks = service_shared_rows()->locks;
 		if (command->command.kind == SERVICE_RETAIN && !change_take_retention(call, request, &command->command))
 			return true;
@@ -448,31 +448,32 @@ static void finish(struct call *call)
 #define COMMAND(name, take) METHOD(name, take), .begin = begin
 #define CHANGE(name, take) METHOD(name, take), .begin = begin_change
 
-const struct method command_any = {COMMAND("Command", message), .leave = METHOD_ANY};
-const struct method command_on = {COMMAND("CommandOn", message), .leave = METHOD_ANY};
-const struct method command_session = {COMMAND("OpenSession", open_session), .leave = METHOD_LOG,
-                                       .action = AUTH_PRODUCE};
-const struct method command_create = {COMMAND("CreateLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
-const struct method command_remove = {COMMAND("RemoveLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
-const struct method command_compact = {COMMAND("CompactLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
-const struct method command_raise = {COMMAND("RaiseLevel", raise_level), .leave = METHOD_ANY};
-const struct method command_compression = {COMMAND("SetCompression", set_compression), .leave = METHOD_ANY};
-const struct method command_find = {COMMAND("FindLog", about_log), .leave = METHOD_ANY};
-const struct method command_parts = {COMMAND("SetWholeParts", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN};
-const struct method command_readers = {COMMAND("ListReaders", about_reader), .leave = METHOD_ANY};
-const struct method command_create_reader = {COMMAND("CreateReader", about_reader), .leave = METHOD_ANY};
-const struct method command_remove_reader = {COMMAND("RemoveReader", about_reader), .leave = METHOD_ANY};
-const struct method command_move_reader = {COMMAND("MoveReader", about_reader), .leave = METHOD_ANY};
-const struct method command_keep_reader = {COMMAND("KeepReader", about_reader), .leave = METHOD_ANY};
 const struct method command_flag = {COMMAND("SetFlag", about_reader), .leave = METHOD_ANY};
-const struct method command_delivery = {COMMAND("SetDelivery", about_reader), .leave = METHOD_ANY};
 const struct method command_change_delivery = {CHANGE("ChangeDelivery", about_reader), .leave = METHOD_ANY};
-const struct method command_change_retention = {CHANGE("ChangeRetention", about_log), .leave = METHOD_LOG,
-                                                .action = AUTH_ADMIN};
-const struct method command_holders = {COMMAND("ListHolders", about_reader), .leave = METHOD_ANY};
-const struct method command_failing = {COMMAND("ListFailing", about_reader), .leave = METHOD_ANY};
-const struct method command_waiting = {COMMAND("ListWaiting", about_reader), .leave = METHOD_ANY};
-const struct method command_wake = {COMMAND("WakeRecords", about_reader), .leave = METHOD_ANY};
-const struct method command_skip = {COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY};
-const struct method command_redrive = {COMMAND("Redrive", about_reader), .leave = METHOD_ANY};
-const struct method command_locks = {COMMAND("ListLocks", about_log), .leave = METHOD_LOG, .action = AUTH_READ};
+const struct method command_methods[] = {
+	{COMMAND("Command", message), .leave = METHOD_ANY},
+	{COMMAND("CommandOn", message), .leave = METHOD_ANY},
+	{COMMAND("OpenSession", open_session), .leave = METHOD_LOG, .action = AUTH_PRODUCE},
+	{COMMAND("CreateLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("RemoveLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("CompactLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("RaiseLevel", raise_level), .leave = METHOD_ANY},
+	{COMMAND("SetCompression", set_compression), .leave = METHOD_ANY},
+	{COMMAND("FindLog", about_log), .leave = METHOD_ANY},
+	{COMMAND("SetWholeParts", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("ListReaders", about_reader), .leave = METHOD_ANY},
+	{COMMAND("CreateReader", about_reader), .leave = METHOD_ANY},
+	{COMMAND("RemoveReader", about_reader), .leave = METHOD_ANY},
+	{COMMAND("MoveReader", about_reader), .leave = METHOD_ANY},
+	{COMMAND("KeepReader", about_reader), .leave = METHOD_ANY},
+	{COMMAND("SetDelivery", about_reader), .leave = METHOD_ANY},
+	{CHANGE("ChangeRetention", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("ListHolders", about_reader), .leave = METHOD_ANY},
+	{COMMAND("ListFailing", about_reader), .leave = METHOD_ANY},
+	{COMMAND("ListWaiting", about_reader), .leave = METHOD_ANY},
+	{COMMAND("WakeRecords", about_reader), .leave = METHOD_ANY},
+	{COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY},
+	{COMMAND("Redrive", about_reader), .leave = METHOD_ANY},
+	{COMMAND("ListLocks", about_log), .leave = METHOD_LOG, .action = AUTH_READ},
+	{NULL},
+};

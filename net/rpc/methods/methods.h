@@ -25,11 +25,9 @@ extern const struct method watch_state;
 void watch_tick(struct rpc *rpc);
 /* As watch_tick, without refreshing the members and the table of logs. table_only: only for watchers of all logs. */
 void watch_tell(struct rpc *rpc, bool table_only);
-extern const struct method command_any, command_on, command_session, command_create, command_remove, command_find;
-extern const struct method command_parts, command_readers, command_create_reader, command_remove_reader,
-	command_move_reader, command_keep_reader, command_flag, command_delivery, command_holders, command_raise,
-	command_compression, command_failing, command_waiting, command_wake, command_skip, command_redrive;
-extern const struct method command_change_delivery, command_change_retention, command_compact;
+extern const struct method command_flag, command_change_delivery;
+/* The other methods that wrap service_command. The last row has a NULL path. */
+extern const struct method command_methods[];
 extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed. With now_ms
  * UINT64_MAX it drops all holds. */
@@ -41,7 +39,7 @@ void subscribe_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method work_queue;
 /* Ends the Work calls whose clients do not answer pings, or all of them if the member has long had no leader. */
 void work_tick(struct rpc *rpc, uint64_t now_ms);
-extern const struct method lock_keys, command_locks;
+extern const struct method lock_keys;
 /* Ends the Lock calls whose clients do not answer pings, and the locks whose right was revoked. */
 void lock_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method list_logs, topics_method;
