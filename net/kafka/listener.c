@@ -82,7 +82,7 @@ static void on_tick(uv_timer_t *timer)
 	conn_tick_all(kafka);
 	if (kafka->connections != NULL)
 		return;
-	assert(kafka->unread_size == 0 && kafka->hidden == NULL && kafka->stalled == NULL);
+	assert(kafka->unread_size == 0 && kafka->hidden == NULL && STAILQ_EMPTY(&kafka->stalled));
 	if (listener_stopping(kafka)) {
 		close_the_rest(kafka);
 	} else if (!kafka->acceptor.waiting && !has_groups) {
@@ -117,7 +117,7 @@ int kafka_start(struct kafka **kafka, uv_loop_t *loop, const struct kafka_option
 	service_set_roster_format(made->service, group_read);
 	uv_update_time(loop);
 	made->starting_ms = uv_now(loop) + KAFKA_START_MS;
-	made->stalled_last = &made->stalled;
+	STAILQ_INIT(&made->stalled);
 	uv_timer_init(loop, &made->timer);
 	made->timer.data = made;
 	const int rc = acceptor_start(&made->acceptor, loop, &conn_protocol, &options->acceptor, made, err);

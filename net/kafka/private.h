@@ -28,6 +28,7 @@
 #include "net/kafka/schema.h"
 #include "service/gate/gate.h"
 
+#include <sys/queue.h>
 #include <uv.h>
 
 #define KAFKA_CONNECTIONS_MAX 4096u        /* further connections are closed at once */
@@ -71,9 +72,9 @@ struct kafka {
 	struct topic_hiding *hidden;     /* the topics that topic_hide has hidden */
 	/* produce.c */
 	struct batch_unpacker unpacker;
-	struct service_patience patience;        /* the timeout for idempotent producers' appends */
-	struct request *stalled, **stalled_last; /* Produce requests waiting for queue space or the next tick */
-	bool awaits_room;                        /* a callback of service_ready is pending */
+	struct service_patience patience; /* the timeout for idempotent producers' appends */
+	STAILQ_HEAD(, request) stalled;   /* Produce requests waiting for queue space or the next tick */
+	bool awaits_room;                 /* a callback of service_ready is pending */
 	struct rewind_table rewinds;
 	/* Set by kafka_stop. */
 	void (*done)(void *arg);
@@ -164,6 +165,7 @@ struct request {
 	bool silent;                     /* set by the handler to send no answer */
 	void *owned;                     /* memory from the handler, to be freed with the request */
 	struct topic_creation *creation; /* topic.c */
+	STAILQ_ENTRY(request) stalled;   /* produce.c: its link in kafka->stalled */
 	/* Private to request.c and conn.c. */
 	struct request *next;
 	struct schema_memory memory;

@@ -69,8 +69,7 @@ struct part {
 struct produce {
 	struct part *parts;
 	uint32_t count, begun, pending; /* parts in all, parts handled so far, and parts that await a callback */
-	bool confirmed; /* the leader was asked about a partition that is unknown here */
-	struct request *next_stalled;
+	bool confirmed;                 /* the leader was asked about a partition that is unknown here */
 };
 
 /* ---- Answers ---- */
@@ -286,7 +285,7 @@ static void on_room(void *arg);
 
 static void ask_for_room(struct kafka *kafka)
 {
-	assert(kafka->stalled != NULL && *kafka->stalled_last == NULL);
+	assert(!STAILQ_EMPTY(&kafka->stalled));
 	if (kafka->awaits_room || kafka->unpacker.work >= KAFKA_DECOMPRESS_TICK_SIZE)
 		return;
 	kafka->awaits_room = true;
@@ -295,14 +294,11 @@ static void ask_for_room(struct kafka *kafka)
 
 static void resume_stalled(struct kafka *kafka)
 {
-	while (kafka->stalled != NULL) {
-		struct request *request = kafka->stalled, **next = &((struct produce *)request->state)->next_stalled;
-		struct request **const last = kafka->stalled_last;
-		kafka->stalled = *next;
-		kafka->stalled_last = *next == NULL ? &kafka->stalled : last;
+	while (!STAILQ_EMPTY(&kafka->stalled)) {
+		struct request *const request = STAILQ_FIRST(&kafka->stalled);
+		STAILQ_REMOVE_HEAD(&kafka->stalled, stalled); /* append_parts may free it */
 		if (!append_parts(request)) {
-			kafka->stalled = request;
-			kafka->stalled_last = last;
+			STAILQ_INSERT_HEAD(&kafka->stalled, request, stalled);
 			ask_for_room(kafka);
 			return;
 		}
@@ -319,12 +315,9 @@ static void on_room(void *arg)
 static void append_in_turn(struct request *request)
 {
 	struct kafka *kafka = request->kafka;
-	struct produce *produce = request->state;
-	if (kafka->stalled == NULL && append_parts(request))
+	if (STAILQ_EMPTY(&kafka->stalled) && append_parts(request))
 		return;
-	produce->next_stalled = NULL;
-	*kafka->stalled_last = request;
-	kafka->stalled_last = &produce->next_stalled;
+	STAILQ_INSERT_TAIL(&kafka->stalled, request, stalled);
 	ask_for_room(kafka);
 }
 
