@@ -4,8 +4,6 @@
 #include "base/chain/chain.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 void topic_hide(struct kafka *kafka, struct topic_hiding *hiding, const char *topic)

@@ -3,7 +3,6 @@
 #include "net/kafka/groups/coordinator.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 bool offsets_begin(struct request *request, size_t count)
@@ -227,14 +226,9 @@ static void change(struct request *request, int16_t code, add_cb add)
 		on_committed(&request->command, request);
 }
 
-static void commit(struct request *request, int16_t code)
-{
-	change(request, code, add_commit);
-}
-
 static void on_saved(struct request *request, int16_t code)
 {
-	commit(request, (int16_t)(code != KAFKA_OK ? code : admit(request)));
+	change(request, (int16_t)(code != KAFKA_OK ? code : admit(request)), add_commit);
 }
 
 static void start_commit(struct request *request)
@@ -250,7 +244,7 @@ static void start_commit(struct request *request)
 		coordinator_await(request, on_saved);
 		coordinator_save(kafka);
 	} else {
-		commit(request, code);
+		change(request, code, add_commit);
 	}
 }
 

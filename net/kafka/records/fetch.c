@@ -5,7 +5,6 @@
 #include "net/kafka/records/gather.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
 

@@ -7,7 +7,7 @@
 #include "net/kafka/records/records.h"
 #include "service/cursor.h"
 
-#include <sys/param.h>
+#include <errno.h>
 
 #define MS_NS 1000000
 #define SCAN_RANGE_SIZE (256u << 10) /* bytes of one read */

@@ -7,7 +7,6 @@
 #include "net/rpc/methods/record.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define RANGE_SIZE (64u << 10) /* bytes that a stream reads at once */

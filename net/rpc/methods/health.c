@@ -3,7 +3,6 @@
 
 #include "proto/health.pb-c.h"
 
-#include <errno.h>
 #include <stdint.h>
 #include <string.h>
 

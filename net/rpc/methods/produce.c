@@ -6,7 +6,6 @@
 #include "net/rpc/methods/batch.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Records on their way through the service. */

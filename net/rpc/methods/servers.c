@@ -3,8 +3,6 @@
 
 #include "proto/log.pb-c.h"
 
-#include <errno.h>
-
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];

@@ -6,7 +6,6 @@
 #include "proto/log.pb-c.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/random.h>
 
 #define WINDOW 100u /* the default limit on unacknowledged records */

@@ -5,9 +5,7 @@
 #include "net/rpc/methods/changes.h"
 #include "proto/clog.pb-c.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define QUIET_MS 1000u /* between two reports of appends: see WatchRequest.Pace */

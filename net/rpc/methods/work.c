@@ -6,7 +6,6 @@
 #include "net/rpc/methods/methods.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 
@@ -232,8 +231,7 @@ static void stop(struct call *call)
 		next = job->next;
 		work_jobs_end(job, vanished ? SERVICE_TAKE_VANISHED : SERVICE_TAKE_STAY);
 	}
-	if (work != NULL)
-		work->cursor.share = NULL; /* a fetch may outlive the connection */
+	work->cursor.share = NULL; /* a fetch may outlive the connection */
 }
 
 const struct method work_queue = {.path = "/log.v1.Log/Work",
