@@ -1,5 +1,7 @@
 #include "log/state.h"
 
+#include "base/search/search.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -118,14 +120,7 @@ void log_destroy_dropped(struct log_disk *disk, struct log_segment *first)
 
 struct log_segment *log_segment_of(const struct log *log, uint64_t entry)
 {
-	size_t low = 0, high = log->segment_count;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (log->segments[middle]->end.entry < entry)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	const size_t low = SEARCH_FIRST(i, 0, log->segment_count, log->segments[i]->end.entry >= entry);
 	if (low == log->segment_count || log->segments[low]->base.entry >= entry)
 		return NULL;
 	return log->segments[low];
@@ -440,19 +435,12 @@ uint64_t log_configuration(const struct log *log, uint64_t entry)
 
 uint64_t log_term(const struct log *log, uint64_t entry)
 {
-	size_t low = 0, high = log->term_count;
 	struct log_tail base;
 	log_base(log, &base);
 	/* Runs have no beginning: the first one would go for all that is below. */
 	if (entry <= base.entry)
 		return entry == base.entry ? base.term : 0;
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-		if (log->terms[middle].last_entry < entry)
-			low = middle + 1;
-		else
-			high = middle;
-	}
+	const size_t low = SEARCH_FIRST(i, 0, log->term_count, log->terms[i].last_entry >= entry);
 	return low < log->term_count ? log->terms[low].term : 0;
 }
 

@@ -1,5 +1,6 @@
 #include "log/archive/archive.h"
 
+#include "base/search/search.h"
 #include "log/reading/view.h"
 
 #include <errno.h>
@@ -38,15 +39,7 @@ static void count_out(struct archive *archive, const struct archive_piece *piece
 /* The index in archive->logs of the first log whose id is at least `id`. */
 static size_t place_of(const struct archive *archive, uint32_t id)
 {
-	size_t low = 0, high = archive->log_count;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-		if (archive->logs[middle].id < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, archive->log_count, archive->logs[i].id >= id);
 }
 
 static struct archive_log *log_of(const struct archive *archive, uint32_t id)
@@ -58,16 +51,9 @@ static struct archive_log *log_of(const struct archive *archive, uint32_t id)
 /* The index of the first piece that ends above `asked`, which is an offset, or with by_position a stream position. */
 static size_t piece_after(const struct archive_log *log, uint64_t asked, bool by_position)
 {
-	size_t low = 0, high = log->count;
-	while (low < high) {
-		const size_t middle = low + (high - low) / 2;
-		const struct log_span *span = &log->pieces[middle].span;
-		if ((by_position ? span->next_position : span->next_offset) <= asked)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	if (by_position)
+		return SEARCH_FIRST(i, 0, log->count, log->pieces[i].span.next_position > asked);
+	return SEARCH_FIRST(i, 0, log->count, log->pieces[i].span.next_offset > asked);
 }
 
 /* Replaces the records in `span` with `piece`, or just removes them if it is NULL. The caller has allocated space for

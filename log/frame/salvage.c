@@ -1,5 +1,6 @@
 #include "log/frame/salvage.h"
 
+#include "base/search/search.h"
 #include "log/bytes.h"
 
 /* Bytes whose checksums are made on the way back, at most: a record may have been written to make that long. */
@@ -35,15 +36,8 @@ static void walk_forward(struct search *search)
 /* The item that is known to begin at a place, count for the end; 0 when none does. */
 static uint32_t item_at(const struct search *search, uint32_t place)
 {
-	uint32_t low = search->known, high = search->count;
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-		if (search->places[middle] < place)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return search->places[low] == place ? low : 0;
+	const uint32_t at = SEARCH_FIRST(i, search->known, search->count, search->places[i] >= place);
+	return search->places[at] == place ? at : 0;
 }
 
 /* The item that stands at a place, if it ends where one is known to begin and has room before it for those between it

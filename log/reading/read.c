@@ -1,4 +1,5 @@
 #include "log/reading/read.h"
+#include "base/search/search.h"
 #include "log/reading/view.h"
 #include "log/scrub.h"
 #include "log/segment/recover.h"
@@ -16,15 +17,7 @@
 static struct log_segment *find_segment(const struct log *log, uint64_t asked,
                                         uint64_t (*of)(const struct log_tail *base))
 {
-	size_t low = 0, high = log->segment_count;
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-		if (of(&log->segments[middle]->base) <= asked)
-			low = middle;
-		else
-			high = middle;
-	}
-	return log->segments[low];
+	return log->segments[SEARCH_FIRST(i, 1, log->segment_count, of(&log->segments[i]->base) > asked) - 1];
 }
 
 static uint64_t offset_of(const struct log_tail *base)
