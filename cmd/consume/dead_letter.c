@@ -44,30 +44,31 @@ static int set_delivery(struct jobs *jobs, struct service_delivery delivery)
  * refuses this process's appends, but still accepts the cluster's dead letters. */
 static int delegate(struct jobs *jobs, uint32_t log)
 {
-	struct service_delivery delivery;
-	int rc = jobs->kind->find_delivery(jobs, &delivery);
-	if (rc != 0 || delivery.attempts != 0)
+	struct service_reader reader;
+	int rc = jobs->kind->find_reader(jobs, &reader);
+	if (rc != 0 || reader.delivery.attempts != 0)
 		return rc;
-	delivery.attempts = (uint32_t)jobs->source->options->attempts;
-	delivery.dead_letter = log;
-	jobs->lent = delivery;
-	rc = set_delivery(jobs, delivery);
+	jobs->lent = reader.delivery;
+	jobs->lent.attempts = (uint32_t)jobs->source->options->attempts;
+	jobs->lent.dead_letter = log;
+	rc = set_delivery(jobs, jobs->lent);
 	if (rc == 0)
 		fprintf(stderr,
 		        "clog: the cluster's disks are full; temporarily setting attempts=%" PRIu32 " dead_letter=%s "
 		        "on the reader so that failed jobs can still become dead letters\n",
-		        delivery.attempts, jobs->source->dead_letter.log);
+		        jobs->lent.attempts, jobs->source->dead_letter.log);
 	return rc;
 }
 
 /* Removes the reader's temporary `attempts` and `dead_letter`, unless somebody has changed them since. */
 void dead_letter_finish(struct jobs *jobs)
 {
-	struct service_delivery delivery;
-	int rc = jobs->lent.attempts == 0 ? -ENOENT : jobs->kind->find_delivery(jobs, &delivery);
-	if (rc == 0 && delivery.attempts == jobs->lent.attempts && delivery.dead_letter == jobs->lent.dead_letter) {
-		delivery.attempts = delivery.dead_letter = 0;
-		rc = set_delivery(jobs, delivery);
+	struct service_reader reader;
+	int rc = jobs->lent.attempts == 0 ? -ENOENT : jobs->kind->find_reader(jobs, &reader);
+	if (rc == 0 && reader.delivery.attempts == jobs->lent.attempts &&
+	    reader.delivery.dead_letter == jobs->lent.dead_letter) {
+		reader.delivery.attempts = reader.delivery.dead_letter = 0;
+		rc = set_delivery(jobs, reader.delivery);
 	}
 	if (rc != 0 && rc != -ENOENT)
 		fprintf(stderr, "clog: cannot remove the temporary 'attempts' and 'dead_letter' settings from the "

@@ -68,8 +68,8 @@ struct job_kind {
 	bool (*has_record)(const struct job *job);
 	/* Cleans up after a record. Returns whether the slot still waits for the cluster. */
 	bool (*tend)(struct job *job);
-	/* Fetches the reader's delivery settings from the cluster. Returns 0 or a negative errno. */
-	int (*find_delivery)(struct jobs *jobs, struct service_delivery *delivery);
+	/* Fetches the reader's current state and settings from the cluster. Returns 0 or a negative errno. */
+	int (*find_reader)(struct jobs *jobs, struct service_reader *reader);
 	/* Waits for an event; for at most JOB_LISTEN_MS if a slot is busy. */
 	void (*wait)(struct jobs *jobs, bool busy);
 };
@@ -101,8 +101,6 @@ struct jobs {
 uint64_t jobs_now_ms(void);
 /* Whether clog is stopping, so that no more commands may start. */
 bool jobs_are_ending(const struct jobs *jobs);
-/* Fetches the reader's current state. Only for takes. Returns 0 or a negative errno. */
-int jobs_find_reader(struct jobs *jobs, struct service_reader *reader);
 /* Runs commands until jobs_are_ending and no slot is busy. */
 void jobs_loop(struct jobs *jobs);
 

@@ -68,7 +68,7 @@ bool job_end_is_reached(struct jobs *jobs)
 {
 	const struct jobs_source *source = jobs->source;
 	struct service_reader reader;
-	if (jobs_find_reader(jobs, &reader) != 0)
+	if (jobs->kind->find_reader(jobs, &reader) != 0)
 		return false;
 	const uint64_t first = MAX(reader.offset, remote_log(source->remote).first_offset);
 	if (reader.paused || first >= source->end)

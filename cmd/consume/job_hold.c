@@ -111,17 +111,15 @@ static bool tend(struct job *job)
 }
 
 /* Opens a separate connection, because the consumer owns the main one. */
-static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
+static int find_reader(struct jobs *jobs, struct service_reader *reader)
 {
 	struct clog_error err = {0};
-	struct service_reader reader = {0};
 	struct remote remote;
 	int status = remote_open(&remote, jobs->source->target, 1, &err);
 	if (status == CLOG_OK) {
-		status = remote_reader(&remote, jobs->source->reader.name, &reader, &err);
+		status = remote_reader(&remote, jobs->source->reader.name, reader, &err);
 		remote_close(&remote);
 	}
-	*delivery = reader.delivery;
 	return status == CLOG_OK ? 0 : -EHOSTUNREACH;
 }
 
@@ -146,5 +144,5 @@ const struct job_kind job_hold_kind = {.run = run,
                                        .say = say,
                                        .has_record = has_record,
                                        .tend = tend,
-                                       .find_delivery = find_delivery,
+                                       .find_reader = find_reader,
                                        .wait = wait_for_news};

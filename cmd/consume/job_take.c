@@ -220,12 +220,11 @@ static bool tend(struct job *job)
 
 /* ---- The loop ---- */
 
-static int find_delivery(struct jobs *jobs, struct service_delivery *delivery)
+static int find_reader(struct jobs *jobs, struct service_reader *reader)
 {
-	struct service_reader reader = {0};
-	const int rc = jobs_find_reader(jobs, &reader);
-	*delivery = reader.delivery;
-	return rc;
+	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = jobs->source->reader.log};
+	const int rc = remote_command(jobs->source->remote, &command);
+	return rc != 0 ? rc : service_reader(service_of(jobs), jobs->source->reader.id, reader);
 }
 
 /* Checks whether all records are done. A check that lists many waiting records is slow, and so runs less often. */
@@ -301,5 +300,5 @@ const struct job_kind job_take_kind = {.run = run,
                                        .say = say,
                                        .has_record = has_record,
                                        .tend = tend,
-                                       .find_delivery = find_delivery,
+                                       .find_reader = find_reader,
                                        .wait = wait_for_news};

@@ -27,14 +27,6 @@ bool jobs_are_ending(const struct jobs *jobs)
 	return jobs->done || jobs->status != CLOG_OK || jobs->source->error != 0 || *jobs->source->stop_signal != 0;
 }
 
-int jobs_find_reader(struct jobs *jobs, struct service_reader *reader)
-{
-	const struct jobs_source *source = jobs->source;
-	struct service_command command = {.kind = SERVICE_FIND_READERS, .log = source->reader.log};
-	const int rc = remote_command(source->remote, &command);
-	return rc != 0 ? rc : service_reader(source->remote->service, source->reader.id, reader);
-}
-
 static void start(struct job *job)
 {
 	struct jobs_source *source = job->jobs->source;
@@ -80,11 +72,12 @@ static void listen_to(struct job *job, bool ended)
 static void check_for_hang(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
-	struct service_delivery delivery;
+	struct service_reader reader;
 	job->due_ms = jobs_now_ms() + CHECK_MS;
 	if (job->handler.child == 0 || (job->open && jobs->kind->has_record(job)))
 		return;
-	const uint64_t timeout_ms = jobs->kind->find_delivery(jobs, &delivery) == 0 ? delivery.timeout_ns / 1000000 : 0;
+	const uint64_t timeout_ms = jobs->kind->find_reader(jobs, &reader) == 0 ? reader.delivery.timeout_ns / 1000000
+	                                                                        : 0;
 	const uint64_t limit_ms = job->heard_ms + timeout_ms + MIN(timeout_ms, GRACE_MAX_MS), now_ms = jobs_now_ms();
 	job->due_ms = now_ms + GRACE_MAX_MS;
 	if (timeout_ms == 0)

@@ -116,12 +116,12 @@ void outcome_of_garbled(struct job *job)
 static bool gets_past_failures(struct jobs *jobs)
 {
 	struct jobs_source *source = jobs->source;
-	struct service_delivery delivery;
+	struct service_reader reader;
 	if (source->options->dead_letter != NULL || source->consumer != NULL)
 		return source->options->dead_letter != NULL;
-	if (jobs->kind->find_delivery(jobs, &delivery) != 0)
-		delivery = source->reader.delivery;
-	return delivery.attempts != 0 || (source->options->follow && delivery.in_flight > 1);
+	if (jobs->kind->find_reader(jobs, &reader) != 0)
+		reader = source->reader;
+	return reader.delivery.attempts != 0 || (source->options->follow && reader.delivery.in_flight > 1);
 }
 
 /* Whether exit status 126 or 127 (the shell cannot run a program) counts as the record's failure. If the command is
