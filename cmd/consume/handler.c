@@ -268,8 +268,3 @@ void handler_kill(const struct handler *handler)
 	if (handler->child != 0)
 		kill_tree(handler->child, GENERATIONS_MAX);
 }
-
-void handler_finish(struct handler *handler)
-{
-	handler_input_close(&handler->input);
-}

@@ -5,7 +5,6 @@
 #include "base/clock/clock.h"
 #include "cmd/tool/remote.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 static bool is_for_later(const struct service_failing *row, uint64_t now_ns)
@@ -16,9 +15,10 @@ static bool is_for_later(const struct service_failing *row, uint64_t now_ns)
 
 /* Counts the waiting records between `from` and source->end. Returns false if the listing fails, or if one of them is
  * worth waiting for because it is not postponed to a future time. */
-static bool count_later(struct jobs *jobs, struct service_failing *rows, uint64_t from, uint64_t *count)
+static bool count_later(struct jobs *jobs, uint64_t from, uint64_t *count)
 {
 	const struct jobs_source *source = jobs->source;
+	struct service_failing *const rows = service_shared_rows()->failing;
 	for (*count = 0; *source->stop_signal == 0; from = rows[SERVICE_FAILING_MAX - 1].offset + 1) {
 		struct service_command command = {.kind = SERVICE_FIND_WAITING,
 		                                  .log = source->reader.log,
@@ -41,8 +41,9 @@ static bool count_later(struct jobs *jobs, struct service_failing *rows, uint64_
 	return false;
 }
 
-static bool none_is_in_hand(const struct jobs_source *source, struct service_holder *rows)
+static bool none_is_in_hand(const struct jobs_source *source)
 {
+	struct service_holder *const rows = service_shared_rows()->holders;
 	struct service_command command = {
 		.kind = SERVICE_FIND_HOLDERS, .log = source->reader.log, .reader = source->reader.id, .holders = rows};
 	return remote_command(source->remote, &command) == 0 &&
@@ -54,14 +55,13 @@ static bool none_is_in_hand(const struct jobs_source *source, struct service_hol
  *
  * `handled` may include records past the end. But new records are delivered in order, so then all below the end have
  * been delivered, and any that is neither done nor waiting is with a worker. */
-static bool is_rest_for_later(struct jobs *jobs, union service_rows *rows, uint64_t handled, uint64_t span)
+static bool is_rest_for_later(struct jobs *jobs, uint64_t handled, uint64_t span)
 {
 	uint64_t later;
-	if (jobs->taking.awaited != 0 && !count_later(jobs, rows->failing, jobs->taking.awaited, &later))
+	if (jobs->taking.awaited != 0 && !count_later(jobs, jobs->taking.awaited, &later))
 		return false;
 	jobs->taking.awaited = 0;
-	return count_later(jobs, rows->failing, 0, &later) && later > 0 && handled + later >= span &&
-	       none_is_in_hand(jobs->source, rows->holders);
+	return count_later(jobs, 0, &later) && later > 0 && handled + later >= span && none_is_in_hand(jobs->source);
 }
 
 bool job_end_is_reached(struct jobs *jobs)
@@ -71,10 +71,5 @@ bool job_end_is_reached(struct jobs *jobs)
 	if (jobs->kind->find_reader(jobs, &reader) != 0)
 		return false;
 	const uint64_t first = MAX(reader.offset, remote_log(source->remote).first_offset);
-	if (reader.paused || first >= source->end)
-		return true;
-	union service_rows *rows = malloc(sizeof *rows);
-	const bool reached = rows != NULL && is_rest_for_later(jobs, rows, reader.handled, source->end - first);
-	free(rows);
-	return reached;
+	return reader.paused || first >= source->end || is_rest_for_later(jobs, reader.handled, source->end - first);
 }

@@ -102,7 +102,7 @@ static void watch_command(struct job *job, bool reaps, bool listens)
 			check_for_hang(job);
 		return;
 	}
-	handler_finish(&job->handler);
+	handler_input_close(&job->handler.input);
 	job->state = JOB_IDLE;
 	if (job->open && outcome_may_be_stop(job)) {
 		job->state = JOB_FAILED;
