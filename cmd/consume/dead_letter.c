@@ -1,7 +1,6 @@
 /* Moves records that have failed all attempts to the log that --dead-letter names. */
 #include "cmd/consume/job.h"
 
-#include "base/error/error.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/remote.h"
 #include "service/readers/letters.h"

@@ -43,26 +43,19 @@ static uint64_t watchdog_ms(void)
 	return strtoull(time_us, NULL, 10) / 1000;
 }
 
-/* Copies text with blanks in place of newlines, because systemd would read each further line as another command. */
-static void write_line(char line[static SERVICE_HEALTH_SIZE], const char *text)
-{
-	snprintf(line, SERVICE_HEALTH_SIZE, "%s", text);
-	for (char *end = line; (end = strchr(end, '\n')) != NULL;)
-		*end = ' ';
-}
-
 void notify_health(struct notify *notify, const struct service_state *state)
 {
 	struct service_health health;
-	char status[SERVICE_HEALTH_SIZE];
 	service_health(state, &health);
-	write_line(status, health.text);
-	if (strcmp(status, notify->status) == 0)
+	/* Replace newlines, because systemd would read each further line as another command. */
+	for (char *end = health.text; (end = strchr(end, '\n')) != NULL;)
+		*end = ' ';
+	if (strcmp(health.text, notify->status) == 0)
 		return;
 	char line[sizeof "STATUS=" + SERVICE_HEALTH_SIZE];
-	snprintf(line, sizeof line, "STATUS=%s", status);
+	snprintf(line, sizeof line, "STATUS=%s", health.text);
 	if (notify_send(line, -1, MSG_DONTWAIT))
-		memcpy(notify->status, status, sizeof status);
+		memcpy(notify->status, health.text, sizeof health.text);
 }
 
 static void look(uv_timer_t *timer)

@@ -11,8 +11,6 @@ static void readable(uv_poll_t *poll, int status, int events)
 {
 	const struct signals *const signals = poll->data;
 	struct signalfd_siginfo info;
-	(void)status;
-	(void)events;
 	while (signals->take != NULL && read(signals->fd, &info, sizeof info) == sizeof info)
 		signals->take(signals->arg, (int)info.ssi_signo);
 }

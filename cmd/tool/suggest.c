@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #define LOWER_CASE "abcdefghijklmnopqrstuvwxyz"
 #define FAR 3u        /* words at this edit distance or more are not suggested */
@@ -49,11 +50,6 @@ struct search {
 	bool right; /* the typed word is one of the candidates */
 };
 
-static unsigned least(unsigned a, unsigned b)
-{
-	return a < b ? a : b;
-}
-
 /* Counts the letters that are missing, too many, wrong, or swapped with their neighbour. */
 static unsigned distance(const char *typed, const char *word)
 {
@@ -67,9 +63,9 @@ static unsigned distance(const char *typed, const char *word)
 			}
 			const unsigned changed = table[i - 1][j - 1] +
 			                         (tolower((unsigned char)typed[i - 1]) != word[j - 1]);
-			table[i][j] = least(changed, least(table[i - 1][j], table[i][j - 1]) + 1);
+			table[i][j] = MIN(changed, MIN(table[i - 1][j], table[i][j - 1]) + 1);
 			if (i > 1 && j > 1 && typed[i - 1] == word[j - 2] && typed[i - 2] == word[j - 1])
-				table[i][j] = least(table[i][j], table[i - 2][j - 2] + 1);
+				table[i][j] = MIN(table[i][j], table[i - 2][j - 2] + 1);
 		}
 	return table[height][width];
 }
@@ -93,7 +89,7 @@ static void consider(struct search *search, const char *text, size_t size)
 	if (mistakes > 1 && typed_size <= SHORT_SIZE)
 		mistakes = FAR;
 	if (typed_size >= PREFIX_SIZE_MIN && strncasecmp(search->typed, word, typed_size) == 0)
-		mistakes = least(mistakes, 1);
+		mistakes = MIN(mistakes, 1);
 	for (size_t i = 0; i < sizeof synonyms / sizeof synonyms[0]; i++)
 		if (strcmp(search->typed, synonyms[i][0]) == 0 && strcmp(word, synonyms[i][1]) == 0)
 			mistakes = 0;

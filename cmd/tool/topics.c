@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 struct service_topic_request topics_request(enum service_topic_kind kind, const char *topic, const char *group)
 {
