@@ -212,9 +212,8 @@ int backup_kept_follow(struct copy *copy, struct source *source, struct service_
 	dest->compacted = offset - MIN(offset, service_log_start(&source->log));
 	if (time(NULL) - following->since_s < (time_t)READING_HOURS_MAX * 3600)
 		return CLOG_OK;
-	clog_error_set(copy->fetch.err, -ETIMEDOUT,
-	               "backup aborted: copying the compacted log '%s' took more than %d hours, so the copy may have "
-	               "missed key deletions",
-	               dest->name, READING_HOURS_MAX);
-	return CLOG_FAILED;
+	return clog_fail(copy->fetch.err, -ETIMEDOUT,
+	                 "backup aborted: copying the compacted log '%s' took more than %d hours, so the copy may have "
+	                 "missed key deletions",
+	                 dest->name, READING_HOURS_MAX);
 }

@@ -41,10 +41,9 @@ static int check_rights(struct copy *copy)
 		return CLOG_OK;
 	if (rc != -EACCES)
 		return remote_fail(copy->fetch.remote, rc, "cannot list the logs", copy->fetch.err);
-	clog_error_set(copy->fetch.err, rc,
-	               "nothing was copied: this client does not have access to every log; grant it 'read' on all logs "
-	               "(*) in the access list, or use --permitted-only");
-	return CLOG_FAILED;
+	return clog_fail(copy->fetch.err, rc,
+	                 "nothing was copied: this client does not have access to every log; grant it 'read' on all "
+	                 "logs (*) in the access list, or use --permitted-only");
 }
 
 /* Lists the logs, and sets *log to the default one. Asks for its end first: with members of the first version, only
@@ -203,12 +202,10 @@ int backup_list(struct copy *copy)
 	if (list_logs(copy) != CLOG_OK || check_rights(copy) != CLOG_OK || backup_each(copy, list_readers) != CLOG_OK)
 		return CLOG_FAILED;
 	const int rc = state->size > 0 ? cluster_saved_decode(state->data, state->size, keep_readers, copy) : 0;
-	if (rc != 0) {
-		clog_error_set(copy->fetch.err, rc, "%s: cannot load the readers saved by the previous backup: %s",
-		               copy->fetch.backup.path,
-		               rc == -EOVERFLOW ? "too many jobs are scheduled or awaiting a retry" : strerror(-rc));
-		return CLOG_FAILED;
-	}
+	if (rc != 0)
+		return clog_fail(copy->fetch.err, rc, "%s: cannot load the readers saved by the previous backup: %s",
+		                 copy->fetch.backup.path,
+		                 rc == -EOVERFLOW ? "too many jobs are scheduled or awaiting a retry" : strerror(-rc));
 	state->marks = copy->marks.data;
 	state->mark_count = copy->marks.size / sizeof *state->marks;
 	return list_logs(copy) == CLOG_OK ? list_logs(copy) : CLOG_FAILED;

@@ -27,11 +27,10 @@ struct source *backup_match_source(struct copy *copy, const struct service_log *
 
 static int refuse_record(const struct copy *copy, const struct service_log *dest)
 {
-	clog_error_set(copy->fetch.err, -EINVAL,
-	               "%s: cannot update this backup: it has record %" PRIu64 " of the log '%s', but the cluster does "
-	               "not (wrong cluster, or records were lost); back up into another folder",
-	               copy->fetch.backup.path, dest->next_offset - 1, dest->name);
-	return CLOG_FAILED;
+	return clog_fail(copy->fetch.err, -EINVAL,
+	                 "%s: cannot update this backup: it has record %" PRIu64 " of the log '%s', but the cluster "
+	                 "does not (wrong cluster, or records were lost); back up into another folder",
+	                 copy->fetch.backup.path, dest->next_offset - 1, dest->name);
 }
 
 /* Reads a log's last record from the folder. If it is damaged, *last gets only its offset and time, from the state. */
@@ -105,11 +104,10 @@ static int check_cluster(struct copy *copy)
 	memcpy(state->ids, ids, sizeof ids);
 	if (same)
 		return CLOG_OK;
-	clog_error_set(copy->fetch.err, -EINVAL,
-	               "%s: nothing was changed: this looks like a backup of a different cluster (no members or "
-	               "records in common); use another folder, or pass --same-cluster if you are sure",
-	               copy->fetch.backup.path);
-	return CLOG_FAILED;
+	return clog_fail(copy->fetch.err, -EINVAL,
+	                 "%s: nothing was changed: this looks like a backup of a different cluster (no members or "
+	                 "records in common); use another folder, or pass --same-cluster if you are sure",
+	                 copy->fetch.backup.path);
 }
 
 /* ---- Logs and records that the cluster has deleted ---- */

@@ -87,8 +87,7 @@ static int explain(const struct jobs_source *source, int error)
 {
 	if (error != -EIDRM)
 		return remote_fail(source->remote, error, "cannot read the reader's next record", source->err);
-	clog_error_set(source->err, error, "the reader or its log was removed");
-	return CLOG_FAILED;
+	return clog_fail(source->err, error, "the reader or its log was removed");
 }
 
 static int hold(struct jobs_source *source)
@@ -192,10 +191,8 @@ static int consume(struct jobs_source *source)
 static int consume_with_handlers(struct jobs_source *source)
 {
 	const int rc = handlers_open(source->handlers, source->options->command, (size_t)source->options->jobs);
-	if (rc != 0) {
-		clog_error_set(source->err, rc, "cannot run the command: %s", strerror(-rc));
-		return CLOG_FAILED;
-	}
+	if (rc != 0)
+		return clog_fail(source->err, rc, "cannot run the command: %s", strerror(-rc));
 	const int status = consume(source);
 	handlers_close(source->handlers);
 	return status;

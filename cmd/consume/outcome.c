@@ -53,15 +53,12 @@ static void count_failure(struct job *job, const struct service_word *word)
 		set_aside(job, job->attempt, word);
 		return;
 	}
-	if (!moves && is_last_attempt(job) && !jobs_are_ending(jobs)) {
-		clog_error_set(
+	if (!moves && is_last_attempt(job) && !jobs_are_ending(jobs))
+		jobs->status = clog_fail(
 			jobs->source->err, -ECANCELED,
 			"record %" PRIu64
 			" failed on every attempt and %s; use --dead-letter or 'clog reader skip' to get past it",
-			job->failed,
-			jobs->count == 1 ? "is blocking the reader" : "is still unacknowledged");
-		jobs->status = CLOG_FAILED;
-	}
+			job->failed, jobs->count == 1 ? "is blocking the reader" : "is still unacknowledged");
 	answer(job, word);
 }
 
@@ -94,19 +91,17 @@ void outcome_of_garbled(struct job *job)
 {
 	struct jobs *jobs = job->jobs;
 	const uint64_t offset = job->read.record.offset;
-	if (input_fs_insist(&jobs->source->handlers->inputs.fs)) {
+	if (input_fs_insist(&jobs->source->handlers->inputs.fs))
 		fprintf(stderr,
 		        "clog: record %" PRIu64 ": running the command again: it may have overwritten unread input by "
 		        "writing a reply to its stdin\n",
 		        offset);
-	} else {
-		clog_error_set(
-			jobs->source->err, -ENOTSUP,
-			"record %" PRIu64 " stays unacknowledged: the command may have overwritten unread input by "
-			"writing a reply to its stdin; write replies to \"$CLOG_WORDS\" instead",
-			offset);
-		jobs->status = CLOG_FAILED;
-	}
+	else
+		jobs->status = clog_fail(jobs->source->err, -ENOTSUP,
+		                         "record %" PRIu64
+		                         " stays unacknowledged: the command may have overwritten unread input by "
+		                         "writing a reply to its stdin; write replies to \"$CLOG_WORDS\" instead",
+		                         offset);
 	answer(job, &release);
 }
 

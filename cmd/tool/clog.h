@@ -40,6 +40,8 @@ int clog_mount(const struct target *target, int argc, char *argv[], struct clog_
 
 /* Prints the sentence to stderr. Its control bytes become question marks, and a terminal gets the rest escaped. */
 void clog_say(struct clog_error *err);
+/* Calls clog_error_set(err, code, format, ...), and gives CLOG_FAILED. */
+#define clog_fail(...) (clog_error_set(__VA_ARGS__), CLOG_FAILED)
 /* Warns on stderr if the text has an ambiguous size or time, such as 1.000MB. */
 void clog_warn_of_amounts(const char *text);
 

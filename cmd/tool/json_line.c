@@ -11,10 +11,8 @@
 /* Writes and frees a text, which is NULL if memory ran out. */
 static int write_line(char *text, struct clog_error *err)
 {
-	if (text == NULL) {
-		clog_error_set(err, -ENOMEM, "out of memory");
-		return CLOG_FAILED;
-	}
+	if (text == NULL)
+		return clog_fail(err, -ENOMEM, "out of memory");
 	const int status = output_write(text, strlen(text), err);
 	free(text);
 	return status == CLOG_OK ? output_write("\n", 1, err) : status;

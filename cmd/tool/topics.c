@@ -60,9 +60,7 @@ static int explain(struct remote *remote, const struct service_topic_request *re
 		                           ? "the change may be incomplete (it is safe to run the command again)"
 		                           : "the request failed",
 		                   err);
-	clog_error_set(err, status, "%s%s", sentence,
-	               status == -ENOTEMPTY && !request->force ? " (--force)" : "");
-	return CLOG_FAILED;
+	return clog_fail(err, status, "%s%s", sentence, status == -ENOTEMPTY && !request->force ? " (--force)" : "");
 }
 
 int topics_ask(struct remote *remote, const struct service_topic_request *request, json_t **answer,
