@@ -11,11 +11,24 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #define CHUNK_SIZE (256u << 10) /* a stream's chunk is written once it holds this many bytes of records */
+
+void backup_report(uint64_t *count, const char *format, ...)
+{
+	char text[CLOG_ERROR_TEXT_SIZE];
+	va_list arguments;
+	va_start(arguments, format);
+	(void)vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	progress_erase();
+	(void)fprintf(stderr, "clog: %s\n", text);
+	++*count;
+}
 
 /* ---- The folder ---- */
 

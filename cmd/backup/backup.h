@@ -30,6 +30,9 @@ static inline bool backup_is_damage(int rc)
 	return rc == -EBADMSG || rc == -EIO || rc == -ENOENT;
 }
 
+/* Prints a line on stderr that says what a backup or a restore lacks, and adds one to *count. */
+__attribute__((format(printf, 2, 3))) void backup_report(uint64_t *count, const char *format, ...);
+
 /* ---- Slips ---- */
 
 /* The most slips in a backup: a cluster's maximum, and as many again for readers that only the backup still has. */

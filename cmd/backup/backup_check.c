@@ -38,7 +38,7 @@ static int scrub_next(struct copy *copy, struct log_scrub *scrub)
 		return clog_error_set(copy->fetch.err, -ENOMEM, "out of memory");
 	log_job_run(job);
 	if (log_job_end(packs, job, &failure) != 0)
-		backup_gap_report(copy, "%s", failure.text);
+		backup_report(&copy->reports, "%s", failure.text);
 	progress_add(0, scrub->bytes);
 	return 0;
 }
@@ -148,7 +148,8 @@ static int repair_log(struct copy *copy, struct source *source, struct service_l
 	if (rc == CLOG_FAILED || (fetch->count > count && fill_finish(&fetch->backup.fill, fetch->err) != 0))
 		return CLOG_FAILED;
 	if (rc != 0)
-		backup_gap_report(copy, "cannot repair the backup of the log '%s': %s", dest->name, remote_meaning(rc));
+		backup_report(&copy->reports, "cannot repair the backup of the log '%s': %s", dest->name,
+		              remote_meaning(rc));
 	if (fetch->count > count) {
 		progress_erase();
 		(void)fprintf(stderr,
@@ -173,10 +174,10 @@ static int report_log(struct copy *copy, struct source *source, struct service_l
 			(void)snprintf(what, sizeof what, "records %" PRIu64 " to %" PRIu64, lost.offset,
 			               lost.next_offset - 1);
 		const bool wanted = copy->only == NULL || backup_is_of(&backup->state, dest, copy->only);
-		backup_gap_report(copy, "%s: %s of the log '%.*s' are damaged or missing, and %s", backup->path, what,
-		                  (int)strcspn(dest->name, "/"), dest->name,
-		                  wanted ? "could not be copied again; a restore needs --salvage"
-		                         : "only a backup of that log can repair them");
+		backup_report(&copy->reports, "%s: %s of the log '%.*s' are damaged or missing, and %s", backup->path,
+		              what, (int)strcspn(dest->name, "/"), dest->name,
+		              wanted ? "could not be copied again; a restore needs --salvage"
+		                     : "only a backup of that log can repair them");
 		rest.offset = lost.next_offset;
 	}
 	return CLOG_OK;

@@ -51,7 +51,7 @@ struct copy {
 	bool outdated;         /* kept records were read after the logs' ends were listed, so list those again */
 	uint32_t log_count;    /* logs in the backup's state, including companions */
 	uint32_t origin_count; /* how many ids were tried so far for storing companions */
-	uint64_t reports;      /* how many problems, such as gaps, were reported */
+	uint64_t reports;      /* how many problems, such as gaps, were reported; any makes the exit status 1 */
 	uint64_t earlier_entry;  /* the `entry` of the folder's state before this run */
 	uint64_t settings_entry; /* the Raft entry that last changed the copied settings */
 	struct source sources[SERVICE_LOG_SLOTS];
@@ -97,8 +97,6 @@ int backup_match(struct copy *copy);
 
 /* ---- backup_gap.c ---- */
 
-/* Prints on stderr that something is missing from the backup. The command will then exit with status 1. */
-__attribute__((format(printf, 2, 3))) void backup_gap_report(struct copy *copy, const char *format, ...);
 /* Reports that the records from the end of `dest` up to `offset` were trimmed before they could be copied. */
 void backup_gap_report_trim(struct copy *copy, const struct service_log *dest, uint64_t offset);
 /* Adds a fragment with like's offset range, renamed if asked. Returns NULL, with a report, if the backup is full. */

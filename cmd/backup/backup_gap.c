@@ -2,35 +2,20 @@
  * become a fragment. */
 #include "cmd/backup/backup_copy.h"
 
-#include "base/error/error.h"
 #include "cmd/tool/clog.h"
-#include "cmd/tool/progress.h"
 #include "cmd/tool/remote.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <string.h>
 
 #define IDS_AHEAD (SERVICE_LOG_SLOTS / 2) /* fragment ids begin this far above the cluster's, to avoid collisions */
 
-void backup_gap_report(struct copy *copy, const char *format, ...)
-{
-	char text[CLOG_ERROR_TEXT_SIZE];
-	va_list arguments;
-	va_start(arguments, format);
-	vsnprintf(text, sizeof text, format, arguments);
-	va_end(arguments);
-	progress_erase();
-	fprintf(stderr, "clog: %s\n", text);
-	copy->reports++;
-}
-
 void backup_gap_report_trim(struct copy *copy, const struct service_log *dest, uint64_t offset)
 {
-	backup_gap_report(
-		copy, "records %" PRIu64 " to %" PRIu64 " of the log '%s' were trimmed before they could be backed up",
-		dest->next_offset, offset - 1, dest->name);
+	backup_report(&copy->reports,
+	              "records %" PRIu64 " to %" PRIu64 " of the log '%s' were trimmed before they could be backed up",
+	              dest->next_offset, offset - 1, dest->name);
 }
 
 /* ---- Fragments ---- */
@@ -90,10 +75,10 @@ struct service_log *backup_gap_add(struct copy *copy, const struct service_log *
 {
 	struct service_log *const made = copy->log_count <= SERVICE_LOGS_MAX ? add(copy, like, rename) : NULL;
 	if (made == NULL)
-		backup_gap_report(copy,
-		                  "the log '%s' was only partly copied: the backup holds too many logs; use --trim to "
-		                  "drop removed logs, or back up into an empty folder",
-		                  like->name);
+		backup_report(&copy->reports,
+		              "the log '%s' was only partly copied: the backup holds too many logs; use --trim to "
+		              "drop removed logs, or back up into an empty folder",
+		              like->name);
 	return made;
 }
 
@@ -113,8 +98,8 @@ static int repeat(struct copy *copy, struct service_log *fragment)
 	fetch->count = count;
 	if (rc >= 0)
 		return rc;
-	backup_gap_report(copy, "cannot read records %" PRIu64 " to %" PRIu64 " of the log '%s': %s",
-	                  fragment->next_offset, end - 1, fragment->name, remote_meaning(rc));
+	backup_report(&copy->reports, "cannot read records %" PRIu64 " to %" PRIu64 " of the log '%s': %s",
+	              fragment->next_offset, end - 1, fragment->name, remote_meaning(rc));
 	if (fragment->first_offset == fragment->next_offset)
 		backup_gap_drop(copy, fragment);
 	return CLOG_OK;
@@ -188,9 +173,9 @@ static int copy_around(struct copy *copy, struct source *source, struct service_
 			snprintf(more, sizeof more, ", so the rest of the log was not copied");
 		else if (lost.next_offset > lost.offset + 1)
 			snprintf(more, sizeof more, " or the following records up to %" PRIu64, lost.next_offset - 1);
-		backup_gap_report(copy,
-		                  "cannot read record %" PRIu64 " of the log '%s'%s: no member has an intact copy",
-		                  lost.offset, source->log.name, more);
+		backup_report(&copy->reports,
+		              "cannot read record %" PRIu64 " of the log '%s'%s: no member has an intact copy",
+		              lost.offset, source->log.name, more);
 		rc = rc != 0 ? -EIO : skip(copy, source, dest, lost.next_offset, lost.next_position);
 		if (rc != CLOG_OK)
 			return rc;
@@ -244,9 +229,9 @@ static int retry(struct copy *copy, struct source *source, struct service_log *d
 		begin_at(&start, above->next_offset, above->stream_end);
 	}
 	if (rc < 0 && rc != -EIO && rc != -EMLINK)
-		backup_gap_report(copy,
-		                  "cannot copy the older records of the log '%s' that are missing from the backup: %s",
-		                  dest->name, remote_meaning(rc));
+		backup_report(&copy->reports,
+		              "cannot copy the older records of the log '%s' that are missing from the backup: %s",
+		              dest->name, remote_meaning(rc));
 	return rc == CLOG_FAILED ? rc : CLOG_OK;
 }
 
@@ -280,10 +265,10 @@ static int conclude(struct copy *copy, struct source *source, struct service_log
 	snprintf(what, sizeof what, "cannot read record %" PRIu64 " of the log '%s'", dest->next_offset, dest->name);
 	if (rc != -ESTALE && rc != -EUCLEAN && rc != -ENODATA)
 		return remote_fail(copy->fetch.remote, rc, what, copy->fetch.err);
-	backup_gap_report(copy, "%s: %s; the rest of the log was not copied", what,
-	                  rc == -ESTALE    ? "the record was trimmed"
-	                  : rc == -EUCLEAN ? "the log is unreadable because of disk corruption"
-	                                   : "the record was compacted away or is damaged");
+	backup_report(&copy->reports, "%s: %s; the rest of the log was not copied", what,
+	              rc == -ESTALE    ? "the record was trimmed"
+	              : rc == -EUCLEAN ? "the log is unreadable because of disk corruption"
+	                               : "the record was compacted away or is damaged");
 	return CLOG_OK;
 }
 

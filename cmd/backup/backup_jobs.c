@@ -71,10 +71,10 @@ static int list_slips(struct copy *copy, const struct service_reader *reader)
 	} while (rc == 0 && service_next_page(&command));
 	if (rc != -EIO && rc != -EUCLEAN)
 		return rc == -EIDRM || rc == -ENOENT ? 0 : rc; /* the log or reader was removed */
-	backup_gap_report(copy,
-	                  "reader '%s' of the log '%s': cannot back up the list of waiting jobs because it is corrupt "
-	                  "on disk; those jobs may run early after a restore",
-	                  reader->name, copy->sources[reader->log % SERVICE_LOG_SLOTS].log.name);
+	backup_report(&copy->reports,
+	              "reader '%s' of the log '%s': cannot back up the list of waiting jobs because it is corrupt "
+	              "on disk; those jobs may run early after a restore",
+	              reader->name, copy->sources[reader->log % SERVICE_LOG_SLOTS].log.name);
 	return 0;
 }
 

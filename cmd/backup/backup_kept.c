@@ -157,18 +157,18 @@ static int pass_damage(struct copy *copy, const struct source *source, uint64_t 
 {
 	const uint64_t damaged = *offset;
 	if (source->continues && damaged < source->following.log.next_offset) {
-		backup_gap_report(copy,
-		                  "the backup of the log '%s' was not updated: a record is damaged on every member. To "
-		                  "back up without it, start a new backup in an empty folder",
-		                  source->log.name);
+		backup_report(&copy->reports,
+		              "the backup of the log '%s' was not updated: a record is damaged on every member. To "
+		              "back up without it, start a new backup in an empty folder",
+		              source->log.name);
 		return -ECANCELED;
 	}
 	const int rc = backup_fetch_kept_damage(&copy->fetch, source->log.id, offset, end);
 	if (rc == 0)
-		backup_gap_report(copy,
-		                  "the backup of the log '%s' may lack a key's latest value: a record between offsets "
-		                  "%" PRIu64 " and %" PRIu64 " is damaged, and no member has an intact copy",
-		                  source->log.name, damaged, *offset - 1);
+		backup_report(&copy->reports,
+		              "the backup of the log '%s' may lack a key's latest value: a record between offsets "
+		              "%" PRIu64 " and %" PRIu64 " is damaged, and no member has an intact copy",
+		              source->log.name, damaged, *offset - 1);
 	return rc;
 }
 

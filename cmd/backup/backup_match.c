@@ -163,10 +163,10 @@ static int trim_fragment(struct copy *copy, struct source *source, struct servic
 
 static void leave_out(struct copy *copy, struct source *source)
 {
-	backup_gap_report(copy,
-	                  "the log '%s' was not copied: the backup holds too many logs; use --trim to drop removed "
-	                  "logs, or back up into an empty folder",
-	                  source->log.name);
+	backup_report(&copy->reports,
+	              "the log '%s' was not copied: the backup holds too many logs; use --trim to drop removed "
+	              "logs, or back up into an empty folder",
+	              source->log.name);
 	source->log.name[0] = '\0';
 }
 
@@ -187,8 +187,8 @@ static int make_way(struct copy *copy, struct source *source, struct service_log
 		return CLOG_OK;
 	const struct service_log *const moved = backup_gap_move(copy, dest, renames);
 	if (moved != NULL && renames)
-		backup_gap_report(
-			copy,
+		backup_report(
+			&copy->reports,
 			"the log '%s' was removed and replaced by a new log; the backup keeps the old one as '%s'",
 			was.name, moved->name);
 	if (moved == NULL && source->log.name[0] != '\0')
@@ -290,8 +290,9 @@ int backup_match(struct copy *copy)
 	if (backup_each(copy, check_log) != CLOG_OK || check_cluster(copy) != CLOG_OK)
 		return CLOG_FAILED;
 	if (copy->unclean)
-		backup_gap_report(copy, "the backup may be missing records, logs and readers: the data on disk is "
-		                        "corrupt and there is no other member to repair it from");
+		backup_report(&copy->reports,
+		              "the backup may be missing records, logs and readers: the data on disk is "
+		              "corrupt and there is no other member to repair it from");
 	for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
 		if (backup_each(copy, steps[i]) != CLOG_OK)
 			return CLOG_FAILED;

@@ -4,11 +4,7 @@
  * gap. In a compacted log they join the kept records instead, so that it loses only the damaged keys. */
 #include "cmd/backup/backup_code.h"
 
-#include "base/error/error.h"
-#include "cmd/tool/progress.h"
-
 #include <inttypes.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -21,22 +17,10 @@ struct salvage {
 	struct clog_error *err;
 	uint32_t last_id;   /* the highest log id in use, in the state or in the packs */
 	uint32_t log_count; /* including companions */
-	int losses;
+	uint64_t losses;
 	struct service_log *target;      /* the log that receives the records being copied */
 	const struct service_log *owner; /* if `target` is a companion: the compacted log that it belongs to */
 };
-
-__attribute__((format(printf, 2, 3))) static void report(struct salvage *salvage, const char *format, ...)
-{
-	char text[CLOG_ERROR_TEXT_SIZE];
-	va_list arguments;
-	va_start(arguments, format);
-	(void)vsnprintf(text, sizeof text, format, arguments);
-	va_end(arguments);
-	progress_erase();
-	(void)fprintf(stderr, "clog: %s\n", text);
-	salvage->losses++;
-}
 
 static bool has_name(const struct backup_state *state, const char *name)
 {
@@ -95,10 +79,10 @@ static int save_fragment(struct salvage *salvage, const struct service_log *log,
 {
 	struct backup_state *const state = salvage->state;
 	if (salvage->log_count > SERVICE_LOGS_MAX) {
-		report(salvage,
-		       "records %" PRIu64 " to %" PRIu64
-		       " of the log '%s' were not restored: too many logs (at most %u); restore it with --log",
-		       span->offset, span->next_offset - 1, log->name, SERVICE_LOGS_MAX);
+		backup_report(&salvage->losses,
+		              "records %" PRIu64 " to %" PRIu64
+		              " of the log '%s' were not restored: too many logs (at most %u); restore it with --log",
+		              span->offset, span->next_offset - 1, log->name, SERVICE_LOGS_MAX);
 		return 0;
 	}
 	salvage->log_count++;
@@ -117,10 +101,10 @@ static int pass_holes(struct salvage *salvage, const struct service_log *log, bo
 {
 	int rc = 0;
 	for (struct log_span lost = *rest; rc == 0 && log_archive_lacks(salvage->fill->log, &lost); lost = *rest) {
-		report(salvage,
-		       "records %" PRIu64 " to %" PRIu64
-		       " of the log '%s' are lost: they are damaged or missing in the backup",
-		       lost.offset, lost.next_offset - 1, log->name);
+		backup_report(&salvage->losses,
+		              "records %" PRIu64 " to %" PRIu64
+		              " of the log '%s' are lost: they are damaged or missing in the backup",
+		              lost.offset, lost.next_offset - 1, log->name);
 		if (saves && rest->offset < lost.offset)
 			rc = save_fragment(salvage, log, &(struct log_span){rest->log, rest->offset, lost.offset});
 		rest->offset = lost.next_offset;
@@ -187,10 +171,11 @@ static int salvage_log(struct salvage *salvage, struct service_log *log, bool la
 	int rc = pass_holes(salvage, log, companion == NULL, &rest);
 	const bool has_holes = rest.offset > log->first_offset || log_archive_lacks(salvage->fill->log, &copies);
 	if (companion != NULL && has_holes)
-		report(salvage,
-		       "the compacted log '%s' has lost records, so keys may be missing or have older values, and "
-		       "deleted keys may be back",
-		       log->name);
+		backup_report(
+			&salvage->losses,
+			"the compacted log '%s' has lost records, so keys may be missing or have older values, and "
+			"deleted keys may be back",
+			log->name);
 	if (rc == 0 && companion != NULL && (has_holes || lacks_end)) {
 		rc = renew_companion(salvage, companion, log, rest.offset);
 		log->compacted = rest.offset - (lacks_end ? 0 : service_log_start(log));
@@ -233,18 +218,20 @@ int backup_salvage(struct backup_reader *reader, struct fill *fill, struct clog_
 	if (reader->state.size == 0 && !log_archive_first(fill->log, 0, &(struct log_span){0}))
 		return backup_fail(reader->path, -EBADMSG, err);
 	if (reader->state.size == 0)
-		report(&salvage, "the names of the logs, the readers and all settings are lost, and so is the access "
-		                 "list: set it again before clients can connect");
+		backup_report(&salvage.losses,
+		              "the names of the logs, the readers and all settings are lost, and so is the access "
+		              "list: set it again before clients can connect");
 	else if (reader->lacks_end)
-		report(&salvage,
-		       "the end of the stream is lost: every log may lack its latest records, and readers start over");
+		backup_report(
+			&salvage.losses,
+			"the end of the stream is lost: every log may lack its latest records, and readers start over");
 	else if (reader->lacks_slips)
-		report(&salvage, "a part of the list of waiting jobs is lost, so jobs may run early");
+		backup_report(&salvage.losses, "a part of the list of waiting jobs is lost, so jobs may run early");
 	int rc = salvage_logs(&salvage, reader->lacks_end);
 	if (rc == 0)
 		rc = fill_finish(fill, err);
 	if (rc != 0)
 		return rc;
 	rc = backup_state_revise(&reader->state);
-	return rc == 0 ? salvage.losses : backup_fail(reader->path, rc, err);
+	return rc == 0 ? (int)salvage.losses : backup_fail(reader->path, rc, err);
 }

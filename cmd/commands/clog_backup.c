@@ -47,8 +47,8 @@ static int begin(struct copy *copy)
 	const int status = settings_read(fetch->remote, save, copy, fetch->err);
 	/* Older members do not say that it is damage. */
 	if (fetch->err->code == -EUCLEAN || (fetch->err->code == -EHOSTUNREACH && copy->unclean)) {
-		backup_gap_report(copy, "the access list and the tokens were not backed up because their data is "
-		                        "corrupt; set them again after a restore");
+		backup_report(&copy->reports, "the access list and the tokens were not backed up because their data is "
+		                              "corrupt; set them again after a restore");
 		*fetch->err = (struct clog_error){0};
 		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 	}
