@@ -1,4 +1,4 @@
-/* caller: the facts about a process that the loop can read without a wait. */
+/* caller: the facts about a process that the event loop can read without blocking. */
 #include "base/observe/observe.h"
 #include "fs/caller/process.h"
 #include "fs/caveats.h"
@@ -18,10 +18,10 @@
 #include <unistd.h>
 
 #define PROCESS_GUESSES 256U
-#define GROUPS 64       /* that most users have fewer of */
-#define MEMBER_MS 1000U /* for which a process is trusted to stay in a group */
-/* Asking for the limit takes a tenth of clogd's time for a write. So a process without one is believed for a moment.
- * Only a shell may set one between two writes, which is a multiple of SHELL_LIMIT then. */
+#define GROUPS 64       /* supplementary groups that fit on the stack; most users have fewer */
+#define MEMBER_MS 1000U /* how long a process's membership in a group is cached */
+/* Reading a writer's file size limit takes a tenth of clogd's time for a write, so "no limit" is cached this long. Only
+ * a shell is likely to set a limit between two writes, and its limits are multiples of SHELL_LIMIT. */
 #define UNLIMITED_MS 100U
 #define SHELL_LIMIT 512U
 
@@ -33,7 +33,7 @@ struct exit_info {
 	int32_t status;
 };
 #define EXIT_INFO_GET _IOWR(0xFF, 11, struct exit_info)
-#define EXIT_INFO_STATUS 8U /* in the mask */
+#define EXIT_INFO_STATUS 8U /* the bit in exit_info.mask for the exit status */
 
 bool caller_is_hidden(pid_t caller)
 {
@@ -51,7 +51,7 @@ static bool has_thread(pid_t process, pid_t thread)
 
 pid_t caller_process(pid_t caller)
 {
-	/* Checking a guess is far faster than /proc, which a worker would have us read for every record. */
+	/* Cache each thread's process id: verifying it is far faster than reading /proc for each record of a worker. */
 	static _Thread_local pid_t guesses[PROCESS_GUESSES];
 	pid_t *const guess = &guesses[(size_t)caller % PROCESS_GUESSES];
 	struct process_status status;
@@ -83,18 +83,18 @@ bool caller_is_dying(pid_t caller)
 bool caller_is_exiting(pid_t caller)
 {
 	struct process_status status;
-	/* A process that ends loses its memory before its files. A thread of the kernel has none either, and only that
-	 * can ignore SIGKILL. */
+	/* An exiting process releases its memory before it closes its files. A kernel thread has no memory either, but
+	 * only kernel threads can ignore SIGKILL. */
 	return process_status(caller, &status) && !status.has_memory && (status.ignored & PROCESS_SIGNAL(SIGKILL)) == 0;
 }
 
-/* False if it is not known. */
+/* Reads the caller's soft limit on file size (ulimit -f). Returns false if it cannot be read. */
 static bool find_limit(pid_t caller, rlim_t *limit)
 {
 	static const char label[] = "\nMax file size";
 	struct rlimit both;
-	char text[512], *end; /* it is in the third line */
-	/* Faster, but only for root and the caller's own user. */
+	char text[512], *end; /* the limit is in the third line of /proc/PID/limits */
+	/* prlimit is faster than /proc, but works only if we are root or the caller's own user. */
 	if (prlimit(caller, RLIMIT_FSIZE, NULL, &both) == 0) {
 		*limit = both.rlim_cur;
 		return true;
@@ -149,8 +149,8 @@ static bool has_group(fuse_req_t req, gid_t group)
 	return is_in;
 }
 
-/* An open asks several times, and /proc is slow. The kernel's check of modes keeps out a caller that has left the group
- * meanwhile. One that is not in it may join it, and is looked up again. */
+/* Caches "yes", because one open checks several times and /proc is slow. If the caller leaves the group meanwhile, the
+ * kernel's own permission check stops it. "No" is not cached, since the caller may join the group. */
 bool caller_is_in_group(struct callers *callers, fuse_req_t req, gid_t group, uint64_t now_ms)
 {
 	const struct fuse_ctx *const ctx = fuse_req_ctx(req);

@@ -1,52 +1,50 @@
 /* guess: every conclusion that the mount draws about a caller, as functions of plain facts.
  *
- * They read nothing and keep nothing, so tables test them (tests/fs/caller/). caller.c and writers.c gather the facts.
- * A wrong guess may cost time or an extra record, but never rights, a stored value or the process. The cases that
- * cannot be decided are in the manual, in docs/reference/environments.md. */
+ * They are pure functions, so tables test them (tests/fs/caller/). caller.c and writers.c gather the facts. A wrong
+ * guess may cost time or an extra record, but never rights, a stored value or the process. The cases that cannot be
+ * decided are in the manual, in docs/reference/environments.md. */
 #ifndef CLOG_FS_CALLER_GUESS_H
 #define CLOG_FS_CALLER_GUESS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/* For facts that take the right to trace the process, or a recent kernel. */
+/* A fact that may be unknown, because reading it needs the right to trace the process, or a recent kernel. */
 enum guess_answer { GUESS_NO, GUESS_YES, GUESS_UNKNOWN };
 
 /* ---- Does this close(2) complete the file? ---- */
 
 enum guess_file {
 	GUESS_KEY,
-	GUESS_JOB,     /* each commit is a record of its own, so an extra one does harm */
-	GUESS_LIST,    /* acl */
-	GUESS_SETTING, /* a shell may keep it open, and expects each text to apply */
+	GUESS_JOB,     /* a job's file: each commit appends a record, so an extra commit does harm */
+	GUESS_LIST,    /* the access list, `acl` */
+	GUESS_SETTING, /* retention or delivery: a shell may keep it open, and expects each text to apply */
 };
 
 struct guess_close {
-	/* The file. */
 	enum guess_file file;
-	bool is_reopened;  /* it is open more than once, as through /dev/stdout */
-	bool is_written;   /* since it was opened */
-	bool is_exclusive; /* its program has asked for a condition */
-	bool is_in_place;  /* it has the condition that nobody else has written the key */
-	/* The caller. */
+	bool is_reopened;  /* the file is open more than once, as through /dev/stdout */
+	bool is_written;   /* the file has been written to since it was opened */
+	bool is_exclusive; /* the write is conditional, as after O_EXCL */
+	bool is_in_place;  /* the commit succeeds only if nobody else has written the key meanwhile */
 	bool is_opener;
-	bool writer_runs;    /* the last writer is another process, and it or one of its starters is still running */
-	bool is_foreign;     /* it is outside the mount's PID namespace, so only the next two facts are known */
-	bool has_all_writes; /* its table of descriptors has made all writes, and the first came before any close */
-	bool came_first;     /* that table made the first write or close, so it is probably the opener's */
-	bool is_shell;       /* needed only for keys and jobs */
-	bool has_closed;              /* a descriptor of this file, earlier */
-	bool has_same_command;        /* as at the open */
-	bool has_children;            /* needed only before the first write */
-	enum guess_answer has_file;   /* under another descriptor */
-	uint32_t descriptors;         /* that it has now; 0: unknown */
-	uint32_t descriptors_at_open; /* likewise */
+	bool writer_runs;           /* the last writer is not the opener, and it or one of its ancestors still runs */
+	bool is_foreign;            /* the caller is outside our PID namespace, so only the next two facts are known */
+	bool has_all_writes;        /* the caller's descriptor table made all writes, the first one before any close */
+	bool came_first;            /* the caller's descriptor table made the first write or close: likely the opener */
+	bool is_shell;              /* the caller is a shell; set only for keys and jobs */
+	bool has_closed;            /* the opener has closed a descriptor of this file before */
+	bool has_same_command;      /* the caller's command line is the same as at the open */
+	bool has_children;          /* the caller has child processes; set only before the first write */
+	enum guess_answer has_file; /* the caller still has the file open under another descriptor */
+	uint32_t descriptors;       /* number of descriptors that the caller has open now; 0: unknown */
+	uint32_t descriptors_at_open; /* number of descriptors that it had when it opened the file; 0: unknown */
 };
 
 enum guess_end {
-	GUESS_GOES_ON, /* or the program ignores errors, or has nothing to lose: the release commits */
+	GUESS_GOES_ON, /* not the last close, or its error would not matter: the kernel's final release commits */
 	GUESS_ENDS,
-	GUESS_MAY_END, /* the release commits, but this close must fail if that commit would be refused now */
+	GUESS_MAY_END, /* commit at the final release, but fail this close if that commit would be refused now */
 };
 
 enum guess_end guess_close(const struct guess_close *close);
@@ -55,17 +53,17 @@ enum guess_end guess_close(const struct guess_close *close);
 
 struct guess_kill {
 	bool is_opener;
-	bool is_writer;       /* the last one */
-	bool is_starter;      /* an ancestor of that writer */
-	bool had_threads;     /* it is a starter, and had several */
+	bool is_writer;       /* the killed process was the last to write to the file */
+	bool is_starter;      /* the killed process is an ancestor of the last writer */
+	bool had_threads;     /* the killed process is an ancestor of the last writer, and had several threads */
 	bool may_have_exited; /* the signal may be the one by which exit(3) ends the other threads of a process */
 };
 
 enum guess_harm {
 	GUESS_HARMLESS,
-	GUESS_ORPHANS,    /* if it leaves processes behind, their writes do not make the file whole */
-	GUESS_INTERRUPTS, /* the same, and the file is not whole unless somebody else carries on */
-	GUESS_SPOILS,     /* the file can never be whole */
+	GUESS_ORPHANS,    /* later writes by the killed process's orphans do not complete the file */
+	GUESS_INTERRUPTS, /* as GUESS_ORPHANS, and the file is incomplete unless another process writes on */
+	GUESS_SPOILS,     /* the file is incomplete for good, and must not be committed */
 };
 
 enum guess_harm guess_kill(const struct guess_kill *kill);
@@ -77,12 +75,12 @@ enum guess_harm guess_kill(const struct guess_kill *kill);
 
 struct guess_look {
 	bool is_foreign, opener_is_foreign;
-	bool echoes; /* it is a shell whose output is the file, before there is a record */
+	bool echoes; /* the caller is a shell whose stdout is the job file, which has no record yet */
 	bool is_opener;
-	bool surveys, lists; /* by its name: PROGRAM_SURVEYS, PROGRAM_LISTS */
+	bool surveys, lists; /* the caller is a tool like lsof (PROGRAM_SURVEYS), or like ls (PROGRAM_LISTS) */
 	enum guess_answer has_file;
-	bool supervises;  /* it is root, and the opener is not */
-	bool is_stranger; /* it is known to be no descendant of the opener */
+	bool supervises;  /* the caller is root, and the file's opener is not */
+	bool is_stranger; /* the caller is known not to be a descendant of the file's opener */
 };
 
 bool guess_only_looks(const struct guess_look *look);
@@ -91,30 +89,30 @@ bool guess_only_looks(const struct guess_look *look);
 
 struct guess_exit {
 	bool is_opener;
-	bool descends;        /* from the opener */
-	bool has_executed;    /* a program since its creation */
-	bool may_have_exited; /* as in struct guess_kill */
+	bool descends;        /* the exiting process descends from the one that opened the job file */
+	bool has_executed;    /* the process has called exec since it was forked */
+	bool may_have_exited; /* its fatal signal may only be exit(3) ending the process's other threads */
 	int status;           /* as wait(2) gives it; -1: unknown */
 };
 
-/* Whether a handler has run, though it may have read nothing. */
+/* Whether the exit shows that a job's handler has run, though it may have read nothing. */
 bool guess_has_handled(const struct guess_exit *end);
-/* Whether the attempt has failed. The status must be known. */
+/* Whether the exit means that this attempt at the job has failed. end->status must be known. */
 bool guess_has_failed(const struct guess_exit *end);
 
 /* ---- Is a caller that waits still there? ---- */
 
 struct guess_wait {
 	bool is_dying;   /* a fatal signal is pending */
-	bool is_exiting; /* it is past the point where signals reach it */
-	bool was_killed; /* that is why it exits */
-	bool is_unseen;  /* so the three facts above are unknown */
+	bool is_exiting; /* the caller is already exiting, so signals do not reach it */
+	bool was_killed; /* the caller is exiting because a signal killed it */
+	bool is_unseen;  /* /proc does not show the caller, so the three facts above are unknown */
 	bool is_signalled;
 	bool closes;     /* the request is a close(2), which may be part of an exit */
-	bool is_overdue; /* it has waited for the usual deadline */
+	bool is_overdue; /* the request has waited for FS_DEADLINE_MS or longer */
 };
 
-/* The error that ends the wait now, or 0. */
+/* Returns the error with which to abort a waiting request because its caller may be dying, or 0 to go on waiting. */
 int guess_wait(const struct guess_wait *wait);
 
 /* ---- Is it a shell? ---- */

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define TELL_MS 10000U /* between two events */
+#define TELL_MS 10000U /* minimum time between two caller_unknown events */
 
 struct inquiry {
-	struct wait wait; /* has a copy of the request, unless it only renews facts */
+	struct wait wait; /* holds a copy of the request; none if this only refreshes the facts about a caller */
 	uid_t user;
 	struct auth_wait name;
 	struct errand errand;
@@ -21,7 +21,7 @@ struct inquiry {
 
 /* ---- What a request needs ---- */
 
-/* The open file that a request comes by. False if there is none. */
+/* Sets file->fh to the open file that a raw FUSE request refers to. Returns false if it refers to none. */
 static bool find_file(const struct fuse_in_header *head, struct fuse_file_info *file)
 {
 	const struct fuse_getattr_in *const get = (const void *)(head + 1);
@@ -47,7 +47,7 @@ static bool find_file(const struct fuse_in_header *head, struct fuse_file_info *
 	}
 }
 
-/* Whose rights count: the opener's, or the caller's. */
+/* Returns the user whose rights apply to a request: the opener if it is on an open file, otherwise the caller. */
 static uid_t user_of(const struct fs *fs, const struct fuse_in_header *head)
 {
 	struct fuse_file_info file = {0};
@@ -65,8 +65,8 @@ const struct handle *inquiry_handle(const struct fs *fs, const struct fuse_in_he
 	return find_file(head, &file) ? handle_of(fs, &file) : NULL;
 }
 
-/* Whether serving the request takes facts that are not at hand. Every unlink needs them. For all other requests, the
- * node's row says so: every use of such a fact has its case there. */
+/* Whether the request must wait for a probe of its caller in /proc; also fills in *question. Every unlink needs to know
+ * the caller's program. For other requests, the `asks` operation of the node's kind decides. */
 static bool asks(struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
 	const struct file_ops *const ops = node_ops(fs, head->nodeid);
@@ -91,7 +91,7 @@ static void stop_awaiting_name(struct wait *wait);
 
 static const struct wait_type inquiry_wait = {.ending = WAIT_HURRIES, .due = stop_awaiting_name};
 
-/* head may be NULL. Returns NULL if the request cannot wait. */
+/* Begins a wait, with a copy of the request unless head is NULL. Returns NULL at a stop, or without memory. */
 static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum wait_pool pool)
 {
 	const size_t size = sizeof(struct inquiry) + (head != NULL ? head->len : 0);
@@ -163,7 +163,7 @@ static bool await_facts(struct fs *fs, const struct fuse_in_header *head, uid_t 
 	return false;
 }
 
-/* The wait for the name is over, and the request may need facts next. */
+/* Called when the wait for the user's name is over. Serves the request, or first probes its caller in /proc. */
 static void named(void *arg)
 {
 	struct inquiry *const inquiry = arg;
@@ -184,7 +184,7 @@ static uint64_t name_deadline(const struct wait *wait)
 	return wait->since_ms + (patience_ms != 0 ? MIN(patience_ms, FS_DEADLINE_MS) : FS_DEADLINE_MS);
 }
 
-/* Without the name the request is judged by its user's number alone. */
+/* Gives up on the user's name at the deadline, or at a stop. Access is then checked by the numeric uid alone. */
 static void stop_awaiting_name(struct wait *wait)
 {
 	struct inquiry *const inquiry = CONTAINER_OF(wait, struct inquiry, wait);

@@ -84,7 +84,7 @@ void movers_clear(struct fs *fs)
 	}
 }
 
-/* ---- From one process to the next ---- */
+/* ---- Hand-over to the next process ---- */
 
 int movers_save(struct fs *fs)
 {

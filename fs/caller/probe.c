@@ -14,14 +14,14 @@
 #define PATH_SIZE 64U
 #define STAT_SIZE 2048U
 #define STAT_FLAGS 9         /* the fields of /proc/PID/stat, counted from 1 */
-#define STAT_EXIT_CODE 52    /* shown as 0 to those who may not trace the process */
+#define STAT_EXIT_CODE 52    /* reads as 0 without the right to trace the process */
 #define FLAG_FORKED 0x40U    /* the kernel's PF_FORKNOEXEC */
 #define FLAG_SIGNALED 0x400U /* the kernel's PF_SIGNALED: a signal has ended this thread */
 #define AWAKE_TRIES 2000U
 #define AWAKE_PAUSE_US 1000U
-#define DESCRIPTORS_MAX 1024U /* of a process, that are searched for a file */
+#define DESCRIPTORS_MAX 1024U /* a search for an open file gives up after this many descriptors */
 
-/* Gives a field of stat after the second, which is a name and may contain anything. 0 if there is none. */
+/* Returns a numeric field of /proc/PID/stat, or 0 if it is missing. */
 static unsigned long read_stat(pid_t pid, int field)
 {
 	char text[STAT_SIZE];
@@ -29,7 +29,7 @@ static unsigned long read_stat(pid_t pid, int field)
 	return (unsigned long)parse_stat_field(text, field);
 }
 
-/* Only reads the link: to follow it would be a request to the mount. Returns 0 or a negative errno. */
+/* Reads a symbolic link in /proc/PID. Following it could send a request to our own mount. Returns 0 or -errno. */
 static int read_link(pid_t pid, const char *folder, const char *name, char target[static PATH_MAX])
 {
 	char path[PATH_SIZE];
@@ -60,8 +60,8 @@ static void find_exit(struct process_facts *facts)
 	const pid_t caller = facts->caller;
 	const bool may_trace = read_link(caller, "", "cwd", target) == 0;
 	const unsigned long flags = read_stat(caller_process(caller), STAT_FLAGS); /* of the main thread */
-	/* exit(3) ends all other threads by a signal, too. The main thread stays until the last has gone; if another
-	 * one has called exit, the flags err on the safe side. */
+	/* exit(3) also ends the other threads by a signal, so check the main thread too, which stays until the last has
+	 * gone. If another thread has called exit, this errs on the safe side and reports a kill. */
 	if (may_trace)
 		facts->exit_status = (int)read_stat(caller, STAT_EXIT_CODE);
 	else if (read_stat(caller, STAT_FLAGS) & flags & FLAG_SIGNALED)
@@ -70,7 +70,7 @@ static void find_exit(struct process_facts *facts)
 	facts->killed = facts->exit_status > 0 && (facts->exit_status & 0x7f) != 0;
 }
 
-/* Linux shows the inode number since 5.14. */
+/* Whether this descriptor of the caller has the question's inode open for writing. Needs Linux 5.14. */
 static enum guess_answer writes_to(const struct probe_question *question, const char *descriptor)
 {
 	char name[PATH_SIZE], text[256];
@@ -93,18 +93,18 @@ static enum guess_answer is_wanted(const struct probe_question *question, const 
 	char target[PATH_MAX];
 	const int rc = read_link(question->caller, "fd/", descriptor, target);
 	const char *const slash = strrchr(target, '/');
-	/* This spares the fdinfo of epoll and the like, where not even SIGKILL ends the wait. */
+	/* No path: skip epoll and the like, whose fdinfo can block so that not even SIGKILL ends the read. */
 	if (rc == -ENOENT || (rc == 0 && slash == NULL))
 		return GUESS_NO;
 	if (question->inode != 0)
 		return writes_to(question, descriptor);
 	if (slash == NULL)
 		return GUESS_UNKNOWN;
-	/* " (deleted)" may follow. */
+	/* Compare only a prefix: the kernel may append " (deleted)". */
 	return strncmp(slash + 1, question->name, strlen(question->name)) == 0 ? GUESS_YES : GUESS_NO;
 }
 
-/* Tests the caller's descriptors until one gives another answer than no. */
+/* Whether the caller has the file in question open. Tests its descriptors until one answers yes or unknown. */
 static enum guess_answer search(const struct probe_question *question)
 {
 	char path[PATH_SIZE];
@@ -121,7 +121,7 @@ static enum guess_answer search(const struct probe_question *question)
 	return answer;
 }
 
-/* Their number is the size of their folder, which all users may see. */
+/* Counts the caller's open descriptors. Their number is the size of /proc/PID/fd, which any user may stat. */
 static void count_descriptors(struct process_facts *facts)
 {
 	char path[PATH_SIZE], target[PATH_MAX];
@@ -152,13 +152,13 @@ static bool only_looks(long number, const unsigned long arguments[static 3])
 	return number == SYS_openat && (arguments[2] & O_EXCL) == 0;
 }
 
-/* The file has the call's number and its arguments. Reading it takes the right to trace the caller. */
+/* Classifies the caller's current system call from /proc/PID/syscall. That needs the right to trace the caller. */
 static void find_call(struct process_facts *facts)
 {
 	const pid_t caller = facts->caller;
 	char text[256], *at;
 	facts->has_call = true;
-	/* It has sent its request, but may not have gone to sleep yet. */
+	/* The file says "running" until the caller, which has sent its request, has gone to sleep. */
 	for (unsigned tries = 0; process_read(caller, "syscall", text, sizeof text) > 0 && text[0] == 'r'; tries++)
 		if (tries == AWAKE_TRIES || usleep(AWAKE_PAUSE_US) != 0)
 			return;
@@ -178,7 +178,7 @@ static int run(const void *data, size_t size, struct buffer *answer)
 	facts.has_start = question->start;
 	process_name(facts.caller, facts.name);
 	find_program(&facts);
-	/* Without a command line it may be in execve(2), and hold its lock until this probe has answered. */
+	/* A caller without a command line may be in execve(2), holding a lock that would block the reads below. */
 	if (facts.command == 0) {
 		if (caller_is_exiting(facts.caller))
 			find_exit(&facts);

@@ -1,4 +1,4 @@
-/* probe: reads the parts of /proc that may wait for their process. It runs as an errand, never on the loop.
+/* probe: reads the parts of /proc that may block on their process. It runs in a helper process, never on the loop.
  *
  *   cmdline              waits for the memory lock, which a thread holds during a fault in a mapped file
  *   fdinfo               for epoll's mutex, which a thread holds during a poll
@@ -12,7 +12,7 @@
 
 #define PROBE_DEADLINE_MS 5000U
 
-/* Its answer is a struct process_facts. */
+/* The kind of errand (work for a helper process) that answers a probe_question with a struct process_facts. */
 const struct errand_kind *probe_kind(void);
 
 #endif

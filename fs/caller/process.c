@@ -10,8 +10,8 @@
 
 #define PATH_SIZE 48u
 #define KNOWN_SETS 256U
-#define KNOWN_WAYS 8U  /* callers in a set */
-#define KNOWN_MS 1000U /* for which facts are trusted: an id may be given to another process */
+#define KNOWN_WAYS 8U  /* callers in each set of the cache */
+#define KNOWN_MS 1000U /* how long cached facts are trusted: a pid may be reused */
 
 static const char *path_of(pid_t pid, const char *name, char path[static PATH_SIZE])
 {
@@ -70,7 +70,7 @@ bool process_status(pid_t caller, struct process_status *status)
 
 static struct process_facts known[KNOWN_SETS][KNOWN_WAYS];
 
-/* The caller's place, or else the oldest of its set. */
+/* Returns the caller's slot in the cache of facts, or else the oldest slot of its set. */
 static struct process_facts *place_of(pid_t caller)
 {
 	struct process_facts *const set = known[(size_t)caller % KNOWN_SETS], *oldest = set;

@@ -1,4 +1,4 @@
-/* questions: answers from the facts of probes, and gathers the facts for guesses. */
+/* questions: answers questions about a caller from the cached results of probes, and gathers the facts for guess.c. */
 #include "fs/caller/process.h"
 
 bool caller_lacks_program(pid_t caller)
@@ -26,7 +26,7 @@ bool caller_only_looks(pid_t caller)
 	return process_facts(caller)->only_looks;
 }
 
-/* Facts from before the exit have a command. */
+/* An exiting process has no command line, so cached facts that have one date from before the exit. */
 enum guess_answer caller_was_killed_since(pid_t caller, uint64_t since_ms)
 {
 	const struct process_facts *const facts = process_facts(caller);

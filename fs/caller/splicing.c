@@ -7,16 +7,16 @@
 #include <linux/fuse.h>
 #include <sys/param.h>
 
-#define PAGED_SPLICE_MINOR 39U /* of FUSE's protocol, in Linux 6.6: 6.5 has the same as 6.4 */
-#define PIPE_PAGES 16U         /* unless the pipe was enlarged to another power of two */
+#define PAGED_SPLICE_MINOR 39U /* FUSE's minor version in Linux 6.6; 6.5 cannot be told from 6.4 */
+#define PIPE_PAGES 16U         /* a pipe's default size in pages; a larger pipe has another power of two */
 
-/* Whether a splice that may wait would look like read(2). */
+/* Whether a blocking splice(2) from this file would reach the mount looking like an ordinary read(2). */
 static bool is_disguised(const struct fs *fs, int flags)
 {
 	return !(flags & O_NONBLOCK) && ((flags & O_DIRECT) || handshake_minor(fs) < PAGED_SPLICE_MINOR);
 }
 
-/* After a refusal the caller goes on with read(2), so that answer serves only once. */
+/* A cached "it splices" is probed again, because a caller whose splice was refused falls back to read(2). */
 bool splicing_asks(const struct fs *fs, const struct fuse_read_in *read, struct probe_question *question)
 {
 	const pid_t caller = question->caller;
@@ -33,7 +33,7 @@ enum guess_answer splicing_is_call(const struct fs *fs, fuse_req_t req, const st
 	return caller != 0 ? process_facts(caller)->splices : GUESS_UNKNOWN;
 }
 
-/* The kernel asks for the pipe's free pages, and each answer takes whole pages. */
+/* A splice asks for as many bytes as its pipe has free pages, and each answer fills whole pages of the pipe. */
 size_t splicing_guess_pipe(struct splicing *reads, size_t page_size, size_t size, uint64_t position)
 {
 	const bool fills = size < reads->pipe_size && size % page_size == 0 && position >= reads->last_position &&

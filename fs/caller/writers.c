@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* The place of a process among the starters, or -1. */
+/* Returns the index of a process among the last writer's recorded ancestors, or -1. */
 static int place_of(const struct starters *starters, pid_t process)
 {
 	for (unsigned place = 0; place < WRITERS_STARTERS_MAX && starters->processes[place] != 0; place++)
@@ -36,7 +36,7 @@ static struct starters find_starters(pid_t opener, pid_t writer)
 	return found;
 }
 
-/* Where its files cannot be seen, a shell's close goes by its command, and it may have executed another script. */
+/* A shell whose open files /proc hides is probed anew: its close is judged by its command line, which exec changes. */
 bool writers_open_asks(pid_t caller, bool writes)
 {
 	if (!writes)
@@ -72,7 +72,7 @@ void writers_wrote(struct writers *writers, struct starters *starters, pid_t cal
 		return;
 	writers->writer = process;
 	*starters = find_starters(writers->opener, process);
-	/* The kernel gives orphans another parent only after the killed process has closed its files. */
+	/* Detect writes by orphans: the kernel reparents them only after the killed process has closed its files. */
 	if (killed != 0 && (!starters->reach_opener || place_of(starters, killed) >= 0)) {
 		starters->killed = killed;
 		starters->interrupted = true;
@@ -88,8 +88,8 @@ bool writers_close_asks(const struct writers *writers, pid_t caller)
 	const bool known = process_is_known(caller);
 	if (!caller_is_shell(caller))
 		return !writers->has_written;
-	/* Before a write, no probe can show that the close ends the file if the shell is known to redirect, or if its
-	 * files cannot be seen. */
+	/* Before the first write a probe is useless if the shell is known to be redirecting, or if /proc hides its open
+	 * files: it could not show that this close is the last. */
 	const struct process_facts *const facts = process_facts(caller);
 	return !known || writers->has_written ||
 	       (facts->shows_files != GUESS_NO && (!facts->duplicates || writers->opener_closed));
@@ -126,7 +126,7 @@ static bool writer_runs(const struct writers *writers, const struct starters *st
 	return caller_is_running(writers->writer);
 }
 
-/* Adds what /proc says of an opener that may have another descriptor of the file. */
+/* Adds to *close the facts from /proc about the file's opener, which may still have another descriptor of the file. */
 static void examine(const struct writers *writers, pid_t caller, struct guess_close *close)
 {
 	close->is_shell = close->is_written ? caller_is_shell(caller) : caller_acts_as_shell(caller);
@@ -134,7 +134,7 @@ static void examine(const struct writers *writers, pid_t caller, struct guess_cl
 		return;
 	const struct process_facts facts = *process_facts(caller);
 	close->has_file = facts.has_file;
-	/* Without a command line it exits, or it is in execve(2), where its descriptors must not be read. */
+	/* A caller without a command line is exiting, or is in execve(2), where reading its descriptors would block. */
 	if (facts.command == 0)
 		close->has_file = caller_is_exiting(caller) ? GUESS_NO : GUESS_YES;
 	close->has_same_command = facts.command == writers->command;
@@ -171,10 +171,10 @@ void writers_note_close(struct writers *writers, pid_t caller, uint64_t table)
 	writers->is_shared = writers->is_shared || !writers->has_written;
 }
 
-/* ---- From one process to the next ---- */
+/* ---- Hand-over to the next process ---- */
 
 struct saved {
-	uint32_t number; /* of the handle */
+	uint32_t number; /* the handle's index in fs->handles */
 	struct starters starters;
 };
 FORMAT(starters, 40, AT(processes, 0) && AT(killed, 32) && AT(threaded, 36) && AT(reach_opener, 37) &&
