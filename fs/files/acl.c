@@ -8,24 +8,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FOREIGN_MS 1000U /* for which callers outside the PID namespace, who all look alike, count as the remover */
+#define FOREIGN_MS 1000U /* how long any caller outside our PID namespace (all have pid 0) counts as the remover */
 #define RETRY_MS 1000U
 #define CLEANUP_REFUSED                                                                                                \
 	"the old access list stays, because this program's copy has failed; to remove the list, unlink the file again"
 
-/* The last removal. The next process gets it whole. */
+/* The last removal of the access list, with the list that was removed. A hand-over saves this struct as it is. */
 struct acl_removal {
-	uint64_t since_ms;  /* of the loop's clock: the removal, or the last try to restore the list */
-	uint64_t principal; /* of the remover (access_pack) */
+	uint64_t since_ms;  /* when the list was removed, or its restoration was last tried (loop's clock) */
+	uint64_t principal; /* the user who removed it, encoded by access_pack */
 	pid_t process;
-	uint32_t has_failed; /* a try to restore the list */
-	uint64_t size;       /* 0: there was no list */
+	uint32_t has_failed; /* an attempt to restore the list has failed */
+	uint64_t size;       /* bytes in `list`; 0: there was no list */
 	char list[];
 };
 FORMAT(acl_removal, 32, AT(since_ms, 0) && AT(principal, 8) && AT(process, 16) && AT(has_failed, 20) && AT(size, 24) &&
        AT(list, 32));
 
-/* A removed list on its way back, and the call that waits for it. */
+/* A command that restores a removed access list, and the open or write that waits for it. */
 struct restoration {
 	struct command command;
 	struct gate_caller caller;
@@ -41,7 +41,7 @@ static uint64_t age_ms(const struct fs *fs)
 
 static void review(struct timer *timer);
 
-/* Sets the time of the next try to restore the list, or at which the removal is forgotten. */
+/* Sets the timer for the next attempt to restore the list or, if none has failed, for forgetting the removal. */
 static void schedule(struct fs *fs)
 {
 	const struct acl_removal *const removal = fs->acl_removal;
@@ -65,7 +65,7 @@ void acl_note_copy(struct fs *fs, fuse_req_t req)
 		movers_add(fs, req, MOVER_COPIES_LIST, NULL);
 }
 
-/* Returns whether the caller was copying. */
+/* Deletes the note that the caller is copying a file onto `acl`. Returns whether there was one. */
 static bool end_copy(struct fs *fs, fuse_req_t req)
 {
 	struct mover *const copy = movers_next(fs, req, MOVER_COPIES_LIST, NULL);
@@ -81,7 +81,7 @@ void acl_note_set(struct fs *fs, fuse_req_t req)
 		end_copy(fs, req);
 }
 
-/* A second removal finds no list, and keeps the one that the first has found. */
+/* Saves the access list that is about to be removed. A second removal finds no list, and keeps the one saved before. */
 static int remember(struct fs *fs, fuse_req_t req)
 {
 	struct service_bytes list = text_list(fs);
@@ -123,8 +123,8 @@ bool acl_is_remover(const struct fs *fs, pid_t caller)
 	       age_ms(fs) < (caller != 0 ? ACL_REMEMBER_MS : FOREIGN_MS);
 }
 
-/* FUSE does not say what a lookup is for. O_EXCL needs ENOENT, but a remover may also read the file, and find it empty.
- * Where /proc does not tell which it is, the creation counts more: its failure would leave no list. */
+/* Whether a lookup of `acl` must fail for the process that has just removed it. Its O_EXCL needs ENOENT, but it may
+ * also just read the empty file. If /proc does not say which, assume O_EXCL: its failure would leave no list. */
 bool acl_is_gone(const struct fs *fs, fuse_req_t req)
 {
 	const pid_t caller = fuse_req_ctx(req)->pid;
@@ -221,7 +221,7 @@ static void review(struct timer *timer)
 	}
 }
 
-/* ---- From one process to the next ---- */
+/* ---- Hand-over to the next process ---- */
 
 int acl_save(struct fs *fs)
 {

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* A range has a head for each record, so more is fetched than a read takes; and enough for one who reads byte by
- * byte. */
+/* A fetched range has a header for each record, so fetch several times the size of the read. The minimum serves
+ * programs that read byte by byte. */
 #define FETCH_FACTOR 8u
 #define FETCH_SIZE_MIN (16u << 10)
-#define SEEK_SIZE_MAX (1u << 30) /* bytes that a read may begin past the last answer's start */
+#define SEEK_SIZE_MAX (1u << 30) /* a read may begin at most this many bytes past the start of the last answer */
 
 static struct keep_reader *place_of(const struct cursor *cursor)
 {
@@ -46,7 +46,7 @@ static void report_busy(struct cursor *cursor, bool busy)
 		service_hold_busy(cursor->handle->fs->service, &cursor->hold, busy);
 }
 
-/* Whether the program has an answer that it may read again. Until its next read the place must not change. */
+/* Whether the program may still seek back into the last answer. If so, the cursor must stay put until its next read. */
 static bool has_answer(const struct cursor *cursor)
 {
 	return cursor->handle->kept->answer_position != cursor->handle->kept->value;
@@ -56,7 +56,7 @@ static void hold_changed(struct service_hold *hold, void *arg)
 {
 	struct cursor *cursor = arg;
 	(void)hold;
-	report_handled(cursor); /* the process before this one may not have committed it */
+	report_handled(cursor); /* the previous clogd process may not have committed the acknowledgement */
 	cursor->changed(cursor->handle);
 }
 
@@ -99,7 +99,8 @@ static void acknowledge(struct cursor *cursor)
 	report_handled(cursor);
 }
 
-/* Acknowledges an earlier place, once more bytes have followed it than the pipe holds. */
+/* If reads may be splices: acknowledges an earlier offset once enough bytes have followed to push it out of the
+ * pipe. */
 static void acknowledge_drained(struct cursor *cursor, uint64_t position, size_t pipe_size)
 {
 	struct keep_reader *place = place_of(cursor);
@@ -138,8 +139,8 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position, size
 	} else if (position < kept->answer_position || position - kept->answer_position > SEEK_SIZE_MAX) {
 		return -ESPIPE;
 	} else {
-		/* Only the records' sizes tell which record has that byte, so cursor_answer acknowledges. The stores
-		 * are in an order that lets the next process repeat them after a crash. */
+		/* The program has sought. Only the records' sizes tell which record has this position, so cursor_answer
+		 * acknowledges later. The order of the stores lets the next process repeat them after a crash. */
 		if (!has_answer(cursor)) {
 			place->before = place->offset;
 			place->taken_before = place->taken;
@@ -166,13 +167,13 @@ bool cursor_poll(struct cursor *cursor, pid_t caller)
 {
 	if (!cursor->hold.held)
 		report_busy(cursor, false);
-	/* A poll does not say where the file stands. But a shell's `read -t 0` comes after it has taken one line of an
-	 * answer. */
+	/* A poll does not carry the file position. But a shell's `read -t 0` comes after it has used one line of the
+	 * last answer and sought back, so more lines are ready. */
 	return cursor->handle->type == &handle_seekable_reader && cursor->hold.held && has_answer(cursor) &&
 	       cursor->several_lines && caller_has_habit(caller, PROGRAM_SEEKS_BACK);
 }
 
-/* Passes over records that nobody gets. With none in hand they count as handled. */
+/* Skips records without delivering them. They count as acknowledged unless earlier ones are still unacknowledged. */
 static void skip_to(struct keep_reader *place, uint64_t offset)
 {
 	if (place->handled == place->offset)
@@ -180,8 +181,8 @@ static void skip_to(struct keep_reader *place, uint64_t offset)
 	place->offset = offset;
 }
 
-/* Follows a new grant, a trim, and the acknowledgements of workers. A record that is begun is finished first: else its
- * head would be joined to another record. */
+/* Moves the position after a new lease on the reader, a trim, or other workers' acknowledgements. A partly delivered
+ * record is finished first, or its beginning would be joined to another record. */
 static void catch_up(const struct cursor *cursor, struct keep_reader *place, const struct service_log *log)
 {
 	uint64_t end;
@@ -239,7 +240,7 @@ int cursor_fill(struct cursor *cursor, const struct service_read *read, int stat
 	struct keep_reader *place = place_of(cursor);
 	cursor_ready(cursor);
 	if (read->offset != place->offset)
-		return 0; /* it was moved meanwhile, or a trim has overtaken it */
+		return 0; /* the position has moved during the fetch, as by a trim: discard the result */
 	if (status == -ESTALE)
 		place->taken = 0;
 	if (status != 0 || read->data_size == 0)
@@ -253,8 +254,8 @@ int cursor_fill(struct cursor *cursor, const struct service_read *read, int stat
 	return 0;
 }
 
-/* After a seek or a skip: goes to the record that has the next byte, as far as the range reaches. Returns whether it
- * has moved. */
+/* After a seek or a skip, advances through the fetched records to the one that has the next byte to deliver. Returns
+ * whether it has moved. */
 static bool find_record(struct cursor *cursor, uint64_t request)
 {
 	const struct service_read range = {.data = cursor->range, .data_size = cursor->range_size};
@@ -281,8 +282,8 @@ static bool find_record(struct cursor *cursor, uint64_t request)
 	return true;
 }
 
-/* Copies whole records, or else one piece of a record, and moves the place and the position past them. Returns the
- * bytes. */
+/* Copies whole records, or else a piece of one, into `out`, and advances *place and *position past them. Returns the
+ * number of bytes copied. */
 static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, uint32_t *position, char *out,
                        uint32_t room)
 {
@@ -319,8 +320,8 @@ bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, u
 	}
 	if (find_record(cursor, request))
 		return false;
-	/* The kernel cuts a large read(2) into requests that are larger than any record, and sends the next if one is
-	 * filled. That one would acknowledge records that the program has not seen. */
+	/* Never fill a maximal request. The kernel splits a large read(2) into such requests, and sends the next if one
+	 * is filled. That next one would acknowledge records that the program has not seen. */
 	const uint32_t room = MIN(size, SERVICE_RECORD_SIZE_MAX);
 	char *out = malloc(MIN(room, cursor->range_size));
 	if (out == NULL) {

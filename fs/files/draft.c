@@ -1,11 +1,11 @@
 /* draft: acl, retention and delivery, which programs replace in pieces, and some by deleting the file first.
  *
- * An access list comes into force as a whole: at fsync(2), or when the process that opened the file closes it. Before
- * that each write is answered once its lines are found right and a majority can be reached, because few programs look
- * at what close(2) returns. draft_settings.c has the rules for a retention and a delivery.
+ * An access list takes effect as a whole: at fsync(2), or when the process that opened the file closes it. Before that
+ * each write is answered once its lines are valid and a majority can be reached, because few programs check the result
+ * of close(2). draft_settings.c has the rules for a retention and a delivery.
  *
- * mv, install, cp --remove-destination and tar delete the file and create it again. For them alone it is gone in
- * between: the old text stays in force until the new one is there. Unlike a key, it also stays if none comes, since
+ * mv, install, cp --remove-destination and tar delete the file and create it again. Only they see it missing in
+ * between: the old text stays in effect until the new one is there. Unlike a key, it also stays if none comes, since
  * the removal of a list would open the cluster to all. acl.h has the rules for other programs. */
 #include "fs/files/draft.h"
 
@@ -20,14 +20,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RECREATE_MS 10000u /* how long a file is gone for a process that has deleted it */
+#define RECREATE_MS 10000u /* how long a deleted file appears missing to the process that deleted it */
 #define NOT_RECREATED "this file cannot be deleted, only overwritten; its old content stays in effect"
 
 /* ---- Processes ---- */
 
 static pid_t caller(fuse_req_t req)
 {
-	return fuse_req_ctx(req)->pid; /* 0: of another namespace */
+	return fuse_req_ctx(req)->pid; /* 0: the caller is in another PID namespace */
 }
 
 static const char *name_of(const struct fs *fs, uint64_t node, char path[static FS_PATH_SIZE])
@@ -38,8 +38,8 @@ static const char *name_of(const struct fs *fs, uint64_t node, char path[static 
 	return path;
 }
 
-/* Refuses a caller that /proc hides: nothing would show that it was killed halfway, or that it deletes the file only to
- * create it again. */
+/* Refuses a caller that /proc hides, and then returns true. We could not tell whether it was killed halfway through a
+ * text, or deletes the file only to create it again. */
 static bool refuses_hidden(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
 	char path[FS_PATH_SIZE];
@@ -131,7 +131,7 @@ static void finish(struct handle *handle)
 	buffer_finish(&draft->text);
 }
 
-/* What the next process gets, with both texts after it. */
+/* An open draft as a hand-over saves it. The text shown to readers follows, and then the written text. */
 struct saved {
 	uint64_t shown_size;
 	int32_t opener, writer;
@@ -172,7 +172,7 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 	size -= sizeof saved;
 	if (saved.shown_size > size)
 		return -EPROTO;
-	draft->writers.opener = caller_process(saved.opener); /* an earlier version saves threads */
+	draft->writers.opener = caller_process(saved.opener); /* an earlier version saves thread ids */
 	draft->writers.writer = caller_process(saved.writer);
 	draft->writers.is_shared = true;
 	draft->spoiled = saved.spoiled != 0;
@@ -193,7 +193,8 @@ static struct draft *draft_of(const struct fs *fs, const struct fuse_file_info *
 	return handle->kept->type == HANDLE_DRAFT ? (struct draft *)handle : NULL;
 }
 
-/* Returns NULL when the request is answered: there is no draft. */
+/* Creates the handle for an open to write. If that fails or status is an error, answers the request and returns
+ * NULL. */
 static struct draft *create(struct fs *fs, const struct write *call, struct fuse_file_info *file, int status)
 {
 	fuse_req_t req = call->req;
@@ -221,7 +222,7 @@ static struct draft *create(struct fs *fs, const struct write *call, struct fuse
 	return draft;
 }
 
-/* Goes on with a call, after a removed list is back if it has to be. */
+/* Calls resume(): at once, or after restoring the access list if the call is on `acl` and has just removed it. */
 static void begin(struct fs *fs, const struct write *call, acl_resume_cb resume)
 {
 	if (node_kind(call->node) != NODE_ACL || !acl_restore_before(fs, call, resume))
@@ -320,8 +321,8 @@ static int add_to_list(struct draft *draft, const struct write *write)
 	return rc;
 }
 
-/* A list's first write, or a close that tries it. It is answered when a trim to 0 has been committed, which changes
- * nothing, and which needs the same rights and the same majority. */
+/* The first write of an access list, or a close that may be the last. Its answer waits for a trim to offset 0, which
+ * changes nothing but needs the same rights and the same majority as setting the list. */
 struct writing {
 	struct command command;
 	struct draft *draft;
@@ -371,7 +372,7 @@ static void write_list(struct fs *fs, const struct write *write, int status)
 	if (rc != 0)
 		reply_error(write->req, rc);
 	else if (draft->text.size > write->size)
-		reply_written(write->req, write->size); /* the first piece has found a majority */
+		reply_written(write->req, write->size); /* the first write has already checked the majority */
 	else
 		answer_later(fs, draft, write);
 }
@@ -400,13 +401,13 @@ static void spoil_killed(struct draft *draft)
 		draft_refuse(draft, draft->text.size, WRITERS_KILLED);
 }
 
-/* Whether what was written, and is not in force, is the whole text now. */
+/* Decides whether this close, fsync or release completes the written text, so that it should be applied now. */
 static enum guess_end judge(struct draft *draft, pid_t pid, uint64_t table, enum draft_end end)
 {
 	struct starters *const starters = &draft->handle.starters;
 	const struct guess_close close = {.file = node_kind(draft->handle.kept->node) == NODE_ACL ? GUESS_LIST
 	                                                                                          : GUESS_SETTING};
-	/* Gathered lines must not be dropped for a doubt: their program may have ended well. */
+	/* Do not drop collected lines if it is unclear whether their writer was killed: it may have exited normally. */
 	const bool gathers = draft->handle.kept->value & DRAFT_GATHERS;
 	if (end == DRAFT_CLOSED && !draft->spoiled && writers_closed(&draft->writers, starters, pid, gathers))
 		spoil_killed(draft);
@@ -463,7 +464,7 @@ void draft_end(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file,
 	if (draft != NULL && draft->lost) {
 		if (draft->refusal == 0)
 			draft_refuse(draft, 0, "clogd crashed while the file was being written");
-		draft->refusal = -EIO; /* also for the next close: this one may be a child's */
+		draft->refusal = -EIO; /* fail later closes too: this one may come from a child process */
 		reply_error(req, -EIO);
 		return;
 	}

@@ -1,12 +1,12 @@
-/* draft_settings: what is written to retention and delivery. A text applies as a whole or not at all.
+/* draft_settings: handles writes to retention and delivery. A text applies as a whole or not at all.
  *
- * A program that has opened the file itself chooses its writes. Each of them sets all that was written since the file
- * was opened, or with O_APPEND changes the settings that it names. Only a retention's line without an end may go on,
- * and waits for the close.
+ * A program that has opened the file itself controls the size of its writes. Each write applies everything written
+ * since the file was opened, or with O_APPEND changes the settings that it names. Only an unfinished line of a
+ * retention may continue, and waits for the close.
  *
- * A shell does not choose: bash's printf writes line by line, and so may any program whose output is redirected. Such
- * lines are *gathered*, and apply at the close (caller/writers.h). A shell ignores the error of a close, so each write
- * tries the text so far (admin_try). After a refusal nothing of the text applies.
+ * A shell has no such control: bash's printf writes line by line, and so may any program whose output is redirected.
+ * Such lines are *gathered*, and apply at the close (caller/writers.h). A shell ignores the error of a close, so each
+ * write makes a dry run of the text so far (admin_try). After a refusal nothing of the text applies.
  *
  * A loop may keep the file open and write a new text from time to time. So gathered lines also apply when no more have
  * come for a while, and a line that repeats a setting ends the gathering for good. */
@@ -17,7 +17,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-/* About 2 s. Ticks are counted, because a time would also pass while this process is paused and a line waits for it. */
+/* About 2 s without a write. Counted in ticks: a clock would also run while clogd is paused with a line queued. */
 #define QUIET_TICKS 40U
 #define TEXT_SIZE_MAX (ADMIN_TEXT_SIZE - 1)
 
@@ -31,7 +31,7 @@ static bool is_pending(const struct draft *draft)
 	return draft->handle.kept->dirty && !draft->spoiled;
 }
 
-/* Whether there is a text that needs no further write. */
+/* Whether the draft has an unapplied, valid text that is complete without a further write. */
 static bool may_apply(const struct draft *draft)
 {
 	return is_pending(draft) && (ends_line(draft) || node_kind(draft->handle.kept->node) != NODE_RETENTION);
@@ -49,7 +49,7 @@ bool draft_settings_line_goes_on(const struct write *write)
 	return node_kind(write->node) == NODE_RETENTION && write->data[write->size - 1] != '\n';
 }
 
-/* Stands for the whole text in a request. */
+/* Builds a struct write that represents the draft's whole text, for the functions of admin.c. */
 static struct write whole_of(const struct draft *draft, fuse_req_t req, size_t write_size)
 {
 	return (struct write){
@@ -115,7 +115,8 @@ static void applied_earlier(struct handle *handle, fuse_req_t req, size_t size, 
 	handle_destroy(handle);
 }
 
-/* The write is valid only by itself, and follows gathered lines of that size. It replaces them, unless it appends. */
+/* Handles a write that is valid alone but not after the earlier_size collected bytes. It replaces them, or with
+ * O_APPEND is applied after them. From now on each write is a separate text. */
 static void separate(struct draft *draft, const struct write *write, size_t earlier_size)
 {
 	struct keep_file *const kept = draft->handle.kept;
@@ -133,7 +134,7 @@ static void separate(struct draft *draft, const struct write *write, size_t earl
 	}
 }
 
-/* Answers and returns true if a gathered text cannot take the write, whatever it says. */
+/* Refuses the write, and returns true, if an earlier line was refused or the collected text would get too long. */
 static bool refuses(struct draft *draft, const struct write *write)
 {
 	static_assert(TEXT_SIZE_MAX == 511, "a sentence names it");
@@ -143,7 +144,7 @@ static bool refuses(struct draft *draft, const struct write *write)
 	             draft->spoiled ? "not applied because an earlier line of the settings was refused"
 	                            : "the settings are too long (at most 511 bytes)");
 	draft->spoiled = true;
-	reply_error(write->req, draft->refusal != 0 ? draft->refusal : -EINVAL); /* bash reports only the last one */
+	reply_error(write->req, draft->refusal != 0 ? draft->refusal : -EINVAL); /* bash reports the last error */
 	return true;
 }
 
@@ -158,7 +159,7 @@ void draft_settings_write(struct draft *draft, const struct write *write)
 		draft_settings_await_pause(draft);
 	if (gathered && refuses(draft, write))
 		return;
-	/* A line that was added is done with. To set it again would undo what others have changed since. */
+	/* With O_APPEND, drop lines that were already applied: repeating them would undo other users' later changes. */
 	if (draft->spoiled || ((kept->value & O_APPEND) && !kept->dirty && ends_line(draft)))
 		forget(draft);
 	const size_t gathered_size = gathered && may_apply(draft) ? draft->text.size : 0;
@@ -168,7 +169,7 @@ void draft_settings_write(struct draft *draft, const struct write *write)
 		return;
 	}
 	if (!right) {
-		/* The piece alone, as a program writes it that keeps the file open. */
+		/* Try this write alone: a program that keeps the file open sends a new text each time. */
 		draft->text.size = 0;
 		right = extends(draft, write);
 	}
@@ -182,7 +183,7 @@ void draft_settings_write(struct draft *draft, const struct write *write)
 		admin_write(fs, write, draft->text.data, draft->text.size);
 	} else {
 		draft->text.size = 0;
-		admin_write(fs, write, write->data, write->size); /* refuses it, and says why */
+		admin_write(fs, write, write->data, write->size); /* refuses the invalid text, and reports why */
 	}
 }
 
@@ -196,7 +197,7 @@ void draft_settings_opener_closed(struct draft *draft)
 		draft->handle.kept->value |= DRAFT_REDIRECTED;
 }
 
-/* Whether a pause ends the draft's text. */
+/* Whether the draft has collected lines that must be applied or discarded once their writer pauses. */
 static bool awaits_pause(const struct draft *draft)
 {
 	return (draft->handle.kept->value & DRAFT_GATHERS) && !draft->lost && (draft->spoiled || may_apply(draft));

@@ -1,8 +1,8 @@
 /* due: a name in due/ is a due time, and each write to it appends a record with that time.
  *
  * No lookup finds such a name. So every open(2) with O_CREAT arrives as a creation, which brings the name and gets a
- * node of its own. The open file keeps the time, and nothing else has to. Its handle is that of an empty text, which
- * 0.4.0 takes over and refuses all writes to: it would append them without their time. */
+ * node of its own. The open file keeps the time, so no table is needed. It has the handle type of an empty text, so
+ * that 0.4.0 refuses its writes after a hand-over instead of appending them without their time. */
 #include "fs/private.h"
 
 #include "base/clock/clock.h"
@@ -19,7 +19,7 @@ static struct service_due due_of(const struct handle *handle)
 	return (struct service_due){.absolute = handle->kept->dirty != 0, .ns = handle->kept->value};
 }
 
-/* Returns NULL when the request is answered. */
+/* Creates a handle that stores the due time. On failure the request has been answered, and it returns NULL. */
 static struct handle *create(fuse_req_t req, uint64_t node, struct service_due due, struct fuse_file_info *file)
 {
 	struct handle *const handle = handle_create(req, &handle_newer_text, node, access_caller(req));
@@ -66,8 +66,8 @@ void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name
 		handle_destroy(handle);
 }
 
-/* Gives the time of the node's open files. False if there is none, or the count in the ids has come round and files
- * with different times share the node. */
+/* Finds the due time of the node's open files. Returns false if none is open, or if the counter of node ids has wrapped
+ * around and files with different times share the node. */
 static bool find_due(const struct fs *fs, uint64_t node, struct service_due *due)
 {
 	bool found = false;

@@ -1,5 +1,5 @@
-/* holders, failing, waiting and locks: a line for each process that has a reader's record or the whole reader, for each
- * record that has failed or waits, or for each lock on a log's keys, as the leader knows at the opening. */
+/* holders, failing, waiting and locks: files with a line for each process that holds a reader or one of its records,
+ * each record that has failed or waits, or each lock on a log's keys. The leader is asked at the open. */
 #include "fs/files/readers.h"
 
 #include "fs/locks/locks.h"
@@ -55,7 +55,7 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	size_t size = 0;
 	if (req == NULL)
 		return;
-	/* An older leader cannot tell, and a copy of the folder must not fail during an upgrade. */
+	/* An older leader lacks this query. Succeed anyway, so that copying the folder works during an upgrade. */
 	if (status != 0 && status != -EPROTONOSUPPORT) {
 		reply_error(req, status == -EIDRM ? -ESTALE : status);
 		return;
@@ -92,7 +92,7 @@ static struct service_command question_for(const struct fs *fs, uint64_t node)
 	return command;
 }
 
-/* Only a compacted log has locks in the cluster. */
+/* Only a compacted log has cluster-wide locks, so the `locks` file of any other log needs no leader. */
 static bool needs_leader(const struct fs *fs, uint64_t node)
 {
 	struct service_log log;

@@ -7,19 +7,19 @@
 #include <sys/param.h>
 
 #define BUCKET_BITS 10U
-/* After a question for attributes, reads of pages come from read(2). The kernel's trust begins a little later. */
+/* For this long after a getattr by read(2), page reads are taken for read(2) and not for mmap. Twice the cache time. */
 #define READING_MS (UINT64_C(2000) * PARTS_TRUST_S)
 
-/* What the next process gets of a file, before the bytes of its copy. */
+/* The state of a tracked file. A hand-over saves it, followed by the bytes of the file's copy. */
 struct state {
 	uint64_t node;
-	uint64_t reading_ms; /* of the loop's clock: until when its opener counts as using read(2) */
-	uint64_t idle_ms;    /* likewise: when it is copied without a fault; 0: never */
+	uint64_t reading_ms; /* until then its opener counts as using read(2), not mmap (loop's clock) */
+	uint64_t idle_ms;    /* when to copy the file even without a page fault (loop's clock); 0: never */
 	uint32_t opens;
-	uint32_t opener;     /* the process that has opened it last */
-	uint32_t size;       /* 0: it may grow, or is not known */
-	uint32_t begin, end; /* positions of the bytes that the copy has */
-	uint32_t copy_size;  /* size, or 0 without a copy */
+	uint32_t opener;     /* the process that opened the file last */
+	uint32_t size;       /* the file's size; 0: it may still grow, or is unknown */
+	uint32_t begin, end; /* the range of file positions that the copy holds */
+	uint32_t copy_size;  /* bytes allocated for the copy: `size`, or 0 if there is no copy */
 };
 FORMAT(state, 48, AT(node, 0) && AT(reading_ms, 8) && AT(idle_ms, 16) && AT(opens, 24) && AT(opener, 28) &&
        AT(size, 32) && AT(begin, 36) && AT(end, 40) && AT(copy_size, 44));
@@ -30,19 +30,19 @@ struct mapped_file {
 	char *copy;
 	bool filling;
 	struct fs *fs;
-	struct timer idle; /* set to state.idle_ms */
+	struct timer idle; /* fires at state.idle_ms, and starts the copy */
 };
 
 struct mapped {
 	LIST_HEAD(mapped_bucket, mapped_file) buckets[1U << BUCKET_BITS];
 	uint32_t count;
-	size_t size; /* of all copies */
+	size_t size; /* total bytes of all copies */
 };
 
-/* A copy under way. It finds its file anew at each step, since that may be closed meanwhile. */
+/* A copy of a part in progress. Each step looks the file up again, because it may have been closed meanwhile. */
 struct filling {
 	struct service_read read;
-	struct wait wait; /* has the read that waits for the copy, if any */
+	struct wait wait; /* holds the kernel's read request that waits for the copy, if any */
 	struct settle settle;
 };
 
@@ -61,7 +61,7 @@ static struct mapped_file *find(const struct fs *fs, uint64_t node)
 	return file;
 }
 
-/* Notes a file that is open once. NULL: there is no room. */
+/* Starts tracking a file, with an open count of 1. Returns NULL if the table is full, or there is no memory. */
 static struct mapped_file *create(struct fs *fs, uint64_t node)
 {
 	if (fs->mapped == NULL)
@@ -84,7 +84,7 @@ static struct mapped_file *find_or_create(struct fs *fs, uint64_t node)
 	return file != NULL ? file : create(fs, node);
 }
 
-/* Gives the file an empty copy, unless it has one. False: there is no room. */
+/* Allocates the buffer for the file's copy, unless it has one. Returns false if its size is unknown or does not fit. */
 static bool reserve(struct mapped *mapped, struct mapped_file *file)
 {
 	if (file->copy != NULL || file->state.size == 0 || file->state.size > MAPPED_SIZE_MAX - mapped->size)
@@ -127,7 +127,7 @@ static void visit_all(struct fs *fs, void (*visit)(struct fs *fs, struct mapped_
 
 /* ---- Copying a part ---- */
 
-/* Sets up the read of the next piece. False: there is none. */
+/* Sets up *read for the next piece of the file's copy. Returns false if nothing more can be copied. */
 static bool next_piece(struct fs *fs, struct mapped_file *file, struct service_read *read)
 {
 	struct service_log log;
@@ -135,7 +135,7 @@ static bool next_piece(struct fs *fs, struct mapped_file *file, struct service_r
 		return false;
 	struct state *const state = &file->state;
 	const uint64_t base = node_log_number(&fs->keep, state->node);
-	/* After a trim, what is left is still worth saving from the next one. */
+	/* If a trim has removed the part's beginning, copy the rest: the next trim could remove that too. */
 	const uint64_t position = state->begin == state->end ? MAX(base, log.stream_begin) - base : state->end;
 	if (position >= state->size || base + position < log.stream_begin || !reserve(fs->mapped, file))
 		return false;
@@ -148,7 +148,7 @@ static bool next_piece(struct fs *fs, struct mapped_file *file, struct service_r
 	return true;
 }
 
-/* Takes the service's answer. Returns whether the copy has grown. */
+/* Adds the data that the service has read to the file's copy. Returns whether the copy has grown. */
 static bool take_piece(struct filling *filling)
 {
 	struct fs *const fs = filling->wait.fs;
@@ -171,7 +171,7 @@ static void serve(struct fs *fs, fuse_req_t req, const struct settle *settle)
 		settle->again(fs, req, settle);
 }
 
-/* After a failure the copy keeps what it has, and the next fault tries again. */
+/* Ends a copy and serves the waiting read. A failed copy keeps its bytes, and the next page fault tries again. */
 static void end_filling(struct filling *filling)
 {
 	struct fs *const fs = filling->wait.fs;
@@ -208,7 +208,7 @@ static void piece_answered(struct service_read *read, void *arg)
 		end_filling(arg);
 }
 
-/* Completes the copy, and then serves the request, which may be NULL. False: there is nothing to do. */
+/* Copies the rest of the file, and then serves req, which may be NULL. Returns false if it has started nothing. */
 static bool start_filling(struct fs *fs, struct mapped_file *file, fuse_req_t req, const struct settle *settle)
 {
 	const bool due = !file->filling && file->state.end < file->state.size;
@@ -253,7 +253,7 @@ void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node)
 		file = create(fs, node);
 	if (file == NULL || node_kind(node) != NODE_PART)
 		return;
-	/* The kernel forgets the attributes, so the opener's first read(2) asks for them. */
+	/* Expire the cached attributes, so that a read(2), unlike a page fault, reveals itself by a getattr. */
 	fuse_lowlevel_notify_inval_inode(fs->session, node, -1, 0);
 	file->state.opener = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	file->state.reading_ms = 0;
@@ -317,7 +317,7 @@ void mapped_read(struct fs *fs, fuse_req_t req, const struct settle *settle)
 		serve(fs, req, settle);
 }
 
-/* ---- From one process to the next ---- */
+/* ---- Hand-over to the next process ---- */
 
 static void save_file(struct fs *fs, struct mapped_file *file, void *arg)
 {
@@ -340,7 +340,7 @@ void mapped_save(struct fs *fs)
 			.dirty = KEEP_MAPPED, .rest = place, .rest_size = fs->keep.head->end - place};
 }
 
-/* Returns the bytes that the file has taken there; 0 if it cannot be read. */
+/* Restores one file from the hand-over state at `place`. Returns the bytes that it occupies there, or 0 on failure. */
 static uint64_t load_file(struct fs *fs, uint64_t place)
 {
 	struct state state;

@@ -7,44 +7,44 @@
  * The kernel does not report mmap(2). But read(2) asks for the attributes of a part first (parts.h), and a fault does
  * not. So a finished part is copied
  *
- *   - at a read of pages without that question, which waits for the copy. sendfile(2) looks the same;
+ *   - at a read of pages without a getattr before it; that read waits for the copy. sendfile(2) looks the same;
  *   - if its opener has not used read(2) for MAPPED_IDLE_MS: it may be at work on pages that the kernel had cached.
  *
  * A record is always fetched whole, so it is kept if the kernel asks for less.
  *
- * Copies survive a hand-over but not a crash. A file that was opened unseen is noted at its next read. Where there is
- * no copy, the pages that the log still has are read from there (parts.c). */
+ * Copies survive a hand-over but not a crash. A file that this process did not see opened is tracked from its next
+ * read. Where there is no copy, the pages that the log still has are read from there (parts.c). */
 #ifndef CLOG_FS_FILES_MAPPED_H
 #define CLOG_FS_FILES_MAPPED_H
 
 #include "fs/private.h"
 
-#define MAPPED_SIZE_MAX (68U << 20) /* bytes of a mount's copies: four of the largest parts. Past it none is made */
-#define MAPPED_FILES_MAX 65536U     /* files that are noted; further ones get no copy */
+#define MAPPED_SIZE_MAX (68U << 20) /* total bytes of a mount's copies: four of the largest parts */
+#define MAPPED_FILES_MAX 65536U     /* limit on tracked files; further ones get no copy */
 #define MAPPED_IDLE_MS 100U
 
-/* Takes up what the previous process has saved. Before any request is served. */
+/* Restores the copies that the previous process has saved. Call it before any request is served. */
 void mapped_start(struct fs *fs);
-/* Adds all to what the next process gets. If that fails, it goes on without copies. */
+/* Saves all copies for the next process. If that fails, the next process runs without them. */
 void mapped_save(struct fs *fs);
-/* Frees everything. Only while the service has nothing to answer. */
+/* Frees all copies. No read of the service may be in progress. */
 void mapped_finish(struct fs *fs);
-/* Copies the parts whose openers are idle, without waiting for MAPPED_IDLE_MS. */
+/* Starts at once the copies that would begin after MAPPED_IDLE_MS. Call it before a command that may trim a log. */
 void mapped_hurry(struct fs *fs);
 
-/* The caller opens a part or a record, before the answer. Each call has one of mapped_close, which takes any node. */
+/* Call mapped_open before answering an open of a part or a record, and mapped_close at the release of any node. */
 void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node);
 void mapped_close(struct fs *fs, uint64_t node);
 /* Notes the size of a part, or 0 for one that may still grow. */
 void mapped_note_size(struct fs *fs, uint64_t node, uint64_t size);
-/* Notes that the caller uses read(2) or lseek(2) on a part. */
+/* Notes that the caller uses read(2) or lseek(2) on a part, which suggests that it has not mapped the file. */
 void mapped_note_reader(struct fs *fs, fuse_req_t req, uint64_t node);
-/* Offers the value of a record, which is copied. */
+/* Keeps a copy of a record's value until its file is closed, if there is room. */
 void mapped_keep_record(struct fs *fs, uint64_t node, const void *value, uint32_t size);
 
-/* Answers a read from the copy. False if that does not have the bytes. */
+/* Answers a read from the file's copy. Returns false, without an answer, if the copy lacks some of the bytes. */
 bool mapped_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);
-/* Serves a read of a part's pages: copies the part if that is due, and answers from the copy or calls again(). */
+/* Serves a page read of a part. Copies the part if it seems mapped; answers from the copy or calls settle->again(). */
 void mapped_read(struct fs *fs, fuse_req_t req, const struct settle *settle);
 
 #endif

@@ -8,28 +8,28 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define PARTS_MAX (1u << 24) /* of a log: 256 TiB. Past it -EOVERFLOW */
+#define PARTS_MAX (1u << 24) /* limit on the parts of a log, 256 TiB in all; beyond it -EOVERFLOW */
 
-/* What is known of a part, to find where it ends by age. */
+/* Cached facts about a part (a rotated file of the stream), to find where its age limit ends it. */
 struct aged {
-	uint64_t position, time_ns; /* of its first byte */
-	struct parts_border next;   /* position 0: not known yet */
+	uint64_t position, time_ns; /* stream position and time of the part's first byte */
+	struct parts_border next;   /* where the next part begins by age; position 0: not known yet */
 };
 
-/* The borders of a log's parts from first on. Position 0: not known yet. */
+/* A cache of where a log's parts begin, from part number `first` on. A border with position 0 is not known yet. */
 struct parts_table {
 	uint32_t log;
 	uint64_t first, count;
 	struct parts_ages {
 		uint64_t span_ns;
-		struct parts_border end; /* of the log, with the time of its last byte */
-		struct aged *parts;      /* by position */
+		struct parts_border end; /* the log's end, with the time of its last record */
+		struct aged *parts;      /* sorted by position */
 		size_t count;
 	} ages;
 	struct parts_border borders[];
 };
 
-/* What the service is asked for: a numbered border; the time of the log's end, or of a part; a border by age. */
+/* Queries to the service: a numbered part's start; the time of the log's end, or of a part; a part's end by age. */
 enum question { BORDER, END_TIME, PART_TIME, AGE_BORDER };
 
 struct locating {
@@ -51,7 +51,7 @@ static struct parts_border *entry_of(const struct fs *fs, uint32_t log, uint64_t
 	return &table->borders[part - table->first];
 }
 
-/* Makes the log's table cover its parts, and forgets those that are trimmed. */
+/* Resizes the log's cache of borders to cover all its current parts, and drops the entries of trimmed ones. */
 static int cover(const struct parts_query *query)
 {
 	struct fs *fs = query->fs;
@@ -100,7 +100,6 @@ static struct parts_ages *ages_of(const struct fs *fs, uint32_t log)
 	return table != NULL && table->log == log ? &table->ages : NULL;
 }
 
-/* The index of the first known part at or after a position. */
 static size_t aged_from(const struct parts_ages *ages, uint64_t position)
 {
 	return SEARCH_FIRST(i, 0, ages->count, ages->parts[i].position >= position);
@@ -141,7 +140,7 @@ static int note(struct fs *fs, const struct locating *locating)
 	struct aged *aged = aged_at(ages, read->position);
 	if (locating->question == END_TIME && read->position >= ages->end.position)
 		ages->end = (struct parts_border){found.offset + 1, read->position + 1, found.time_ns};
-	/* After a clock has leapt back, the record found may lie before the part: then that ends by size alone. */
+	/* If the clock has jumped back, the record found may precede the part. The part then ends by size alone. */
 	if (locating->question == AGE_BORDER && aged != NULL)
 		aged->next = (struct parts_border){.offset = found.offset,
 		                                   .position = found.position > aged->position ? found.position
@@ -150,7 +149,6 @@ static int note(struct fs *fs, const struct locating *locating)
 	return locating->question == PART_TIME && aged == NULL ? add_aged(ages, read->position, found.time_ns) : 0;
 }
 
-/* Notes the answer, and ends the read. */
 static int take_answer(struct fs *fs, struct locating *locating)
 {
 	const int status = locating->read.status != 0 ? locating->read.status : note(fs, locating);
@@ -179,7 +177,8 @@ static void located(struct service_read *read, void *arg)
 	free(locating);
 }
 
-/* Asks about the record at a position; for AGE_BORDER about the first one from a time on. False as of parts_border. */
+/* Asks the service for the record at a position or, for AGE_BORDER, the first one from time_ns on, and caches it.
+ * Returns false if the query has failed, or must wait and is then repeated. */
 static bool ask(const struct parts_query *query, enum question question, uint64_t position, uint64_t time_ns)
 {
 	struct fs *fs = query->fs;
@@ -227,7 +226,7 @@ bool parts_border(const struct parts_query *query, uint64_t part, struct parts_b
 	return true;
 }
 
-/* Moves on to the next part if the record at the position reaches into it, and so begins it. */
+/* Increments *part if the record at `position` crosses into the next part, and so is that part's first record. */
 static bool pass_border(const struct parts_query *query, uint64_t position, uint64_t *part)
 {
 	struct parts_border next;
@@ -259,9 +258,9 @@ bool parts_next(const struct parts_query *query, uint64_t position, struct parts
 	return true;
 }
 
-/* Where parts end by age, the last one must not grow past a record whose time is not known, and a client may know a
- * log's end before that time. So it is asked for. A request that has waited goes by the answer: the log may never stop
- * growing. */
+/* If parts end by age, limits the query to records whose time is known: a network client may learn the log's end before
+ * its time, so ask for that. A request that has already waited uses that answer even if the log has grown since, or it
+ * might wait for ever. Returns false if the query has failed or must wait. */
 static bool date_end(struct parts_query *query)
 {
 	struct service_log *log = &query->log;
@@ -323,7 +322,7 @@ static bool is_finished(const struct parts_query *query, uint64_t node, const st
 	return node_log_number(&query->fs->keep, node) + (uint64_t)attr->st_size < query->log.stream_end;
 }
 
-/* Gives the attributes of a part. False as of parts_border. */
+/* Fills in the attributes of a part. Returns false if the request has been refused, or waits and is served again. */
 static bool describe(const struct parts_query *query, uint64_t node, struct stat *attr)
 {
 	const uint64_t begin = node_log_number(&query->fs->keep, node);
@@ -343,7 +342,7 @@ static bool describe(const struct parts_query *query, uint64_t node, struct stat
 	return true;
 }
 
-/* Gives the last part that begins at or below an offset, or else the first. False as of parts_border. */
+/* Finds the last part that begins at or below an offset, or else the first. False: it has failed or must wait. */
 static bool find_part(const struct parts_query *query, uint64_t offset, struct parts_border *border)
 {
 	struct parts_border next, end;
@@ -419,7 +418,7 @@ static void stat_for_read(struct fs *fs, fuse_req_t req, const struct settle *se
 	if (is_finished(&query, settle->node, &attr))
 		reply_attr_for(req, settle->node, &attr, PARTS_TRUST_S);
 	else
-		tree_part_attr(fs, req, settle->node); /* which refreshes */
+		tree_part_attr(fs, req, settle->node); /* the last part may have grown, so ask the leader first */
 }
 
 void parts_attr_for_read(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
@@ -447,7 +446,7 @@ void parts_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_i
 	open_part(fs, req, &(struct settle){.again = open_part, .node = node, .file = *file});
 }
 
-/* Gives the size that reads of a part stop at. False as of parts_border.
+/* Sets *size to the position at which reads of a part stop. Returns false if the query has failed or must wait.
  *
  * A part that a trim has cut is stale, but a mapping needs the pages that are left. The kernel asks for none past the
  * size that it knows, and the part has ended no later than what is now the first one by size. */

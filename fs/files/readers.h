@@ -8,15 +8,15 @@
 /* Answers a lookup or a mkdir with a reader's folder. */
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);
 
-/* These ask the leader first, since another member may just have changed the readers. Without an answer, what this
- * member knows stands. readers_open goes on with then(); at once if the node is neither readers/ nor in it. */
+/* These ask the leader first, since another member may just have changed the readers. Without an answer they use the
+ * local state. readers_open then calls then(), and does so at once for a node outside readers/. */
 void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name);
 typedef void (*readers_open_cb)(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file, readers_open_cb then);
 
 /* Opens holders, failing, waiting or a log's locks, which only the leader knows: -EHOSTUNREACH without one. */
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-/* Answers a write to skip or wake, once its records are skipped or woken. */
+/* Handles a write of offsets to a reader's `skip` or `wake`, and answers it once those records are skipped or woken. */
 void skip_write(struct fs *fs, const struct write *write);
 
 #endif

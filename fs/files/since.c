@@ -1,4 +1,4 @@
-/* since: a name in since/ is a point in time, and stands for the stream from there on. */
+/* since: a name in since/ is a point in time, and its file is the stream from that time on. */
 #include "fs/private.h"
 
 #include "base/clock/clock.h"
@@ -14,7 +14,6 @@ struct seeking {
 	struct wait wait;
 };
 
-/* Answers the lookup, and ends the read. */
 static void answer(struct fs *fs, fuse_req_t req, struct service_read *read)
 {
 	uint64_t node;
@@ -62,7 +61,7 @@ void since_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *na
 {
 	struct settle settle = {.again = seek, .node = folder};
 	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
-	/* Not EINVAL: programs look for .git and the like in every folder. */
+	/* ENOENT and not EINVAL for an invalid time: programs look for .git and the like in every folder. */
 	if (service_parse_when(name, strlen(name), now_ns, &settle.time_ns, NULL) != 0) {
 		reply_error(req, -ENOENT);
 		return;

@@ -13,9 +13,9 @@
 #include <stdlib.h>
 
 #define ALLOWED "up to 4096 decimal offsets, separated by white space"
-#define REFUSED UINT64_MAX /* as keep_file.value, which is otherwise the cut of skip_text_parse */
+#define REFUSED UINT64_MAX /* in keep_file.value: a write was refused. Other values are skip_text_parse's *cut */
 
-/* A write, while its offsets are skipped or woken. */
+/* A write to `skip` or `wake` in progress: one command runs for each of its offsets. */
 struct skipping {
 	struct gate_caller caller;
 	uint64_t node;

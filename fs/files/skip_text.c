@@ -5,10 +5,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#define BUFFER_UNIT 512U /* programs' buffers are multiples of it */
+#define BUFFER_UNIT 512U /* the sizes of programs' output buffers are multiples of this */
 
-/* Returns the count of bytes that separate offsets at a place: a blank, a comma before a blank, or a comment. A comma
- * or a comment that a buffer cuts is none, because the digits after it would be taken for an offset. */
+/* Returns the length of the separator at text[at], or 0: a blank, a comma before a blank, or a # comment. A comma or
+ * comment that may continue in the next write does not count, since digits there would be taken for an offset. */
 static size_t separator_size(const char *text, size_t size, size_t at)
 {
 	const bool whole = size % BUFFER_UNIT != 0;

@@ -10,7 +10,7 @@ static bool has_flaw(struct service *service, const struct service_command *mean
 	return service_change_flaw(service, meant, sentence) != NULL;
 }
 
-/* It takes the same rights, level and room. */
+/* Returns a command that changes no setting, but needs the same rights, cluster level and disk space as `meant`. */
 static struct service_command empty_change(struct service *service, const struct service_command *meant)
 {
 	struct service_state state;
@@ -25,8 +25,8 @@ static struct service_command empty_change(struct service *service, const struct
 		.kind = SERVICE_DELIVERY, .log = meant->log, .reader = meant->reader, .kept = SERVICE_DELIVERY_ALL};
 }
 
-/* Settings must fit the readers, and a client knows those only once it has asked. The question also takes a majority,
- * which an empty trim does only in a cluster that has never had a reader or a second log. */
+/* Settings are checked against the log's readers, which a network client must fetch first. That query also needs a
+ * majority, which an empty trim needs only in a cluster that has never had a reader or a second log. */
 struct service_command stand_in_first(struct service *service, const struct service_command *meant)
 {
 	struct service_state state;
@@ -39,7 +39,7 @@ struct service_command stand_in_first(struct service *service, const struct serv
 int stand_in_next(struct service *service, const struct service_command *meant, struct service_command *step,
                   int status)
 {
-	/* The server of a clog mount may be too old to keep settings, and yet take the text. */
+	/* The server behind `clog mount` may be too old for our no-op change of a delivery, yet accept the real one. */
 	if (status == -EPROTONOSUPPORT && step->kept != 0 && meant->kept == 0 &&
 	    service_command_level(meant) == SERVICE_QUEUE_LEVEL)
 		status = 0;

@@ -1,4 +1,4 @@
-/* stand_in: commands that change no setting, and fail where a change of a retention or a delivery would. */
+/* stand_in: a dry run of a change of retention or delivery, by commands that change no setting but fail alike. */
 #ifndef CLOG_FS_FILES_STAND_IN_H
 #define CLOG_FS_FILES_STAND_IN_H
 
@@ -6,10 +6,10 @@
 
 enum { STAND_IN_GOES_ON = 1 };
 
-/* The first command to give in place of the one that is meant. It may raise the cluster's level, as that one would. */
+/* Returns the first command of a dry run of `meant`. It may raise the cluster's format level, as `meant` would. */
 struct service_command stand_in_first(struct service *service, const struct service_command *meant);
-/* *step has ended with that status. Returns the outcome to expect of the command that is meant; or STAND_IN_GOES_ON,
- * and *step is the next command to give. */
+/* Call when the dry run's command *step has ended with `status`. Returns the outcome to expect of `meant`, or
+ * STAND_IN_GOES_ON after setting *step to the next command to run. */
 int stand_in_next(struct service *service, const struct service_command *meant, struct service_command *step,
                   int status);
 

@@ -1,17 +1,17 @@
-/* Each open stream is a keep_file marked KEEP_STREAM, and fs->streams lists their numbers. One more, without a node,
- * says since when the mount has noted its opens. */
+/* Each open stream has a keep_file slot tagged KEEP_STREAM, and fs->streams lists their numbers. One more slot, without
+ * a node, stores since when the mount has been tracking opens. */
 #include "fs/files/stream_inode.h"
 
 #include <fcntl.h>
 
-#define TAG UINT32_C(0xffe00000) /* plus the entry's number, in place of a group */
+#define TAG UINT32_C(0xffe00000) /* a duplicate handle is made unique by TAG plus its slot's number as the gid */
 
 static struct keep_file *entry_at(const struct fs *fs, uint32_t index)
 {
 	return &fs->keep.files[fs->streams[index]];
 }
 
-/* Gives the index in fs->streams; fs->stream_count if there is none. */
+/* Returns the index of an open stream in fs->streams, or fs->stream_count if it is not there. */
 static uint32_t find(const struct fs *fs, uint64_t node, uint64_t handle)
 {
 	uint32_t index = 0;
@@ -39,7 +39,7 @@ void stream_inode_start(struct fs *fs)
 		fs->keep.files[number] = (struct keep_file){.dirty = KEEP_STREAM, .value = fs->streams_since};
 }
 
-/* Whether the caller's process has opened the entry, in the node's log. */
+/* Whether this open stream belongs to the caller's process, and to the same log as `node`. */
 static bool is_of(const struct fs *fs, const struct keep_file *entry, fuse_req_t req, pid_t pid, uint64_t node)
 {
 	/* Processes outside our PID namespace all have the id 0. Only their users tell them apart. */
@@ -47,7 +47,7 @@ static bool is_of(const struct fs *fs, const struct keep_file *entry, fuse_req_t
 	       (pid != 0 || access_unpack(entry->opener).uid == fuse_req_ctx(req)->uid);
 }
 
-/* The file whose number the process keeps, or NULL. */
+/* Returns the open stream of this log that the process follows, and whose inode number it keeps seeing; or NULL. */
 static const struct keep_stream *find_followed(const struct fs *fs, fuse_req_t req, pid_t pid, uint64_t node)
 {
 	const struct keep_stream *reading = NULL;
@@ -69,14 +69,14 @@ uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node)
 	const struct keep_stream *const followed = find_followed(fs, req, caller_process(fuse_req_ctx(req)->pid), node);
 	if (followed != NULL)
 		return followed->inode;
-	/* It may have opened the stream under a version that noted nothing, and showed one number for good. */
+	/* An older process may have opened it under a clogd that tracked no opens and never changed the inode. */
 	const uint64_t started = fs->streams_since != 0 ? caller_start_ticks(fuse_req_ctx(req)->pid) : 0;
 	const bool older = started != 0 && started <= fs->streams_since;
 	return node_log_ino(keep, older ? node_in(node_log(keep, node), NODE_STREAM, 0) : node);
 }
 
-/* The kernel asks for fstat(2) as it does for stat(2). But a call by path looks the name up first, and nearly every
- * program calls fstat once after an open. So each lookup and each open accounts for one question. */
+/* Detects a follower by its repeated fstat(2), which arrives as a getattr just like stat(2). Each lookup and each open
+ * explains one getattr: stat looks the name up first, and most programs call fstat once after an open. */
 static void note_question(struct keep_file *entry, uint64_t node, bool announces)
 {
 	struct keep_stream *const stream = &entry->stream;

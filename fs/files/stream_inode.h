@@ -17,37 +17,37 @@
 
 #include "fs/private.h"
 
-/* What the use of an open stream has shown. Other versions use these numbers. */
+/* What the reads of an open stream suggest about its program. A hand-over saves these numbers. */
 enum stream_use {
-	/* Each read(2), if any, has continued the last one, and none has ended at the size that the process was told:
-	 * it may be a follower that has not caught up yet. Also a file that 0.4.0 has opened. It keeps the number. */
+	/* Read sequentially, if at all, and never just up to the reported size: it may be a follower that has not
+	 * caught up. Also a file that 0.4.0 has opened. The process keeps seeing the same inode number. */
 	STREAM_READING,
-	/* It was read in another way. Or it is unread and has O_NONBLOCK, with which servers open whatever a client
-	 * names: they may have answered only questions about its size. */
+	/* Probably cached by a server: it was not read sequentially, or is unread and has O_NONBLOCK, with which
+	 * servers open any file that a client names, perhaps only to learn its size. */
 	STREAM_HELD,
-	/* The process has looked for more: it has read past the end, or repeated fstat(2). It keeps the number. */
+	/* The process waits for more: it has read past the end, or repeated fstat(2). Its inode number stays. */
 	STREAM_FOLLOWED,
-	/* The process has seen a newer number, or has read trimmed bytes. That is final. */
+	/* The process has seen a newer inode number, or has read trimmed bytes. This state is final. */
 	STREAM_REPLACED,
 };
 
-/* Takes up what the previous process has kept. Before any request is served. */
+/* Restores the open streams that the previous process has tracked. Call it before any request is served. */
 void stream_inode_start(struct fs *fs);
 
-/* The st_ino of a stream's node for the caller of a request. */
+/* Returns the inode number (st_ino) that the request's caller should see for a stream's node. */
 uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node);
 
-/* Sets st_ino in the answer to a lookup, or else to a question for attributes, and notes the request. */
+/* Sets attr->st_ino for the answer to a lookup or, if `lookup` is false, a getattr. Also records the request. */
 void stream_inode_show(struct fs *fs, fuse_req_t req, uint64_t node, bool lookup, struct stat *attr);
 /* Notes a read of size bytes from a position in the file. Does nothing for a part or a file in since/. */
 void stream_inode_read(struct fs *fs, const struct service_log *log, uint64_t node, uint64_t position, size_t size,
                        const struct fuse_file_info *file);
 
-/* Notes that the caller opens the node, and returns the handle for the kernel. Nothing is noted of a part or a file in
- * since/, nor past STREAM_OPENS_MAX: then the process sees the number change. */
+/* Tracks an open of the node, and returns the file handle for the kernel. Parts, files in since/ and opens beyond
+ * STREAM_OPENS_MAX are not tracked: their process sees the inode number change at a trim. */
 uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int flags);
 void stream_inode_close(struct fs *fs, uint64_t node, uint64_t handle);
-/* Who has opened the file with that handle. Also for other files whose handle is an access_pack. */
+/* Returns the user who opened the file with that handle. Also works for other files whose handle is an access_pack. */
 struct auth_principal stream_inode_opener(const struct fs *fs, uint64_t node, uint64_t handle);
 
 #endif

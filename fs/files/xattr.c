@@ -14,14 +14,14 @@
 #define NULL_VALUE "user.clog.null"
 #define NEWLINE "user.clog.newline"
 #define HEADER "user.clog.header"
-#define ESCAPED_MAX 224 /* bytes of a header's name within an extended attribute's */
+#define ESCAPED_MAX 224 /* limit on the bytes of an escaped header name within an xattr's name */
 #define ENTRIES_MAX (4 + 2 * SERVICE_HEADERS_MAX)
 
 static_assert(sizeof HEADER "." + ESCAPED_MAX + sizeof ";64;null" <= XATTR_NAME_MAX, "every name fits");
 static_assert((ENTRIES_MAX + 4) * (XATTR_NAME_MAX + 1) <= XATTR_LIST_MAX, "every list fits");
 static_assert(SERVICE_ATTRIBUTES_SIZE_MAX <= XATTR_SIZE_MAX, "every value fits");
 
-/* All extended attributes of a record, in the order of the listing. The values borrow from the encoding. */
+/* All extended attributes of a record, in listing order. The values point into the record's encoded attributes. */
 struct entries {
 	unsigned count;
 	char time[SERVICE_TIME_TEXT_SIZE];
@@ -38,7 +38,7 @@ static void add(struct entries *entries, const char *name, const char *suffix, s
 	entry->value = value;
 }
 
-/* How many of the headers up to this one have its name. */
+/* Counts the headers up to and including headers[index] that have its name. */
 static unsigned occurrence(const struct service_header *headers, uint32_t index)
 {
 	const struct service_bytes name = headers[index].name;
@@ -48,7 +48,7 @@ static unsigned occurrence(const struct service_header *headers, uint32_t index)
 	return count;
 }
 
-/* An escaped name has no semicolon, so no header's name can pass for another's suffix. */
+/* Adds a record's header as an xattr. Escaping removes semicolons, so no header's name can imitate a ";" suffix. */
 static void add_header(struct entries *entries, const struct service_header *headers, uint32_t index)
 {
 	char name[XATTR_NAME_MAX + 1], escaped[ESCAPED_MAX + 1];

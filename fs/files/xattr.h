@@ -5,11 +5,11 @@
 
 #include "fs/private.h"
 
-/* Whether some record may have an extended attribute of this name. Other names need no read. */
+/* Whether any record could have an extended attribute of this name. If not, the record need not be read. */
 bool xattr_is_possible(const char *name);
-/* Answers getxattr(2) from encoded attributes. size: the caller's room. */
+/* Answers getxattr(2) from a record's encoded attributes. `size` is that of the caller's buffer. */
 void xattr_reply(fuse_req_t req, struct service_bytes attributes, const char *name, size_t size);
-/* Answers listxattr(2) with the file's own names, each with its NUL, and then those of the attributes. */
+/* Answers listxattr(2) with the NUL-terminated names in `own`, followed by those from the record's attributes. */
 void xattr_reply_list(fuse_req_t req, struct service_bytes own, struct service_bytes attributes, size_t size);
 
 #endif
