@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ANSWERS_MAX 256u /* in one system call */
+#define ANSWERS_MAX 256u /* answers sent by one system call */
 
 struct answer {
 	struct fuse_out_header head;
@@ -15,10 +15,10 @@ struct answer {
 };
 
 struct answers {
-	uv_idle_t idle; /* active while there are answers */
-	struct wait wait; /* lasts while there are answers */
+	uv_idle_t idle;   /* active while answers are queued; sends them in the loop's next turn */
+	struct wait wait; /* delays a stop or a hand-over while answers are queued */
 	struct io_uring ring;
-	bool failed; /* the ring is never entered again */
+	bool failed; /* a submission has failed, so the ring is not used again */
 	unsigned count;
 	struct answer answers[ANSWERS_MAX];
 };
@@ -49,7 +49,7 @@ void answers_close(struct fs *fs)
 	fs->batch = NULL;
 }
 
-/* Returns whether the kernel has got all answers. */
+/* Sends the queued answers through io_uring. Returns whether the kernel has received all of them. */
 static bool submit(struct answers *batch, int device)
 {
 	for (unsigned i = 0; i < batch->count; i++) {
@@ -68,7 +68,7 @@ static bool submit(struct answers *batch, int device)
 		while (rc == -EINTR);
 		if (rc != 0)
 			return false;
-		taken += result->res > 0 || result->res == -ENOENT; /* nobody waits for it any more */
+		taken += result->res > 0 || result->res == -ENOENT; /* ENOENT: the request is gone */
 		io_uring_cqe_seen(&batch->ring, result);
 	}
 	return taken == batch->count;
@@ -81,7 +81,7 @@ static void flush(uv_idle_t *idle)
 	const int device = fuse_session_fd(fs->session);
 	const bool alone = batch->count == 1;
 	batch->failed = !alone && !submit(batch, device);
-	/* The kernel refuses an answer that it has had already with ENOENT. */
+	/* Fall back to write(2). Repeating an answer is safe: the kernel refuses a duplicate with ENOENT. */
 	for (unsigned i = 0; (alone || batch->failed) && i < batch->count; i++)
 		if (write(device, &batch->answers[i], sizeof batch->answers[i]) < 0 && errno == ENODEV)
 			break;
@@ -93,7 +93,7 @@ static void flush(uv_idle_t *idle)
 bool answers_add(struct fs *fs, const struct iovec *pieces, int count)
 {
 	struct answers *batch = fs->batch;
-	/* A lone writer does not wait for the end of the turn. */
+	/* With no other request in progress there is nothing to batch, so the answer goes out at once. */
 	if (batch == NULL || batch->failed || (batch->count == 0 && waits_are_idle(fs)))
 		return false;
 	struct answer *answer = &batch->answers[batch->count];

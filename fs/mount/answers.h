@@ -1,15 +1,15 @@
-/* answers: those to writes, gathered over a turn of the loop and sent by one system call of io_uring. Where the kernel
- * has no io_uring, forbids it or fails at it, each answer is a write(2). Nothing of this outlives the process. */
+/* answers: collects the answers to writes during a turn of the loop, and sends them with one io_uring call. If the
+ * kernel lacks io_uring, forbids it or fails, each answer is a write(2). A hand-over saves none of this. */
 #ifndef CLOG_FS_MOUNT_ANSWERS_H
 #define CLOG_FS_MOUNT_ANSWERS_H
 
 #include "fs/private.h"
 
-/* Sets fs->batch, or leaves it NULL where there is no ring. */
+/* Sets up fs->batch, or leaves it NULL if io_uring is not available. */
 void answers_open(struct fs *fs);
-/* When nothing waits any more. */
+/* Frees fs->batch. No answer may still be queued. */
 void answers_close(struct fs *fs);
-/* Takes an answer to a write, which counts as waiting until it is sent. False: the caller sends it. */
+/* Queues the answer to a write; a stop waits until it is sent. Returns false if the caller must send it itself. */
 bool answers_add(struct fs *fs, const struct iovec *pieces, int count);
 
 #endif

@@ -29,7 +29,7 @@
 /* Since Linux 6.9 the kernel can be asked to send all unanswered requests again. Older headers lack the number. */
 #define NOTIFY_RESEND 7
 
-/* What libfuse said last: its calls fail without an errno. */
+/* The last message that libfuse has logged. Our errors quote it, because libfuse's calls fail without an errno. */
 static char complaint[256];
 
 __attribute__((format(printf, 2, 0))) static void log_line(enum fuse_log_level level, const char *format, va_list args)
@@ -48,11 +48,11 @@ static ssize_t receive(int fd, void *buffer, size_t size, void *userdata)
 	return read(fd, buffer, size);
 }
 
-/* Sends an answer of libfuse's. The first one is kept. */
+/* libfuse's hook for writing to /dev/fuse. Batches answers to writes, and captures the answer to FUSE_INIT. */
 static ssize_t send_answer(int fd, struct iovec *pieces, int count, void *userdata)
 {
 	struct fs *const fs = userdata;
-	/* A notice may come from another thread. */
+	/* A notification (unique == 0) may come from another thread, so it must bypass the batch. */
 	if (((const struct fuse_out_header *)pieces[0].iov_base)->unique == 0 && fs->first_answer == NULL)
 		return writev(fd, pieces, count);
 	if (fs->answers_write && answers_add(fs, pieces, count))
@@ -118,7 +118,7 @@ static int mount_session(struct fs *fs, const struct fs_options *options, struct
 	return rc != 0 ? clog_error_set(err, rc, "/dev/fuse: %s", strerror(-rc)) : 0;
 }
 
-/* What the next process must know of the folder and the mount. */
+/* Records the mount's folder and options in the state that is handed over to the next process. */
 static int note_mount(struct fs *fs, const struct fs_options *options)
 {
 	struct keep_head *const head = fs->keep.head;
@@ -177,25 +177,25 @@ int connection_make(struct fs *fs, const struct fs_options *options, struct clog
 void connection_end(struct fs *fs)
 {
 	struct pollfd device = {.fd = fuse_session_fd(fs->session)};
-	/* libfuse unmounts by path, where another process may have mounted by now. It leaves the path alone if its
-	 * device has no connection, so it gets such a device. */
+	/* libfuse unmounts by path, where another process may have mounted since we detached. It skips that if its
+	 * descriptor has no connection, so swap in a fresh /dev/fuse. */
 	const int blank = fs->folder.detached ? open("/dev/fuse", O_RDWR | O_CLOEXEC) : -1;
 	if (blank >= 0) {
 		dup3(blank, device.fd, O_CLOEXEC);
 		close(blank);
 	}
-	/* libfuse takes off what it has mounted, and the kernel tells of a mount that is gone. */
+	/* libfuse does not unmount an inherited mount, so we do, unless poll shows that it is gone already. */
 	const bool taken = fs->taken && poll(&device, 1, 0) == 0;
 	if (taken && geteuid() == 0)
 		mounts_take_off(fs->folder.path);
 	fuse_session_unmount(fs->session);
 	fuse_session_destroy(fs->session);
-	/* fusermount3 asks the mount, which must not wait for an answer of this thread. */
+	/* Without root, unmount after closing the device: fusermount3 queries the mount, which we could not answer. */
 	if (taken && geteuid() != 0)
 		mounts_take_off(fs->folder.path);
 }
 
-/* ---- From one process to the next ---- */
+/* ---- Hand-over to the next process ---- */
 
 static const struct handle_type *const handle_types[] = {&handle_append,
                                                          &handle_lines,
@@ -221,14 +221,14 @@ static int take_session(struct fs *fs, const struct fs_options *options)
 	return rc != 0 ? rc : handshake_repeat(fs);
 }
 
-/* After a crash the kernel must send again what the dead process has read, or its callers would wait for ever. */
+/* After a crash, asks the kernel to resend the requests that the dead process had read, or their callers would hang. */
 static int ask_again(int device)
 {
 	const struct fuse_out_header resend = {.len = sizeof resend, .error = NOTIFY_RESEND};
 	return write(device, &resend, sizeof resend) == (ssize_t)sizeof resend ? 0 : -EPROTO;
 }
 
-/* Frees all but the descriptors, which are the caller's. */
+/* Undoes a failed take-over of a mount. Frees everything except the inherited descriptors, which the caller owns. */
 static void give_back(struct fs *fs)
 {
 	locks_clear(fs);
@@ -237,7 +237,7 @@ static void give_back(struct fs *fs)
 	movers_clear(fs);
 	acl_forget(fs);
 	if (fs->session != NULL) {
-		/* libfuse closes the one that it has. */
+		/* libfuse closes its descriptor of the device, so leave the caller a duplicate. */
 		const int device = fs->left->device;
 		fs->left->device = fcntl(device, F_DUPFD_CLOEXEC, 0);
 		fuse_session_destroy(fs->session);
@@ -298,7 +298,7 @@ void connection_resume(struct fs *fs)
 
 int connection_save(struct fs *fs, struct fs_left *left)
 {
-	/* They poll again, and so the next process learns of them. */
+	/* Wake all programs that wait in poll: they poll again, and so register with the next process. */
 	write_wake(fs);
 	follow_wake_all(fs);
 	int rc = waits_save(fs);
@@ -317,9 +317,9 @@ int connection_save(struct fs *fs, struct fs_left *left)
 	return rc;
 }
 
-/* ---- What is left of a mount ---- */
+/* ---- A mount that a previous process has left behind ---- */
 
-/* Reads a path from what was kept. */
+/* Reads a path at byte `place` of the previous process's saved state. False if it is unreadable or has no NUL. */
 static bool read_path(const struct fs_left *left, size_t place, char path[static KEEP_PATH_SIZE])
 {
 	return pread(left->kept, path, KEEP_PATH_SIZE, (off_t)place) == KEEP_PATH_SIZE &&
@@ -339,7 +339,7 @@ void fs_left_requeue(const struct fs_left *left)
 		return;
 	if (ask_again(left->device) == 0)
 		keep.head->waiting_size = 0;
-	keep.fd = -1; /* still the caller's */
+	keep.fd = -1; /* keep_close must not close the caller's descriptor */
 	keep_close(&keep);
 }
 
@@ -358,7 +358,7 @@ bool fs_left_reader_log(const struct fs_left *left, uint64_t from, uint32_t *log
 			found = true;
 		}
 	}
-	keep.fd = -1; /* still the caller's */
+	keep.fd = -1; /* keep_close must not close the caller's descriptor */
 	keep_close(&keep);
 	return found;
 }
@@ -368,7 +368,7 @@ void fs_left_drop(struct fs_left *left)
 	char path[KEEP_PATH_SIZE];
 	const int fds[] = {left->device, left->kept, left->folder};
 	const bool known = read_path(left, offsetof(struct keep_head, path), path);
-	/* As root before its end, so that nobody finds a mount that does not answer; fusermount3 would ask it. */
+	/* Root unmounts first, so that nobody finds a dead mount. Others unmount last: fusermount3 would hang on it. */
 	if (known && geteuid() == 0)
 		mounts_take_off(path);
 	for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++)

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* libfuse asks for as many pages as make FS_PIECE_SIZE bytes: only 16 of 64 KiB. Returns false if the answer lets the
- * kernel cut records all the same, as one before Linux 4.20 does. */
+/* Raises max_pages in the answer to FUSE_INIT: libfuse asks for just FS_PIECE_SIZE bytes, only 16 pages of 64 KiB.
+ * Returns false if the kernel could still split a record's write, as before Linux 4.20. */
 static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
 {
 	char *const place = answer + sizeof(struct fuse_out_header);
@@ -22,7 +22,7 @@ static bool raise_pages(char answer[static KEEP_REQUEST_SIZE], uint32_t size)
 	return (init.flags & FUSE_MAX_PAGES) != 0 && init.max_write == FS_PIECE_SIZE;
 }
 
-/* Gives libfuse the first request, and its answer in *answer. Returns the answer's size, or 0 if it is of no use. */
+/* Passes FUSE_INIT to libfuse, and captures its reply in `answer`. Returns the reply's size, or 0 if it is unusable. */
 static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char answer[static KEEP_REQUEST_SIZE])
 {
 	fs->first_answer = answer;
@@ -32,7 +32,7 @@ static uint32_t answer_first(struct fs *fs, const struct fuse_buf *request, char
 	return raise_pages(answer, fs->first_answer_size) ? fs->first_answer_size : 0;
 }
 
-/* Gives the flags of an answer to the first request, after adding some. */
+/* Sets the flags `more` in an answer to FUSE_INIT, and returns all of its flags. */
 static uint32_t add_flags(char answer[static KEEP_REQUEST_SIZE], uint32_t more)
 {
 	char *const place = answer + sizeof(struct fuse_out_header) + offsetof(struct fuse_init_out, flags);
@@ -43,7 +43,7 @@ static uint32_t add_flags(char answer[static KEEP_REQUEST_SIZE], uint32_t more)
 	return flags;
 }
 
-/* Sends the kept answer with additions. They are not kept, so that an older clogd can go on with the mount. */
+/* Sends the saved answer to FUSE_INIT with additions. Those are not saved, so that an older clogd can take over. */
 static bool send_first(const struct fs *fs)
 {
 	struct keep_head *const head = fs->keep.head;
@@ -51,10 +51,10 @@ static bool send_first(const struct fs *fs)
 	struct fuse_init_out init;
 	memcpy(answer, head->answer, sizeof answer);
 	memcpy(&init, answer + sizeof(struct fuse_out_header), sizeof init);
-	/* libfuse 3.14 never asks for parallel lookups. Without them, those behind one that waits cannot be killed. */
+	/* libfuse 3.14 never asks for parallel lookups. Without them, callers behind a slow lookup cannot be killed. */
 	init.flags |= FUSE_PARALLEL_DIROPS | FUSE_FLOCK_LOCKS;
-	/* Past this number the kernel holds back the last closes, and a flock(2) could overtake the end of a lock. It
-	 * lowers the number for a mount without privileges. */
+	/* Beyond max_background the kernel delays releases, so a flock(2) could overtake the close that frees its lock.
+	 * The kernel lowers this number for an unprivileged mount. */
 	init.max_background = UINT16_MAX;
 	memcpy(answer + sizeof(struct fuse_out_header), &init, sizeof init);
 	head->sends_flock = true;

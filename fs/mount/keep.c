@@ -10,7 +10,7 @@
 
 static const char magic[8] = {'c', 'l', 'o', 'g', 'k', 'e', 'e', 'p'};
 
-/* The file is as large as with all files open, and has memory only for what was written. */
+/* The file is sized for the maximum of open files, but it is sparse: only written pages use memory. */
 #define MAPPED_SIZE (sizeof(struct keep_head) + KEEP_FILES_MAX * sizeof(struct keep_file))
 #define WINDOWED_SIZE (MAPPED_SIZE + KEEP_WINDOWS_MAX * sizeof(uint64_t))
 _Static_assert(sizeof(struct keep_head) % _Alignof(struct keep_file) == 0, "the files follow the head");
@@ -69,7 +69,7 @@ int keep_open(struct keep *keep, int fd)
 	if (rc != 0)
 		return rc;
 	if (!is_right(keep->head)) {
-		keep->fd = -1; /* still the caller's */
+		keep->fd = -1; /* keep_close must not close the caller's descriptor */
 		keep_close(keep);
 		return -EPROTO;
 	}
@@ -84,7 +84,7 @@ void keep_clear(struct keep *keep)
 	keep->head->ended = 0;
 	keep->head->end = keep->head->version & KEEP_WINDOWED ? WINDOWED_SIZE : MAPPED_SIZE;
 	if (ftruncate(keep->fd, (off_t)keep->head->end) != 0)
-		return; /* then the memory is in use for as long as the mount */
+		return; /* harmless: the memory just stays in use for the life of the mount */
 }
 
 void keep_close(struct keep *keep)
@@ -110,7 +110,7 @@ int keep_take(struct keep *keep, uint32_t *number)
 
 void keep_give(struct keep *keep, uint32_t number)
 {
-	/* The value of one that is free is the next that is. */
+	/* Free slots form a list: `value` holds the next free number plus one. */
 	keep->files[number] = (struct keep_file){.value = keep->free};
 	keep->free = number + 1;
 }
@@ -123,7 +123,7 @@ int keep_window(struct keep *keep, uint64_t key, uint32_t *index)
 		keep->head->end = WINDOWED_SIZE;
 		keep->head->version |= KEEP_WINDOWED;
 	}
-	/* Neighbouring keys share a page of memory. Growing steps visit each index once. */
+	/* Neighbouring keys share a page of memory. Quadratic probing visits each index once. */
 	uint64_t at = key + (key >> 32) * 2654435761u;
 	for (uint32_t step = 1; step <= KEEP_WINDOWS_MAX; at += step++) {
 		*index = at % KEEP_WINDOWS_MAX;
@@ -203,7 +203,7 @@ int keep_fetch(struct keep *keep, uint32_t mark, char **bytes, size_t *size)
 
 void keep_advance(struct keep_file *file, uint64_t *place, uint64_t request, uint64_t to, uint32_t taken)
 {
-	/* The process may die between any two stores. */
+	/* The process may crash between any two stores, so the fences save the old position before it changes. */
 	file->reader.before = *place;
 	file->reader.taken_before = file->reader.taken;
 	atomic_signal_fence(memory_order_seq_cst);

@@ -1,9 +1,8 @@
-/* keep: what a mount needs to know so that another process can go on serving it. It lies in a file in memory, whose
- * descriptor the next process gets together with the kernel's connection.
+/* keep: the state that another process needs to take over a mount. It lives in a memfd, which the next process inherits
+ * together with the kernel's connection.
  *
- * What is of a fixed size is written here as it changes, so that it holds after a crash, too. The rest, such as the
- * text of an unfinished line, is added by a process that ends in order. The bytes are in this machine's order, and
- * trusted: no other process can open the file. */
+ * State of a fixed size is updated in place, so it also survives a crash. The rest, such as the text of an unfinished
+ * line, is appended at a clean exit. The bytes are in host order, and trusted: no other process can open the file. */
 #ifndef CLOG_FS_MOUNT_KEEP_H
 #define CLOG_FS_MOUNT_KEEP_H
 
@@ -15,79 +14,79 @@
 
 struct clog_error;
 
-#define KEEP_VERSION 1u             /* of the structures below; another version's mount is not gone on with */
-#define KEEP_FILES_MAX (256u << 10) /* open files of a mount that have a state; past it -ENFILE */
-#define KEEP_REQUEST_SIZE 256u      /* bytes of the kernel's first request, and of the answer */
+#define KEEP_VERSION 1u             /* version of these structs; a mount with another version is not taken over */
+#define KEEP_FILES_MAX (256u << 10) /* limit on the slots for open files; beyond it opens fail with ENFILE */
+#define KEEP_REQUEST_SIZE 256u      /* bytes reserved for the FUSE_INIT request, and for its answer */
 #define KEEP_PATH_SIZE 4096u
-#define KEEP_WINDOWS_MAX (1u << 20) /* windows (node.h) in the life of a mount */
-/* Set in the version with the first window: their table follows the files. Until then a clogd with one log can take
- * over. */
+#define KEEP_WINDOWS_MAX (1u << 20) /* limit on windows (ranges of node numbers, node.h) in a mount's life */
+/* A bit in keep_head.version, set once a table of windows (node.h) follows the files. Until then, a clogd that knows
+ * only one log can take over. */
 #define KEEP_WINDOWED 0x100u
-/* The mount's options, which hold for its life. */
+/* Bits of keep_head.flags: mount options that a hand-over cannot change. */
 #define KEEP_ALLOW_OTHER 1u
 #define KEEP_READ_ONLY 2u
-/* In dirty, with type 0: the keep_file is no open file but a node that may have watchers (fs/inotify/). A version that
- * does not know this takes it for a free one. */
+/* Tags for keep_file.dirty when type is 0: the slot is not an open file. A version that does not know a tag treats the
+ * slot as free. This one marks a node that may have inotify watchers (fs/inotify/). */
 #define KEEP_WATCHED 0x77617463u
-/* Likewise: it belongs to files/stream_inode.h. */
+/* Tags a slot that tracks an open stream (files/stream_inode.h). */
 #define KEEP_STREAM 0x7374726du
-/* Likewise: its rest is the table of keys/nodes.c. */
+/* Tags a slot that points to the saved table of keys/nodes.c. */
 #define KEEP_KEYS 0x6b657973u
-/* Likewise: its rest belongs to keys/visits.c. */
+/* Tags a slot that points to the saved table of keys/visits.c. */
 #define KEEP_VISITS 0x76697369u
-/* Likewise: its rest is the table of files/mapped.c. */
+/* Tags a slot that points to the saved copies of mapped files (files/mapped.c). */
 #define KEEP_MAPPED 0x6d617070U
-/* Likewise: its rest is a table of caller/writers.c, or of caller/movers.c. */
+/* Tag slots that point to the saved tables of caller/writers.c and caller/movers.c. */
 #define KEEP_STARTERS 0x73747274u
 #define KEEP_MOVERS 0x6d6f7665u
-/* Likewise: it is a lock, or a piece of a lock's key (locks/flock_keep.c). */
+/* Tag slots that hold a flock(2) lock, and a piece of a lock's key (locks/flock_keep.c). */
 #define KEEP_LOCK 0x6c6f636bu
 #define KEEP_LOCK_KEY 0x6c6b6579u
 #define KEEP_LOCK_PIECES 5u
-/* Likewise: its rest has the names of fs/inotify/saved.c. */
+/* Tags a slot that points to the names that fs/inotify/saved.c has saved. */
 #define KEEP_ENTRIES 0x656e7472u
-/* Likewise: its rest is the removed access list of files/acl.c. */
+/* Tags a slot that points to the removed access list that files/acl.c has saved. */
 #define KEEP_ACL 0x61636c72U
 
-/* What a reader of append or lines gets: what was acknowledged last. */
+/* The text that a read of an open `append` or `lines` returns: it describes the last acknowledged write. */
 struct acknowledgement {
 	char text[36];
 	uint32_t size, cursor;
-	uint32_t before;   /* the cursor before the last read, which the kernel may send again after a crash, */
-	uint64_t answered; /* and that read's number */
+	uint32_t before;   /* the cursor before the last read, in case the kernel resends that after a crash */
+	uint64_t answered; /* the FUSE request number of the last read */
 };
 FORMAT(acknowledgement, 56, AT(text, 0) && AT(size, 36) && AT(cursor, 40) && AT(before, 44) && AT(answered, 48));
 
-/* Where an open follow of a named reader stands. */
+/* The position of an open readers/NAME/follow. */
 struct keep_reader {
-	uint64_t token, grant; /* of its service_hold; the rest counts under that grant */
-	uint64_t handled;      /* the records below are acknowledged; those from here to offset are in hand */
-	uint64_t offset;       /* of the record that is handed out next, */
-	uint32_t taken;        /* and the bytes to pass from its start: more than it has, after a seek */
-	/* Of any follow: the last read that was answered, and the place before it. The place moves before the answer
-	 * goes out, and moves back if the kernel sends that read again after a crash. */
+	uint64_t token, grant; /* of its lease on the reader (service_hold); the offsets are valid for this grant */
+	uint64_t handled;      /* records below this are acknowledged; from here to `offset` they are only delivered */
+	uint64_t offset;       /* the next record to deliver */
+	uint32_t taken;        /* bytes to skip from the start of that record; after a seek, may exceed its size */
+	/* For every kind of follow: the position before the last answered read, and that read's request number. The
+	 * position advances before the answer is sent, and is restored if the kernel resends the read after a crash. */
 	uint32_t taken_before;
 	uint64_t before, answered;
 };
 FORMAT(keep_reader, 56, AT(token, 0) && AT(grant, 8) && AT(handled, 16) && AT(offset, 24) && AT(taken, 32) &&
        AT(taken_before, 36) && AT(before, 40) && AT(answered, 48));
 
-/* The records of an open take or pending (jobs/job.h). */
+/* The state of a worker's open `take` or `pending` file (jobs/job.h). */
 struct keep_job {
-	uint64_t token; /* of its service_take or service_hold */
+	uint64_t token; /* identifies its service_take or service_hold */
 	union {
-		uint64_t grant;   /* pending: of its hold */
-		uint64_t handler; /* take: a pid, or 0; see jobs/job_callers.c */
+		uint64_t grant;   /* for `pending`: the grant of its lease on the reader */
+		uint64_t handler; /* for `take`: the pid of the job's handler, or 0 (jobs/job_callers.c) */
 	};
-	uint64_t offset, end;  /* of its first record; for pending, the log's end at the opening */
-	uint64_t size;         /* of the file */
-	uint64_t furthest;     /* position that a read has reached */
+	uint64_t offset, end; /* the file's first record; for `pending`, also the log's end at the open */
+	uint64_t size;        /* the file's size in bytes */
+	uint64_t furthest;    /* the highest file position that a read has reached */
 	uint32_t attempt, flags;
 };
 FORMAT(keep_job, 56, AT(token, 0) && AT(grant, 8) && AT(handler, 8) && AT(offset, 16) && AT(end, 24) && AT(size, 32) &&
        AT(furthest, 40) && AT(attempt, 48) && AT(flags, 52));
 
-/* Of one opening of a job: the positions from begin to end lie `size` bytes past those in the job's records. */
+/* In one open job file, the positions from begin to end are `size` bytes higher than those in the job's records. */
 struct keep_shift {
 	uint64_t begin, end, size;
 };
@@ -95,28 +94,28 @@ FORMAT(keep_shift, 24, AT(begin, 0) && AT(end, 8) && AT(size, 16));
 
 /* An open stream. */
 struct keep_stream {
-	uint64_t handle; /* as the kernel knows it */
-	uint64_t inode;  /* that its process sees */
+	uint64_t handle; /* the file handle (fh) that the kernel uses for it */
+	uint64_t inode;  /* the inode number that the opening process sees */
 	uint32_t pid;
-	/* 0.4.0 leaves the rest 0. */
+	/* clogd 0.4.0 leaves the following fields 0. */
 	uint32_t use;       /* enum stream_use */
-	uint64_t read_end;  /* position where the last read has ended; 0: there was none */
-	uint64_t size;      /* that its process was told last */
-	uint32_t announced; /* questions for attributes that lookups and opens of its process account for */
+	uint64_t read_end;  /* file position where the last read ended; 0: no read yet */
+	uint64_t size;      /* the file size last reported to the process */
+	uint32_t announced; /* getattr requests still expected because of the process's lookups and opens */
 };
 FORMAT(keep_stream, 48, AT(handle, 0) && AT(inode, 8) && AT(pid, 16) && AT(use, 20) && AT(read_end, 24) &&
        AT(size, 32) && AT(announced, 40));
 
 enum keep_lock_state {
-	KEEP_LOCK_OVER, /* it was still awaited, or its file was closed: the next process ends it */
+	KEEP_LOCK_OVER, /* the lock was not granted yet, or its file was closed: the next process releases it */
 	KEEP_LOCK_HELD,
 	KEEP_LOCK_LOST,
 };
 
-/* A lock. Its keep_file has its node (0 for a key), its user as the opener, and its owner as the value. */
+/* A flock(2) lock. Its keep_file has the node (0 for a key), the user in `opener`, and the lock owner in `value`. */
 struct keep_lock {
-	uint64_t token, grant, since_ns;   /* of its service_lock */
-	uint32_t pieces[KEEP_LOCK_PIECES]; /* the numbers of the keep_files with its key */
+	uint64_t token, grant, since_ns;   /* copied from its service_lock */
+	uint32_t pieces[KEEP_LOCK_PIECES]; /* the numbers of the keep_file slots that store the key's name */
 	uint32_t log, pid;
 	uint8_t key_size;
 	uint8_t mode;  /* enum service_lock_mode */
@@ -127,33 +126,33 @@ struct keep_lock {
 FORMAT(keep_lock, 56, AT(token, 0) && AT(grant, 8) && AT(since_ns, 16) && AT(pieces, 24) && AT(log, 44) &&
        AT(pid, 48) && AT(key_size, 52) && AT(mode, 53) && AT(state, 54));
 
-/* An open key. 0.5.0 leaves it 0. */
+/* Further state of an open file in keys/. clogd 0.5.0 leaves it zeroed. */
 struct keep_key {
-	uint64_t shown_inos[2]; /* see names_note_ino */
-	bool is_outdated;       /* it has appended to another writer's value, which its own content lacks */
+	uint64_t shown_inos[2]; /* inode numbers that callers have seen for the file (names_note_ino) */
+	bool is_outdated;       /* the file has appended to another writer's value, which its own content lacks */
 };
 FORMAT(keep_key, 24, AT(shown_inos, 0) && AT(is_outdated, 16));
 
-/* An open file. Its place among the others is the number that the kernel knows it by. */
+/* The slot of an open file. The file handle that the kernel knows is derived from the slot's index. */
 struct keep_file {
-	uint32_t type;  /* enum handle_kind; 0: the number is free */
+	uint32_t type; /* enum handle_kind; 0: the slot is free, or `dirty` has a tag such as KEEP_STREAM */
 	union {
-		/* lines: there is an unfinished line; claim: it was written to; draft: not all is in force */
+		/* lines: a line is unfinished; claim: it was written to; draft: some text is not applied */
 		uint32_t dirty;
 		uint32_t pid; /* of the process that opened a reader's follow, take or pending */
 	};
 	uint64_t node;
-	uint64_t opener;          /* access_pack */
-	/* follow: the position in the joined stream, a reader's in the file; claim: the offset; draft: files/draft.h */
+	uint64_t opener; /* the user who opened the file, encoded by access_pack */
+	/* follow: position in the stream (a reader's: in the file); claim: the offset; draft: flags (files/draft.h) */
 	uint64_t value;
 	union {
-		uint64_t rest;   /* where the bytes are that a process has added at its end */
-		uint64_t poller; /* follow, which adds none: raw_poller while somebody waits by poll */
+		uint64_t rest;   /* where the bytes are that the last process saved for it at its exit */
+		uint64_t poller; /* follow only: the kernel's poll handle (raw_poller) while a program polls */
 	};
 	union {
 		uint64_t rest_size;
-		uint64_t answer_position; /* a reader's follow: where its last answer began, which may be read again */
-		uint64_t counted;         /* pending, which adds none: the position that the last `ok` has reached */
+		uint64_t answer_position; /* a reader's follow: where its last answer began, for a seek back */
+		uint64_t counted;         /* pending: the file position up to which `ok` has acknowledged */
 	};
 	union {
 		struct acknowledgement acknowledgement;
@@ -172,19 +171,19 @@ FORMAT(keep_file, 104, AT(type, 0) && AT(dirty, 4) && AT(node, 8) && AT(opener, 
 struct keep_head {
 	char magic[8];
 	uint32_t version;
-	uint32_t file_end;              /* no file from there on was ever open */
-	uint64_t lookups;               /* of append and lines: the number of the next node */
-	uint64_t end;                   /* of what was added */
-	uint64_t waiting, waiting_size; /* where the requests are that wait, as the kernel sent them */
-	uint32_t ended;                 /* the process has ended in order, and added all there is */
+	uint32_t file_end;              /* slots from this index on have never been used */
+	uint64_t lookups;               /* counter for the fresh node that each lookup of append or lines gets */
+	uint64_t end;                   /* end of the bytes that keep_add has appended */
+	uint64_t waiting, waiting_size; /* position and size of the saved raw requests that were waiting */
+	uint32_t ended;                 /* the previous process exited cleanly, and saved everything */
 	uint32_t flags;                 /* KEEP_ALLOW_OTHER, KEEP_READ_ONLY */
 	uint32_t made, guarded, placed; /* as in struct folder */
 	uint32_t init_size, answer_size;
-	char init[KEEP_REQUEST_SIZE - sizeof(uint32_t)]; /* the kernel's first request, which says what it can do */
-	uint32_t sends_flock;           /* the kernel leaves flock(2) to the mount; 0 if 0.4.0 or older has made it */
-	char answer[KEEP_REQUEST_SIZE]; /* to the first request: this holds for as long as the mount */
-	char asked[KEEP_PATH_SIZE];     /* the mount's folder, as its options name it */
-	char path[KEEP_PATH_SIZE];      /* and its true path */
+	char init[KEEP_REQUEST_SIZE - sizeof(uint32_t)]; /* the kernel's FUSE_INIT request, with its capabilities */
+	uint32_t sends_flock;           /* the kernel passes flock(2) to us; 0 if 0.4.0 or older has mounted */
+	char answer[KEEP_REQUEST_SIZE]; /* our answer to FUSE_INIT, which applies for the life of the mount */
+	char asked[KEEP_PATH_SIZE];     /* the mount point, as the options spell it */
+	char path[KEEP_PATH_SIZE];      /* the mount point's resolved path */
 };
 _Static_assert(KEEP_FILES_MAX == 262144 && KEEP_WINDOWS_MAX == 1048576, "other versions map these tables");
 FORMAT(keep_head, 8784, AT(magic, 0) && AT(version, 8) && AT(file_end, 12) && AT(lookups, 16) && AT(end, 24) &&
@@ -194,41 +193,41 @@ FORMAT(keep_head, 8784, AT(magic, 0) && AT(version, 8) && AT(file_end, 12) && AT
 
 struct keep {
 	int fd;                 /* -1: closed */
-	struct keep_head *head; /* mapped, as the next is */
+	struct keep_head *head; /* `head` and `files` point into the shared mapping of fd */
 	struct keep_file *files;
-	uint64_t *windows; /* a hash table whose keys never move or go; 0: free */
-	uint32_t free; /* a file's number that can be taken, plus one; 0: none below file_end */
+	uint64_t *windows; /* a hash table whose keys are never moved or removed; 0: a free entry */
+	uint32_t free;     /* the first free slot's number plus one; 0: none is free below file_end */
 };
 
-/* Makes an empty one. -ENOMEM, -EMFILE and the like. */
+/* Creates an empty hand-over state in a new memfd. Fails with -ENOMEM, -EMFILE and the like. */
 int keep_create(struct keep *keep);
-/* Opens another process's; the descriptor is the keep's from here on, unless it fails: -EPROTO for one of another
- * version, or none of ours. */
+/* Maps the hand-over state that another process has left, and takes ownership of fd on success. Returns -EPROTO if the
+ * file has another version, or is not such a state. */
 int keep_open(struct keep *keep, int fd);
-/* Frees the memory of what was added, once it is read. */
+/* Discards the bytes that the previous process appended with keep_add. Call it once they have been read. */
 void keep_clear(struct keep *keep);
-/* Forgets it; the file stays while another descriptor of it is open. */
+/* Unmaps the state and closes its descriptor. The memfd survives while another descriptor of it is open. */
 void keep_close(struct keep *keep);
 
-/* Takes a number for an open file, which is zeroed, and gives it back. -ENFILE. */
+/* keep_take allocates a zeroed slot for an open file, or returns -ENFILE. keep_give frees the slot. */
 int keep_take(struct keep *keep, uint32_t *number);
 void keep_give(struct keep *keep, uint32_t number);
 
-/* Moves a follow's place, its value or its reader's offset, for the answer to the request with that number. */
+/* Sets *place, a follow's read position, to `to` for the answer to that request. Saves the old one for keep_retract. */
 void keep_advance(struct keep_file *file, uint64_t *place, uint64_t request, uint64_t to, uint32_t taken);
-/* Moves it back, if that request was the last one. Returns whether it was. */
+/* Undoes the last keep_advance if it was made for this request number. Returns whether it was. */
 bool keep_retract(struct keep_file *file, uint64_t *place, uint64_t request);
 
-/* Gives the index of a key, which is not 0, in windows; adds it if it is new. Only while no added bytes are kept.
- * -EOVERFLOW when the table is full. */
+/* Sets *index to that of a non-zero key in keep->windows, and adds the key if it is new. Not allowed while bytes from
+ * keep_add are stored. Returns -EOVERFLOW if the table is full. */
 int keep_window(struct keep *keep, uint64_t key, uint32_t *index);
 
-/* Adds bytes, and gives their place; and gives them again, in memory that the caller frees and that has a NUL after
- * them. */
+/* keep_add appends bytes for the next process, and sets *place to their position. keep_read reads them back, with a NUL
+ * after them, into memory that the caller frees. */
 int keep_add(struct keep *keep, const void *bytes, size_t size, uint64_t *place);
 int keep_read(const struct keep *keep, uint64_t place, uint64_t size, char **bytes);
-/* The same for a table, which a keep_file with that mark stands for. An empty one takes none. keep_fetch gives the
- * keep_file back; *bytes is NULL and *size 0 if there is no table, as after a crash. */
+/* keep_put saves a table for the next process, in a slot tagged `mark`; an empty one takes no slot. keep_fetch reads
+ * it, for the caller to free, and frees the slot. *bytes is NULL and *size 0 if there is none, as after a crash. */
 int keep_put(struct keep *keep, uint32_t mark, const void *bytes, size_t size);
 int keep_fetch(struct keep *keep, uint32_t mark, char **bytes, size_t *size);
 

@@ -24,7 +24,7 @@ int kernel_check_device(struct clog_error *err)
 	return clog_error_set(err, -errno, "/dev/fuse: %s", strerror(errno));
 }
 
-/* Gives a setting of the kernel's; 0 where it has none of that name. */
+/* Reads a numeric sysctl from its file in /proc/sys. Returns 0 if this kernel does not have it. */
 static unsigned setting(const char *path)
 {
 	unsigned value;

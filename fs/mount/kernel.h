@@ -1,4 +1,4 @@
-/* kernel: whether this machine's FUSE, as its administrator has set it up, can carry a mount. */
+/* kernel: checks that this machine's FUSE device and settings are suitable for a mount. */
 #ifndef CLOG_FS_MOUNT_KERNEL_H
 #define CLOG_FS_MOUNT_KERNEL_H
 
@@ -10,13 +10,13 @@ struct clog_error;
  * unaligned beginning of a write. */
 #define KERNEL_PIECE_PAGES 256u
 
-/* Whether /dev/fuse can be opened. Errors have a sentence. */
+/* Checks that /dev/fuse can be opened. A failure also fills in *err. */
 int kernel_check_device(struct clog_error *err);
-/* One write is one record only if the kernel passes it on in one piece; an administrator can limit that.
- * -EINVAL with a sentence. */
+/* Checks that the sysctl max_pages_limit lets the kernel pass the largest record in one write request, since each
+ * request becomes one record. Otherwise returns -EINVAL, and fills in *err. */
 int kernel_check_limit(struct clog_error *err);
-/* Since Linux 6.15 an administrator can have the kernel cut off a mount of which one request waits for too long. A read
- * of follow waits for as long as nothing is appended. Returns how long a request may wait, and warns; 0: no limit. */
+/* Since Linux 6.15, a sysctl can make the kernel abort a mount when one request waits too long, as a read of `follow`
+ * may. If it is set, warns and returns how long we may let a request wait. Returns 0 if there is no limit. */
 uint32_t kernel_patience_ms(void);
 
 #endif

@@ -9,13 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Whatever else a user writes is in a folder of the mount, and so has no folder to be made in. */
+/* Only these need placeholders: all other writable files are in subfolders, which do not exist without the mount. */
 static const char *const names[] = {"append", "acl"};
 #define NAME_COUNT (sizeof names / sizeof names[0])
-/* Where nobody can make a file, root neither. */
+/* The links' target: a path that nobody can create, not even root. */
 static const char nowhere[] = "/proc/clog/is not mounted here";
 
-/* Where a folder is put together and taken apart: beside its place, and closed to other users. */
+/* A private temporary folder beside the mount point, where the mount point is built or emptied out of others' sight. */
 struct workshop {
 	char path[PATH_MAX];
 	char inner[PATH_MAX + sizeof "/folder"];
@@ -76,7 +76,7 @@ int placeholder_make(const char *path)
 {
 	struct stat attr;
 	struct workshop workshop;
-	/* A dead mount does not answer, and is there. */
+	/* Any error but ENOENT means that the path exists: lstat fails on a dead mount, for example. */
 	if (lstat(path, &attr) == 0 || errno != ENOENT)
 		return -EEXIST;
 	int rc = workshop_open(&workshop, path);
@@ -85,7 +85,7 @@ int placeholder_make(const char *path)
 	int folder = mkdir(workshop.inner, 0755) == 0 ? open_folder(workshop.inner) : -errno;
 	rc = folder < 0 ? folder : placeholder_put(folder);
 	rc = rc > 0 ? 0 : rc;
-	/* Over a folder that was made meanwhile it goes only if that is empty. */
+	/* If somebody has created the folder meanwhile, rename replaces it only if it is empty. */
 	if (rc == 0 && rename(workshop.inner, path) != 0)
 		rc = errno == ENOTEMPTY || errno == ENOTDIR ? -EEXIST : -errno;
 	if (rc != 0 && folder >= 0)

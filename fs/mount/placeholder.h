@@ -1,25 +1,24 @@
-/* placeholder: links to nowhere in the folder under the mount, which have the names of the files that a user writes
- * there.
+/* placeholder: dangling symbolic links in the folder beneath the mount, named like the files that users write there.
  *
- * Whoever appends while nothing is mounted, or from a mount namespace that does not have the mount, gets ENOENT instead
- * of a plain file. (A folder in their place would do for a shell, but root's cp would put its file into it.) Unlike the
- * immutable flag this holds on every filesystem and for every user; and a folder comes and goes with them in one step,
- * so that it is never there without them. */
+ * A program that appends while nothing is mounted, or from a mount namespace that does not have the mount, gets ENOENT
+ * instead of a plain file. (A folder in their place would do for a shell, but root's cp would put its file into it.)
+ * Unlike the immutable flag this works on every filesystem and for every user. The folder is created and removed
+ * atomically with its links, so it never exists without them. */
 #ifndef CLOG_FS_MOUNT_PLACEHOLDER_H
 #define CLOG_FS_MOUNT_PLACEHOLDER_H
 
 #include <stdbool.h>
 
-/* Whether that name in an open folder is a placeholder. */
+/* Whether this name in the open folder is one of our dangling links. */
 bool placeholder_is(int folder, const char *name);
-/* Puts them into an open folder. Returns 1, or 0 when all were there; -EEXIST when something else has the name of
- * one. */
+/* Creates the placeholder links in an open folder. Returns 1, or 0 if all were there already, or -EEXIST if another
+ * file has one of their names. */
 int placeholder_put(int folder);
-/* Takes them out. */
+/* Removes the placeholder links from an open folder. */
 void placeholder_take(int folder);
-/* Makes a folder with them in it. -EEXIST when the path is taken, and mkdir's errors. */
+/* Atomically creates a folder that contains the placeholder links. -EEXIST if the path exists, or an error of mkdir. */
 int placeholder_make(const char *path);
-/* Removes an empty folder, or one with nothing but placeholders in it. -ENOTEMPTY, and then the folder is as it was. */
+/* Removes a folder that is empty except for placeholder links. Otherwise returns -ENOTEMPTY, and changes nothing. */
 int placeholder_remove(const char *path);
 
 #endif
