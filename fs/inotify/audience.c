@@ -1,4 +1,4 @@
-/* audience: keeps the names in the events of keys/ from users who may not list it.
+/* audience: hides the key names in the inotify events of keys/ from users who may not list that folder.
  *
  * The kernel checks a watch by the mode alone, and gives each event to all watchers. But this folder's attributes are
  * not cached, so it first asks for them in the watcher's name, and an error refuses the watch. That keeps out the users
@@ -17,7 +17,7 @@ static bool may_list(const struct fs *fs, uint64_t user, const char *log)
 	return log[0] != '\0' && auth_authorize(fs->auth, &principal, node_type(NODE_KEYS)->action, log) == 0;
 }
 
-/* Remembers a user who may not list the keys, also for the next process. */
+/* Records a possible watcher of keys/ who is not allowed to list the keys. The record survives a hand-over. */
 static void set_blind(struct watched_log *log, uint64_t user)
 {
 	log->keys->blind_user = user;

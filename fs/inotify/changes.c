@@ -1,11 +1,11 @@
-/* changes: finds out which keys of a log have changed, and makes their entries due.
+/* changes: finds out which keys of a log have changed, and marks their entries as due for an event.
  *
  * It usually reads the new records, a batch in each turn. Other changes have no record to read:
  *
  *     a trim                   removes the keys below the log's start. The sweep waits until the records from before
  *                              the trim were read, since one of them may renew a key
  *     too many records, or     a listing takes their place: a key with a newer version has changed, and one that is
- *     a pass has dropped some  not listed was removed
+ *     compaction dropped some  not listed was removed
  *     no compaction, no log    all keys are removed; and they are all created if compaction comes back
  *
  * The table is filled by a first listing. Where it is incomplete, or a key may have come and gone unseen, the folder
@@ -19,8 +19,8 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define BATCH_SIZE (64U << 10)    /* bytes of records that are read at once, about */
-#define LISTING_SIZE (128U << 10) /* and of keys */
+#define BATCH_SIZE (64U << 10)    /* approximate bytes of records in one read */
+#define LISTING_SIZE (128U << 10) /* approximate bytes of keys in one page of a listing */
 
 /* ---- The table ---- */
 
@@ -56,7 +56,7 @@ void changes_settle(struct watched_changes *changes, struct folder_entry *entry)
 		entries_remove(entries, entry);
 }
 
-/* A key has a record that watchers may not know of. */
+/* Marks a key as due for an event because of the record at offset `version`, unless that version is already known. */
 static void take_change(struct watched_log *log, struct service_bytes key, uint64_t version, bool exists)
 {
 	const struct fs *const fs = log->inotify->fs;
@@ -66,7 +66,7 @@ static void take_change(struct watched_log *log, struct service_bytes key, uint6
 		return;
 	struct folder_entry *entry = entries_find(&changes->entries, name);
 	const bool creation_waits = entry != NULL && entry->state.due && !entry->state.announced && entry->state.exists;
-	/* A client may read the record of a key that it has created before it knows that record as its own. */
+	/* A client mount may read the record of a key that it created before it learns that the record is its own. */
 	if (entry == NULL)
 		entry = add(changes, name,
 		            keys_is_announced(fs, log->id, key, changes->state.complete ? 0 : log->keys->value));
@@ -83,7 +83,7 @@ static void take_change(struct watched_log *log, struct service_bytes key, uint6
 	entries_set_due(&changes->entries, entry, true);
 }
 
-/* A program may have looked up, and be watching, a key that the table does not have. */
+/* Adds a key that the kernel has looked up but the table lacks, since a program may be watching it. */
 static void adopt(void *arg, struct service_bytes key, uint64_t version)
 {
 	struct watched_log *const log = arg;
@@ -92,7 +92,7 @@ static void adopt(void *arg, struct service_bytes key, uint64_t version)
 		add(&log->changes, name, !log->changes.state.complete && version < log->keys->value);
 }
 
-/* The keys that this pass does not find were removed. */
+/* Begins a comparison of the table with all current keys. Entries that it does not find then count as removed. */
 static void begin_pass(struct watched_log *log)
 {
 	keys_each_seen(log->inotify->fs, log->id, adopt, log);
@@ -114,7 +114,7 @@ static void take_records(struct watched_log *log, int status)
 			take_change(log, key, record.offset, !null);
 		changes->end = record.offset + 1;
 	}
-	/* A damaged record is passed over. */
+	/* Skip a damaged record, and raise an event without a name in its place. */
 	if (status == -EIO || status == -EBADMSG) {
 		changes->end = changes->read.offset + 1;
 		changes->state.owes_nameless = true;
@@ -137,7 +137,7 @@ static void take_listed(struct watched_log *log, const struct service_key *key)
 	if (!service_key_name_print(key->name, name))
 		return;
 	struct folder_entry *entry = entries_find(&changes->entries, name);
-	/* An old key that a complete table lacks has come back with compaction. */
+	/* If a complete table lacks an old key, the key has reappeared because compaction was turned on again. */
 	if (entry == NULL && is_old)
 		entry = add(changes, name, !changes->state.complete);
 	if (entry == NULL)
@@ -152,7 +152,7 @@ static void take_listed(struct watched_log *log, const struct service_key *key)
 		entries_set_due(&changes->entries, entry, true);
 }
 
-/* The keys cannot be listed, so all records are read that there are. */
+/* Falls back to reading all remaining records, however many, because the keys cannot be listed. */
 static void give_up_listing(struct watched_log *log)
 {
 	struct watched_changes *const changes = &log->changes;
@@ -250,7 +250,7 @@ static void sweep(struct watched_changes *changes)
 	changes->sweep = SWEEP_NONE;
 }
 
-/* Begins a listing or a sweep, if one is needed. */
+/* Plans a listing of the keys if events lag far behind or the table needs one; otherwise a sweep of trimmed keys. */
 static void plan(struct watched_log *log, const struct service_log *now)
 {
 	struct watched_changes *const changes = &log->changes;
@@ -271,7 +271,7 @@ static void plan(struct watched_log *log, const struct service_log *now)
 static void read_records(struct watched_log *log, const struct service_log *now)
 {
 	const uint64_t told = log->keys->value;
-	/* Only if the keys cannot be listed. */
+	/* Unreported records were trimmed. We only get here if a listing of the keys has failed. */
 	if (told < service_log_start(now)) {
 		log->changes.end = service_log_start(now);
 		log->changes.state.owes_nameless = true;

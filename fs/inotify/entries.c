@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OVERHEAD 48U /* bytes of a node of the tree, and of malloc's headers */
+#define OVERHEAD 48U /* approximate bytes of a tsearch node and of malloc's headers, per entry */
 
 static int by_name(const void *a, const void *b)
 {

@@ -1,4 +1,4 @@
-/* entries: the names in a folder, each with what its watchers were told.
+/* entries: the names in a folder, each with the state that inotify watchers were last told about.
  *
  * A removal often leaves no record to read: a key expires, a tombstone is compacted away, a log is gone. Only such a
  * table can still give its name. An entry that differs from what watchers know is *due*, so all changes of a name that
@@ -13,41 +13,40 @@
 
 #define ENTRY_NO_VERSION UINT64_MAX
 
-/* What the next process gets of an entry, besides its name. */
+/* The state of one name in a watched folder. A hand-over saves it together with the name. */
 struct entry_state {
-	uint64_t version; /* a key's last offset, or a log's id */
+	uint64_t version; /* for a key, the offset of its last record; for a log, its id */
 	bool exists;
-	bool announced; /* watchers know that the name exists */
-	bool replaced;  /* but they know another log under it */
+	bool announced; /* watchers have been told that the name exists */
+	bool replaced;  /* the log that watchers know under this name has been replaced by another */
 	bool due;
 };
 
 struct folder_entry {
-	TAILQ_ENTRY(folder_entry) link; /* in one of the two lists */
+	TAILQ_ENTRY(folder_entry) link; /* in entries.due if state.due is set, otherwise in entries.told */
 	struct entry_state state;
-	uint32_t pass; /* the last that has found it */
+	uint32_t pass; /* the last comparison with the folder (entries.pass) that found this name */
 	char name[];
 };
 
 struct entries {
-	void *tree; /* of tsearch */
+	void *tree; /* the root for tsearch(3), ordered by name */
 	TAILQ_HEAD(entry_list, folder_entry) told, due;
 	uint32_t pass; /* counts comparisons with the whole folder */
-	size_t size;   /* bytes of memory, about */
-	size_t *total; /* the same of all tables that share a limit */
+	size_t size;   /* approximate bytes of memory that this table uses */
+	size_t *total; /* the sum of `size` over all tables that share one limit */
 };
 
 void entries_init(struct entries *entries, size_t *total);
-/* Removes all. */
 void entries_clear(struct entries *entries);
 struct folder_entry *entries_find(const struct entries *entries, const char *name);
-/* Adds a name that is not in the table: it exists, has no version, and was found by this pass. NULL: no memory. */
+/* Adds a new name, as existing, without a version, and seen by the current comparison. NULL: no memory. */
 struct folder_entry *entries_add(struct entries *entries, const char *name);
 void entries_remove(struct entries *entries, struct folder_entry *entry);
-/* Moves it to the end of that list, unless it is in it. */
+/* Sets whether the entry is due for an event. If that changes, the entry moves to the end of the other list. */
 void entries_set_due(struct entries *entries, struct folder_entry *entry, bool due);
-/* Marks as removed, and due, the entries with a version below `start`; with `unseen` also those that this pass has not
- * found. */
+/* Marks entries as removed and due for an event: those with a version below `start`, and with `unseen` also those that
+ * the current comparison with the folder has not found. */
 void entries_sweep(struct entries *entries, uint64_t start, bool unseen);
 
 #endif

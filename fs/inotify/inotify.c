@@ -1,4 +1,4 @@
-/* inotify: runs the toucher's jobs in rounds, one job at a time.
+/* inotify: sends tasks to the helper process (toucher.h) in rounds, one task at a time.
  *
  * In a round each log that has changed gets one turn, for all its events. The first change after a quiet time begins a
  * round at once; under load the pause between rounds makes one event stand for many appends. */
@@ -17,12 +17,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PAUSE_MS 15u      /* between rounds */
-#define FAILURES_QUICK 8u /* in a row, after which a warning goes out */
-#define RETRY_MS 1000u    /* the pause from then on, and after a failed read */
-#define EVICT_MS 1000u    /* between evictions of the hidden names */
+#define PAUSE_MS 15u      /* pause between two rounds of events */
+#define FAILURES_QUICK 8u /* consecutive failures after which we warn, and slow down */
+#define RETRY_MS 1000u    /* pause between rounds after repeated failures, and after a failed read */
+#define EVICT_MS 1000u    /* time between evictions of the helper's hidden names from the kernel's cache */
 #define TOP_JOBS_A_ROUND 256u
-#define GROUPS_MAX 1024 /* of the mount's owner */
+#define GROUPS_MAX 1024 /* limit on the groups that are looked up for the mount's owner */
 
 static void run(struct inotify *inotify);
 
@@ -84,7 +84,7 @@ void inotify_queue(struct watched_log *log)
 	inotify_wake(inotify);
 }
 
-/* Gives the round's next event. False: all turns are over. */
+/* Sets up the helper's next task in this round, taking the queued logs in turn. False: all have had their turn. */
 static bool next_event(struct inotify *inotify)
 {
 	struct service *const service = inotify->fs->service;
@@ -115,7 +115,7 @@ static bool next_at_top(struct inotify *inotify)
 	return top_next(inotify, &inotify->job);
 }
 
-/* Gives a name to evict from the kernel's cache. After that, only a watch or an open file keeps its node known. */
+/* Sets up a task that evicts a name from the kernel's cache. Then only a watch or an open file keeps its node alive. */
 static bool next_eviction(struct inotify *inotify)
 {
 	struct touch *const job = &inotify->job;
@@ -132,7 +132,7 @@ static bool next_eviction(struct inotify *inotify)
 			continue;
 		snprintf(message->folder, sizeof message->folder, "%s/%s", log.name, node_type(NODE_SINCE)->name);
 		job->folder = node_in(log.id, NODE_SINCE, 0);
-		inotify->evicted_ms = 0; /* its node may have a hidden name, too */
+		inotify->evicted_ms = 0; /* also evict the hidden names soon: the node may have one */
 		return true;
 	}
 	if (!inotify->hidden_in_use || now_ms - inotify->evicted_ms < EVICT_MS)
@@ -176,7 +176,7 @@ static void stop_toucher(struct inotify *inotify)
 		toucher_stop(&inotify->toucher);
 }
 
-/* The turn of the log, or of the top folder, is over, and comes again in the next round. */
+/* The helper's task has failed. Ends the turn of the current log or the top folder, to retry in the next round. */
 static void fail(struct inotify *inotify, int error)
 {
 	if (++inotify->failures == FAILURES_QUICK)
@@ -205,10 +205,10 @@ static void answered(uv_poll_t *poll, int status, int events)
 	if (!inotify->busy)
 		return;
 	inotify->busy = false;
-	/* A node that the kernel has forgotten meanwhile has no watchers. */
+	/* Not a failure: a key's node that the kernel has forgotten meanwhile has no watchers. */
 	if (result == -ENOENT && inotify->job.folder == INOTIFY_HIDDEN && node_kind(inotify->job.node) == NODE_KEY)
 		result = 0;
-	/* A folder with a mount on it cannot be removed. */
+	/* Not failures either: EBUSY for a folder with a mount on it, or an event that is not needed any more. */
 	const bool at_top = toucher_is_at_top(inotify->job.message.call);
 	if (at_top && (result == -EBUSY || !top_needs(inotify, &inotify->job)))
 		result = 0;
@@ -250,7 +250,6 @@ static int send_job(struct inotify *inotify)
 	return rc;
 }
 
-/* Gives the toucher the round's next job, or ends the round. */
 static void run(struct inotify *inotify)
 {
 	const struct fs *const fs = inotify->fs;
@@ -258,7 +257,7 @@ static void run(struct inotify *inotify)
 	inotify->job.has_decoy = false;
 	if (fs->draining || fs->leaving || fs->over)
 		return;
-	/* Until the state is settled, logs may seem shorter than they are, or gone. */
+	/* Just after a restart, logs may seem shorter than they are, or missing. Raise no events until that is over. */
 	if (!settle_done(fs)) {
 		end_round(inotify);
 		return;
@@ -294,7 +293,7 @@ static bool is_in_group(uid_t user, gid_t group)
 	return count > 0;
 }
 
-/* Whether the toucher can be shown as the owner of a file: the true owner must be able to read it all the same. */
+/* Whether files may briefly appear to belong to the helper's user: the real owner must still be able to read them. */
 static bool may_lend(const struct auth_policy *policy)
 {
 	const mode_t readers = auth_classes(policy, AUTH_CONSUME);

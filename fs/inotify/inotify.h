@@ -1,18 +1,18 @@
 /* inotify: events for watchers of stream, since/WHEN, parts/, keys/ and the top folder.
  *
- * The kernel raises no event for what a FUSE server changes, only for system calls on its mount. So a child process,
- * the toucher, makes such calls, and the mount lets them succeed without any effect:
+ * The kernel raises no event for changes that a FUSE server makes, only for system calls on its mount. So a child
+ * process, the toucher, makes such calls, and the mount lets them succeed without any effect:
  *
  *     IN_MODIFY   utimensat on the file; on a hidden name if the node has lost its own, or never had a lasting one
  *     IN_CREATE   mknod of a part or a key, or mkdir of a log, whose name the toucher alone does not find
  *     IN_DELETE   unlink or rmdir of one that is gone, whose name the toucher alone still finds
  *
- *     inotify.c    runs the toucher's jobs in rounds, one job at a time
+ *     inotify.c    runs the toucher's tasks in rounds, one task at a time
  *     watched.c    the files that the kernel knows, and so may have watchers; kept for the next process
- *     touches.c    the next job of a log
+ *     touches.c    the next task for a log
  *     key_events.c the same for its keys
  *     changes.c    finds the keys that have changed
- *     top.c        the next job of the top folder
+ *     top.c        the next task for the top folder
  *     entries.c    the names in keys/ and at the top, as watchers know them
  *     saved.c      hands those to the next process
  *     audience.c   who may watch a folder, and whether its events may have names
@@ -25,23 +25,23 @@
 
 #include "fs/private.h"
 
-/* Begins, before the first request is served, with what the previous process has kept. A failure is only an event.
- * It may wait for the user directory, so the loop must not be serving anything yet. */
+/* Starts raising events, and restores the previous process's watched files. A failure only logs a warning. Call it
+ * before the loop serves anything, because its lookup of a user may block. */
 void inotify_start(struct fs *fs, bool wanted);
-/* Ends the toucher and frees everything. Only while the service has nothing to answer. */
+/* Stops the helper process and frees everything. No read of the service may be in progress. */
 void inotify_stop(struct fs *fs);
 
-/* Sees each entry and all attributes before the kernel gets them: notes files that may get watchers, and amends what
- * the toucher gets. */
+/* Called with each entry or attributes before they go to the kernel. Tracks files that may get watchers, and adjusts
+ * the answers to the helper process. */
 void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry);
-/* Checks a getattr, which may be the kernel's check of a new watch. False: it has refused the request. */
+/* Checks the rights for a getattr of keys/, which may precede a new watch. False: it has refused the request. */
 bool inotify_admits(fuse_req_t req, uint64_t node);
-/* A valid name in since/ is looked up. */
+/* Records the lookup of a valid name in since/, so that the name is evicted from the kernel's cache later. */
 void inotify_note_since(struct fs *fs, uint64_t folder, const char *name);
-/* A user's mkdir or rmdir of a log has succeeded, so the kernel raises its event. */
+/* Records a user's successful mkdir or rmdir of a log. The kernel raises that event, so we must not repeat it. */
 void inotify_note_log(struct fs *fs, const char *name, uint32_t id, bool created);
 
-/* These answer a request of the toucher at once. They return false for all others, which are still to be answered. */
+/* Each answers a request of the helper process at once. For other requests it returns false, without an answer. */
 bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name);
 bool inotify_attr(fuse_req_t req, uint64_t node);
 bool inotify_setattr(fuse_req_t req, uint64_t node);

@@ -1,4 +1,4 @@
-/* key_events: gives the jobs that tell the watchers of keys/ about the entries that are due.
+/* key_events: produces the toucher's tasks that tell the watchers of keys/ about changed keys.
  *
  * For a value the toucher creates the name, unless watchers know it, and then opens, touches and closes the file. For
  * a removal it unlinks it. Further nodes of the key, which an open file or a watch keeps alive, are reached by hidden
@@ -16,9 +16,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define KEYS_A_TURN 256U /* that get their events before other logs do */
+#define KEYS_A_TURN 256U /* keys of one log that get their events before the next log has its turn */
 
-/* "." stands for the folder itself. */
+/* Sets up a task for the helper process on a name in keys/. The name "." means the folder itself. */
 static void folder_job(struct watched_log *log, const struct service_log *now, const char *name, enum toucher_call call,
                        struct touch *job)
 {
@@ -33,11 +33,11 @@ static void folder_job(struct watched_log *log, const struct service_log *now, c
 	job->known = log->keys;
 }
 
-/* Reaches a node without an event on the folder. False if the node is 0. */
+/* Sets up a task that reaches a key's node by a hidden name, so keys/ gets no event. Returns false if node is 0. */
 static bool other_job(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
                       uint64_t node, struct touch *job)
 {
-	/* The kernel may delay IN_DELETE_SELF until the node has lost all its names. */
+	/* Evict the key's name first: the kernel may delay IN_DELETE_SELF until the node has lost all its names. */
 	if (node != 0 && !entry->state.exists && log->changes.touched == 0 && !log->changes.evicted) {
 		folder_job(log, now, entry->name, TOUCHER_EVICT, job);
 		return true;
@@ -60,7 +60,7 @@ static enum toucher_call call_for(const struct folder_entry *entry, bool own)
 	return entry->state.announced ? TOUCHER_WRITE : TOUCHER_CREATE;
 }
 
-/* Gives the next job for an entry. False: it has had them all. */
+/* Sets up the helper's next task for a changed key. Returns false once the key has had all its events. */
 static bool next_of_entry(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
                           struct service_bytes key, struct touch *job)
 {
@@ -68,11 +68,11 @@ static bool next_of_entry(struct watched_log *log, const struct service_log *now
 	const uint64_t version = entry->state.version;
 	const bool is_new = version != ENTRY_NO_VERSION && version >= log->keys->value;
 	const bool own = is_new && keys_is_own(fs, log->id, version), first = log->changes.touched == 0;
-	/* The kernel has told the folder, and the node that had the name. Later nodes are those of a new key. */
+	/* The kernel has reported a local removal to the folder and the named node. Only older nodes need an event. */
 	if (own && !entry->state.exists)
 		return other_job(log, now, entry, keys_next_older_node(fs, log->id, key, log->changes.touched, version),
 		                 job);
-	/* The kernel has already told all watchers the name of a local change. */
+	/* Use the key's name if all watchers may see it, or the kernel has shown it to them for a local change. */
 	if (first && ((is_new && keys_is_local(fs, log->id, version)) || audience_gets_names(log))) {
 		folder_job(log, now, entry->name, call_for(entry, own), job);
 		job->node = keys_some_node(fs, log->id, key);

@@ -7,244 +7,244 @@
 #include "fs/inotify/inotify.h"
 #include "fs/inotify/toucher.h"
 
-#define WATCHED_FILES_MAX 1024u   /* of a log: its folder, parts/ and streams; further streams get no events */
-#define WATCHED_KEPT_MAX 32768u   /* files that the next process learns of; at most half of them are parts */
-#define WATCHED_NAMES_MAX 1024u   /* in since/ that wait for their eviction; the kernel keeps further ones */
-#define WATCHED_LAG_MAX 65536u    /* records of a log that the events of keys/ may be behind; then it is listed */
-#define WATCHED_AUDIENCE_MAX 256u /* users of a keys/; the loss of a further one's right goes unnoticed */
-/* Bytes of the entries of all keys/, besides those that are due. Large tables stop growing at half of it. The removal
- * of a further key may be reported without its name. */
+#define WATCHED_FILES_MAX 1024u   /* tracked files of a log (its folder, parts/, streams); more get no events */
+#define WATCHED_KEPT_MAX 32768u   /* tracked files that survive a hand-over; at most half of them are parts */
+#define WATCHED_NAMES_MAX 1024u   /* names in since/ queued for eviction; further ones stay in the kernel's cache */
+#define WATCHED_LAG_MAX 65536u    /* if events of keys/ lag by more records, the keys are listed instead */
+#define WATCHED_AUDIENCE_MAX 256u /* possible watchers tracked per keys/; if another loses a right, we miss it */
+/* Limit on the bytes of all tables of key names, not counting entries that await an event. Large tables stop growing at
+ * half of it. The removal of a key that did not fit may be reported without its name. */
 #define WATCHED_KEYS_SIZE_MAX (64u << 20)
-#define WATCHED_KEYS_SMALL (128u << 10) /* bytes of a table that is not large */
+#define WATCHED_KEYS_SMALL (128u << 10) /* a table up to this many bytes may use the whole limit */
 
-/* The toucher's hidden folder; and a new folder that stands for nothing. */
+/* Node ids of the folder that only the helper process sees, and of a fresh dummy folder for its mkdir or rmdir. */
 #define INOTIFY_HIDDEN node_id(NODE_SINCE, 1)
 #define INOTIFY_DECOY(fs) node_id(NODE_SINCE, 1 + tree_number(fs, NODE_KEY))
 
-/* A node whose watchers get events. A log's folder stands for the name stream in it, whichever node has that name. */
+/* A node that may have inotify watchers. A log's folder represents the name `stream` in it, whichever node has that. */
 struct watched {
 	TAILQ_ENTRY(watched) link;
 	uint64_t node;
-	uint64_t value;      /* of a part: its first offset. Else the end that watchers were told of */
-	uint64_t noted_ms;   /* when the kernel last asked for it */
-	uint32_t kept;       /* its keep_file's number plus one; 0: it has none */
+	uint64_t value;      /* for a part, its first offset; otherwise the end that watchers were last told of */
+	uint64_t noted_ms;   /* when the kernel last looked the node up or asked for its attributes */
+	uint32_t kept;       /* the number of its slot in the hand-over state, plus one; 0: it has none */
 	bool is_new;         /* a part whose IN_CREATE is still to come */
-	bool is_gone;        /* a part that was not found again since the borders moved */
-	uint64_t span_ns;    /* of parts/: the service_part_span_ns that the parts were found with */
-	uint64_t blind_user; /* of keys/: the last of its audience that could not list it (access_pack); 0: none */
+	bool is_gone;        /* a part that has not been found again since the parts' boundaries moved */
+	uint64_t span_ns;    /* for parts/: the age limit (service_part_span_ns) used to find its parts */
+	uint64_t blind_user; /* for keys/: the last possible watcher not allowed to list it (access_pack), or 0 */
 };
 TAILQ_HEAD(watched_list, watched);
 
-/* What the next process gets of a keys/, besides its entries. */
+/* The state of the events for one keys/ folder. A hand-over saves it together with the folder's entries. */
 struct watched_keys_state {
-	uint64_t start;     /* watchers know of the trims up to this offset */
-	bool begun;         /* the folder may have watchers. Otherwise nothing else is in use */
-	bool shown;         /* the log was compacted when it was last seen, so the folder showed its keys */
-	bool complete;      /* the table has all keys that watchers were told of, or that are older */
-	bool wants_listing; /* to become complete */
-	bool owes_nameless; /* the folder is to get an event without a name */
+	uint64_t start;     /* watchers have been told of the keys that trims removed below this offset */
+	bool begun;         /* the folder may have watchers; until then the other fields are unused */
+	bool shown;         /* the log had compaction on when last seen, so the folder showed its keys */
+	bool complete;      /* the table has every key that watchers were told of, and all older ones */
+	bool wants_listing; /* the keys must be listed to make the table complete */
+	bool owes_nameless; /* the folder is due an event without a name, for changes that we cannot name */
 };
 
 enum watched_listing {
 	LISTING_NONE,
-	LISTING_FOR_TABLE,   /* it leaves newer versions to their records */
-	LISTING_FOR_RECORDS, /* it takes their place */
+	LISTING_FOR_TABLE,   /* the listing only fills the table; newer changes are still read from the records */
+	LISTING_FOR_RECORDS, /* the listing replaces reading the records, which are too many or gone */
 };
 
-/* Which entries are to be removed once the records below sweep_offset were read. */
+/* Which entries to mark as removed once the records below sweep_offset are read: trimmed ones, or those not listed. */
 enum watched_sweep { SWEEP_NONE, SWEEP_TRIMMED, SWEEP_UNLISTED };
 
-/* The changes of a log's keys, on their way to watchers. */
+/* Tracks which keys of one log have changed, until inotify watchers have been told. */
 struct watched_changes {
 	struct watched_keys_state state;
 	struct entries entries;
 	struct service_read read;
 	bool reading;
-	struct wait wait; /* for that read */
-	uint64_t end; /* watchers know of the records below, once no entry is due */
+	struct wait wait; /* delays a stop or a hand-over while `read` is in progress */
+	uint64_t end;     /* the records below this offset are read; their events are done once no entry is due */
 
 	enum watched_listing listing;
-	uint64_t listing_end;   /* of the log when it began */
-	struct buffer last_key; /* that it has read; its data is NULL before the first */
-	bool has_lost_key;      /* since then, for lack of room */
-	uint64_t unlisted_end;  /* a listing has failed, so the records below are read however many they are */
+	uint64_t listing_end;   /* the log's end when the current listing of keys began */
+	struct buffer last_key; /* the last key that the listing has returned; its data is NULL at first */
+	bool has_lost_key;      /* a key was left out of the table since the listing began, as for lack of room */
+	uint64_t unlisted_end;  /* a listing has failed, so all records below this offset are read instead */
 
 	enum watched_sweep sweep;
 	uint64_t sweep_offset;
-	uint64_t sweep_start; /* of the log, for SWEEP_TRIMMED */
+	uint64_t sweep_start; /* for SWEEP_TRIMMED: the log's start, below which keys count as removed */
 
-	uint64_t touched;    /* the last node of the first due key that has had its event; 0: none */
-	bool evicted;        /* that key's name has left the kernel's cache */
-	bool folder_touched; /* an event without a name has reported the entries that are due */
+	uint64_t touched;    /* the last node that has had its event for the first due key; 0: none yet */
+	bool evicted;        /* the first due key's name has been evicted from the kernel's cache */
+	bool folder_touched; /* an event without a name has already covered the entries that are due */
 };
 
-/* The top folder. */
+/* The state of the inotify events for the mount's top folder, whose entries are the logs. */
 struct watched_top {
 	struct service_watch watch;
 	struct entries entries;
-	size_t size;        /* of those; SERVICE_LOGS_MAX is their limit */
-	bool changed;       /* the logs may differ from them */
-	bool doubts;        /* logs may have come or gone before this process made the table */
-	bool owes_nameless; /* the stand-in is to be created, */
-	bool has_stand_in;  /* or removed */
+	size_t size;        /* bytes that `entries` uses; SERVICE_LOGS_MAX bounds it */
+	bool changed;       /* the list of logs may differ from `entries` */
+	bool doubts;        /* logs may have been created or removed before this process built the table */
+	bool owes_nameless; /* a change that we may not name is due: report it by creating a dummy folder */
+	bool has_stand_in;  /* the dummy folder's creation was reported, so its removal is due */
 };
 
 struct watched_log {
 	struct inotify *inotify;
 	uint32_t id;
-	char name[SERVICE_LOG_NAME_SIZE]; /* as it was last seen; empty: never */
-	struct watched_log *next;         /* in its slot, which removed logs may still share */
+	char name[SERVICE_LOG_NAME_SIZE]; /* the log's name when last seen; empty if it was never seen */
+	struct watched_log *next;         /* next in the same slot of inotify->logs, as a removed log may be */
 	struct service_watch watch;
 	TAILQ_ENTRY(watched_log) link; /* in inotify->queue, while queued */
 	bool queued;
-	bool retries;              /* it is queued at inotify->retry_ms */
-	struct watched_list files; /* its folder, parts/ and streams */
+	bool retries;              /* a read has failed: queue the log again at inotify->retry_ms */
+	struct watched_list files; /* the tracked nodes: the log's folder, parts/, keys/ and streams */
 	uint32_t file_count;
-	struct watched *folder;    /* parts/, if it is among them. Only then are the following in use */
-	struct watched_list parts; /* in their order; a trimmed part's name can be found nowhere else */
-	uint64_t border;           /* the parts are complete below this position; 0: not walked yet */
-	uint64_t walked;           /* where the last part begins that was found */
+	struct watched *folder;    /* parts/, if it is tracked; only then are the next four fields used */
+	struct watched_list parts; /* in stream order; after a trim, only this list knows a part's name */
+	uint64_t border;           /* all parts below this stream position are in the list; 0: not searched yet */
+	uint64_t walked;           /* the stream position where the last part found so far begins */
 	struct parts_waiter waiter;
-	struct watched *keys; /* keys/, if it is among the files. Its value is an offset */
+	struct watched *keys; /* keys/, if it is tracked; its `value` is the offset up to which events are done */
 	struct watched_changes changes;
 	struct buffer audience; /* uint64_t: the users who may be watching keys/ (access_pack) */
-	bool told_nameless;     /* a warning has said that its events have no names */
+	bool told_nameless;     /* we have warned that the events of keys/ omit the names */
 };
 
-/* A name in since/. While the kernel caches it, its node is known although nobody may watch it. */
+/* A name in since/ that awaits eviction. While the kernel caches the name, its node looks as if it might be watched. */
 struct watched_name {
 	TAILQ_ENTRY(watched_name) link;
 	uint32_t log;
 	char name[];
 };
 
-/* What the toucher does now. */
+/* The current task of the helper process (the toucher): one system call on the mount that raises an event. */
 struct touch {
 	struct toucher_job message;
-	uint64_t folder, node; /* that the message names */
-	struct watched *known; /* that it is for; NULL: an eviction, or at the top */
-	uint64_t end;          /* of the stream, as a TOUCHER_MODIFY reports it */
-	bool has_decoy;        /* of a TOUCHER_RMDIR: the kernel has taken the decoy for the name */
+	uint64_t folder, node; /* the node ids of the folder and the file that the message names */
+	struct watched *known; /* the tracked file that gets the event; NULL for evictions and the top folder */
+	uint64_t end;          /* for TOUCHER_MODIFY: the stream position up to which the event reports data */
+	bool has_decoy;        /* for TOUCHER_RMDIR: the kernel's lookup of the name got the dummy folder */
 };
 
 struct inotify {
 	struct fs *fs;
-	uid_t uid; /* of this process and the toucher */
+	uid_t uid; /* the user of this process and of its helper, the toucher */
 	struct toucher toucher;
-	uv_poll_t *poll;  /* of its socket, while it runs */
-	struct timer timer; /* until the next round */
+	uv_poll_t *poll;    /* watches the helper's socket while the helper runs */
+	struct timer timer; /* starts the next round of events */
 
 	struct watched_log *logs[SERVICE_LOG_SLOTS];
 	struct watched_top top;
-	size_t keys_size; /* bytes of the logs' entries */
+	size_t keys_size; /* total bytes of all logs' tables of key names */
 	uint32_t kept_count;
-	TAILQ_HEAD(, watched_name) names; /* oldest first */
+	TAILQ_HEAD(, watched_name) names; /* names in since/ to evict, oldest first */
 	uint32_t name_count;
-	bool told_full; /* an event has reported WATCHED_FILES_MAX */
+	bool told_full; /* we have warned that a log has reached WATCHED_FILES_MAX */
 
 	TAILQ_HEAD(, watched_log) queue; /* logs that may have changed */
-	uint32_t queued, turns;          /* their number, and how many of them belong to this round */
-	struct watched_log *log;         /* whose turn it is, or NULL */
-	uint64_t horizon;   /* the end of its stream when the turn began: later appends wait for the next */
-	uint32_t turn_keys; /* that have had their events in this turn */
-	uint32_t top_jobs;  /* that the top folder has left in this round */
+	uint32_t queued, turns;          /* logs in the queue, and how many of them get a turn in this round */
+	struct watched_log *log;         /* the log whose events are being raised now, or NULL */
+	uint64_t horizon;   /* that log's stream end when its turn began; later appends wait for the next turn */
+	uint32_t turn_keys; /* keys that have had their events in this turn */
+	uint32_t top_jobs;  /* tasks that the top folder may still run in this round */
 	struct touch job;
-	bool busy;           /* the toucher has the job */
-	uint64_t next_ms;    /* the next round begins no earlier */
-	uint64_t retry_ms;   /* when failed reads are repeated; 0: there are none */
-	bool dozing;         /* the timer waits only for that, or for an eviction */
-	uint32_t failures;   /* jobs in a row */
-	bool hidden_in_use;  /* names in the hidden folder may keep nodes known */
-	uint64_t evicted_ms; /* when they were last evicted */
+	bool busy;           /* the helper process is running the task, and has not answered yet */
+	uint64_t next_ms;    /* the earliest time for the next round */
+	uint64_t retry_ms;   /* when failed reads are retried; 0: none has failed */
+	bool dozing;         /* the timer is set only for a retry or an eviction, so a change may advance it */
+	uint32_t failures;   /* consecutive failed tasks */
+	bool hidden_in_use;  /* the kernel may cache names in the hidden folder, which keep nodes alive */
+	uint64_t evicted_ms; /* when those hidden names were last evicted from the kernel's cache */
 };
 
 /* ---- inotify.c ---- */
 
-/* The log gets a turn in the next round. */
+/* Queues the log, so that the next round checks it for changes and raises its events. */
 void inotify_queue(struct watched_log *log);
-/* A read has failed: the log gets a turn at its next change, or after a pause. */
+/* Call after a failed read of the log: it is checked again at its next change, or after a pause. */
 void inotify_retry(struct watched_log *log);
-/* There will be another round. */
+/* Schedules a round of events, unless one is running or about to begin. */
 void inotify_wake(struct inotify *inotify);
-/* Reports that watchers miss events. */
+/* Logs a warning that inotify watchers will miss events, with the reason. */
 void inotify_warn(const struct fs *fs, const char *reason);
 
 /* ---- watched.c ---- */
 
-/* Takes up what the previous process has kept; without fs->inotify discards it. */
+/* Restores the tracked files that the previous process has saved, or discards them if fs->inotify is NULL. */
 void watched_load(struct fs *fs);
-/* Frees the memory, and leaves what is kept. */
+/* Frees all tracked files, but leaves their slots in the hand-over state for the next process. */
 void watched_finish(struct inotify *inotify);
-/* NULL if none of its files was noted. */
+/* Returns the state of the log with this id, or NULL if none of its files is tracked. */
 struct watched_log *watched_find(const struct inotify *inotify, uint32_t id);
-/* The kernel is told of a node of any kind. */
+/* Call when a node is reported to the kernel. Starts tracking it if its kind of file gets events. */
 void watched_note(struct inotify *inotify, uint64_t node);
 /* Whether the kernel has the node now. A watch or an open file keeps it there. */
 bool watched_in_kernel(const struct fs *fs, uint64_t node);
-/* Removes a file that the kernel does not have, unless the answer to its lookup may still be on its way. */
+/* Stops tracking a file that the kernel has forgotten, unless the answer to its lookup may still be on its way. */
 void watched_expire(struct watched_log *log, struct watched *file);
-/* Adds a part in its place, unless it is there. -ENOMEM, or an error of node_make. */
+/* Tracks a part, in stream order, unless it is tracked already. Returns -ENOMEM, or an error of node_make. */
 int watched_add_part(struct watched_log *log, uint64_t offset, uint64_t position, bool is_new);
-/* The borders may have moved: all parts but the first count as gone until they are added again. */
+/* Call when the parts' boundaries may have moved: marks all parts but the first as gone, until they are added again. */
 void watched_doubt_parts(struct watched_log *log);
-/* Sets the value, also for the next process. */
+/* Sets known->value, and saves the tracked file in the hand-over state if there is room. */
 void watched_set(struct inotify *inotify, struct watched *known, uint64_t value);
 void watched_remove(struct watched_log *log, struct watched *known);
-/* Gives a name that is due for eviction, which the caller frees, or NULL. */
+/* Dequeues the oldest name in since/ to evict from the kernel's cache, or returns NULL. The caller frees it. */
 struct watched_name *watched_take_name(struct inotify *inotify);
-/* Forgets the log if it has no files, or is gone and has had its events. Not while it locates. */
+/* Frees the log's state if it tracks no files, or is gone and has had all its events. Does nothing during a read. */
 void watched_tidy(struct watched_log *log, bool gone);
 
 /* ---- saved.c ---- */
 
-/* Adds the tables of entries to what the next process gets. */
+/* Saves the tables of key names and log names for the next process. */
 void saved_store(struct inotify *inotify);
-/* Takes them up, after watched_load; without fs->inotify discards them. Returns whether the top folder has got one. */
+/* Restores the tables of names after watched_load, or discards them. Returns whether the top folder's was restored. */
 bool saved_load(struct fs *fs);
 
 /* ---- changes.c ---- */
 
-/* The log's keys/ may have watchers from now on. */
+/* Starts tracking changes of the log's keys from its current end, because keys/ may have watchers from now on. */
 void changes_begin(struct watched_log *log, const struct service_log *now);
-/* Looks for further changes, when no entry is due. `now` is NULL if the log is gone. May remove log->keys. */
+/* Looks for more changed keys; call it when no entry is due. `now` is NULL if the log is gone. May free log->keys. */
 void changes_step(struct watched_log *log, const struct service_log *now);
-/* Watchers know of the entry. It is freed if its key is gone or the table is too large. */
+/* Marks an entry as reported to watchers. Frees it if its key is gone, or the table is too large. */
 void changes_settle(struct watched_changes *changes, struct folder_entry *entry);
-/* Forgets everything. Not while it reads. */
+/* Resets the state and empties the table. No read may be in progress. */
 void changes_clear(struct watched_changes *changes);
 
 /* ---- key_events.c ---- */
 
-/* As touches_next and touches_done, for a log that has `keys`. `now` is NULL if the log is gone. */
+/* Set up the helper's next task for a watched keys/, and record its success. `now` is NULL if the log is gone. */
 bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *job);
 void key_events_done(struct watched_log *log, const struct touch *job);
 
 /* ---- top.c ---- */
 
-/* `loaded`: the table is the previous process's. */
+/* Starts tracking the list of logs. `loaded` says that the table of names was restored from the previous process. */
 void top_start(struct inotify *inotify, bool loaded);
 void top_stop(struct inotify *inotify);
 bool top_has_work(const struct watched_top *top);
-/* As touches_next and touches_done. */
+/* Set up the helper's next task for the top folder (false: there is none), and record its success. */
 bool top_next(struct inotify *inotify, struct touch *job);
 void top_done(struct inotify *inotify, const struct touch *job);
-/* False if a user's own mkdir or rmdir has raised the job's event meanwhile. */
+/* Whether the task's event is still needed. False if a user's own mkdir or rmdir has raised it meanwhile. */
 bool top_needs(const struct inotify *inotify, const struct touch *job);
 
 /* ---- audience.c ---- */
 
-/* A user asks for the attributes of a keys/: 0, or the refusal. */
+/* Checks a user's getattr of a keys/ folder, and records the user as a possible watcher. Returns 0 or an error. */
 int audience_admit(struct fs *fs, struct auth_principal caller, uint64_t node);
-/* Whether all who may be watching the log's keys/ may list it. Warns when that ends. */
+/* Whether events may name keys, because all possible watchers may list keys/. Warns when that stops being true. */
 bool audience_gets_names(struct watched_log *log);
 
 /* ---- touches.c ---- */
 
-/* Gives the next job of a log's turn, but for message.mount. False: there is none. */
+/* Sets up the helper's next task for this log, except for message.mount. Returns false if no event is due. */
 bool touches_next(struct watched_log *log, struct touch *job);
-/* The job has succeeded. */
+/* Records that the helper's task has succeeded, so that its event is not raised again. */
 void touches_done(struct watched_log *log, const struct touch *job);
-/* The position after a part, as far as it is known. */
+/* Returns the stream position where a part ends, as far as that is known. */
 uint64_t touches_part_end(const struct watched_log *log, const struct watched *part);
 
 #endif

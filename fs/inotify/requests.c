@@ -1,11 +1,11 @@
 /* requests: answers the toucher's requests.
  *
- * Each is answered at once: a caller whose request was read cannot be killed until it has the answer. Only the call of
- * the job at hand succeeds. The toucher is no user, so the policy does not judge these requests; it never reads or
- * lists anything.
+ * Each is answered at once: a caller whose request was read cannot be killed until it has the answer. Only the current
+ * task's call succeeds. The toucher is not a user, so the access policy does not apply; it never reads or lists
+ * anything.
  *
- * The kernel caches names and attributes for all users together. What only the toucher is told is valid for no time, so
- * the kernel asks again for anybody else. */
+ * The kernel caches names and attributes for all users together. Answers meant only for the toucher have a cache time
+ * of 0, so the kernel asks again for anybody else. */
 #include "fs/inotify/private.h"
 
 #include "fs/keys/keys.h"
@@ -15,10 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The kernel drops a name for all users when its lookup fails, except with this error. */
+/* When a lookup fails, the kernel drops the cached name for all users, except after this error. */
 #define NOT_NOW (-EINTR)
 
-/* NULL unless the request is the toucher's. */
+/* Returns the inotify state if the request comes from the helper process during a task, otherwise NULL. */
 static struct inotify *of_toucher(fuse_req_t req)
 {
 	struct inotify *const inotify = ((struct fs *)fuse_req_userdata(req))->inotify;
@@ -33,7 +33,7 @@ static bool is_named(const struct touch *job, uint64_t folder, const char *name)
 	return folder == job->folder && strcmp(name, job->message.name) == 0;
 }
 
-/* Whether only the toucher finds the folder: the hidden one, a decoy, or keys/ of a removed log. */
+/* Whether only the helper process can see this folder: its hidden folder, a dummy folder, or keys/ of a removed log. */
 static bool is_hidden(const struct inotify *inotify, uint64_t node)
 {
 	struct service_log log;
@@ -42,9 +42,9 @@ static bool is_hidden(const struct inotify *inotify, uint64_t node)
 	return node_kind(node) == NODE_SINCE && node_is_plain(node) && node_number(node) != 0;
 }
 
-/* The kernel lets only the owner set a time, and checks a folder's mode itself. Another user's check may see these
- * attributes if it runs at the same moment. It has the same result (see may_lend), except that it may pass on a change
- * of a folder that this process then refuses. The toucher's own user may get a stat through, but no open. */
+/* Shows the helper process as the file's owner, uncached: the kernel lets only the owner set a time, and checks a
+ * folder's mode itself. Another user's simultaneous check may see this. Its result is the same (may_lend), except that
+ * a change of a folder may reach us and be refused here. The helper's own user may get a stat, but no open. */
 static void lend(const struct inotify *inotify, struct fuse_entry_param *entry)
 {
 	struct stat *const attr = &entry->attr;
@@ -62,7 +62,7 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 	const struct inotify *const inotify = of_toucher(req);
 	if (fs->inotify == NULL)
 		return;
-	/* Otherwise the toucher's rmdir could find this folder in the cache, in place of the decoy. */
+	/* Do not cache logs during the helper's rmdir, or it could hit the real folder instead of its dummy. */
 	if (fs->inotify->busy && fs->inotify->job.message.call == TOUCHER_RMDIR && node_kind(entry->ino) == NODE_LOG)
 		entry->entry_timeout = 0;
 	if (inotify == NULL) {
@@ -91,7 +91,7 @@ bool inotify_admits(fuse_req_t req, uint64_t node)
 	return rc == 0;
 }
 
-/* Answers with the file of the job. */
+/* Answers a request of the helper process with the attributes of the file that its task names. */
 static void reply_file(const struct inotify *inotify, fuse_req_t req,
                        void (*reply)(fuse_req_t req, uint64_t node, const struct stat *attr))
 {
@@ -114,14 +114,14 @@ static void reply_file(const struct inotify *inotify, fuse_req_t req,
 	tree_attr_begin(inotify->fs, job->node, log.time_ns, &attr);
 	attr.st_size = end > begin ? (off_t)(end - begin) : 0;
 	attr.st_blocks = (attr.st_size + 511) / 512;
-	/* Another size or time would take the pages from a program that has mapped the part. The kernel ignores
-	 * attributes that have expired while it waited for them. */
+	/* A changed size or time would drop the pages of a program that has mapped the part. So expire the attributes
+	 * now: the kernel ignores an answer if they expired while it waited for it. */
 	if (job->message.call == TOUCHER_DELETE)
 		watched_in_kernel(inotify->fs, job->node);
 	reply(req, job->node, &attr);
 }
 
-/* Answers with a folder whose log may be gone. */
+/* Answers with a folder's attributes, without checking that its log still exists. */
 static void reply_folder(const struct inotify *inotify, fuse_req_t req, uint64_t node,
                          void (*reply)(fuse_req_t req, uint64_t node, const struct stat *attr))
 {
@@ -143,7 +143,7 @@ static void look_up_at_top(struct inotify *inotify, fuse_req_t req)
 		reply_error(req, needed ? -ENOENT : NOT_NOW);
 }
 
-/* The kernel may have forgotten a key's node since the job began, and the job's own lookup can cause that. */
+/* Finds the key's current node for the task. The task's own lookup may make the kernel forget the old one. */
 static void renew_node(struct inotify *inotify)
 {
 	struct touch *const job = &inotify->job;
@@ -181,8 +181,8 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 		return false;
 	struct fs *const fs = inotify->fs;
 	const enum node_kind kind = node_find(node_kind(folder), name);
-	/* A new log may have taken the name of the job's. If the kernel cached its parts/ now, a watcher would need no
-	 * lookup, and would never be noted. */
+	/* Find parts/ or keys/ only for the task's own log, whose name a new log may have taken. If the kernel cached
+	 * the new log's folder now, a watcher would need no lookup, and we would never track it. */
 	const bool is_own_folder = (kind == NODE_PARTS || kind == NODE_KEYS) &&
 	                           node_in(node_log(&fs->keep, folder), kind, 0) == inotify->job.folder;
 	if (is_named(&inotify->job, folder, name) && toucher_is_at_top(inotify->job.message.call))
@@ -227,7 +227,7 @@ bool inotify_setattr(fuse_req_t req, uint64_t node)
 	return ours;
 }
 
-/* NULL unless the request is that call of the toucher. */
+/* Returns the inotify state if the request is the helper's current task, with this call and name; otherwise NULL. */
 static const struct inotify *of_job(fuse_req_t req, enum toucher_call call, uint64_t folder, const char *name)
 {
 	const struct inotify *const inotify = of_toucher(req);
@@ -253,7 +253,7 @@ bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
 	return ours;
 }
 
-/* A toucher that was killed, or whose clogd was, may still make its call. That must not reach a real log. */
+/* Refuses a mkdir or rmdir of a helper process outside its task, as after a kill: it must not reach a real log. */
 static bool refuses_stray(fuse_req_t req)
 {
 	const bool stray = of_toucher(req) != NULL || caller_is_named(fuse_req_ctx(req)->pid, TOUCHER_NAME);
@@ -276,7 +276,7 @@ bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name)
 	const struct inotify *const inotify = of_job(req, TOUCHER_RMDIR, folder, name);
 	if (inotify == NULL)
 		return refuses_stray(req);
-	/* ESTALE makes the kernel look the name up. */
+	/* ESTALE makes the kernel look the name up again, and that lookup returns the dummy folder. */
 	reply_error(req, inotify->job.has_decoy ? 0 : -ESTALE);
 	return true;
 }

@@ -1,4 +1,4 @@
-/* saved: hands the tables of entries to the next process. A crash loses them, and so does a version without them.
+/* saved: hands the tables of key and log names to the next process. A crash loses them, as does an older version.
  *
  * The bytes are a series of tables: a `struct saved_table`, and for each entry a `struct saved_entry` and its name. A
  * version that changes these needs another mark than KEEP_ENTRIES. */
@@ -9,9 +9,9 @@
 #include <string.h>
 
 struct saved_table {
-	uint64_t node; /* of the folder */
+	uint64_t node; /* the node id of the folder that the table describes */
 	uint64_t count;
-	struct watched_keys_state state; /* of the top folder only owes_nameless */
+	struct watched_keys_state state; /* for the top folder, only owes_nameless is used */
 };
 FORMAT(watched_keys_state, 16, AT(start, 0) && AT(begun, 8) && AT(shown, 9) && AT(complete, 10) &&
        AT(wants_listing, 11) && AT(owes_nameless, 12));
@@ -74,7 +74,6 @@ void saved_store(struct inotify *inotify)
 	buffer_finish(&all);
 }
 
-/* What is left of the saved bytes. */
 struct rest {
 	const char *data;
 	size_t size;
@@ -90,7 +89,7 @@ static bool take(struct rest *rest, void *to, size_t size)
 	return true;
 }
 
-/* Without a table it only passes over them. */
+/* Reads `count` saved entries into a table, or skips them if `entries` is NULL. Returns false on failure. */
 static bool take_entries(struct rest *rest, uint64_t count, struct entries *entries)
 {
 	struct saved_entry saved;

@@ -1,8 +1,8 @@
-/* top: gives the jobs that tell the watchers of the mount's top folder about logs that are created or removed.
+/* top: produces the toucher's tasks that tell the watchers of the mount's top folder about new and removed logs.
  *
  * The kernel caches this folder's attributes, so nobody knows who watches it. A log's name therefore goes into an event
- * only if every user of the mount may see it. Otherwise the folder TOP_STAND_IN comes and goes, which makes programs
- * list the folder again. */
+ * only if every user of the mount may see it. Otherwise the dummy folder TOP_STAND_IN is created and removed, which
+ * makes programs list the folder again. */
 #include "fs/inotify/private.h"
 
 #include "base/auth/auth.h"
@@ -22,7 +22,7 @@ static void take_log(struct entries *entries, struct folder_entry *entry, uint32
 	entries_set_due(entries, entry, true);
 }
 
-/* Compares the table with the logs. Unless it `tells`, watchers are taken to know them. */
+/* Updates the table from the list of logs. With `tells` each difference gets an event; otherwise none does. */
 static void compare(struct inotify *inotify, bool tells)
 {
 	struct watched_top *const top = &inotify->top;
@@ -78,7 +78,7 @@ void inotify_note_log(struct fs *fs, const char *name, uint32_t id, bool created
 	struct folder_entry *entry = entries_find(entries, name);
 	if (entry == NULL && created)
 		entry = entries_add(entries, name);
-	/* Watchers have yet to learn that the previous log of that name is gone. */
+	/* Leave an announced entry alone: watchers must first learn that the previous log of this name is gone. */
 	if (entry == NULL || (created && entry->state.announced))
 		return;
 	entry->state.version = id;
@@ -88,7 +88,7 @@ void inotify_note_log(struct fs *fs, const char *name, uint32_t id, bool created
 	changed(fs->inotify);
 }
 
-/* ---- Jobs ---- */
+/* ---- Tasks for the toucher ---- */
 
 static bool needs(const struct folder_entry *entry, enum toucher_call call)
 {
@@ -97,8 +97,8 @@ static bool needs(const struct folder_entry *entry, enum toucher_call call)
 	return !entry->state.announced && entry->state.exists;
 }
 
-/* The kernel makes a folder useless for good when it is removed, but a client may only have lost sight of the log. So
- * the toucher removes a decoy. Without an entry, it also creates one. */
+/* Sets up a mkdir or rmdir task in the top folder. An rmdir hits a dummy node, since the kernel disables a removed
+ * folder for good, and a client may only have lost sight of the log. Without an entry, a mkdir creates a dummy too. */
 static bool name_job(struct inotify *inotify, const struct folder_entry *entry, enum toucher_call call,
                      struct touch *job)
 {

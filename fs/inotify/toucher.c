@@ -17,16 +17,16 @@
 #include <uv.h>
 
 #define OPTION "--inotify-toucher"
-#define COPY_MS 100 /* how long a copy of the mount is used: it delays the end of the session after an umount */
-#define ATTEMPTS 16 /* of a call that is denied because another user's request has replaced lent attributes */
+#define COPY_MS 100 /* how long a clone of the mount is reused; it delays the session's end after an umount */
+#define ATTEMPTS 16 /* tries of a call that is denied because another user's request restored the real owner */
 
 /* ---- In the toucher ---- */
 
 struct root {
 	int fd;            /* -1: closed */
-	bool copied;       /* it is of a detached copy of the mount */
-	uint64_t until_ms; /* of a copy */
-	uint64_t device;   /* of the mount; 0: not known yet */
+	bool copied;       /* fd refers to a detached clone of the mount */
+	uint64_t until_ms; /* when the clone is closed */
+	uint64_t device;   /* the mount's device number; 0: not known yet */
 };
 
 static uint64_t now_ms(void)
@@ -34,7 +34,7 @@ static uint64_t now_ms(void)
 	return uv_hrtime() / 1000000;
 }
 
-/* Does not ask the filesystem. 0: unknown. */
+/* Returns the device number of an open file without sending a request to its filesystem; 0 if that fails. */
 static uint64_t device_of(int fd)
 {
 	struct statx attr;
@@ -50,8 +50,8 @@ static void close_root(struct root *root)
 	root->fd = -1;
 }
 
-/* A call in progress makes umount fail with EBUSY, unless it goes through a copy of the mount. That takes
- * CAP_SYS_ADMIN. */
+/* Opens the mount's top folder, through a clone of the mount if we have CAP_SYS_ADMIN. Without a clone, a call in
+ * progress makes umount fail with EBUSY. */
 static int open_root(struct root *root, const char *path)
 {
 	root->fd = (int)syscall(SYS_open_tree, AT_FDCWD, path, OPEN_TREE_CLONE | AT_NO_AUTOMOUNT | O_CLOEXEC);
@@ -62,7 +62,7 @@ static int open_root(struct root *root, const char *path)
 	return root->fd >= 0 ? 0 : -errno;
 }
 
-/* Another filesystem may be at the path by now, in which the calls would change real files. */
+/* Verifies that the open folder is our mount: in another filesystem at that path, the calls would change real files. */
 static int check_root(struct root *root)
 {
 	struct stat attr;
@@ -90,7 +90,7 @@ static int call(int folder, const struct toucher_job *job, bool again)
 	struct stat attr;
 	switch (job->call) {
 	case TOUCHER_MODIFY:
-		/* The kernel checks the owner against its cache. Setting both times would raise IN_ATTRIB instead. */
+		/* A retry renews the cached owner that the kernel checks. Setting both times would raise IN_ATTRIB. */
 		if (again && fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) != 0)
 			return -errno;
 		return utimensat(folder, job->name, times, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
@@ -124,7 +124,7 @@ static int attempt(struct root *root, const struct toucher_job *job, bool again)
 	return rc;
 }
 
-/* Also takes the jobs of version 0.2.0, whose `folder` is shorter. */
+/* Receives one task from the parent. Also accepts the layout of version 0.2.0, whose `folder` field is shorter. */
 static bool receive(int socket, struct toucher_job *job)
 {
 	const size_t shorter = SERVICE_LOG_NAME_SIZE - SERVICE_NAME_SIZE;
@@ -156,13 +156,13 @@ static void serve(int socket)
 	}
 }
 
-/* Runs before main, so that every program that can mount can be its own toucher. */
+/* Runs before main, so that any program that can mount acts as the helper process when started with OPTION. */
 __attribute__((constructor)) static void become_toucher(int count, char **arguments)
 {
 	if (count != 2 || strcmp(arguments[1], OPTION) != 0)
 		return;
 	prctl(PR_SET_NAME, TOUCHER_NAME);
-	/* If the parent has died already, the socket is at its end. */
+	/* If the parent has died already, serve() finds the socket closed and returns. */
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && chdir("/") == 0)
 		serve(STDIN_FILENO);
 	_exit(0);
@@ -177,7 +177,7 @@ int toucher_start(struct toucher *toucher)
 
 void toucher_stop(struct toucher *toucher)
 {
-	/* The signal withdraws its request. But it may wait for a lock whose holder waits for this thread. */
+	/* SIGKILL cancels the helper's request. But it may need a lock whose holder waits for us, so limit the wait. */
 	kill(toucher->pid, SIGKILL);
 	errand_reap(toucher->pid, toucher->socket);
 	toucher->pid = 0;

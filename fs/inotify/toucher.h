@@ -1,7 +1,7 @@
 /* toucher: the process that makes system calls on the mount, so that the kernel raises inotify events.
  *
- * It is no thread: one that waits for its own process's answer survives SIGKILL in state D, and blocks exec. It is this
- * program, executed again under the name TOUCHER_NAME, with no descriptor but a socket. It dies with its parent. */
+ * A thread that waits for its own process's answer would survive SIGKILL in state D, and block exec. So this program is
+ * executed again under the name TOUCHER_NAME, with no descriptor but a socket. It dies with its parent. */
 #ifndef CLOG_FS_INOTIFY_TOUCHER_H
 #define CLOG_FS_INOTIFY_TOUCHER_H
 
@@ -12,8 +12,8 @@
 #include <sys/types.h>
 
 #define TOUCHER_NAME "clog-inotify"
-/* A folder at the top that only the toucher finds. Its size is the toucher's pid, which proves that the mount is
- * ours. */
+/* A hidden folder at the top of the mount that only the helper process can look up. Its size is the helper's pid, which
+ * proves to the helper that the mount is its parent's. */
 #define TOUCHER_FOLDER ".inotify"
 
 enum toucher_call {
@@ -31,8 +31,8 @@ static inline bool toucher_is_at_top(enum toucher_call call)
 	return call == TOUCHER_MKDIR || call == TOUCHER_RMDIR;
 }
 
-/* One message on the socket. The answer is an int: 0 or a negative errno. During an upgrade of the tarball, the toucher
- * may be the next version: that must understand this layout. */
+/* A task for the helper process, sent as one message on its socket. The answer is an int: 0 or a negative errno. During
+ * an upgrade of the tarball the helper may be the next version, which must understand this layout. */
 struct toucher_job {
 	enum toucher_call call;
 	char mount[PATH_MAX];
@@ -41,13 +41,12 @@ struct toucher_job {
 };
 
 struct toucher {
-	pid_t pid; /* 0: none runs */
+	pid_t pid; /* 0: the helper process is not running */
 	int socket;
 };
 
-/* Starts the process, or returns a negative errno. */
 int toucher_start(struct toucher *toucher);
-/* Kills it, and waits for its end, but for no more than a second. */
+/* Kills the helper process, and waits at most a second for it to exit. */
 void toucher_stop(struct toucher *toucher);
 
 #endif

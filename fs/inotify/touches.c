@@ -1,6 +1,6 @@
-/* touches: compares a log with what its watchers were told, and gives the job that raises the next event.
+/* touches: compares a log with what its watchers were told, and produces the toucher's task that raises the next event.
  *
- * Nothing is noted before its job has succeeded. So a failure or a crash may repeat an event, but loses none. */
+ * An event counts only once its task has succeeded. So a failure or a crash may repeat an event, but loses none. */
 #include "fs/inotify/private.h"
 
 #include <inttypes.h>
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#define LOCATES_A_TURN 64 /* that the service answers at once, before the loop turns to others */
+#define LOCATES_A_TURN 64 /* parts that one turn finds without waiting, before it yields to other work */
 
 static uint64_t position_of(const struct watched_log *log, const struct watched *part)
 {
@@ -19,8 +19,8 @@ static uint64_t position_of(const struct watched_log *log, const struct watched 
 
 static void located(struct parts_waiter *waiter, bool again);
 
-/* Adds the parts that follow the last known one. If it has to wait, the log gets another turn; after an error, with its
- * next change. */
+/* Finds and tracks the parts after the last known one. If the service makes it wait, the log is queued again
+ * afterwards; after an error, only at its next change. */
 static void locate(struct watched_log *log)
 {
 	struct fs *const fs = log->inotify->fs;
@@ -61,7 +61,7 @@ uint64_t touches_part_end(const struct watched_log *log, const struct watched *p
 	return next != NULL ? position_of(log, next) : log->border;
 }
 
-/* ---- Jobs ---- */
+/* ---- Tasks for the toucher ---- */
 
 static bool part_job(struct touch *job, enum toucher_call call, const struct service_log *now, struct watched *part)
 {
@@ -74,7 +74,7 @@ static bool part_job(struct touch *job, enum toucher_call call, const struct ser
 	return true;
 }
 
-/* In the order of a rotated file: the old part's last bytes, the new part, its bytes. */
+/* Sets up the next event for new data, in the order of log rotation: old part modified, new part created, modified. */
 static bool next_of_growth(struct watched_log *log, const struct service_log *now, struct touch *job)
 {
 	const uint64_t told = log->folder->value;
@@ -110,7 +110,7 @@ static bool next_of_parts(struct watched_log *log, const struct service_log *now
 	const uint64_t span_ns = service_part_span_ns(now);
 	if ((cut || part->is_gone) && watched_add_part(log, now->first_offset, now->stream_begin, true) != 0)
 		return false;
-	/* Borders by age move with the age, and with the first part's beginning. Any part may have grown then. */
+	/* Boundaries by age move if the age limit or the first part's start changes. Any part may then have grown. */
 	if (span_ns != log->folder->span_ns || (cut && span_ns != 0)) {
 		watched_doubt_parts(log);
 		log->folder->span_ns = span_ns;
@@ -140,7 +140,7 @@ static bool stream_job(struct touch *job, const struct service_log *now, struct 
 static bool next_of_streams(struct watched_log *log, const struct service_log *now, struct touch *job)
 {
 	const uint64_t horizon = log->inotify->horizon;
-	/* The name comes first: its event also reaches the node that has the name. */
+	/* Touch the name `stream` first: its event also reaches the node that has this name now. */
 	for (int pass = 0; pass < 2; pass++)
 		for (struct watched *file = TAILQ_FIRST(&log->files), *next; file != NULL; file = next) {
 			next = TAILQ_NEXT(file, link);

@@ -1,7 +1,7 @@
 /* watched: the files that the kernel knows, and so may have watchers.
  *
- * Nobody tells a FUSE server of watches. A file is noted when the kernel asks for it, and removed when a change finds
- * that the kernel has forgotten it. Each has a keep_file, so watchers outlast a hand-over and a crash. */
+ * The kernel does not tell a FUSE server about watches. A file is noted when the kernel asks for it, and removed when a
+ * change finds that the kernel has forgotten it. Each has a keep_file, so watchers outlast a hand-over and a crash. */
 #include "fs/inotify/private.h"
 
 #include <errno.h>
@@ -10,12 +10,12 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define NOTED_MS 10000u /* within which the kernel has taken the answer to a lookup */
-#define NAMES_LEFT 2u   /* the newest names stay: /proc shows an open file whose name is evicted as deleted */
+#define NOTED_MS 10000u /* the kernel is sure to have processed a lookup's answer within this time */
+#define NAMES_LEFT 2u   /* the newest names in since/ are not evicted: /proc would show their files as deleted */
 
 bool watched_in_kernel(const struct fs *fs, uint64_t node)
 {
-	/* With a negative position this only expires the attributes, and waits for no lock that a request holds. */
+	/* Fails with ENOENT for an unknown node. A negative position only expires the attributes, and cannot block. */
 	return fuse_lowlevel_notify_inval_inode(fs->session, node, -1, 0) != -ENOENT;
 }
 
@@ -41,7 +41,7 @@ void watched_set(struct inotify *inotify, struct watched *known, uint64_t value)
 	file->value = value;
 	file->rest = known->span_ns;
 	file->opener = known->blind_user;
-	atomic_signal_fence(memory_order_seq_cst); /* the process may die between any two stores */
+	atomic_signal_fence(memory_order_seq_cst); /* set the tag last: the process may crash here */
 	file->dirty = KEEP_WATCHED;
 }
 
@@ -58,7 +58,7 @@ struct watched_log *watched_find(const struct inotify *inotify, uint32_t id)
 	return log;
 }
 
-/* NULL: no memory. */
+/* Returns the state of the node's log, and creates it if necessary. Returns NULL if there is no memory. */
 static struct watched_log *log_of(struct inotify *inotify, uint64_t node)
 {
 	const uint32_t id = node_log(&inotify->fs->keep, node);
@@ -79,7 +79,7 @@ static struct watched_log *log_of(struct inotify *inotify, uint64_t node)
 	return *place = log;
 }
 
-/* Gives the last part that begins at the position or before it, or NULL. */
+/* Returns the last tracked part that begins at or before the stream position, or NULL. */
 static struct watched *part_at(const struct watched_log *log, uint64_t position)
 {
 	struct watched *part = TAILQ_LAST(&log->parts, watched_list);
@@ -215,7 +215,7 @@ void watched_tidy(struct watched_log *log, bool gone)
 		destroy(log, false);
 }
 
-/* Removes the stream that was added first among those that the kernel has forgotten. */
+/* Stops tracking the oldest stream that the kernel has forgotten. If there is none, warns once and returns false. */
 static bool make_room(struct watched_log *log)
 {
 	struct inotify *const inotify = log->inotify;
@@ -258,7 +258,7 @@ static void note(struct watched_log *log, uint64_t node)
 		watched_set(log->inotify, file, now.stream_end);
 	if (file == log->folder) {
 		watched_add_part(log, now.first_offset, now.stream_begin, false);
-		inotify_queue(log); /* to learn the other parts' names before a trim */
+		inotify_queue(log); /* learn the other parts' names before a trim removes them */
 	}
 }
 
@@ -323,7 +323,7 @@ void watched_load(struct fs *fs)
 		known->blind_user = file->opener;
 		if (node_kind(known->node) == NODE_PART)
 			log->walked = MAX(log->walked, node_log_number(&fs->keep, known->node));
-		/* Unless saved_load knows better. */
+		/* Assume the worst, as after a crash. saved_load replaces this state if it was saved. */
 		if (known == log->keys)
 			log->changes.state = (struct watched_keys_state){
 				.begun = true, .shown = true, .wants_listing = true, .owes_nameless = true};
