@@ -7,7 +7,7 @@
 #define PREFIX ".ap"
 #define DIGITS 3
 #define PERIOD_MS 100u
-#define BUSY_READS 50u /* in a period */
+#define BUSY_READS 50u /* reads of the link in one period that make it count as busy */
 
 void alias_choose(struct aliases *aliases, uint64_t now_ms, char path[static ALIAS_PATH_SIZE])
 {

@@ -16,7 +16,7 @@
 /* Links have no operations: tree_link reads them. */
 static const struct file_ops ops_none = {0};
 
-/* Truncating and touching what can be written changes nothing, and programs that do it by habit go on. */
+/* Accepts truncate and touch on a writable file without any effect, so that programs that do this by habit succeed. */
 static void set_nothing(struct fs *fs, fuse_req_t req, uint64_t node, const struct stat *attr, int set,
                         const struct fuse_file_info *file)
 {
@@ -38,7 +38,7 @@ static void set_nothing(struct fs *fs, fuse_req_t req, uint64_t node, const stru
 
 /* ---- Streams, parts and records ---- */
 
-/* stream_inode.c may need to know when the caller started. */
+/* Whether the request must wait for a probe of /proc, because stream_inode.c needs the caller's start time. */
 static bool stream_asks(const struct fs *fs, const struct fuse_in_header *head, struct probe_question *question)
 {
 	(void)fs;
@@ -185,7 +185,7 @@ static void release_draft(struct fs *fs, fuse_req_t req, uint64_t node, const st
 	draft_end(fs, req, file, DRAFT_RELEASED);
 }
 
-/* A creation changes nothing yet, and the command that an end sends has its own check of rights. */
+/* Creating the file changes nothing yet, and the command sent at close or fsync checks the rights itself. */
 static const struct file_ops ops_draft = {.skips = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_OPENER_AT_END,
                                           .is_text = true,
                                           .asks = draft_asks,
@@ -211,7 +211,7 @@ static bool job_asks(const struct fs *fs, const struct fuse_in_header *head, str
 	       job_close_asks(fs, head->nodeid, question->caller);
 }
 
-/* A new pending ends where the leader says that the log does. */
+/* The first open of a reader's `pending` file asks the leader, so that the file reaches to the log's current end. */
 static void open_job(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	if (node_kind(node) == NODE_PENDING_JOB && !job_is_open(fs, node))
@@ -228,7 +228,7 @@ static void end_job(struct fs *fs, fuse_req_t req, const struct fuse_file_info *
 		reply_error(req, 0);
 }
 
-/* A write is a word, not a record, and a close only notes which process has ended. */
+/* A job file needs fewer checks: a write is a command such as `ok`, not a record, and a close only notes an exit. */
 static const struct file_ops ops_job = {.skips = FILE_SKIPS_CUT_AT_WRITE | FILE_SKIPS_ONCE_AT_END |
                                                  FILE_SKIPS_OPENER_AT_END,
                                         .asks = job_asks,
@@ -287,7 +287,7 @@ static const struct file_ops ops_readers = {.lookup = readers_lookup,
                                             .list = listing_add_readers,
                                             .open = open_readers,
                                             .read = listing_read};
-/* In these two, a creation appends nothing yet. */
+/* Creating a file in due/ or records/ appends nothing yet, so it is safe to repeat after a crash. */
 static const struct file_ops ops_due = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .create = due_create};
 static const struct file_ops ops_records = {FOLDER, .skips = FILE_SKIPS_ONCE_AT_CREATE, .lookup = records_lookup,
                                             .create = claim_create, .list = listing_add_records};

@@ -7,7 +7,7 @@
 
 struct follower {
 	struct wait wait;
-	uint64_t number; /* of the newest change that it waits for */
+	uint64_t number; /* the request waits for the late changes up to this sequence number */
 	uint64_t deadline_ms;
 	uid_t user;
 };
@@ -44,7 +44,7 @@ bool late_goes_on(const struct fs *fs, uint64_t number)
 	return !TAILQ_EMPTY(&fs->lates) && TAILQ_FIRST(&fs->lates)->number <= number;
 }
 
-/* Whether a change up to that number binds the user. log may be NULL for any. */
+/* Whether a late change with a sequence number up to `number` blocks this user's requests. log NULL: on any log. */
 static bool binds(const struct fs *fs, uint64_t number, uid_t user, const uint32_t *log)
 {
 	for (const struct late *late = TAILQ_FIRST(&fs->lates); late != NULL && late->number <= number;
@@ -90,7 +90,7 @@ bool late_holds_change(struct fs *fs, fuse_req_t req)
 	return holds(fs, req, NULL, TIMER_NEVER);
 }
 
-/* Whether it shows a log's records or settings. keys/ has rule 1. */
+/* Whether this kind of file shows a log's records or settings. Not keys/, whose reads wait by themselves. */
 static bool shows_log(enum node_kind kind)
 {
 	while (kind != NODE_NONE && kind != NODE_LOG && kind != NODE_KEYS)

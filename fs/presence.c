@@ -1,11 +1,12 @@
 /* presence: requests for logs and readers that this member does not know yet.
  *
  * A name that is unknown here may have been created at another member a moment ago, so the leader is asked. An id that
- * is unknown belongs to a removed log, except just after a restart: until the state is settled the member may not know
- * that the log's creation is committed. Requests for such an id are parked, and served from the start once it knows.
+ * is unknown belongs to a removed log, except just after a restart: the member may not know yet that the log's creation
+ * is committed. Requests for such an id are parked, and served from the start once it knows.
  *
- * A client learns of readers only by asking. After a hand-over the kernel still has nodes of readers that the last
- * process knew, such as a worker's current folder. So a request for an unknown reader is parked while we ask. */
+ * A mount that is a network client learns of readers only by asking. After a hand-over the kernel still has nodes of
+ * readers that the last process knew, such as a worker's current folder. So a request for an unknown reader is parked
+ * while we ask. */
 #include "fs/caller/inquiry.h"
 #include "fs/core/raw.h"
 
@@ -22,13 +23,13 @@ struct finding {
 	char name[SERVICE_LOG_NAME_SIZE];
 };
 
-/* A request for an id that is not known yet. */
+/* A parked request for a node whose log or reader this member does not know yet. */
 struct stranger {
 	struct wait wait;
 	uint64_t node;
-	int absence;                     /* the answer if its reader does not exist */
-	struct service_command question; /* for the readers of its log */
-	bool asking;                     /* the service has the question */
+	int absence;                     /* the error to return if the node's reader does not exist */
+	struct service_command question; /* asks the leader for the readers of the node's log */
+	bool asking;                     /* the service has not answered `question` yet */
 };
 
 /* ---- Unknown names ---- */
@@ -42,8 +43,8 @@ static void look_up_here(struct fs *fs, fuse_req_t req, const struct settle *set
 		reply_error(req, service_absence(settle->freshness));
 }
 
-/* The leader has not said whether the name exists. A refresh decides how long to wait, and whether this member may deny
- * it. */
+/* Used when the leader has not said whether a log of this name exists: refreshes the list of logs and looks the name up
+ * locally. The refresh decides how long to wait, and whether the answer may be ENOENT. */
 static void fall_back(fuse_req_t req, const char *name)
 {
 	if (req != NULL)
@@ -64,7 +65,7 @@ static void found(struct command *command, fuse_req_t req, int status)
 	if (req != NULL && status == 0)
 		tree_log_entry(req, (uint32_t)command->command.id);
 	else if (req != NULL && status == -EACCES && service_withholds(fs->service, SERVICE_WITHHELD_LOGS))
-		reply_error(req, status); /* it may be one of those */
+		reply_error(req, status); /* the name may be a log that the server hides from this client */
 	else
 		reply_error(req, -ENOENT);
 }
@@ -90,8 +91,8 @@ static int ask_leader(struct fs *fs, fuse_req_t req, const char *name)
 void presence_lookup(struct fs *fs, fuse_req_t req, const char *name)
 {
 	struct service_log log;
-	/* For any caller: on a refusal the kernel would drop the name for all users, and break their working
-	 * directories. */
+	/* A known log is found by any caller, even without rights: after a refusal the kernel would drop the name for
+	 * all users, and break their working directories. */
 	if (service_log_find(fs->service, name, &log) == 0) {
 		tree_log_entry(req, log.id);
 		return;

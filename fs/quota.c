@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Exists while its sum is not 0. */
+/* The total of one user's charges for one use. It is freed when that total returns to 0. */
 struct quota_account {
 	struct quota_charge sum;
 	LIST_ENTRY(quota_account) link;

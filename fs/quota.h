@@ -1,7 +1,7 @@
 /* quota: divides the memory of a mount's open and temporary files among its users.
  *
  * A user may hold only as much of a pool as it leaves free. So one user gets half of the pool, the next one half of the
- * rest, and so on: small files still open when several users are at their limits. Each use counts like another user, so
+ * rest, and so on: small files still open when several users are at their limits. Each quota_use has its own share, so
  * a user whose temporary files are at the limit can still list them, and read keys. */
 #ifndef CLOG_FS_QUOTA_H
 #define CLOG_FS_QUOTA_H
@@ -21,9 +21,9 @@ enum quota_use {
 	QUOTA_TEXTS,     /* open texts, such as a reader's `failing` */
 };
 
-/* All zero at first. It owns no memory once all charges are 0. */
+/* The memory that a mount has charged to its users. Starts zeroed, and owns no memory once all charges are 0. */
 struct quota {
-	size_t size; /* of all charges */
+	size_t size; /* total bytes of all charges */
 	LIST_HEAD(, quota_account) accounts[QUOTA_BUCKETS];
 };
 
@@ -34,11 +34,11 @@ struct quota_charge {
 	size_t size;
 };
 
-/* The rule, for a pool of any unit: whether one user may have `own` if all users together then have `total`. */
+/* The fair-share rule: whether a user may hold `own` units of a pool if all users, this one included, hold `total`. */
 bool quota_is_fair(size_t own, size_t total, size_t pool);
-/* Sets the size of a charge. -ENOMEM if it would grow beyond its user's share: then nothing changes. */
+/* Sets the size of a charge. Returns -ENOMEM, and changes nothing, if it would exceed its user's fair share. */
 int quota_ask(struct quota *quota, struct quota_charge *charge, size_t size);
-/* The same without a limit, for what was admitted before, as by the previous process. Lowering a charge never fails. */
+/* As quota_ask without the limit, for memory that was already granted, as before a hand-over. Lowering never fails. */
 int quota_set(struct quota *quota, struct quota_charge *charge, size_t size);
 
 #endif

@@ -12,7 +12,7 @@
 
 #define ESCAPE_SIZE 4U /* bytes of \xNN, and of the longest character */
 
-/* The slot that a user's next refusal replaces. */
+/* Picks the slot for a user's next refusal: the user's own oldest if at the limit, otherwise the oldest of all. */
 static size_t choose_slot(const struct refusals *refusals, uid_t user)
 {
 	size_t oldest = 0;
@@ -30,7 +30,7 @@ static size_t choose_slot(const struct refusals *refusals, uid_t user)
 	return own_count >= REFUSALS_USER_MAX ? own_oldest : oldest;
 }
 
-/* Continues a line of `size` bytes, leaves room for its end, and returns the new size. */
+/* Appends escaped text to a line of `size` bytes, leaves room for a newline and a NUL, and returns the new size. */
 static size_t add_escaped(char line[static REFUSALS_LINE_SIZE], size_t size, const char *text)
 {
 	for (size_t left = strlen(text); left > 0 && size + ESCAPE_SIZE + sizeof "\n" <= REFUSALS_LINE_SIZE;) {
@@ -70,7 +70,7 @@ void refusals_note(struct refusals *refusals, uid_t user, const char *path, cons
 	memcpy(line + size, "\n", sizeof "\n");
 }
 
-/* The slot of a user's first refusal after a number; REFUSALS_MAX if there is none. */
+/* Returns the slot of the user's first refusal with a sequence number above `after`, or else REFUSALS_MAX. */
 static size_t find_next(const struct refusals *refusals, uid_t user, uint64_t after)
 {
 	size_t next = REFUSALS_MAX;
@@ -91,7 +91,7 @@ int refusals_render(const struct refusals *refusals, uid_t user, char **text, si
 	     i = find_next(refusals, user, refusals->heads[i].number))
 		end = stpcpy(end, refusals->lines[i]);
 	*size = (size_t)(end - *text);
-	/* An open file is charged for its text alone. */
+	/* Shrink the buffer: the user's memory quota is charged only for the length of the text. */
 	char *const smaller = realloc(*text, *size + 1);
 	*text = smaller != NULL ? smaller : *text;
 	return 0;

@@ -7,15 +7,15 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define REFUSALS_MAX 128U        /* of all users; past it the oldest is forgotten */
-#define REFUSALS_USER_MAX 16U    /* of one user; past it that user's oldest is forgotten */
+#define REFUSALS_MAX 128U        /* refusals stored for all users; a new one then replaces the oldest */
+#define REFUSALS_USER_MAX 16U    /* refusals stored for one user; a new one then replaces that user's oldest */
 #define REFUSALS_LINE_SIZE 2048U /* bytes of a line, its NUL included; a longer one is cut */
 
-/* All zero is empty. */
+/* The reasons for recently refused requests, one line each. A zeroed struct is empty. */
 struct refusals {
-	uint64_t count; /* so far */
+	uint64_t count; /* refusals noted so far */
 	struct {
-		uint64_t number; /* the count after it was noted; 0: unused */
+		uint64_t number; /* sequence number of the refusal in this slot, from 1; 0: unused */
 		uid_t user;
 	} heads[REFUSALS_MAX];
 	char lines[REFUSALS_MAX][REFUSALS_LINE_SIZE];
@@ -24,7 +24,7 @@ struct refusals {
 /* Notes a refusal for a path below the mount. Control characters and invalid UTF-8 in either text become \xNN. */
 __attribute__((format(printf, 4, 5))) void refusals_note(struct refusals *refusals, uid_t user, const char *path,
                                                          const char *format, ...);
-/* Gives a user's lines, "TIME PATH: REASON", the newest last. The caller frees *text. -ENOMEM. */
+/* Sets *text to a user's lines, "TIME PATH: REASON", the newest last. The caller frees it. May return -ENOMEM. */
 int refusals_render(const struct refusals *refusals, uid_t user, char **text, size_t *size);
 
 #endif

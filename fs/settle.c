@@ -1,9 +1,9 @@
 /* settle: requests that depend on where the log ends.
  *
- * Another member may have acknowledged more. So these refresh first: lookups of records and parts that are not here,
- * and of stream and since/WHEN; listings of records/, parts/ and the top folder; opening stream, follow, first or the
- * last part; stat of the last part. Reads of an open file, and fstat of stream, do not: programs that poll at the end
- * cause no traffic.
+ * Another member may have acknowledged more records. So these requests first ask the leader for the log's end (a
+ * *refresh*): lookups of records and parts that are not here, and of stream and since/WHEN; listings of records/,
+ * parts/ and the top folder; opening stream, follow, first or the last part; stat of the last part. Reads of an open
+ * file, and fstat of stream, do not: programs that poll at the end cause no traffic.
  *
  * After a start a member may not know yet whether the last records in its log are committed, though it may have
  * acknowledged them itself: until then its log seems to end too early (service_state.settled). */
@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FIRST_CONTACT_MS 2000u /* after a start, until the leader has found the member */
+#define FIRST_CONTACT_MS 2000u /* time allowed after a restart for the leader to contact this member */
 
 struct settling {
 	struct service_read read;
@@ -58,13 +58,13 @@ bool settle_leaderless(const struct fs *fs)
 bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	struct service_log log;
-	/* Asked again, it waits for more only if there was more. */
+	/* A request that has already waited here waits again only if the log has grown since. */
 	if (settle_done(fs) || fs->draining || logs_of(fs, settle->node, &log) != 0 || log.next_offset < fs->decided)
 		return false;
 	struct settling *settling = calloc(1, sizeof *settling);
 	if (settling == NULL)
 		return false;
-	/* The read of the record that may come next is answered when it is known whether there is one. */
+	/* Ask for the record just past the end: the service answers once it knows whether that record is committed. */
 	settling->settle = *settle;
 	settling->read = (struct service_read){.kind = SERVICE_STAT, .log = log.id, .offset = log.next_offset};
 	const int rc = service_read(fs->service, &settling->read, decided, settling);
@@ -78,7 +78,7 @@ bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	return false;
 }
 
-/* ---- What other members have acknowledged ---- */
+/* ---- Catching up with records that other members have acknowledged ---- */
 
 struct refreshing {
 	struct service_refresh refresh;
@@ -94,7 +94,7 @@ static void refreshed(void *arg)
 	struct service_log log;
 	fuse_req_t req = wait_end(&refreshing->wait);
 	refreshing->settle.freshness = refreshing->refresh.freshness;
-	/* The kernel then walks the path again, and finds the log that has the name now. */
+	/* The log was removed. After ESTALE the kernel resolves the path again, and finds a new log of that name. */
 	if (logs_of(fs, refreshing->settle.node, &log) != 0)
 		reply_error(req, -ESTALE);
 	else if (req != NULL)
@@ -105,7 +105,7 @@ static void refreshed(void *arg)
 void settle_fresh(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	const size_t name_size = settle->name != NULL ? strlen(settle->name) : 0;
-	/* A mount that stops does not wait for the leader, and its own state may be behind. */
+	/* A mount that is shutting down refuses instead of waiting for the leader: its local state may be stale. */
 	const bool refuses = fs->draining && service_refresh_waits(fs->service);
 	struct refreshing *refreshing = refuses ? NULL : calloc(1, sizeof *refreshing + name_size + 1);
 	if (refreshing == NULL) {
@@ -133,7 +133,8 @@ bool settle_shows_end(const struct fs *fs, uint64_t node)
 	struct service_log log;
 	if (kind != NODE_PART)
 		return kind == NODE_STREAM || kind == NODE_FOLLOW || kind == NODE_FIRST;
-	/* A part begins up to a record's size before its border, and is complete once the next border is in the log. */
+	/* Only the last part can grow. A part begins up to one record's size before a multiple of the part size, and is
+	 * complete once the log extends past the next multiple. */
 	const uint64_t part = (node_log_number(&fs->keep, node) + SERVICE_RECORD_SIZE_MAX) / SERVICE_PART_SIZE;
 	return logs_of(fs, node, &log) == 0 && log.stream_end <= (part + 1) * SERVICE_PART_SIZE;
 }

@@ -7,7 +7,7 @@ void tree_attr_begin(const struct fs *fs, uint64_t node, uint64_t time_ns, struc
 {
 	const struct node_type *type = node_type(node_kind(node));
 	const struct timespec time = {.tv_sec = (time_t)(time_ns / SECOND_NS), .tv_nsec = (long)(time_ns % SECOND_NS)};
-	/* One link for folders, too: their subfolders are not counted. */
+	/* Folders also report a link count of 1: their subfolders are not counted. */
 	*attr = (struct stat){.st_ino = node_log_ino(&fs->keep, node),
 	                      .st_mode = access_mode(fs, node_kind(node)),
 	                      .st_nlink = 1,
@@ -28,7 +28,7 @@ uint64_t tree_number(struct fs *fs, enum node_kind kind)
 	case NODE_CLAIM:
 	case NODE_DUE_FILE:
 	case NODE_KEY:
-		/* A node of its own for each opening: the kernel lets one write at a time into a node. */
+		/* Give each lookup a fresh node, because the kernel allows only one write at a time per node. */
 		return fs->keep.head->lookups = (fs->keep.head->lookups + 1) & NODE_NUMBER_MAX;
 	case NODE_LEADER:
 		service_state(fs->service, &state);
