@@ -43,7 +43,7 @@ static struct folder_entry *add(struct watched_changes *changes, const char *nam
 	return NULL;
 }
 
-void changes_settle(struct watched_changes *changes, struct folder_entry *entry)
+void changes_mark_told(struct watched_changes *changes, struct folder_entry *entry)
 {
 	struct entries *const entries = &changes->entries;
 	const bool fits = *entries->total <= WATCHED_KEYS_SIZE_MAX / (entries->size > WATCHED_KEYS_SMALL ? 2 : 1);
@@ -147,7 +147,7 @@ static void take_listed(struct watched_log *log, const struct service_key *key)
 		return;
 	entry->state.version = key->version;
 	if (entry->state.announced || !changes->state.complete)
-		changes_settle(changes, entry);
+		changes_mark_told(changes, entry);
 	else
 		entries_set_due(&changes->entries, entry, true);
 }

@@ -29,7 +29,7 @@ void entries_init(struct entries *entries, size_t *total)
 	TAILQ_INIT(&entries->due);
 }
 
-static void keep_name(void *name)
+static void free_nothing(void *name)
 {
 	(void)name;
 }
@@ -44,7 +44,7 @@ static void free_list(struct entry_list *list)
 
 void entries_clear(struct entries *entries)
 {
-	tdestroy(entries->tree, keep_name);
+	tdestroy(entries->tree, free_nothing);
 	free_list(&entries->told);
 	free_list(&entries->due);
 	*entries->total -= entries->size;

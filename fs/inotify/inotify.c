@@ -21,7 +21,7 @@
 #define FAILURES_QUICK 8u /* consecutive failures after which we warn, and slow down */
 #define RETRY_MS 1000u    /* pause between rounds after repeated failures, and after a failed read */
 #define EVICT_MS 1000u    /* time between evictions of the helper's hidden names from the kernel's cache */
-#define TOP_JOBS_A_ROUND 256u
+#define TOP_TASKS_A_ROUND 256u
 #define GROUPS_MAX 1024 /* limit on the groups that are looked up for the mount's owner */
 
 static void run(struct inotify *inotify);
@@ -51,7 +51,7 @@ static void begin_round(struct timer *timer)
 	inotify->dozing = false;
 	if (inotify->retry_ms != 0 && uv_now(inotify->fs->timers.loop) >= inotify->retry_ms)
 		queue_retries(inotify);
-	inotify->top_jobs = TOP_JOBS_A_ROUND;
+	inotify->top_tasks = TOP_TASKS_A_ROUND;
 	inotify->turns = inotify->queued;
 	run(inotify);
 }
@@ -91,7 +91,7 @@ static bool next_event(struct inotify *inotify)
 	struct service_log now;
 	for (;;) {
 		struct watched_log *log = inotify->log;
-		if (log != NULL && touches_next(log, &inotify->job))
+		if (log != NULL && touches_next(log, &inotify->task))
 			return true;
 		if (log != NULL)
 			watched_tidy(log, service_log(service, log->id, &now) != 0);
@@ -109,21 +109,21 @@ static bool next_event(struct inotify *inotify)
 
 static bool next_at_top(struct inotify *inotify)
 {
-	if (inotify->top_jobs == 0)
+	if (inotify->top_tasks == 0)
 		return false;
-	inotify->top_jobs--;
-	return top_next(inotify, &inotify->job);
+	inotify->top_tasks--;
+	return top_next(inotify, &inotify->task);
 }
 
 /* Sets up a task that evicts a name from the kernel's cache. Then only a watch or an open file keeps its node alive. */
 static bool next_eviction(struct inotify *inotify)
 {
-	struct touch *const job = &inotify->job;
-	struct toucher_job *const message = &job->message;
+	struct touch *const task = &inotify->task;
+	struct toucher_task *const message = &task->message;
 	const uint64_t now_ms = uv_now(inotify->fs->timers.loop);
 	struct service_log log;
 	message->call = TOUCHER_EVICT;
-	job->node = 0;
+	task->node = 0;
 	for (struct watched_name *name; (name = watched_take_name(inotify)) != NULL;) {
 		const bool exists = service_log(inotify->fs->service, name->log, &log) == 0;
 		snprintf(message->name, sizeof message->name, "%s", name->name);
@@ -131,7 +131,7 @@ static bool next_eviction(struct inotify *inotify)
 		if (!exists)
 			continue;
 		snprintf(message->folder, sizeof message->folder, "%s/%s", log.name, node_type(NODE_SINCE)->name);
-		job->folder = node_in(log.id, NODE_SINCE, 0);
+		task->folder = node_in(log.id, NODE_SINCE, 0);
 		inotify->evicted_ms = 0; /* also evict the hidden names soon: the node may have one */
 		return true;
 	}
@@ -141,7 +141,7 @@ static bool next_eviction(struct inotify *inotify)
 	inotify->evicted_ms = now_ms;
 	snprintf(message->folder, sizeof message->folder, ".");
 	snprintf(message->name, sizeof message->name, TOUCHER_FOLDER);
-	job->folder = node_id(NODE_ROOT, 0);
+	task->folder = node_id(NODE_ROOT, 0);
 	return true;
 }
 
@@ -186,7 +186,7 @@ static void fail(struct inotify *inotify, int error)
 	if (inotify->log != NULL)
 		inotify_queue(inotify->log);
 	else
-		inotify->top_jobs = 0;
+		inotify->top_tasks = 0;
 	inotify->log = NULL;
 }
 
@@ -206,20 +206,20 @@ static void answered(uv_poll_t *poll, int status, int events)
 		return;
 	inotify->busy = false;
 	/* Not a failure: a key's node that the kernel has forgotten meanwhile has no watchers. */
-	if (result == -ENOENT && inotify->job.folder == INOTIFY_HIDDEN && node_kind(inotify->job.node) == NODE_KEY)
+	if (result == -ENOENT && inotify->task.folder == INOTIFY_HIDDEN && node_kind(inotify->task.node) == NODE_KEY)
 		result = 0;
 	/* Not failures either: EBUSY for a folder with a mount on it, or an event that is not needed any more. */
-	const bool at_top = toucher_is_at_top(inotify->job.message.call);
-	if (at_top && (result == -EBUSY || !top_needs(inotify, &inotify->job)))
+	const bool at_top = toucher_is_at_top(inotify->task.message.call);
+	if (at_top && (result == -EBUSY || !top_needs(inotify, &inotify->task)))
 		result = 0;
 	if (result != 0) {
 		fail(inotify, result);
 	} else {
 		inotify->failures = 0;
 		if (inotify->log != NULL)
-			touches_done(inotify->log, &inotify->job);
+			touches_done(inotify->log, &inotify->task);
 		else if (at_top)
-			top_done(inotify, &inotify->job);
+			top_done(inotify, &inotify->task);
 	}
 	run(inotify);
 }
@@ -239,9 +239,9 @@ static int start_toucher(struct inotify *inotify)
 	return uv_poll_start(poll, UV_READABLE, answered);
 }
 
-static int send_job(struct inotify *inotify)
+static int send_task(struct inotify *inotify)
 {
-	const struct toucher_job *const message = &inotify->job.message;
+	const struct toucher_task *const message = &inotify->task.message;
 	int rc = inotify->toucher.pid != 0 ? 0 : start_toucher(inotify);
 	if (rc == 0 && send(inotify->toucher.socket, message, sizeof *message, MSG_NOSIGNAL) < 0)
 		rc = -errno;
@@ -253,8 +253,8 @@ static int send_job(struct inotify *inotify)
 static void run(struct inotify *inotify)
 {
 	const struct fs *const fs = inotify->fs;
-	inotify->job.known = NULL;
-	inotify->job.has_decoy = false;
+	inotify->task.known = NULL;
+	inotify->task.has_decoy = false;
 	if (fs->draining || fs->leaving || fs->over)
 		return;
 	/* Just after a restart, logs may seem shorter than they are, or missing. Raise no events until that is over. */
@@ -266,7 +266,7 @@ static void run(struct inotify *inotify)
 		end_round(inotify);
 		return;
 	}
-	const int rc = send_job(inotify);
+	const int rc = send_task(inotify);
 	if (rc != 0) {
 		fail(inotify, rc);
 		end_round(inotify);
@@ -274,7 +274,7 @@ static void run(struct inotify *inotify)
 	}
 	timer_stop(&inotify->fs->timers, &inotify->timer);
 	inotify->busy = true;
-	inotify->hidden_in_use |= strncmp(inotify->job.message.folder, TOUCHER_FOLDER, strlen(TOUCHER_FOLDER)) == 0;
+	inotify->hidden_in_use |= strncmp(inotify->task.message.folder, TOUCHER_FOLDER, strlen(TOUCHER_FOLDER)) == 0;
 }
 
 /* ---- Start and stop ---- */
@@ -315,7 +315,7 @@ void inotify_start(struct fs *fs, bool wanted)
 		inotify->fs = fs;
 		fs->before_entry = inotify_reply;
 		inotify->uid = geteuid();
-		snprintf(inotify->job.message.mount, sizeof inotify->job.message.mount, "%s", fs->folder.path);
+		snprintf(inotify->task.message.mount, sizeof inotify->task.message.mount, "%s", fs->folder.path);
 		TAILQ_INIT(&inotify->queue);
 		TAILQ_INIT(&inotify->names);
 		entries_init(&inotify->top.entries, &inotify->top.size);

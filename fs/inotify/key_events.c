@@ -19,35 +19,35 @@
 #define KEYS_A_TURN 256U /* keys of one log that get their events before the next log has its turn */
 
 /* Sets up a task for the helper process on a name in keys/. The name "." means the folder itself. */
-static void folder_job(struct watched_log *log, const struct service_log *now, const char *name, enum toucher_call call,
-                       struct touch *job)
+static void folder_task(struct watched_log *log, const struct service_log *now, const char *name,
+                        enum toucher_call call, struct touch *task)
 {
-	struct toucher_job *const message = &job->message;
+	struct toucher_task *const message = &task->message;
 	message->call = call;
 	if (now != NULL)
 		snprintf(message->folder, sizeof message->folder, "%s/%s", now->name, node_type(NODE_KEYS)->name);
 	else
 		snprintf(message->folder, sizeof message->folder, TOUCHER_FOLDER "/%" PRIu64, log->keys->node);
 	snprintf(message->name, sizeof message->name, "%s", name);
-	job->folder = job->node = log->keys->node;
-	job->known = log->keys;
+	task->folder = task->node = log->keys->node;
+	task->known = log->keys;
 }
 
 /* Sets up a task that reaches a key's node by a hidden name, so keys/ gets no event. Returns false if node is 0. */
-static bool other_job(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
-                      uint64_t node, struct touch *job)
+static bool other_task(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
+                       uint64_t node, struct touch *task)
 {
 	/* Evict the key's name first: the kernel may delay IN_DELETE_SELF until the node has lost all its names. */
 	if (node != 0 && !entry->state.exists && log->changes.touched == 0 && !log->changes.evicted) {
-		folder_job(log, now, entry->name, TOUCHER_EVICT, job);
+		folder_task(log, now, entry->name, TOUCHER_EVICT, task);
 		return true;
 	}
-	job->message.call = entry->state.exists ? TOUCHER_WRITE : TOUCHER_DELETE;
-	snprintf(job->message.folder, sizeof job->message.folder, TOUCHER_FOLDER);
-	snprintf(job->message.name, sizeof job->message.name, "%" PRIu64, node);
-	job->folder = INOTIFY_HIDDEN;
-	job->node = node;
-	job->known = log->keys;
+	task->message.call = entry->state.exists ? TOUCHER_WRITE : TOUCHER_DELETE;
+	snprintf(task->message.folder, sizeof task->message.folder, TOUCHER_FOLDER);
+	snprintf(task->message.name, sizeof task->message.name, "%" PRIu64, node);
+	task->folder = INOTIFY_HIDDEN;
+	task->node = node;
+	task->known = log->keys;
 	return node != 0;
 }
 
@@ -62,7 +62,7 @@ static enum toucher_call call_for(const struct folder_entry *entry, bool own)
 
 /* Sets up the helper's next task for a changed key. Returns false once the key has had all its events. */
 static bool next_of_entry(struct watched_log *log, const struct service_log *now, const struct folder_entry *entry,
-                          struct service_bytes key, struct touch *job)
+                          struct service_bytes key, struct touch *task)
 {
 	struct fs *const fs = log->inotify->fs;
 	const uint64_t version = entry->state.version;
@@ -70,22 +70,22 @@ static bool next_of_entry(struct watched_log *log, const struct service_log *now
 	const bool own = is_new && keys_is_own(fs, log->id, version), first = log->changes.touched == 0;
 	/* The kernel has reported a local removal to the folder and the named node. Only older nodes need an event. */
 	if (own && !entry->state.exists)
-		return other_job(log, now, entry, keys_next_older_node(fs, log->id, key, log->changes.touched, version),
-		                 job);
+		return other_task(log, now, entry,
+		                  keys_next_older_node(fs, log->id, key, log->changes.touched, version), task);
 	/* Use the key's name if all watchers may see it, or the kernel has shown it to them for a local change. */
 	if (first && ((is_new && keys_is_local(fs, log->id, version)) || audience_gets_names(log))) {
-		folder_job(log, now, entry->name, call_for(entry, own), job);
-		job->node = keys_some_node(fs, log->id, key);
-		return job->node != 0;
+		folder_task(log, now, entry->name, call_for(entry, own), task);
+		task->node = keys_some_node(fs, log->id, key);
+		return task->node != 0;
 	}
 	if (first && !log->changes.folder_touched) {
-		folder_job(log, now, ".", TOUCHER_MODIFY, job);
+		folder_task(log, now, ".", TOUCHER_MODIFY, task);
 		return true;
 	}
-	return other_job(log, now, entry, keys_next_node(fs, log->id, key, log->changes.touched), job);
+	return other_task(log, now, entry, keys_next_node(fs, log->id, key, log->changes.touched), task);
 }
 
-bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *job)
+bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *task)
 {
 	struct watched_changes *const changes = &log->changes;
 	struct service_key_name name;
@@ -99,16 +99,16 @@ bool key_events_next(struct watched_log *log, const struct service_log *now, str
 		}
 		const bool valid = service_key_name_parse(&name, entry->name) == 0;
 		const struct service_bytes key = {name.key, name.size};
-		if (valid && next_of_entry(log, now, entry, key, job))
+		if (valid && next_of_entry(log, now, entry, key, task))
 			return true;
 		if (valid)
 			keys_announce(log->inotify->fs, log->id, key, entry->state.exists, entry->state.version);
-		changes_settle(changes, entry);
+		changes_mark_told(changes, entry);
 		changes->touched = 0;
 		changes->evicted = false;
 	}
 	if (changes->state.owes_nameless) {
-		folder_job(log, now, ".", TOUCHER_MODIFY, job);
+		folder_task(log, now, ".", TOUCHER_MODIFY, task);
 		return true;
 	}
 	if (changes->end > log->keys->value)
@@ -118,17 +118,17 @@ bool key_events_next(struct watched_log *log, const struct service_log *now, str
 	return false;
 }
 
-void key_events_done(struct watched_log *log, const struct touch *job)
+void key_events_done(struct watched_log *log, const struct touch *task)
 {
 	struct watched_changes *const changes = &log->changes;
-	if (job->message.call == TOUCHER_EVICT) {
+	if (task->message.call == TOUCHER_EVICT) {
 		changes->evicted = true;
-	} else if (job->node == job->folder) {
+	} else if (task->node == task->folder) {
 		changes->folder_touched = true;
 		changes->state.owes_nameless = false;
-	} else if (job->message.call == TOUCHER_CREATE) {
+	} else if (task->message.call == TOUCHER_CREATE) {
 		TAILQ_FIRST(&changes->entries.due)->state.announced = true;
 	} else {
-		changes->touched = job->node;
+		changes->touched = task->node;
 	}
 }

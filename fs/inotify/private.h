@@ -120,7 +120,7 @@ struct watched_name {
 
 /* The current task of the helper process (the toucher): one system call on the mount that raises an event. */
 struct touch {
-	struct toucher_job message;
+	struct toucher_task message;
 	uint64_t folder, node; /* the node ids of the folder and the file that the message names */
 	struct watched *known; /* the tracked file that gets the event; NULL for evictions and the top folder */
 	uint64_t end;          /* for TOUCHER_MODIFY: the stream position up to which the event reports data */
@@ -147,8 +147,8 @@ struct inotify {
 	struct watched_log *log;         /* the log whose events are being raised now, or NULL */
 	uint64_t horizon;   /* that log's stream end when its turn began; later appends wait for the next turn */
 	uint32_t turn_keys; /* keys that have had their events in this turn */
-	uint32_t top_jobs;  /* tasks that the top folder may still run in this round */
-	struct touch job;
+	uint32_t top_tasks; /* tasks that the top folder may still run in this round */
+	struct touch task;
 	bool busy;           /* the helper process is running the task, and has not answered yet */
 	uint64_t next_ms;    /* the earliest time for the next round */
 	uint64_t retry_ms;   /* when failed reads are retried; 0: none has failed */
@@ -209,15 +209,15 @@ void changes_begin(struct watched_log *log, const struct service_log *now);
 /* Looks for more changed keys; call it when no entry is due. `now` is NULL if the log is gone. May free log->keys. */
 void changes_step(struct watched_log *log, const struct service_log *now);
 /* Marks an entry as reported to watchers. Frees it if its key is gone, or the table is too large. */
-void changes_settle(struct watched_changes *changes, struct folder_entry *entry);
+void changes_mark_told(struct watched_changes *changes, struct folder_entry *entry);
 /* Resets the state and empties the table. No read may be in progress. */
 void changes_clear(struct watched_changes *changes);
 
 /* ---- key_events.c ---- */
 
 /* Set up the helper's next task for a watched keys/, and record its success. `now` is NULL if the log is gone. */
-bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *job);
-void key_events_done(struct watched_log *log, const struct touch *job);
+bool key_events_next(struct watched_log *log, const struct service_log *now, struct touch *task);
+void key_events_done(struct watched_log *log, const struct touch *task);
 
 /* ---- top.c ---- */
 
@@ -226,10 +226,10 @@ void top_start(struct inotify *inotify, bool loaded);
 void top_stop(struct inotify *inotify);
 bool top_has_work(const struct watched_top *top);
 /* Set up the helper's next task for the top folder (false: there is none), and record its success. */
-bool top_next(struct inotify *inotify, struct touch *job);
-void top_done(struct inotify *inotify, const struct touch *job);
+bool top_next(struct inotify *inotify, struct touch *task);
+void top_done(struct inotify *inotify, const struct touch *task);
 /* Whether the task's event is still needed. False if a user's own mkdir or rmdir has raised it meanwhile. */
-bool top_needs(const struct inotify *inotify, const struct touch *job);
+bool top_needs(const struct inotify *inotify, const struct touch *task);
 
 /* ---- audience.c ---- */
 
@@ -241,9 +241,9 @@ bool audience_gets_names(struct watched_log *log);
 /* ---- touches.c ---- */
 
 /* Sets up the helper's next task for this log, except for message.mount. Returns false if no event is due. */
-bool touches_next(struct watched_log *log, struct touch *job);
+bool touches_next(struct watched_log *log, struct touch *task);
 /* Records that the helper's task has succeeded, so that its event is not raised again. */
-void touches_done(struct watched_log *log, const struct touch *job);
+void touches_done(struct watched_log *log, const struct touch *task);
 /* Returns the stream position where a part ends, as far as that is known. */
 uint64_t touches_part_end(const struct watched_log *log, const struct watched *part);
 

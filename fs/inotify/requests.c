@@ -28,9 +28,9 @@ static struct inotify *of_toucher(fuse_req_t req)
 	return caller->pid == inotify->toucher.pid && caller->uid == inotify->uid ? inotify : NULL;
 }
 
-static bool is_named(const struct touch *job, uint64_t folder, const char *name)
+static bool is_named(const struct touch *task, uint64_t folder, const char *name)
 {
-	return folder == job->folder && strcmp(name, job->message.name) == 0;
+	return folder == task->folder && strcmp(name, task->message.name) == 0;
 }
 
 /* Whether only the helper process can see this folder: its hidden folder, a dummy folder, or keys/ of a removed log. */
@@ -63,7 +63,7 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 	if (fs->inotify == NULL)
 		return;
 	/* Do not cache logs during the helper's rmdir, or it could hit the real folder instead of its dummy. */
-	if (fs->inotify->busy && fs->inotify->job.message.call == TOUCHER_RMDIR && node_kind(entry->ino) == NODE_LOG)
+	if (fs->inotify->busy && fs->inotify->task.message.call == TOUCHER_RMDIR && node_kind(entry->ino) == NODE_LOG)
 		entry->entry_timeout = 0;
 	if (inotify == NULL) {
 		watched_note(fs->inotify, entry->ino);
@@ -75,7 +75,7 @@ void inotify_reply(fuse_req_t req, struct fuse_entry_param *entry)
 		entry->attr.st_size = inotify->toucher.pid;
 	}
 	if (is_hidden(inotify, entry->ino) ||
-	    (entry->ino == inotify->job.node && inotify->job.message.call == TOUCHER_DELETE))
+	    (entry->ino == inotify->task.node && inotify->task.message.call == TOUCHER_DELETE))
 		entry->entry_timeout = 0;
 	lend(inotify, entry);
 }
@@ -95,30 +95,30 @@ bool inotify_admits(fuse_req_t req, uint64_t node)
 static void reply_file(const struct inotify *inotify, fuse_req_t req,
                        void (*reply)(fuse_req_t req, uint64_t node, const struct stat *attr))
 {
-	const struct touch *const job = &inotify->job;
-	const uint64_t begin = node_log_number(&inotify->fs->keep, job->node);
+	const struct touch *const task = &inotify->task;
+	const uint64_t begin = node_log_number(&inotify->fs->keep, task->node);
 	struct service_log log;
 	struct stat attr;
-	const bool of_key = node_kind(job->node) == NODE_KEY;
-	if (of_key ? !keys_node_attr(inotify->fs, job->node, &attr) : logs_of(inotify->fs, job->node, &log) != 0) {
+	const bool of_key = node_kind(task->node) == NODE_KEY;
+	if (of_key ? !keys_node_attr(inotify->fs, task->node, &attr) : logs_of(inotify->fs, task->node, &log) != 0) {
 		reply_error(req, -ENOENT);
 		return;
 	}
 	if (of_key) {
 		attr.st_mode |= S_IWUSR;
-		reply(req, job->node, &attr);
+		reply(req, task->node, &attr);
 		return;
 	}
-	const uint64_t end = node_kind(job->node) == NODE_PART ? touches_part_end(inotify->log, job->known)
-	                                                       : log.stream_end;
-	tree_attr_begin(inotify->fs, job->node, log.time_ns, &attr);
+	const uint64_t end = node_kind(task->node) == NODE_PART ? touches_part_end(inotify->log, task->known)
+	                                                        : log.stream_end;
+	tree_attr_begin(inotify->fs, task->node, log.time_ns, &attr);
 	attr.st_size = end > begin ? (off_t)(end - begin) : 0;
 	attr.st_blocks = (attr.st_size + 511) / 512;
 	/* A changed size or time would drop the pages of a program that has mapped the part. So expire the attributes
 	 * now: the kernel ignores an answer if they expired while it waited for it. */
-	if (job->message.call == TOUCHER_DELETE)
-		watched_in_kernel(inotify->fs, job->node);
-	reply(req, job->node, &attr);
+	if (task->message.call == TOUCHER_DELETE)
+		watched_in_kernel(inotify->fs, task->node);
+	reply(req, task->node, &attr);
 }
 
 /* Answers with a folder's attributes, without checking that its log still exists. */
@@ -134,11 +134,11 @@ static void reply_folder(const struct inotify *inotify, fuse_req_t req, uint64_t
 
 static void look_up_at_top(struct inotify *inotify, fuse_req_t req)
 {
-	struct touch *const job = &inotify->job;
-	const bool needed = top_needs(inotify, job);
-	job->has_decoy = needed && job->message.call == TOUCHER_RMDIR;
-	if (job->has_decoy)
-		reply_folder(inotify, req, job->node, reply_entry);
+	struct touch *const task = &inotify->task;
+	const bool needed = top_needs(inotify, task);
+	task->has_decoy = needed && task->message.call == TOUCHER_RMDIR;
+	if (task->has_decoy)
+		reply_folder(inotify, req, task->node, reply_entry);
 	else
 		reply_error(req, needed ? -ENOENT : NOT_NOW);
 }
@@ -146,26 +146,26 @@ static void look_up_at_top(struct inotify *inotify, fuse_req_t req)
 /* Finds the key's current node for the task. The task's own lookup may make the kernel forget the old one. */
 static void renew_node(struct inotify *inotify)
 {
-	struct touch *const job = &inotify->job;
+	struct touch *const task = &inotify->task;
 	struct service_key_name name;
-	const uint32_t log = node_log(&inotify->fs->keep, job->folder);
-	const uint64_t node = service_key_name_parse(&name, job->message.name) == 0
+	const uint32_t log = node_log(&inotify->fs->keep, task->folder);
+	const uint64_t node = service_key_name_parse(&name, task->message.name) == 0
 	                              ? keys_some_node(inotify->fs, log, (struct service_bytes){name.key, name.size})
 	                              : 0;
-	job->node = node != 0 ? node : job->node;
+	task->node = node != 0 ? node : task->node;
 }
 
 static void look_up_named(struct inotify *inotify, fuse_req_t req)
 {
-	struct touch *const job = &inotify->job;
+	struct touch *const task = &inotify->task;
 	struct service_log log;
-	int rc = job->message.call == TOUCHER_CREATE || job->message.call == TOUCHER_EVICT ? -ENOENT : 0;
-	if (rc == 0 && node_kind(job->folder) == NODE_LOG) {
-		rc = logs_of(inotify->fs, job->folder, &log) == 0 ? 0 : -ENOENT;
+	int rc = task->message.call == TOUCHER_CREATE || task->message.call == TOUCHER_EVICT ? -ENOENT : 0;
+	if (rc == 0 && node_kind(task->folder) == NODE_LOG) {
+		rc = logs_of(inotify->fs, task->folder, &log) == 0 ? 0 : -ENOENT;
 		if (rc == 0)
-			rc = node_make(&inotify->fs->keep, log.id, NODE_STREAM, log.stream_begin, &job->node);
+			rc = node_make(&inotify->fs->keep, log.id, NODE_STREAM, log.stream_begin, &task->node);
 	}
-	if (rc == 0 && node_kind(job->folder) == NODE_KEYS)
+	if (rc == 0 && node_kind(task->folder) == NODE_KEYS)
 		renew_node(inotify);
 	if (rc == 0)
 		reply_file(inotify, req, reply_entry);
@@ -184,13 +184,13 @@ bool inotify_lookup(fuse_req_t req, uint64_t folder, const char *name)
 	/* Find parts/ or keys/ only for the task's own log, whose name a new log may have taken. If the kernel cached
 	 * the new log's folder now, a watcher would need no lookup, and we would never track it. */
 	const bool is_own_folder = (kind == NODE_PARTS || kind == NODE_KEYS) &&
-	                           node_in(node_log(&fs->keep, folder), kind, 0) == inotify->job.folder;
-	if (is_named(&inotify->job, folder, name) && toucher_is_at_top(inotify->job.message.call))
+	                           node_in(node_log(&fs->keep, folder), kind, 0) == inotify->task.folder;
+	if (is_named(&inotify->task, folder, name) && toucher_is_at_top(inotify->task.message.call))
 		look_up_at_top(inotify, req);
-	else if (is_named(&inotify->job, folder, name))
+	else if (is_named(&inotify->task, folder, name))
 		look_up_named(inotify, req);
-	else if (folder == INOTIFY_HIDDEN && strtoull(name, NULL, 10) == inotify->job.folder)
-		reply_folder(inotify, req, inotify->job.folder, reply_entry);
+	else if (folder == INOTIFY_HIDDEN && strtoull(name, NULL, 10) == inotify->task.folder)
+		reply_folder(inotify, req, inotify->task.folder, reply_entry);
 	else if (is_own_folder || kind == NODE_SINCE || kind == NODE_LOG)
 		tree_entry(fs, req, node_in(node_log(&fs->keep, folder), kind, 0));
 	else if (node_kind(folder) == NODE_ROOT && strcmp(name, TOUCHER_FOLDER) == 0)
@@ -209,7 +209,7 @@ bool inotify_attr(fuse_req_t req, uint64_t node)
 		return false;
 	if (is_hidden(inotify, node))
 		reply_folder(inotify, req, node, reply_attr);
-	else if (node == inotify->job.node)
+	else if (node == inotify->task.node)
 		reply_file(inotify, req, reply_attr);
 	else
 		reply_error(req, NOT_NOW);
@@ -221,23 +221,23 @@ bool inotify_setattr(fuse_req_t req, uint64_t node)
 	if (node_kind(node) != NODE_KEYS)
 		return inotify_attr(req, node);
 	const struct inotify *const inotify = of_toucher(req);
-	const bool ours = inotify != NULL && node == inotify->job.node;
+	const bool ours = inotify != NULL && node == inotify->task.node;
 	if (ours && !inotify_attr(req, node))
 		tree_attr(inotify->fs, req, node);
 	return ours;
 }
 
 /* Returns the inotify state if the request is the helper's current task, with this call and name; otherwise NULL. */
-static const struct inotify *of_job(fuse_req_t req, enum toucher_call call, uint64_t folder, const char *name)
+static const struct inotify *of_task(fuse_req_t req, enum toucher_call call, uint64_t folder, const char *name)
 {
 	const struct inotify *const inotify = of_toucher(req);
-	return inotify != NULL && inotify->job.message.call == call && is_named(&inotify->job, folder, name) ? inotify
-	                                                                                                     : NULL;
+	return inotify != NULL && inotify->task.message.call == call && is_named(&inotify->task, folder, name) ? inotify
+	                                                                                                       : NULL;
 }
 
 bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name)
 {
-	const struct inotify *const inotify = of_job(req, TOUCHER_CREATE, folder, name);
+	const struct inotify *const inotify = of_task(req, TOUCHER_CREATE, folder, name);
 	if (inotify != NULL && node_kind(folder) == NODE_KEYS)
 		renew_node(of_toucher(req));
 	if (inotify != NULL)
@@ -247,7 +247,7 @@ bool inotify_mknod(fuse_req_t req, uint64_t folder, const char *name)
 
 bool inotify_unlink(fuse_req_t req, uint64_t folder, const char *name)
 {
-	const bool ours = of_job(req, TOUCHER_DELETE, folder, name) != NULL;
+	const bool ours = of_task(req, TOUCHER_DELETE, folder, name) != NULL;
 	if (ours)
 		reply_error(req, 0);
 	return ours;
@@ -264,27 +264,27 @@ static bool refuses_stray(fuse_req_t req)
 
 bool inotify_mkdir(fuse_req_t req, uint64_t folder, const char *name)
 {
-	const struct inotify *const inotify = of_job(req, TOUCHER_MKDIR, folder, name);
+	const struct inotify *const inotify = of_task(req, TOUCHER_MKDIR, folder, name);
 	if (inotify == NULL)
 		return refuses_stray(req);
-	reply_folder(inotify, req, inotify->job.node, reply_entry);
+	reply_folder(inotify, req, inotify->task.node, reply_entry);
 	return true;
 }
 
 bool inotify_rmdir(fuse_req_t req, uint64_t folder, const char *name)
 {
-	const struct inotify *const inotify = of_job(req, TOUCHER_RMDIR, folder, name);
+	const struct inotify *const inotify = of_task(req, TOUCHER_RMDIR, folder, name);
 	if (inotify == NULL)
 		return refuses_stray(req);
 	/* ESTALE makes the kernel look the name up again, and that lookup returns the dummy folder. */
-	reply_error(req, inotify->job.has_decoy ? 0 : -ESTALE);
+	reply_error(req, inotify->task.has_decoy ? 0 : -ESTALE);
 	return true;
 }
 
 bool inotify_open(fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	const struct inotify *const inotify = node_kind(node) == NODE_KEY ? of_toucher(req) : NULL;
-	if (inotify == NULL || inotify->job.message.call != TOUCHER_WRITE || node != inotify->job.node)
+	if (inotify == NULL || inotify->task.message.call != TOUCHER_WRITE || node != inotify->task.node)
 		return false;
 	struct handle *const handle = handle_create(req, &handle_key, node, access_caller(req));
 	file->direct_io = 1;

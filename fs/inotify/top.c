@@ -99,19 +99,19 @@ static bool needs(const struct folder_entry *entry, enum toucher_call call)
 
 /* Sets up a mkdir or rmdir task in the top folder. An rmdir hits a dummy node, since the kernel disables a removed
  * folder for good, and a client may only have lost sight of the log. Without an entry, a mkdir creates a dummy too. */
-static bool name_job(struct inotify *inotify, const struct folder_entry *entry, enum toucher_call call,
-                     struct touch *job)
+static bool name_task(struct inotify *inotify, const struct folder_entry *entry, enum toucher_call call,
+                      struct touch *task)
 {
-	job->message.call = call;
-	snprintf(job->message.folder, sizeof job->message.folder, ".");
-	snprintf(job->message.name, sizeof job->message.name, "%s", entry != NULL ? entry->name : TOP_STAND_IN);
-	job->folder = node_id(NODE_ROOT, 0);
-	job->node = entry != NULL && call == TOUCHER_MKDIR ? node_in((uint32_t)entry->state.version, NODE_LOG, 0)
-	                                                   : INOTIFY_DECOY(inotify->fs);
+	task->message.call = call;
+	snprintf(task->message.folder, sizeof task->message.folder, ".");
+	snprintf(task->message.name, sizeof task->message.name, "%s", entry != NULL ? entry->name : TOP_STAND_IN);
+	task->folder = node_id(NODE_ROOT, 0);
+	task->node = entry != NULL && call == TOUCHER_MKDIR ? node_in((uint32_t)entry->state.version, NODE_LOG, 0)
+	                                                    : INOTIFY_DECOY(inotify->fs);
 	return true;
 }
 
-bool top_next(struct inotify *inotify, struct touch *job)
+bool top_next(struct inotify *inotify, struct touch *task)
 {
 	struct watched_top *const top = &inotify->top;
 	if (top->changed && TAILQ_EMPTY(&top->entries.due))
@@ -125,7 +125,7 @@ bool top_next(struct inotify *inotify, struct touch *job)
 	for (struct folder_entry *entry; (entry = TAILQ_FIRST(&top->entries.due)) != NULL;) {
 		const enum toucher_call call = needs(entry, TOUCHER_RMDIR) ? TOUCHER_RMDIR : TOUCHER_MKDIR;
 		if (needs(entry, call) && auth_all_users_see(inotify->fs->auth, entry->name))
-			return name_job(inotify, entry, call, job);
+			return name_task(inotify, entry, call, task);
 		top->owes_nameless |= needs(entry, call);
 		entry->state.announced = true;
 		entry->state.replaced = false;
@@ -135,24 +135,24 @@ bool top_next(struct inotify *inotify, struct touch *job)
 			entries_remove(&top->entries, entry);
 	}
 	return (top->owes_nameless || top->has_stand_in) &&
-	       name_job(inotify, NULL, top->has_stand_in ? TOUCHER_RMDIR : TOUCHER_MKDIR, job);
+	       name_task(inotify, NULL, top->has_stand_in ? TOUCHER_RMDIR : TOUCHER_MKDIR, task);
 }
 
-bool top_needs(const struct inotify *inotify, const struct touch *job)
+bool top_needs(const struct inotify *inotify, const struct touch *task)
 {
-	const struct folder_entry *const entry = entries_find(&inotify->top.entries, job->message.name);
-	return entry == NULL || needs(entry, job->message.call);
+	const struct folder_entry *const entry = entries_find(&inotify->top.entries, task->message.name);
+	return entry == NULL || needs(entry, task->message.call);
 }
 
-void top_done(struct inotify *inotify, const struct touch *job)
+void top_done(struct inotify *inotify, const struct touch *task)
 {
 	struct watched_top *const top = &inotify->top;
-	struct folder_entry *const entry = entries_find(&top->entries, job->message.name);
-	const bool created = job->message.call == TOUCHER_MKDIR;
+	struct folder_entry *const entry = entries_find(&top->entries, task->message.name);
+	const bool created = task->message.call == TOUCHER_MKDIR;
 	if (entry == NULL) {
 		top->has_stand_in = created;
 		top->owes_nameless &= !created;
-	} else if (needs(entry, job->message.call)) {
+	} else if (needs(entry, task->message.call)) {
 		entry->state.announced = created;
 		entry->state.replaced = false;
 	}

@@ -85,53 +85,53 @@ static int touch_open(int folder, const char *name)
 	return rc;
 }
 
-static int call(int folder, const struct toucher_job *job, bool again)
+static int call(int folder, const struct toucher_task *task, bool again)
 {
 	struct stat attr;
-	switch (job->call) {
+	switch (task->call) {
 	case TOUCHER_MODIFY:
 		/* A retry renews the cached owner that the kernel checks. Setting both times would raise IN_ATTRIB. */
-		if (again && fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) != 0)
+		if (again && fstatat(folder, task->name, &attr, AT_SYMLINK_NOFOLLOW) != 0)
 			return -errno;
-		return utimensat(folder, job->name, times, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
+		return utimensat(folder, task->name, times, AT_SYMLINK_NOFOLLOW) == 0 ? 0 : -errno;
 	case TOUCHER_WRITE:
-		return touch_open(folder, job->name);
+		return touch_open(folder, task->name);
 	case TOUCHER_CREATE:
-		return mknodat(folder, job->name, S_IFREG, 0) == 0 ? 0 : -errno;
+		return mknodat(folder, task->name, S_IFREG, 0) == 0 ? 0 : -errno;
 	case TOUCHER_DELETE:
-		return unlinkat(folder, job->name, 0) == 0 ? 0 : -errno;
+		return unlinkat(folder, task->name, 0) == 0 ? 0 : -errno;
 	case TOUCHER_MKDIR:
-		return mkdirat(folder, job->name, 0) == 0 ? 0 : -errno;
+		return mkdirat(folder, task->name, 0) == 0 ? 0 : -errno;
 	case TOUCHER_RMDIR:
-		return unlinkat(folder, job->name, AT_REMOVEDIR) == 0 ? 0 : -errno;
+		return unlinkat(folder, task->name, AT_REMOVEDIR) == 0 ? 0 : -errno;
 	default:
-		return fstatat(folder, job->name, &attr, AT_SYMLINK_NOFOLLOW) == 0 || errno == ENOENT ? 0 : -errno;
+		return fstatat(folder, task->name, &attr, AT_SYMLINK_NOFOLLOW) == 0 || errno == ENOENT ? 0 : -errno;
 	}
 }
 
-static int attempt(struct root *root, const struct toucher_job *job, bool again)
+static int attempt(struct root *root, const struct toucher_task *task, bool again)
 {
-	int rc = root->fd >= 0 ? 0 : open_root(root, job->mount);
+	int rc = root->fd >= 0 ? 0 : open_root(root, task->mount);
 	if (rc == 0)
 		rc = check_root(root);
 	if (rc != 0)
 		return rc;
-	const int folder = openat(root->fd, job->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	const int folder = openat(root->fd, task->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (folder < 0)
 		return -errno;
-	rc = device_of(folder) == root->device ? call(folder, job, again) : -EXDEV;
+	rc = device_of(folder) == root->device ? call(folder, task, again) : -EXDEV;
 	close(folder);
 	return rc;
 }
 
 /* Receives one task from the parent. Also accepts the layout of version 0.2.0, whose `folder` field is shorter. */
-static bool receive(int socket, struct toucher_job *job)
+static bool receive(int socket, struct toucher_task *task)
 {
 	const size_t shorter = SERVICE_LOG_NAME_SIZE - SERVICE_NAME_SIZE;
-	const ssize_t size = recv(socket, job, sizeof *job, 0);
-	if (size != (ssize_t)(sizeof *job - shorter))
-		return size == (ssize_t)sizeof *job;
-	memmove(job->name, (char *)job + offsetof(struct toucher_job, name) - shorter, sizeof job->name);
+	const ssize_t size = recv(socket, task, sizeof *task, 0);
+	if (size != (ssize_t)(sizeof *task - shorter))
+		return size == (ssize_t)sizeof *task;
+	memmove(task->name, (char *)task + offsetof(struct toucher_task, name) - shorter, sizeof task->name);
 	return true;
 }
 
@@ -139,18 +139,18 @@ static void serve(int socket)
 {
 	struct root root = {.fd = -1};
 	struct pollfd input = {.fd = socket, .events = POLLIN};
-	struct toucher_job job;
+	struct toucher_task task;
 	for (;;) {
 		const uint64_t now = now_ms();
 		if (!root.copied || now >= root.until_ms)
 			close_root(&root);
 		if (root.fd >= 0 && poll(&input, 1, (int)(root.until_ms - now)) <= 0)
 			continue;
-		if (!receive(socket, &job))
+		if (!receive(socket, &task))
 			return;
-		int rc = attempt(&root, &job, false);
+		int rc = attempt(&root, &task, false);
 		for (int i = 1; i < ATTEMPTS && (rc == -EPERM || rc == -EACCES); i++)
-			rc = attempt(&root, &job, true);
+			rc = attempt(&root, &task, true);
 		if (send(socket, &rc, sizeof rc, MSG_NOSIGNAL) != (ssize_t)sizeof rc)
 			return;
 	}

@@ -33,7 +33,7 @@ static inline bool toucher_is_at_top(enum toucher_call call)
 
 /* A task for the helper process, sent as one message on its socket. The answer is an int: 0 or a negative errno. During
  * an upgrade of the tarball the helper may be the next version, which must understand this layout. */
-struct toucher_job {
+struct toucher_task {
 	enum toucher_call call;
 	char mount[PATH_MAX];
 	char folder[SERVICE_LOG_NAME_SIZE + 16]; /* relative to the mount */

@@ -63,19 +63,19 @@ uint64_t touches_part_end(const struct watched_log *log, const struct watched *p
 
 /* ---- Tasks for the toucher ---- */
 
-static bool part_job(struct touch *job, enum toucher_call call, const struct service_log *now, struct watched *part)
+static bool part_task(struct touch *task, enum toucher_call call, const struct service_log *now, struct watched *part)
 {
-	job->message.call = call;
-	snprintf(job->message.folder, sizeof job->message.folder, "%s/%s", now->name, node_type(NODE_PARTS)->name);
-	snprintf(job->message.name, sizeof job->message.name, "%0*" PRIu64 PARTS_SUFFIX, PARTS_DIGITS, part->value);
-	job->folder = node_in(now->id, NODE_PARTS, 0);
-	job->node = part->node;
-	job->known = part;
+	task->message.call = call;
+	snprintf(task->message.folder, sizeof task->message.folder, "%s/%s", now->name, node_type(NODE_PARTS)->name);
+	snprintf(task->message.name, sizeof task->message.name, "%0*" PRIu64 PARTS_SUFFIX, PARTS_DIGITS, part->value);
+	task->folder = node_in(now->id, NODE_PARTS, 0);
+	task->node = part->node;
+	task->known = part;
 	return true;
 }
 
 /* Sets up the next event for new data, in the order of log rotation: old part modified, new part created, modified. */
-static bool next_of_growth(struct watched_log *log, const struct service_log *now, struct touch *job)
+static bool next_of_growth(struct watched_log *log, const struct service_log *now, struct touch *task)
 {
 	const uint64_t told = log->folder->value;
 	struct watched *part = TAILQ_LAST(&log->parts, watched_list);
@@ -85,15 +85,15 @@ static bool next_of_growth(struct watched_log *log, const struct service_log *no
 		part = TAILQ_PREV(part, watched_list, link);
 	if (TAILQ_FIRST(&log->parts)->is_new)
 		part = TAILQ_FIRST(&log->parts);
-	job->end = touches_part_end(log, part);
+	task->end = touches_part_end(log, part);
 	if (part->is_gone)
-		return part_job(job, TOUCHER_DELETE, now, part);
+		return part_task(task, TOUCHER_DELETE, now, part);
 	if (part->is_new)
-		return part_job(job, TOUCHER_CREATE, now, part);
-	return told < MIN(job->end, log->inotify->horizon) && part_job(job, TOUCHER_MODIFY, now, part);
+		return part_task(task, TOUCHER_CREATE, now, part);
+	return told < MIN(task->end, log->inotify->horizon) && part_task(task, TOUCHER_MODIFY, now, part);
 }
 
-static bool next_of_parts(struct watched_log *log, const struct service_log *now, struct touch *job)
+static bool next_of_parts(struct watched_log *log, const struct service_log *now, struct touch *task)
 {
 	const struct fs *const fs = log->inotify->fs;
 	struct watched *part = TAILQ_LAST(&log->parts, watched_list);
@@ -103,7 +103,7 @@ static bool next_of_parts(struct watched_log *log, const struct service_log *now
 	}
 	while ((part = TAILQ_FIRST(&log->parts)) != NULL && position_of(log, part) < now->stream_begin) {
 		if (!part->is_new)
-			return part_job(job, TOUCHER_DELETE, now, part);
+			return part_task(task, TOUCHER_DELETE, now, part);
 		watched_remove(log, part);
 	}
 	const bool cut = part == NULL || position_of(log, part) != now->stream_begin;
@@ -117,27 +117,27 @@ static bool next_of_parts(struct watched_log *log, const struct service_log *now
 		watched_set(log->inotify, log->folder, now->stream_begin);
 	}
 	locate(log);
-	return next_of_growth(log, now, job);
+	return next_of_growth(log, now, task);
 }
 
-static bool stream_job(struct touch *job, const struct service_log *now, struct watched *file)
+static bool stream_task(struct touch *task, const struct service_log *now, struct watched *file)
 {
-	job->message.call = TOUCHER_MODIFY;
-	job->node = file->node;
-	job->known = file;
-	job->end = now->stream_end;
-	job->folder = node_kind(file->node) == NODE_LOG ? file->node : INOTIFY_HIDDEN;
-	if (job->folder == INOTIFY_HIDDEN) {
-		snprintf(job->message.folder, sizeof job->message.folder, TOUCHER_FOLDER);
-		snprintf(job->message.name, sizeof job->message.name, "%" PRIu64, file->node);
+	task->message.call = TOUCHER_MODIFY;
+	task->node = file->node;
+	task->known = file;
+	task->end = now->stream_end;
+	task->folder = node_kind(file->node) == NODE_LOG ? file->node : INOTIFY_HIDDEN;
+	if (task->folder == INOTIFY_HIDDEN) {
+		snprintf(task->message.folder, sizeof task->message.folder, TOUCHER_FOLDER);
+		snprintf(task->message.name, sizeof task->message.name, "%" PRIu64, file->node);
 	} else {
-		snprintf(job->message.folder, sizeof job->message.folder, "%s", now->name);
-		snprintf(job->message.name, sizeof job->message.name, "%s", node_type(NODE_STREAM)->name);
+		snprintf(task->message.folder, sizeof task->message.folder, "%s", now->name);
+		snprintf(task->message.name, sizeof task->message.name, "%s", node_type(NODE_STREAM)->name);
 	}
 	return true;
 }
 
-static bool next_of_streams(struct watched_log *log, const struct service_log *now, struct touch *job)
+static bool next_of_streams(struct watched_log *log, const struct service_log *now, struct touch *task)
 {
 	const uint64_t horizon = log->inotify->horizon;
 	/* Touch the name `stream` first: its event also reaches the node that has this name now. */
@@ -147,39 +147,39 @@ static bool next_of_streams(struct watched_log *log, const struct service_log *n
 			if (node_kind(file->node) != (pass == 0 ? NODE_LOG : NODE_STREAM) || file->value >= horizon)
 				continue;
 			if (watched_in_kernel(log->inotify->fs, file->node))
-				return stream_job(job, now, file);
+				return stream_task(task, now, file);
 			watched_set(log->inotify, file, horizon);
 			watched_expire(log, file);
 		}
 	return false;
 }
 
-bool touches_next(struct watched_log *log, struct touch *job)
+bool touches_next(struct watched_log *log, struct touch *task)
 {
 	struct service_log now;
 	if (service_log(log->inotify->fs->service, log->id, &now) != 0)
-		return log->keys != NULL && key_events_next(log, NULL, job);
+		return log->keys != NULL && key_events_next(log, NULL, task);
 	if (log->name[0] == '\0')
 		snprintf(log->name, sizeof log->name, "%s", now.name);
-	return next_of_streams(log, &now, job) || (log->folder != NULL && next_of_parts(log, &now, job)) ||
-	       (log->keys != NULL && key_events_next(log, &now, job));
+	return next_of_streams(log, &now, task) || (log->folder != NULL && next_of_parts(log, &now, task)) ||
+	       (log->keys != NULL && key_events_next(log, &now, task));
 }
 
-void touches_done(struct watched_log *log, const struct touch *job)
+void touches_done(struct watched_log *log, const struct touch *task)
 {
 	struct watched *file;
-	if (job->known == log->keys) {
-		key_events_done(log, job);
-	} else if (job->message.call == TOUCHER_DELETE) {
-		watched_remove(log, job->known);
-	} else if (job->message.call == TOUCHER_CREATE) {
-		job->known->is_new = false;
-		watched_set(log->inotify, job->known, job->known->value);
-	} else if (node_kind(job->node) == NODE_PART) {
-		watched_set(log->inotify, log->folder, job->end);
+	if (task->known == log->keys) {
+		key_events_done(log, task);
+	} else if (task->message.call == TOUCHER_DELETE) {
+		watched_remove(log, task->known);
+	} else if (task->message.call == TOUCHER_CREATE) {
+		task->known->is_new = false;
+		watched_set(log->inotify, task->known, task->known->value);
+	} else if (node_kind(task->node) == NODE_PART) {
+		watched_set(log->inotify, log->folder, task->end);
 	} else {
 		TAILQ_FOREACH(file, &log->files, link)
-		if (file == job->known || file->node == job->node)
-			watched_set(log->inotify, file, job->end);
+		if (file == task->known || file->node == task->node)
+			watched_set(log->inotify, file, task->end);
 	}
 }

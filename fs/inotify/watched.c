@@ -221,7 +221,7 @@ static bool make_room(struct watched_log *log)
 	struct inotify *const inotify = log->inotify;
 	for (struct watched *file = TAILQ_LAST(&log->files, watched_list); file != NULL;
 	     file = TAILQ_PREV(file, watched_list, link))
-		if (node_kind(file->node) == NODE_STREAM && file != inotify->job.known &&
+		if (node_kind(file->node) == NODE_STREAM && file != inotify->task.known &&
 		    !watched_in_kernel(inotify->fs, file->node)) {
 			watched_remove(log, file);
 			return true;
