@@ -57,20 +57,17 @@ static int add_keys(struct buffer *all, const struct watched_log *log)
 
 void saved_store(struct inotify *inotify)
 {
-	struct keep *const keep = &inotify->fs->keep;
 	const struct watched_top *const top = &inotify->top;
 	const struct saved_table table = {.node = node_id(NODE_ROOT, 0),
 	                                  .state.owes_nameless = top->owes_nameless || top->has_stand_in ||
 	                                                         top->doubts};
 	struct buffer all = {0};
-	uint32_t number;
-	uint64_t place;
 	int rc = add_table(&all, table, &top->entries);
 	for (uint32_t slot = 0; slot < SERVICE_LOG_SLOTS; slot++)
 		for (const struct watched_log *log = inotify->logs[slot]; log != NULL && rc == 0; log = log->next)
 			rc = add_keys(&all, log);
-	if (rc == 0 && keep_add(keep, all.data, all.size, &place) == 0 && keep_take(keep, &number) == 0)
-		keep->files[number] = (struct keep_file){.dirty = KEEP_ENTRIES, .rest = place, .rest_size = all.size};
+	if (rc == 0)
+		keep_put(&inotify->fs->keep, KEEP_ENTRIES, all.data, all.size);
 	buffer_finish(&all);
 }
 
@@ -131,17 +128,10 @@ static bool take_tables(struct inotify *inotify, struct rest rest)
 
 bool saved_load(struct fs *fs)
 {
-	bool loaded = false;
-	for (uint32_t number = 0; number < fs->keep.head->file_end; number++) {
-		const struct keep_file *const file = &fs->keep.files[number];
-		char *bytes = NULL;
-		if (file->type != 0 || file->dirty != KEEP_ENTRIES)
-			continue;
-		if (fs->inotify != NULL && fs->keep.head->ended != 0 && !loaded &&
-		    keep_read(&fs->keep, file->rest, file->rest_size, &bytes) == 0)
-			loaded = take_tables(fs->inotify, (struct rest){bytes, file->rest_size});
-		free(bytes);
-		keep_give(&fs->keep, number);
-	}
+	char *bytes;
+	size_t size;
+	keep_fetch(&fs->keep, KEEP_ENTRIES, &bytes, &size);
+	const bool loaded = fs->inotify != NULL && take_tables(fs->inotify, (struct rest){bytes, size});
+	free(bytes);
 	return loaded;
 }

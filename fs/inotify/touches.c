@@ -4,7 +4,6 @@
 #include "fs/inotify/private.h"
 
 #include <inttypes.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -46,7 +45,7 @@ static void locate(struct watched_log *log)
 
 static void located(struct parts_waiter *waiter, bool again)
 {
-	struct watched_log *const log = (struct watched_log *)((char *)waiter - offsetof(struct watched_log, waiter));
+	struct watched_log *const log = CONTAINER_OF(waiter, struct watched_log, waiter);
 	struct service_log now;
 	const bool obsolete = log->folder == NULL || service_log(log->inotify->fs->service, log->id, &now) != 0;
 	if (again && !obsolete)
