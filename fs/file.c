@@ -134,13 +134,6 @@ static bool draft_asks(const struct fs *fs, const struct fuse_in_header *head, s
 	return head->opcode == FUSE_FLUSH && caller_is_exiting(question->caller);
 }
 
-static void create_draft(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, mode_t mode,
-                         struct fuse_file_info *file)
-{
-	(void)name, (void)mode;
-	draft_create(fs, req, node, file);
-}
-
 static void unlink_draft(struct fs *fs, fuse_req_t req, uint64_t node, const char *name)
 {
 	(void)name;
@@ -189,7 +182,7 @@ static void release_draft(struct fs *fs, fuse_req_t req, uint64_t node, const st
 static const struct file_ops ops_draft = {.skips = FILE_SKIPS_ONCE_AT_CREATE | FILE_SKIPS_OPENER_AT_END,
                                           .is_text = true,
                                           .asks = draft_asks,
-                                          .create = create_draft,
+                                          .create = draft_create,
                                           .unlink = unlink_draft,
                                           .setattr = set_nothing,
                                           .takes_attributes = is_draft_writer,

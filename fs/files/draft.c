@@ -38,17 +38,22 @@ static const char *name_of(const struct fs *fs, uint64_t node, char path[static 
 	return path;
 }
 
+static void report_refusal(struct fs *fs, uint64_t node, size_t size, uid_t user, const char *reason)
+{
+	char path[FS_PATH_SIZE];
+	const char *const name = name_of(fs, node, path);
+	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name), OBSERVE_NUMBER("size", size),
+	              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
+	refusals_note(&fs->refusals, user, name, "%s", reason);
+}
+
 /* Refuses a caller that /proc hides, and then returns true. We could not tell whether it was killed halfway through a
  * text, or deletes the file only to create it again. */
 static bool refuses_hidden(struct fs *fs, fuse_req_t req, uint64_t node, size_t size)
 {
-	char path[FS_PATH_SIZE];
 	if (!caller_is_hidden(caller(req)))
 		return false;
-	observe_event(OBSERVE_WARNING, "admin_refused", OBSERVE_TEXT("file", name_of(fs, node, path)),
-	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", fuse_req_ctx(req)->uid),
-	              OBSERVE_TEXT("reason", CALLER_HIDDEN));
-	refusals_note(&fs->refusals, fuse_req_ctx(req)->uid, name_of(fs, node, path), CALLER_HIDDEN);
+	report_refusal(fs, node, size, fuse_req_ctx(req)->uid, CALLER_HIDDEN);
 	reply_error(req, -EPERM);
 	return true;
 }
@@ -257,8 +262,10 @@ static void resume_create(struct fs *fs, const struct write *call, int status)
 		handle_destroy(&draft->handle);
 }
 
-void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
+void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, mode_t mode,
+                  struct fuse_file_info *file)
 {
+	(void)name, (void)mode;
 	if (node_kind(node) == NODE_ACL)
 		acl_note_copy(fs, req);
 	begin(fs, &(struct write){.req = req, .node = node, .file = *file}, resume_create);
@@ -290,13 +297,7 @@ int draft_add(struct draft *draft, const struct write *write, size_t size_max)
 
 void draft_refuse(const struct draft *draft, size_t size, const char *reason)
 {
-	char path[FS_PATH_SIZE];
-	observe_event(OBSERVE_WARNING, "admin_refused",
-	              OBSERVE_TEXT("file", name_of(draft->handle.fs, draft->handle.kept->node, path)),
-	              OBSERVE_NUMBER("size", size), OBSERVE_NUMBER("uid", draft->handle.opener.uid),
-	              OBSERVE_TEXT("reason", reason));
-	refusals_note(&draft->handle.fs->refusals, draft->handle.opener.uid,
-	              name_of(draft->handle.fs, draft->handle.kept->node, path), "%s", reason);
+	report_refusal(draft->handle.fs, draft->handle.kept->node, size, draft->handle.opener.uid, reason);
 }
 
 static int add_to_list(struct draft *draft, const struct write *write)

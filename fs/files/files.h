@@ -45,7 +45,8 @@ void admin_remove_list(struct fs *fs, fuse_req_t req);
 bool draft_is(enum node_kind kind);
 /* Open acl, retention or delivery for writing. draft_create is for a caller to whom the file appears deleted. */
 void draft_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
-void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
+void draft_create(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, mode_t mode,
+                  struct fuse_file_info *file);
 /* Answers a read of a file that was opened for writing. For any other, returns false without an answer. */
 bool draft_read(struct fs *fs, fuse_req_t req, size_t size, off_t position, const struct fuse_file_info *file);
 void draft_write(struct fs *fs, const struct write *write);
