@@ -4,7 +4,6 @@
 #define CLOG_FS_CAVEATS_H
 
 #include <stdbool.h>
-#include <stddef.h>
 
 struct fs;
 struct fuse_req;

@@ -9,7 +9,6 @@ struct follower {
 	struct wait wait;
 	uint64_t number; /* the request waits for the late changes up to this sequence number */
 	uint64_t deadline_ms;
-	uid_t user;
 };
 
 void late_begin(struct fs *fs, struct late *late, uid_t user, uint32_t log)
@@ -58,7 +57,7 @@ static void follow_up(struct wait *wait)
 {
 	struct follower *const follower = CONTAINER_OF(wait, struct follower, wait);
 	if (wait->req != NULL && uv_now(wait->fs->timers.loop) < follower->deadline_ms &&
-	    binds(wait->fs, follower->number, follower->user, NULL)) {
+	    binds(wait->fs, follower->number, fuse_req_ctx(wait->req)->uid, NULL)) {
 		wait_set_deadline(wait, follower->deadline_ms);
 		return;
 	}
@@ -77,7 +76,7 @@ static bool holds(struct fs *fs, fuse_req_t req, const uint32_t *log, uint64_t d
 	struct follower *const follower = fits ? malloc(sizeof *follower) : NULL;
 	if (follower == NULL)
 		return false;
-	*follower = (struct follower){.number = fs->late_count, .deadline_ms = deadline_ms, .user = user};
+	*follower = (struct follower){.number = fs->late_count, .deadline_ms = deadline_ms};
 	follower->wait.closes = ((const struct fuse_in_header *)fs->at_hand)->opcode == FUSE_FLUSH;
 	late_await(&follower->wait, fs, &follower_wait);
 	wait_set_deadline(&follower->wait, deadline_ms);

@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define FIND_MS 2000u /* how long the lookup of an unknown name waits for the leader */
 

@@ -87,28 +87,6 @@ static void report(struct fs *fs, pid_t caller, uid_t user, const char *reason)
 		              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("reason", reason));
 }
 
-static void stop_awaiting_name(struct wait *wait);
-
-static const struct wait_type inquiry_wait = {.ending = WAIT_HURRIES, .due = stop_awaiting_name};
-
-/* Begins a wait, with a copy of the request unless head is NULL. Returns NULL at a stop, or without memory. */
-static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum wait_pool pool)
-{
-	const size_t size = sizeof(struct inquiry) + (head != NULL ? head->len : 0);
-	const bool may_wait = !fs->draining && wait_has_room(fs, pool, user, size);
-	struct inquiry *const inquiry = may_wait ? calloc(1, sizeof *inquiry) : NULL;
-	if (inquiry == NULL)
-		return NULL;
-	inquiry->user = user;
-	wait_begin(&inquiry->wait, fs, &inquiry_wait);
-	wait_charge(&inquiry->wait, pool, user, size);
-	if (head == NULL || wait_copy(&inquiry->wait, head) == 0)
-		return inquiry;
-	wait_end(&inquiry->wait);
-	free(inquiry);
-	return NULL;
-}
-
 static void serve(struct inquiry *inquiry)
 {
 	wait_replay(&inquiry->wait, NULL, raw_serve);
@@ -148,21 +126,6 @@ static void ask(struct inquiry *inquiry)
 	errand_start(&inquiry->errand);
 }
 
-static bool await_facts(struct fs *fs, const struct fuse_in_header *head, uid_t user,
-                        const struct probe_question *question)
-{
-	struct inquiry *const inquiry = create(fs, head, user, WAIT_FACTS);
-	if (inquiry != NULL) {
-		inquiry->question = *question;
-		ask(inquiry);
-		return true;
-	}
-	if (!fs->draining)
-		report(fs, question->caller, user, "too many requests are waiting for process information from /proc");
-	guess(question->caller);
-	return false;
-}
-
 /* Called when the wait for the user's name is over. Serves the request, or first probes its caller in /proc. */
 static void named(void *arg)
 {
@@ -197,6 +160,41 @@ static void stop_awaiting_name(struct wait *wait)
 	}
 	auth_wait_stop(&inquiry->name);
 	named(inquiry);
+}
+
+static const struct wait_type inquiry_wait = {.ending = WAIT_HURRIES, .due = stop_awaiting_name};
+
+/* Begins a wait, with a copy of the request unless head is NULL. Returns NULL at a stop, or without memory. */
+static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum wait_pool pool)
+{
+	const size_t size = sizeof(struct inquiry) + (head != NULL ? head->len : 0);
+	const bool may_wait = !fs->draining && wait_has_room(fs, pool, user, size);
+	struct inquiry *const inquiry = may_wait ? calloc(1, sizeof *inquiry) : NULL;
+	if (inquiry == NULL)
+		return NULL;
+	inquiry->user = user;
+	wait_begin(&inquiry->wait, fs, &inquiry_wait);
+	wait_charge(&inquiry->wait, pool, user, size);
+	if (head == NULL || wait_copy(&inquiry->wait, head) == 0)
+		return inquiry;
+	wait_end(&inquiry->wait);
+	free(inquiry);
+	return NULL;
+}
+
+static bool await_facts(struct fs *fs, const struct fuse_in_header *head, uid_t user,
+                        const struct probe_question *question)
+{
+	struct inquiry *const inquiry = create(fs, head, user, WAIT_FACTS);
+	if (inquiry != NULL) {
+		inquiry->question = *question;
+		ask(inquiry);
+		return true;
+	}
+	if (!fs->draining)
+		report(fs, question->caller, user, "too many requests are waiting for process information from /proc");
+	guess(question->caller);
+	return false;
 }
 
 static bool await_name(struct fs *fs, const struct fuse_in_header *head, uid_t user)

@@ -4,7 +4,6 @@
 #include "fs/caller/process.h"
 #include "fs/private.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>

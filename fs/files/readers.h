@@ -3,7 +3,6 @@
 #define CLOG_FS_FILES_READERS_H
 
 #include "fs/private.h"
-#include "service/readers/readers.h"
 
 /* Answers a lookup or a mkdir with a reader's folder. */
 void readers_reply_entry(fuse_req_t req, uint32_t log, uint32_t reader);

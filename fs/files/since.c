@@ -3,7 +3,6 @@
 
 #include "base/clock/clock.h"
 #include "fs/inotify/inotify.h"
-#include "service/readers/readers.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -13,7 +13,6 @@
 #include "fs/mount/kernel.h"
 #include "fs/mount/mounts.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>

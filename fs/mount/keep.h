@@ -12,8 +12,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct clog_error;
-
 #define KEEP_VERSION 1u             /* version of these structs; a mount with another version is not taken over */
 #define KEEP_FILES_MAX (256u << 10) /* limit on the slots for open files; beyond it opens fail with ENFILE */
 #define KEEP_REQUEST_SIZE 256u      /* bytes reserved for the FUSE_INIT request, and for its answer */
