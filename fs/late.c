@@ -2,7 +2,6 @@
 
 #include "fs/core/raw.h"
 
-#include <linux/fuse.h>
 #include <stdlib.h>
 
 struct follower {
@@ -77,7 +76,6 @@ static bool holds(struct fs *fs, fuse_req_t req, const uint32_t *log, uint64_t d
 	if (follower == NULL)
 		return false;
 	*follower = (struct follower){.number = fs->late_count, .deadline_ms = deadline_ms};
-	follower->wait.closes = ((const struct fuse_in_header *)fs->at_hand)->opcode == FUSE_FLUSH;
 	late_await(&follower->wait, fs, &follower_wait);
 	wait_set_deadline(&follower->wait, deadline_ms);
 	wait_park(&follower->wait, req);

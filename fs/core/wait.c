@@ -292,6 +292,7 @@ int wait_copy(struct wait *wait, const void *request)
 
 void wait_park(struct wait *wait, fuse_req_t req)
 {
+	wait->closes = head_of(wait->fs->at_hand)->opcode == FUSE_FLUSH;
 	wait_charge(wait, WAIT_PARKED, fuse_req_ctx(req)->uid, raw_size(wait->fs));
 	wait_attach(wait, req);
 }
