@@ -303,7 +303,8 @@ void call_begin(struct call *call)
 	const struct method *method = method_find(request->path);
 	char message[RPC_MESSAGE_SIZE];
 	if (request->size > REQUEST_HEADERS_SIZE_MAX) {
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "request headers too large (at most 16384 bytes)");
+		_Static_assert(REQUEST_HEADERS_SIZE_MAX == 24576, "a sentence names it");
+		call_finish(call, STATUS_RESOURCE_EXHAUSTED, "request headers too large (at most 24576 bytes)");
 	} else if (!request->post) {
 		refuse_http(call, "405");
 	} else if (!request->grpc) {
