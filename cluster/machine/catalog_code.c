@@ -1,11 +1,11 @@
-/* The table's bytes, little-endian: a head, then for each log a row and its name: the default log, then the others by
- * name. The readers follow in the same way, by log and name.
+/* The catalog's encoding, little-endian: a head, then a row and a name for each log, with the default log first and the
+ * others sorted by name. The readers follow in the same way, sorted by log and name.
  *
- * Above CATALOG_LEVEL a preamble with the level comes first. It begins with 0, where the head has a count that never
- * is: so an older version refuses the bytes. Each reader's name is then followed by its delivery and its marks. Both
- * are longer from SERVICE_JOBS_LEVEL on, and its metadata follows them. From SERVICE_AGENDA_LEVEL on only its failed
- * marks are listed, and its ranges follow these as run lengths (ranges.h). A companion's name is followed by its state
- * (kept.h, agendas.h), and any other log's by its cap and its configs, if it has any. A companion has neither. */
+ * Above CATALOG_LEVEL, a preamble with the format level comes first. It starts with 0, an invalid count for a head, so
+ * older versions refuse the bytes. Each reader's name is then followed by its delivery settings and its marks. From
+ * SERVICE_JOBS_LEVEL on, both are longer, and its metadata follows. From SERVICE_AGENDA_LEVEL on, only failed marks are
+ * listed, followed by acknowledged ranges as run lengths (ranges.h). A hidden log's name is followed by its state
+ * (kept.h, agendas.h), and any other log's by its cap and configs, if it has them. A hidden log has neither. */
 #include "cluster/machine/catalog.h"
 
 #include "cluster/machine/input.h"
@@ -24,7 +24,7 @@ struct preamble {
 };
 
 #define COMPRESSES_FLAG 1U
-#define LOCK_FLOOR_FLAG 2U /* the floor follows the preamble */
+#define LOCK_FLOOR_FLAG 2U /* catalog.lock_floor follows the preamble, as 8 bytes */
 
 struct head {
 	uint32_t count, next_id;
@@ -41,7 +41,7 @@ struct row {
 #define COMPANION_FLAG 0x8000u
 #define CAP_FLAG 0x4000U
 #define CONFIGS_FLAG 0x2000U
-#define AGENDA_FLAG 0x1000U /* in place of COMPANION_FLAG */
+#define AGENDA_FLAG 0x1000U /* the row is a reader's hidden log of waiting jobs; excludes COMPANION_FLAG */
 #define DUE_FLAG 0x0800U
 static_assert(SERVICE_LOG_FLAGS_ALL < DUE_FLAG, "the flags of a log share 16 bits with these five");
 
@@ -62,7 +62,7 @@ struct reader_row {
 	uint64_t offset, token, holder, grant;
 };
 
-/* The settings of later levels follow it (delivery_code.h). */
+/* A reader's stored delivery settings. Those added at later format levels follow this struct (delivery_code.h). */
 struct delivery_row {
 	uint32_t in_flight, attempts, dead_letter, mark_count;
 	uint64_t timeout_ns, skipped;
@@ -106,9 +106,9 @@ static unsigned char *put_row(unsigned char *at, const struct catalog_row *from)
 	return log->configs != NULL ? put_text(at, log->configs) : at;
 }
 
-/* Level 2 has no field for skipped records. Their count takes the place of the token, which has served its purpose by
- * then, and which version 0.2.0 passes on as it is. */
-#define SKIPPED_TAG 0xd51c9eull /* the high 24 bits */
+/* Format level 2 has no field for a reader's skipped records. Their count is stored, with a tag, in the field of the
+ * token, which is no longer needed by then, and which version 0.2.0 preserves unchanged. */
+#define SKIPPED_TAG 0xd51c9eull /* in the token's high 24 bits: the rest is a count */
 #define SKIPPED_BITS 40
 #define SKIPPED_MAX ((1ull << SKIPPED_BITS) - 1)
 
@@ -130,7 +130,7 @@ static unsigned char *put_reader(unsigned char *at, const struct readers_row *fr
 	return mempcpy(mempcpy(at, &row, sizeof row), reader->name, size);
 }
 
-/* Turns a mark into its bytes, and these back into it. */
+/* Converts a mark's fields between host and little-endian byte order, in either direction. */
 static struct service_mark swap_mark(struct service_mark mark)
 {
 	return (struct service_mark){htole64(mark.offset), htole32(mark.count), htole32(mark.failures),
@@ -227,7 +227,7 @@ static int take_configs(struct input *input, struct catalog *table, struct catal
 	return configs_set(table, to, text, le16toh(size));
 }
 
-/* Takes the state of a companion or of an agenda, if the flags say that the row is one. */
+/* Decodes the extra state of a hidden log, for compaction or for waiting jobs, if the flags mark the row as one. */
 static bool take_hidden(struct input *input, unsigned flags, struct catalog_row *to)
 {
 	struct kept_row kept = {0};
@@ -242,7 +242,7 @@ static bool take_hidden(struct input *input, unsigned flags, struct catalog_row 
 	return true;
 }
 
-/* Sets a row's flags. Returns false for unknown ones, and for those that its kind or the table's level cannot have. */
+/* Sets a row's flags. Returns false if one is unknown, or not allowed for this kind of log or at this format level. */
 static bool take_flags(const struct catalog *table, unsigned flags, struct catalog_row *to)
 {
 	const unsigned own = flags & ~(COMPANION_FLAG | CAP_FLAG | CONFIGS_FLAG | AGENDA_FLAG | DUE_FLAG);
@@ -267,7 +267,7 @@ static bool has_valid_bounds(const struct service_log *log)
 	       log->stream_begin <= log->stream_end && log->stream_end < LOG_RUN_VOID;
 }
 
-/* Rows are sorted by name: `last` is the name before, and gets this one. */
+/* Decodes one log and adds it. Names must ascend: `last` holds the previous name, and receives this one. */
 static int take_row(struct input *input, struct catalog *table, char last[static SERVICE_LOG_NAME_SIZE])
 {
 	struct row row;
@@ -339,7 +339,7 @@ static int take_marks(struct input *input, struct catalog *table, struct readers
 	return rc;
 }
 
-/* Of the reader that was taken last. */
+/* Decodes the delivery settings and marks of the reader that was decoded last. */
 static int take_delivery(struct input *input, struct catalog *table)
 {
 	struct readers_row *to = table->readers.rows[table->readers.count - 1];
@@ -360,7 +360,7 @@ static int take_delivery(struct input *input, struct catalog *table)
 	return take_marks(input, table, to, le32toh(row.mark_count));
 }
 
-/* Likewise. */
+/* Decodes the metadata text of the reader that was decoded last. */
 static int take_metadata(struct input *input, struct catalog *table)
 {
 	char text[SERVICE_METADATA_SIZE_MAX + 1];
@@ -373,7 +373,7 @@ static int take_metadata(struct input *input, struct catalog *table)
 	return rc == -EMSGSIZE || strlen(text) != le16toh(size) ? -EBADMSG : rc;
 }
 
-/* Takes the preamble, if there is one. */
+/* Decodes the optional preamble, and sets the catalog's format level and flags. Returns false if it is invalid. */
 static bool take_preamble(struct input *input, struct catalog *table)
 {
 	struct input behind = *input;

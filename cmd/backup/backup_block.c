@@ -7,17 +7,17 @@
 #include <assert.h>
 #include <string.h>
 
-/* The bytes up to which copy_alike fills a chunk. One more record may follow, and then the chunk's compressed copy. */
+/* The size up to which copy_alike fills a chunk. The rest is for one more record and the chunk's compressed copy. */
 #define ALIKE_SIZE_MAX (BACKUP_CHUNK_SIZE_MAX / 4)
 static_assert(2 * (size_t)(LOG_RECORD_SIZE_MAX + LOG_ATTRIBUTES_SIZE_MAX) <= ALIKE_SIZE_MAX,
               "any record fits behind them");
 
-/* A block on its way into a log of the backup. */
+/* The state of adding one block of records to a log in the backup. */
 struct adding {
 	struct backup *backup;
 	const struct service_log *log;
 	struct ranges_block *block;
-	uint64_t shift; /* from the block's positions to the backup's */
+	uint64_t shift; /* added to a byte position in the block to get the one in the backup */
 	uint64_t end, last_entry;
 };
 
@@ -37,7 +37,7 @@ static void extend(const struct adding *adding)
 	backup_extend(adding->backup, &adding->backup->last);
 }
 
-/* Whether all its records are wanted, and this backup's readers can take it as it is. */
+/* Whether the compressed block can be stored as it is: all its records are wanted, and the backup's format fits. */
 static bool stays_whole(const struct adding *adding)
 {
 	const struct backup *const backup = adding->backup;
@@ -73,8 +73,8 @@ static int add_whole(const struct adding *adding, struct clog_error *err)
 	return rc;
 }
 
-/* Records without a stamp and attributes have the same bytes in a block and in a chunk, so they are copied
- * together. If the rest of the block might not fit, this copies nothing, and the caller goes on record by record. */
+/* Copies a run of records with one memcpy: without their own entry, time or attributes, they have the same bytes in a
+ * block and a chunk. Copies nothing if the block's rest might not fit; the caller then adds records singly. */
 static void copy_alike(const struct adding *adding)
 {
 	struct backup *const backup = adding->backup;

@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define PROBES_MAX 32u /* records that are tried at once behind a damaged one */
+#define PROBES_MAX 32u /* records read in parallel to find where damage ends */
 
 int backup_fetch_compare(struct backup_fetch *fetch, const struct fill_record *item)
 {
@@ -43,10 +43,10 @@ int backup_fetch_position(struct backup_fetch *fetch, uint32_t log, uint64_t off
 struct copying {
 	struct backup_fetch *fetch;
 	uint32_t id;
-	bool unwritten; /* the backup has failed, not a read */
+	bool unwritten; /* the failure was in writing the backup, not in reading from the cluster */
 };
 
-/* Lowers the end where the records of later entries begin. */
+/* Adds a read's records to the backup. At the first record past fetch->last_entry, it ends the whole range. */
 static int add_range(struct ranges *ranges, const struct service_read *read)
 {
 	const struct copying *const to = ranges->arg;
@@ -92,7 +92,7 @@ static int go_on(struct reader *reader)
 	return CLOG_OK;
 }
 
-/* From members of the first version, which know no ranges. */
+/* Copies records one by one, because members of version 0.1.0 cannot read ranges. */
 static int copy_singly(struct backup_fetch *fetch, uint32_t id, uint64_t next, uint64_t end)
 {
 	struct copying to = {.fetch = fetch, .id = id};
@@ -111,7 +111,7 @@ bool backup_fetch_passes(int status)
 	return status == -EHOSTUNREACH || status == -ESHUTDOWN || status == -EAGAIN || service_unknown(status);
 }
 
-/* Damage fails a whole range: then they grow again from one record. */
+/* One damaged record fails a whole range, so after -EIO this retries with ranges that grow from a single record. */
 int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *log, uint64_t end)
 {
 	struct copying to = {.fetch = fetch, .id = log->id};
@@ -137,8 +137,8 @@ int backup_fetch_records(struct backup_fetch *fetch, const struct service_log *l
 
 /* ---- Damage ---- */
 
-/* Moves *offset past those of the next few records that are damaged. Returns the status of the first other one, or
- * -EIO. */
+/* Reads a few records from *offset, and moves *offset past the leading damaged ones. Returns the status of the first
+ * undamaged record's read, or -EIO if all are damaged. */
 static int probe(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end)
 {
 	struct remote_question questions[PROBES_MAX];
@@ -169,9 +169,9 @@ int backup_fetch_damage(struct backup_fetch *fetch, struct log_span *span)
 	return 0;
 }
 
-/* ---- Kept records ---- */
+/* ---- Records that compaction has kept ---- */
 
-/* The caller forgets the question. */
+/* Reads a range that includes compacted records, retrying transient errors. The caller must call remote_forget. */
 static int read_kept(struct remote *remote, struct remote_question *question, uint32_t log, uint64_t offset,
                      uint32_t size)
 {
@@ -185,7 +185,7 @@ static int read_kept(struct remote *remote, struct remote_question *question, ui
 	}
 }
 
-/* A copy's own entry and time mean nothing. With the same ones for all, they take no room. */
+/* Copies a record that compaction kept into the backup's hidden log. A constant entry, term and time save space. */
 static int add_copy(struct backup_fetch *fetch, const struct service_log *companion, struct service_record record,
                     const void *data)
 {
@@ -199,7 +199,7 @@ static int add_copy(struct backup_fetch *fetch, const struct service_log *compan
 	return backup_add(&fetch->backup, companion->id, &record, data, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 }
 
-/* Damage fails a whole range, as above. */
+/* One damaged record fails a whole range, so after -EIO the read size drops to one record and then doubles. */
 int backup_fetch_kept(struct backup_fetch *fetch, uint32_t log, const struct service_log *companion, uint64_t *offset,
                       uint64_t end)
 {
@@ -221,8 +221,8 @@ int backup_fetch_kept(struct backup_fetch *fetch, uint32_t log, const struct ser
 	return CLOG_OK;
 }
 
-/* All offsets in the gap before a damaged record fail, too, and they may be millions. So the steps double until one
- * gets past the damage, and then begin again at the last failure. */
+/* Compaction leaves gaps, and a read at any of the possibly millions of offsets in the gap before a damaged record
+ * fails too. So the step doubles until a read succeeds, then restarts at 1 from the last failure. */
 int backup_fetch_kept_damage(struct backup_fetch *fetch, uint32_t log, uint64_t *offset, uint64_t end)
 {
 	struct remote_question question;

@@ -19,9 +19,9 @@
 #define DAY_S 86400
 #define DATE_SIZE 32u
 
-/* ---- Names from what is there ---- */
+/* ---- Names taken from existing certificates ---- */
 
-/* Gives the path of a name in the folder that holds another path. */
+/* Builds the path of `name` in the parent folder of `path`. Returns false if it is too long. */
 static bool beside(char result[static PATH_MAX], const char *path, const char *name)
 {
 	char copy[PATH_MAX];
@@ -31,10 +31,10 @@ static bool beside(char result[static PATH_MAX], const char *path, const char *n
 
 const char *cert_notes_cluster(const char *authority, const char *told, char found[static TLS_NAME_SIZE])
 {
-	static const char *const neighbours[] = {"ca", "old-ca", "admin"}; /* as in the manual */
+	static const char *const neighbours[] = {"ca", "old-ca", "admin"}; /* the manual's folder names */
 	struct tls_summary summary;
 	char folder[PATH_MAX];
-	if (tls_folder_summary(&summary, authority, NULL) == 0) /* it will not be replaced */
+	if (tls_folder_summary(&summary, authority, NULL) == 0) /* the CA exists already, and is kept */
 		return told != NULL ? told : memcpy(found, summary.identity.cluster, TLS_NAME_SIZE);
 	for (size_t i = 0; i < sizeof neighbours / sizeof neighbours[0]; i++) {
 		if (!beside(folder, authority, neighbours[i]) || tls_folder_summary(&summary, folder, NULL) != 0)
@@ -52,7 +52,7 @@ const char *cert_notes_cluster(const char *authority, const char *told, char fou
 	return told;
 }
 
-/* Resolves a path whose last part may not be there yet. */
+/* Like realpath, but the path's last component need not exist yet. */
 static bool resolve(char result[static PATH_MAX], const char *path)
 {
 	char parent[PATH_MAX], resolved[PATH_MAX], copy[PATH_MAX];
@@ -63,7 +63,7 @@ static bool resolve(char result[static PATH_MAX], const char *path)
 	       snprintf(result, PATH_MAX, "%s/%s", resolved, basename(copy)) < PATH_MAX;
 }
 
-/* The folder of the certificates with which clogd would use a data folder. */
+/* Finds the certificate folder that clogd would use with this data folder. Returns false if no clogd.yaml applies. */
 static bool find_certificates(char folder[static PATH_MAX], const char *data)
 {
 	static struct config config;
@@ -100,7 +100,7 @@ void cert_notes_member(const char *data, const char **name, const char **cluster
 	take_name(cluster, member->cluster, "cluster", folder);
 }
 
-/* Rounded down, because a certificate begins a little before it is issued. */
+/* A certificate's lifetime in days. It is rounded down, because validity starts a little before the time of issue. */
 static int64_t lifetime_days(const struct tls_summary *summary)
 {
 	return (summary->end_s - summary->begin_s) / DAY_S;
@@ -193,7 +193,7 @@ void cert_notes_authority(const char *authority, const char *folder, unsigned da
 {
 	struct tls_summary issuer, issued;
 	char date[DATE_SIZE];
-	/* Less than a day is what passes between creating an authority and using it. */
+	/* Allow a day of slack, because a new CA is always a little older than the first certificates it issues. */
 	if (tls_folder_summary(&issuer, authority, NULL) == 0 && tls_folder_summary(&issued, folder, NULL) == 0 &&
 	    issued.end_s == issuer.end_s && issued.end_s < (int64_t)time(NULL) + ((int64_t)days - 1) * DAY_S)
 		fprintf(stderr,

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #define BROKERS_FILE "kafka"
-#define BROKERS "BROKERS" /* where they go in a new file */
+#define BROKERS "BROKERS" /* the placeholder for the brokers' addresses in a template */
 #define SCRIPT_BROKERS " -b '"
 #define BLANKS " \t\r\n"
 #define PEM_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=- "
@@ -31,10 +31,10 @@ static const struct {
 
 static const struct format {
 	const char *file;
-	const char *text;             /* of a new file, whose parts are empty */
-	const char *brokers_key;      /* NULL: they follow SCRIPT_BROKERS */
-	const char *keys[PART_COUNT]; /* NULL: it is a script, and contains no parts */
-	bool quoted;                  /* a value is in quotes; else it ends with its line */
+	const char *text;             /* template for a new file, with empty certificates and key */
+	const char *brokers_key;      /* the setting for the brokers; NULL: they follow SCRIPT_BROKERS */
+	const char *keys[PART_COUNT]; /* the settings that embed each PEM file; NULL for a script */
+	bool quoted;                  /* values are quoted; otherwise they run to the end of the line */
 } formats[] = {
 	{"kcat.sh",
          "#!/bin/sh\n"
@@ -83,7 +83,8 @@ static int fail(int rc, const char *folder, const char *name, struct clog_error 
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s/%s: %s", folder, name, cause);
 }
 
-/* Root may renew the folder of a user, who must not get somebody else's key by a link. */
+/* Opens a file for reading, but refuses (-EXDEV) a user's symbolic link to a file of another user. Root may renew a
+ * user's folder, and must not copy somebody else's key into it. */
 static int open_file(const char *folder, const char *name, struct stat *found)
 {
 	const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
@@ -104,7 +105,7 @@ static int open_file(const char *folder, const char *name, struct stat *found)
 	return rc != 0 ? rc : fd;
 }
 
-/* Fills an empty buffer with the text and a NUL, which its size includes. */
+/* Reads a text file into an empty buffer and adds a NUL, which the buffer's size includes. */
 static int read_text(const char *folder, const char *name, struct buffer *text)
 {
 	struct stat found = {0};
@@ -169,7 +170,7 @@ static int flatten(size_t part, const char *pem, struct buffer *line)
 	return rc != 0 ? rc : line->size == 0 ? -EBADMSG : buffer_add(line, "", 1);
 }
 
-/* Finds the value of a setting. False if the text lacks it: its user may have removed it. */
+/* Finds where a setting's value begins and ends. Returns false if the setting is absent: the user may remove it. */
 static bool find_value(const struct format *format, const char *text, const char *key, const char **begin,
                        const char **end)
 {
@@ -226,7 +227,7 @@ static int save(const struct format *format, const char *folder, const struct bu
 	return fail(make_executable(folder, format->file), folder, format->file, err);
 }
 
-/* Refreshes a file. With brokers it makes a missing one. */
+/* Embeds the current certificates and key in one settings file. Creates a missing file only if `brokers` is given. */
 static int update(const struct format *format, const char *folder, const char *brokers, struct clog_error *err)
 {
 	struct buffer text = {0};
@@ -264,7 +265,7 @@ static bool find_brokers(const struct format *format, const char *text, const ch
 	return *end != NULL;
 }
 
-/* Does nothing if the file is missing, or if its user has removed the setting. */
+/* Rewrites the brokers in one settings file, unless the file is missing or the user has removed that setting. */
 static int replace_brokers(const struct format *format, const char *folder, const char *brokers, struct clog_error *err)
 {
 	struct buffer text = {0};
@@ -294,7 +295,7 @@ static int check_brokers(const char *brokers, struct clog_error *err)
 		snprintf(address, sizeof address, "%.*s", (int)size, at);
 		if (channel_split(address, host, port, err) != 0)
 			return -EINVAL;
-		/* They go into a script unescaped. */
+		/* The addresses are written into a shell script without escaping. */
 		if (host[0] == '\0' || strpbrk(host, "'\"\\\n") != NULL)
 			return clog_error_set(err, -EINVAL, "%s: invalid broker address: expected HOST:PORT", address);
 		at += size;
@@ -310,7 +311,7 @@ int client_files_remember(const char *authority, const char *brokers, struct clo
 	return tls_file_replace(authority, BROKERS_FILE, line, strlen(line), err);
 }
 
-/* Reads the addresses, which an editor may have put on several lines or after a byte order mark. */
+/* Reads the brokers' addresses from the CA's folder. The file may have several lines or a byte order mark. */
 static int recall(const char *authority, struct buffer *text, struct clog_error *err)
 {
 	struct buffer file = {0};

@@ -1,26 +1,26 @@
-/* client_files: ready settings for Kafka's clients, in a client's folder of certificates.
+/* client_files: ready-made settings files for Kafka clients, in a client's certificate folder.
  *
- * These clients resolve a path against their working directory, so no file has one. kcat.sh finds the certificates
- * beside itself. librdkafka.json and java.properties contain them and the key, and only their owner may read them. A
- * folder therefore works wherever it is copied to, and from any directory.
+ * Kafka clients resolve paths against their working directory, so these files contain no paths. kcat.sh finds the
+ * certificates beside itself. librdkafka.json and java.properties embed the certificates and the key, so only their
+ * owner may read them. The folder therefore works wherever it is copied, and from any directory.
  *
- * Each call blocks, and returns 0 or a negative errno with a sentence. Each file is replaced at once. */
+ * Each call blocks, and returns 0 or a negative errno with a message. Each file is replaced atomically. */
 #ifndef CLOG_CMD_COMMANDS_CLIENT_FILES_H
 #define CLOG_CMD_COMMANDS_CLIENT_FILES_H
 
 struct clog_error;
 
-#define CLIENT_FILES_BROKERS_SIZE 4352u /* bytes of HOST:PORT,..., its NUL included: 16 of the longest */
+#define CLIENT_FILES_BROKERS_SIZE 4352u /* bytes of a list of 16 HOST:PORT addresses, including the NUL */
 
-/* Notes the brokers in an authority's folder, for the clients that it issues. */
+/* Saves the brokers' addresses in the CA's folder, for the settings files of clients that the CA issues later. */
 int client_files_remember(const char *authority, const char *brokers, struct clog_error *err);
-/* Refreshes the files that the folder has. If the authority's folder notes brokers, it also writes the missing ones. */
+/* Refreshes the folder's settings files. If the CA's folder lists brokers, also creates the missing files. */
 int client_files_write(const char *folder, const char *authority, struct clog_error *err);
-/* Puts the folder's present certificates and key into the files that it has, if any. Their other settings, their owners
- * and their modes stay. */
+/* Embeds the folder's current certificates and key in its existing settings files. Their other settings, owners and
+ * modes do not change. */
 int client_files_refresh(const char *folder, struct clog_error *err);
-/* Replaces the brokers in the files that the folder has with those that the authority's folder notes. Their other
- * settings stay. -ENOENT if it notes none. */
+/* Replaces the brokers in the folder's existing settings files with those saved in the CA's folder, and leaves other
+ * settings alone. Returns -ENOENT if no brokers are saved there. */
 int client_files_set_brokers(const char *folder, const char *authority, struct clog_error *err);
 
 #endif

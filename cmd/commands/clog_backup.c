@@ -1,9 +1,8 @@
-/* A copy of the logs and the settings of a running cluster, into a folder, where a later one adds what is new, or as a
- * stream.
+/* clog backup: copies the logs and settings of a running cluster to a stream, or to a folder that later backups extend.
  *
- * A listing comes in pages, so it is no snapshot. The logs are therefore listed twice, and copied up to the ends in the
- * first listing. The highest entry met there is the backup's: the second listing has all records up to it, which are
- * copied, too. Passes of compaction can call for a later moment (backup_kept.c): then another such round follows. */
+ * A listing of the logs comes in pages, so it is not a snapshot. The logs are therefore first copied up to their ends
+ * in one listing, and the highest Raft entry seen becomes the backup's cut-off. A second listing shows all records up
+ * to that entry, and these are copied too. If compaction forces a later cut-off (backup_kept.c), both steps repeat. */
 #include "cmd/tool/clog.h"
 
 #include "base/error/error.h"
@@ -38,14 +37,14 @@ static int save(void *arg, const struct service_setting *settings, size_t count,
 	return backup_begin(&copy->fetch.backup, &saved, err) == 0 ? CLOG_OK : CLOG_FAILED;
 }
 
-/* Without the right to the settings there is no backup, unless records alone are wanted. */
+/* Starts the backup by saving the cluster's settings. That needs the admin right, unless --records-only is given. */
 static int begin(struct copy *copy)
 {
 	struct backup_fetch *const fetch = &copy->fetch;
 	if (copy->records_only)
 		return backup_begin(&fetch->backup, NULL, fetch->err) == 0 ? CLOG_OK : CLOG_FAILED;
 	const int status = settings_read(fetch->remote, save, copy, fetch->err);
-	/* Older members do not say that it is damage. */
+	/* Older members report damaged settings as -EHOSTUNREACH instead of -EUCLEAN. */
 	if (fetch->err->code == -EUCLEAN || (fetch->err->code == -EHOSTUNREACH && copy->unclean)) {
 		backup_report(&copy->reports, "the access list and the tokens were not backed up because their data is "
 		                              "corrupt; set them again after a restore");
@@ -59,12 +58,12 @@ static int begin(struct copy *copy)
 	return status;
 }
 
-/* ---- The whole ---- */
+/* ---- Running the backup ---- */
 
 static int tell(const struct copy *copy)
 {
 	const struct backup *const backup = &copy->fetch.backup;
-	FILE *const file = backup->streams ? stderr : stdout; /* a stream is all that stdout has */
+	FILE *const file = backup->streams ? stderr : stdout; /* stdout may carry the backup itself */
 	uint64_t records;
 	const uint32_t logs = backup_count(&backup->state, &records);
 	progress_end();
@@ -128,7 +127,7 @@ static int run(struct copy *copy)
 	fetch->backup.carries_blocks = state.level >= BACKUP_BLOCKS_LEVEL;
 	fetch->last_entry = UINT64_MAX;
 	copy->earlier_entry = fetch->backup.state.entry;
-	fetch->backup.state.entry = 1; /* found anew from the records: a restored cluster may be below the old one */
+	fetch->backup.state.entry = 1; /* recomputed: a restored cluster may have lower entry numbers */
 	if (backup_list(copy) != CLOG_OK || backup_match(copy) != CLOG_OK || begin(copy) != CLOG_OK ||
 	    backup_check(copy) != CLOG_OK)
 		return CLOG_FAILED;
@@ -139,7 +138,7 @@ static int run(struct copy *copy)
 	                                                                                              : CLOG_FAILED;
 }
 
-/* A member that has lost track of its logs refuses to list them, but tells a watcher what it knows. */
+/* Connects. If damage makes the member refuse to list its logs, reconnects and watches all logs to learn of them. */
 static int open_remote(struct copy *copy, const struct target *target)
 {
 	struct remote *const remote = copy->fetch.remote;
@@ -156,7 +155,7 @@ static int open_remote(struct copy *copy, const struct target *target)
 	return remote_open(remote, &watching, 1, err);
 }
 
-/* Removes the folder that a refused run has made, while it still has the lock. */
+/* Removes the empty backup folder that a failed run has created. The caller still holds the folder's lock. */
 static void discard(const char *path)
 {
 	const int folder = open(path, O_DIRECTORY | O_CLOEXEC);
@@ -173,7 +172,7 @@ static int run_into(struct copy *copy, const char *path)
 	if (backup_open(&copy->fetch.backup, path, copy->fetch.err) != 0)
 		return CLOG_FAILED;
 	const int status = run(copy);
-	/* Once the state is encoded, writing may have begun. */
+	/* Keep the folder if the backup's state has been encoded, because writing may have begun by then. */
 	if (status != CLOG_OK && !existed && !copy->fetch.backup.streams && copy->fetch.backup.state.size == 0)
 		discard(path);
 	return status;

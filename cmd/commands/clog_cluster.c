@@ -1,5 +1,5 @@
-/* clog cluster init: writes a folder for each first member of a cluster, one for the authority and one for an
- * administrator. */
+/* clog cluster init: writes a folder for each initial member of a cluster, one for the certificate authority (CA) and
+ * one for an administrator. */
 #include "cmd/tool/clog.h"
 
 #include "base/channel/channel.h"
@@ -21,18 +21,18 @@
 #define AUTHORITY "ca"
 #define ADMIN "admin"
 #define PEER_PORT "7400"
-/* The other ports are so much above the peers'. By default they are 8400, 8443 and 9092. */
+/* Distances of a member's other ports from its peer port. They give the defaults 8400, 8443 and 9092. */
 #define GRPC_ABOVE 1000u
 #define HTTP_ABOVE 1043u
 #define KAFKA_ABOVE 1692u
-#define PORT_MIN 1024u /* that any user may listen at */
+#define PORT_MIN 1024u /* the lowest unprivileged port */
 
 enum port { PEER, GRPC, HTTP, KAFKA, PORT_COUNT };
 
 struct member {
 	char name[TLS_NAME_SIZE];
 	char host[CHANNEL_HOST_SIZE];
-	char place[CHANNEL_HOST_SIZE + 2]; /* the host as it stands before a port: IPv6 in brackets */
+	char place[CHANNEL_HOST_SIZE + 2]; /* the host as written in HOST:PORT, so IPv6 has brackets */
 	unsigned ports[PORT_COUNT];        /* 0: not chosen yet */
 };
 
@@ -41,12 +41,12 @@ struct plan {
 	bool portable;
 	bool dashboard;
 	bool kafka;
-	uint64_t level; /* 0: not given */
+	uint64_t level; /* the format level from --level; 0 if not given */
 	struct member members[OPTIONS_JOIN_MAX];
 	size_t count;
 };
 
-/* ---- The words ---- */
+/* ---- The command line ---- */
 
 /* Reads [NAME=]HOST[:PORT]. */
 static int parse_member(struct member *member, const char *word, struct clog_error *err)
@@ -102,7 +102,7 @@ static int add_member(struct plan *plan, const char *word, struct clog_error *er
 	return status;
 }
 
-/* Two names may be one host's. Only members with the same port for their peers are surely on different ones. */
+/* Whether a port may be in use on the member's host. Only members with equal peer ports surely have different hosts. */
 static bool is_taken(const struct plan *plan, const struct member *member, unsigned number)
 {
 	for (const struct member *other = plan->members; other < plan->members + plan->count; other++)
@@ -113,7 +113,7 @@ static bool is_taken(const struct plan *plan, const struct member *member, unsig
 	return false;
 }
 
-/* Gives each member the first free port from that far above its peers' on. */
+/* Assigns each member the first free port at or after its peer port plus `above`. */
 static void choose_ports(struct plan *plan, enum port port, unsigned above)
 {
 	for (struct member *member = plan->members; member < plan->members + plan->count; member++) {
@@ -194,7 +194,7 @@ static void print_member(FILE *file, const struct plan *plan, const struct membe
 		fprintf(file, "level: %u\n", (unsigned)plan->level);
 }
 
-/* Writes the folder of a member, or with NULL the administrator's. */
+/* Writes a member's folder with its certificate and configuration, or the administrator's if `member` is NULL. */
 static int write_folder(const struct plan *plan, const struct member *member, struct clog_error *err)
 {
 	char path[2 * TLS_NAME_SIZE], addresses[CLIENT_FILES_BROKERS_SIZE];
@@ -246,7 +246,7 @@ static int write_all(const struct plan *plan, struct clog_error *err)
 		rc = check_absent(ADMIN, err);
 	for (size_t i = 0; i < plan->count && rc == 0; i++)
 		rc = check_absent(plan->members[i].name, err);
-	umask(022); /* the service's user must read the copies; folders and keys have modes of their own */
+	umask(022); /* clogd's user must be able to read the files; folders and keys get their own modes */
 	if (rc == 0)
 		rc = tls_authority_create(AUTHORITY, plan->cluster, TLS_ROOT_DAYS, err);
 	for (size_t i = 0; i < plan->count && rc == 0; i++)
@@ -256,7 +256,7 @@ static int write_all(const struct plan *plan, struct clog_error *err)
 	return rc == 0 && plan->kafka ? write_for_kafka(plan, err) : rc;
 }
 
-/* A browser does not know the authority, so its user compares the certificate. */
+/* Prints each dashboard's URL and fingerprint. Browsers do not trust the new CA, so users must compare by hand. */
 static int print_dashboards(const struct plan *plan, struct clog_error *err)
 {
 	int status = output_print(err, "Each member has a dashboard. Your browser will warn about the certificate; "
@@ -310,7 +310,7 @@ int clog_cluster(const struct target *target, int argc, char *argv[], struct clo
 {
 	if (argc > 1 && strcmp(argv[1], "raise") == 0)
 		return clog_raise(target, argc - 1, argv + 1, err);
-	/* The name of a cluster that was founded without certificates, so that such a member can be among the first. */
+	/* A member without certificates also names its cluster "clog", so it can be one of the founders. */
 	struct plan plan = {.cluster = "clog", .dashboard = true};
 	const int status = take_words(&plan, argc, argv, err);
 	if (status != CLOG_OK)

@@ -1,4 +1,4 @@
-/* clog compression: shows or sets the cluster's switch. */
+/* clog compression: shows or sets whether the cluster compresses records. */
 #include "cmd/tool/clog.h"
 
 #include "cmd/tool/output.h"

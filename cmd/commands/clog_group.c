@@ -9,10 +9,10 @@
 
 #define USAGE "expected 'list [TOPIC]', 'show|move|pause|resume|remove TOPIC GROUP' or 'keep TOPIC GROUP yes|no'"
 
-/* The forms after `list`. */
+/* The subcommands other than `list`, and the request that each one makes. */
 static const struct form {
 	const char *verb;
-	const char *argument; /* after the topic and the group; NULL: none */
+	const char *argument; /* the word that must follow the topic and the group, or NULL */
 	struct service_topic_request request;
 } forms[] = {
 	{"show", NULL, {SERVICE_GROUP_SHOW}},

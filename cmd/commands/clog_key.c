@@ -26,9 +26,9 @@
 #define SHAPES (BIT(WITH_VERSION) | BIT(PRINT_TAG) | BIT(JSON) | BIT(LONG) | BIT(NULL))
 
 struct words {
-	unsigned given; /* the options, by BIT */
+	unsigned given; /* a BIT() for each option on the command line */
 	struct service_bytes key, second;
-	uint64_t version; /* or a condition */
+	uint64_t version; /* from --if-version, or SERVICE_VERSION_ANY, _NONE or _SOME */
 };
 
 static bool has(const struct words *words, unsigned bits)
@@ -38,7 +38,7 @@ static bool has(const struct words *words, unsigned bits)
 
 /* ---- Outcomes ---- */
 
-/* what: that has become of the request. Returns the exit status. */
+/* Puts a message for a failed request into `err`, starting with `what`. Returns the exit status. */
 static int explain(struct remote *remote, int status, const char *what, struct clog_error *err)
 {
 	if (status == -EMEDIUMTYPE)
@@ -213,11 +213,11 @@ static int rename_key(struct remote *remote, const struct words *words, struct c
 		err);
 }
 
-/* ---- The words ---- */
+/* ---- The command line ---- */
 
 static const struct verb {
 	const char *name, *operands;
-	int least, most; /* operands */
+	int least, most; /* the allowed number of operands */
 	unsigned options;
 	int (*run)(struct remote *remote, const struct words *words, struct clog_error *err);
 } verbs[] = {
@@ -262,7 +262,7 @@ static struct service_bytes bytes_of(const char *text)
 	return (struct service_bytes){text, (uint32_t)strlen(text)};
 }
 
-/* NULL: the words are refused. */
+/* Finds the subcommand and checks its operands and options. Returns NULL, with a message, if they are invalid. */
 static const struct verb *take_verb(struct words *words, int count, char *const rest[], bool log_told,
                                     struct clog_error *err)
 {
@@ -291,7 +291,7 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	return NULL;
 }
 
-/* Empty input is more often a pipeline that has failed than a value, and must not replace one. */
+/* Reads the value from stdin. Empty input is refused: it usually means a failed pipeline, and would erase the value. */
 static int read_value(struct words *words, struct clog_error *err)
 {
 	static char value[SERVICE_RECORD_SIZE_MAX]; /* large */

@@ -21,19 +21,19 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define FORCE_ROUNDS 5u /* of trimming and removing, while others append */
+#define FORCE_ROUNDS 5u /* attempts to empty and remove a log while others keep appending */
 #define FLAG_OPTION(kind, ...) {OPTION_RETAIN_##kind, SERVICE_##kind},
 
 struct words {
 	bool json, all, force, change;
-	bool compact, expire_keys; /* of a new log or topic */
+	bool compact, expire_keys; /* flags for a log or topic that is being created */
 	enum service_command_kind flag;
-	unsigned flags;         /* the bits of the flags that have an option; `flag` is the last of them */
-	bool on;                /* its value */
-	uint64_t bytes, age_ns; /* 0: none */
-	unsigned given;         /* the bits of those two that have an option */
+	unsigned flags;         /* a bit for each flag on the command line; `flag` is the last one given */
+	bool on;                /* the value given for `flag` */
+	uint64_t bytes, age_ns; /* retention limits; 0 means no limit */
+	unsigned given;         /* SERVICE_RETAIN_BYTES and SERVICE_RETAIN_AGE, if those options are given */
 	uint64_t cap;           /* as in struct service_retention */
-	uint64_t partitions;    /* 0: not given */
+	uint64_t partitions;    /* from --partitions; 0 if not given */
 	char **rest;            /* the words that are not options */
 	int count;
 };
@@ -68,7 +68,7 @@ static unsigned flag_bit(enum service_command_kind kind)
 	return 1U << service_command_row(kind)->bit;
 }
 
-/* Takes the option if it sets one of the log's flags. */
+/* Records the parsed option `found` in `words` if it sets one of a log's on/off flags. */
 static void take_flag(struct words *words, int found)
 {
 	static const struct {
@@ -118,7 +118,7 @@ static int take_words(struct words *words, int argc, char *argv[], enum syntax_c
 
 /* ---- Changing ---- */
 
-/* Reports a trim. Under whole_parts it may have stopped short of its offset. */
+/* Reports a trim's result. A log with whole_parts drops only whole files, so the trim may stop short of its offset. */
 static int check_trim(struct remote *remote, const struct service_command *command, const struct service_log *before,
                       struct clog_error *err)
 {
@@ -141,7 +141,7 @@ static int check_trim(struct remote *remote, const struct service_command *comma
 	return CLOG_OK;
 }
 
-/* Fetches the readers of the target's log. False where the caller may not see them, or the server has none. */
+/* Fetches the log's readers. Returns false if the caller may not see them, or the server does not support readers. */
 static bool find_readers(struct remote *remote)
 {
 	return remote_command(remote, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = remote->log}) == 0;
@@ -199,7 +199,7 @@ static int explain_spared_keys(const char *name, struct clog_error *err)
 	return CLOG_FAILED;
 }
 
-/* Gives a command about the target's log. to_end: its offset is the log's end. */
+/* Runs a command on the target's log and reports the result. With `to_end`, the command's offset is the log's end. */
 static int change(const struct target *target, struct service_command command, bool to_end, struct clog_error *err)
 {
 	struct remote remote;
@@ -232,7 +232,7 @@ static int change(const struct target *target, struct service_command command, b
 		status = check_trim(&remote, &command, &before, err);
 	else if (command.kind == SERVICE_RETAIN)
 		warn_of_lifting(&before, &command);
-	if (rc == 0 && command.kind == SERVICE_RETAIN && before.next_offset > 0) /* a warning may concern them */
+	if (rc == 0 && command.kind == SERVICE_RETAIN && before.next_offset > 0) /* a warning may name readers */
 		remote_command(&remote, &(struct service_command){.kind = SERVICE_FIND_READERS, .log = remote.log});
 	const char *const warning = rc == 0 ? service_change_warning(remote.service, &command) : NULL;
 	if (warning != NULL)
@@ -241,7 +241,7 @@ static int change(const struct target *target, struct service_command command, b
 	return status;
 }
 
-/* Trims only once the records are all that stands in the way. */
+/* Removes a log by force. It deletes the records only after they have proved to be the sole obstacle (-ENOTEMPTY). */
 static int remove_with_records(struct remote *remote, struct clog_error *err)
 {
 	struct service_command command = {.kind = SERVICE_REMOVE_LOG, .log = remote->log};
@@ -340,7 +340,7 @@ int clog_trim(const struct target *target, int argc, char *argv[], struct clog_e
 	return change(&named, command, words.all, err);
 }
 
-/* Makes the command that the options of `retain` stand for. */
+/* Translates the options of `clog retain` into a command, and refuses invalid combinations. */
 static int take_retention(const struct words *words, struct service_command *command, struct clog_error *err)
 {
 	if (words->flags != 0) {
@@ -376,7 +376,7 @@ int clog_retain(const struct target *target, int argc, char *argv[], struct clog
 
 /* ---- Topics ---- */
 
-/* The request that the words ask for; SERVICE_TOPIC_KINDS if they fit no form. */
+/* Returns the kind of topic request on the command line, or SERVICE_TOPIC_KINDS if it matches no valid form. */
 static enum service_topic_kind find_topic_form(const struct words *words)
 {
 	static const char *const verbs[] = {

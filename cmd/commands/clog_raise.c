@@ -1,4 +1,4 @@
-/* clog cluster raise: raises the cluster's level. */
+/* clog cluster raise: raises the cluster's format level, which enables newer features and rules out a downgrade. */
 #include "cmd/tool/clog.h"
 
 #include "cmd/tool/numbers.h"

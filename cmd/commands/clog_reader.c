@@ -27,29 +27,29 @@ struct verb;
 struct words {
 	struct target target;
 	const struct verb *verb;
-	struct service_command command; /* its name is the reader's */
-	int count;                      /* of the arguments: the words after the name */
+	struct service_command command; /* its `name` is the reader's name */
+	int count;                      /* the number of `arguments`, which follow the reader's name */
 	char **arguments;
 	enum { AT_OFFSET, AT_FIRST, AT_END, AT_TIME } place;
 	uint64_t since_ns;
 	bool json;
-	bool change; /* --change: the other settings stay */
-	bool all;    /* --all: of every log */
+	bool change; /* --change: keep the settings that are not given */
+	bool all;    /* --all: list the readers of every log */
 	char dead_letter[SERVICE_LOG_NAME_SIZE];
 	struct redrive_words redrive;
 };
 
-/* One form of the command. A word may have several, which differ in their number of arguments. */
+/* One form of `clog reader VERB`. A verb may have several forms, which differ in their number of arguments. */
 struct verb {
 	const char *word;
-	const char *usage; /* what follows the word */
+	const char *usage; /* the syntax after the verb, for usage messages */
 	enum service_command_kind kind;
-	int least, most; /* arguments */
-	bool json;       /* it takes --json */
-	bool since;      /* it takes --since */
-	/* Reads the arguments, before any server is asked; may be NULL. CLOG_USAGE with a sentence. */
+	int least, most; /* the allowed number of arguments */
+	bool json;       /* --json is allowed */
+	bool since;      /* --since is allowed */
+	/* Parses the arguments before connecting; may be NULL. Returns CLOG_OK, or CLOG_USAGE with a message. */
 	int (*parse)(struct words *words, struct clog_error *err);
-	/* The reader is all zero if the verb names none, or creates it. */
+	/* Runs the verb. `reader` is zeroed if the verb takes no reader, or creates it. */
 	int (*run)(struct remote *remote, struct words *words, const struct service_reader *reader,
 	           struct clog_error *err);
 };
@@ -261,7 +261,7 @@ static int place(struct remote *remote, struct words *words, const struct servic
 	return status;
 }
 
-/* Gives the command for one of the offsets in the arguments. `done` says what has happened to those before it. */
+/* Runs the command for the offset in argument `index`. An error message ends with `done` if earlier ones succeeded. */
 static int change_at(struct remote *remote, struct words *words, int index, const char *done, struct clog_error *err)
 {
 	struct clog_error cause = {0};
@@ -351,7 +351,7 @@ static const struct verb verbs[] = {
 /* clang-format on */
 #define VERBS_END (verbs + sizeof verbs / sizeof verbs[0])
 
-/* Names the forms of a verb, or all verbs if the word is none. */
+/* Sets a usage error that lists the forms of the verb `word`, or all verbs if it is unknown. */
 static int refuse_usage(const char *word, struct clog_error *err)
 {
 	char forms[256] = "", all[256] = "";
@@ -370,7 +370,7 @@ static int refuse_usage(const char *word, struct clog_error *err)
 	                        : clog_refuse(err, "expected a subcommand: %s", all);
 }
 
-/* Finds the form that fits the words after the options, of which there is at least one. */
+/* Finds the verb's form that fits the operands (at least one) and options. Returns false if none fits. */
 static bool take_verb(struct words *words, int count, char *rest[])
 {
 	for (const struct verb *verb = verbs; verb < VERBS_END; verb++) {
@@ -452,7 +452,7 @@ int clog_reader(const struct target *target, int argc, char *argv[], struct clog
 	if (status == CLOG_OK && words.all && opened.log_told)
 		status = clog_refuse(err, "--all cannot be used together with a log name");
 	if (words.all)
-		opened.log = NULL; /* CLOG_LOG does not count */
+		opened.log = NULL; /* --all overrides the variable CLOG_LOG */
 	if (status == CLOG_OK)
 		status = remote_open(&remote, &opened, 1, err);
 	if (status != CLOG_OK)

@@ -1,5 +1,5 @@
-/* A cluster that has lost a majority of its voters for good: what a stopped member has, and a cluster of one made of
- * it. */
+/* clog recover: for a cluster that has permanently lost a majority of its voters. It shows what a stopped member holds,
+ * and can turn that member into a new cluster of one. */
 #include "cmd/tool/clog.h"
 
 #include "base/clock/clock.h"
@@ -18,10 +18,10 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define DOUBTS_MAX 6 /* as many as find_doubts can have */
+#define DOUBTS_MAX 6 /* the most warnings that find_doubts can produce */
 #define DOUBT_SIZE 256
 
-/* Why another member may be the better choice. */
+/* Warnings against recovering from this member, for which another member may be the better choice. */
 struct doubts {
 	size_t count;
 	char text[DOUBTS_MAX][DOUBT_SIZE];
@@ -115,7 +115,7 @@ static int print_doubts(const struct doubts *doubts, struct clog_error *err)
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-/* Reads the whole log, which may take minutes, and tells what speaks against this member. */
+/* Reads the whole log, which may take minutes, and prints any warnings against recovering from this member. */
 static int check(struct cluster_recovery *recovery, struct doubts *doubts, struct clog_error *err)
 {
 	if (cluster_recovery_check(recovery, err) != 0)

@@ -1,4 +1,4 @@
-/* A new cluster with the records and the settings of a backup: the data folder of its first member. */
+/* clog restore: builds the data folder of a new cluster's first member from the records and settings in a backup. */
 #include "cmd/tool/clog.h"
 
 #include "base/auth/auth.h"
@@ -28,8 +28,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define EARLY_SIZE (256u << 10) /* bytes of a write that are worth a call of their own */
-#define SERVICE_USER "clog"     /* as whom the systemd unit runs clogd */
+#define EARLY_SIZE (256u << 10) /* the smallest write for which write_early starts writeback */
+#define SERVICE_USER "clog"     /* the user that runs clogd under the systemd unit */
 
 struct words {
 	const char *backup, *data;
@@ -40,8 +40,8 @@ struct words {
 	struct tls_identity certified;
 };
 
-/* Lets the disk begin while more is written, and not only with the sync, which also tells what came of it. Handles are
- * the operating system's descriptors. */
+/* Writes, and starts writeback of a large write at once, so that the disk works while the restore goes on. The later
+ * sync reports any error. `handle` is a file descriptor. */
 static int write_early(struct log_disk *disk, int handle, const void *data, size_t size, uint64_t position)
 {
 	const int rc = log_disk_posix()->write(disk, handle, data, size, position);
@@ -50,7 +50,7 @@ static int write_early(struct log_disk *disk, int handle, const void *data, size
 	return rc;
 }
 
-/* What is on the disk leaves the page cache: its pages take the next writes, which is faster than new ones. */
+/* Syncs a file and drops it from the page cache: later writes reuse those pages, which is faster than new ones. */
 static int sync_and_forget(struct log_disk *disk, int handle)
 {
 	const int rc = log_disk_posix()->sync(disk, handle);
@@ -64,13 +64,13 @@ struct restoring {
 	const struct backup_state *state;
 	const char *only;
 	struct fill fill;
-	bool many;  /* records go into the archive; a single log is restored as the first version wrote it */
-	bool begun; /* the log has its base: */
+	bool many;  /* write records to archive files, not as Raft entries in the single-log format of 0.1.0 */
+	bool begun; /* `base`, the point at which the Raft log starts, is set */
 	struct log_tail base;
-	bool attributes; /* a restored record has them */
-	unsigned level;  /* that the settings need; 0: any */
-	uint64_t lost_slips;    /* that found no room */
-	struct clog_error *err; /* while slips are archived */
+	bool attributes; /* some restored record has attributes, such as a key or headers */
+	unsigned level;  /* the lowest format level that the settings need; 0: any */
+	uint64_t lost_slips;    /* records of waiting jobs that were dropped for lack of space */
+	struct clog_error *err; /* receives the errors of take_slip; NULL at other times */
 };
 
 static int take_level(void *arg, const struct cluster_saved *saved)
@@ -87,7 +87,7 @@ static int take_level(void *arg, const struct cluster_saved *saved)
 	return 0;
 }
 
-/* Like a kept record's copy, a slip has an entry and a time that mean nothing. */
+/* Restores the record of one waiting job (a slip) to the archive. Its entry, term and time are dummy values. */
 static int take_slip(void *arg, uint32_t reader, const struct service_slip *slip)
 {
 	struct restoring *const to = arg;
@@ -136,7 +136,7 @@ static int begin(struct restoring *to, const struct log_tail *base, struct clog_
 	return rc == 0 ? cluster_restore_begin(to->restore, base, err) : rc;
 }
 
-/* A stream of a single log has met a gap: the frames so far give way to a new base at the end. */
+/* Switches to writing archive files if a streamed backup turns out not to be a single log without gaps. */
 static int follow_state(struct restoring *to, struct clog_error *err)
 {
 	if (to->many || !to->state->many)
@@ -151,8 +151,8 @@ static int archive(void *arg, const struct fill_record *item, struct clog_error 
 	return fill_archive(arg, item, err);
 }
 
-/* A single log turns out to have attributes, for which the first version's frames have no room: those so far are copied
- * to the archive, and give way to a new base at the end. */
+/* Switches to writing archive files at the first record with attributes, which the single-log format cannot hold. The
+ * records restored so far are copied there too, and the Raft log later restarts after the last record. */
 static int leave_frames(struct restoring *to, const struct fill_record *next, struct clog_error *err)
 {
 	const struct log_span span = {.offset = to->base.next_offset, .next_offset = next->record.offset};
@@ -170,7 +170,7 @@ static int take_record(void *arg, const struct fill_record *item, struct clog_er
 	struct restoring *const to = arg;
 	const struct service_log *const log = backup_log(to->state, item->log);
 	progress_add(1, item->record.size);
-	/* A stream names its fragments only at its end, so records of unknown logs are kept until then. */
+	/* Skip other logs. A stream names some logs only at its end, so keep the records of unknown logs. */
 	if (to->only != NULL && log->name[0] != '\0' && log->id == item->log && !backup_is_of(to->state, log, to->only))
 		return 0;
 	int rc = follow_state(to, err);
@@ -188,7 +188,7 @@ static int take_record(void *arg, const struct fill_record *item, struct clog_er
 	return rc == 0 ? fill_append(&to->fill, item, err) : rc;
 }
 
-/* Lets the log begin after all records. */
+/* Starts an empty Raft log just after the last restored record. */
 static int begin_at_end(struct restoring *to, struct clog_error *err)
 {
 	struct log_tail base = {.entry = to->state->entry + 1, .term = to->state->term};
@@ -200,7 +200,7 @@ static int begin_at_end(struct restoring *to, struct clog_error *err)
 	return begin(to, &base, err);
 }
 
-/* Checks that the backup has the log, if one is named; and with narrow takes the others out of its state. */
+/* Checks that the backup has the log `only`, if given. With `narrow`, also drops the other logs from its state. */
 static int select_log(struct backup_reader *reader, const char *only, bool narrow, struct clog_error *err)
 {
 	bool found = false;
@@ -223,7 +223,7 @@ static int take_settings(struct restoring *to, const char *path, struct clog_err
 	return rc == 0 ? 0 : clog_error_set(err, rc, "%s: %s", path, strerror(-rc));
 }
 
-/* Returns as backup_salvage. */
+/* Copies the backup into the new data folder. Returns the number of losses (only with --salvage), or an error. */
 static int fill(struct backup_reader *reader, struct cluster_restore *restore, const char *only, struct clog_error *err)
 {
 	struct restoring to = {.restore = restore,
@@ -235,7 +235,7 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 	int rc = take_settings(&to, reader->path, err);
 	if (rc != 0)
 		return rc;
-	backup_count(&reader->state, &records); /* 0 at a stream's beginning */
+	backup_count(&reader->state, &records); /* 0 for a stream, whose size is not known yet */
 	progress_begin("restoring", records);
 	rc = backup_reader_run(reader, take_record, &to, err);
 	if (rc == 0 && reader->log == NULL)
@@ -253,7 +253,7 @@ static int fill(struct backup_reader *reader, struct cluster_restore *restore, c
 	return rc == 0 ? losses : rc;
 }
 
-/* Makes the folder's own name durable. What cannot be synced is not where it was made just now. */
+/* Syncs the parent so that a new `data` folder survives a crash. Ignores a parent that does not allow syncing. */
 static int sync_parent(const char *data, struct clog_error *err)
 {
 	char path[PATH_MAX];
@@ -265,7 +265,7 @@ static int sync_parent(const char *data, struct clog_error *err)
 	               : clog_error_set(err, rc, "%s: cannot sync the folder: %s", path, strerror(-rc));
 }
 
-/* What root restores belongs to root. The folder's owner, or else the unit's user, is who probably runs clogd. */
+/* If root ran the restore, warns that clogd's likely user (the folder's owner, or else "clog") needs a chown. */
 static void warn_of_owner(const char *data)
 {
 	struct stat folder;
@@ -326,7 +326,7 @@ static int remove_file(const char *name, void *folder)
 	return 0;
 }
 
-/* Removes what a failed restore has written, while it still has the lock. The folder had no log before. */
+/* Removes the files of a failed restore, which still holds the folder's lock. The folder had no log before. */
 static void discard(const char *data, bool existed)
 {
 	char path[PATH_MAX];
@@ -350,7 +350,7 @@ static int restore(struct backup_reader *reader, const struct words *words, stru
 		clog_error_set(err, -EIO, "cannot get random numbers from the kernel");
 		return CLOG_FAILED;
 	}
-	options.random = backup_new_id(&reader->state, options.random) << 16; /* the upper 48 bits are the id */
+	options.random = backup_new_id(&reader->state, options.random) << 16; /* its top 48 bits: cluster id */
 	const bool existed = access(words->data, F_OK) == 0;
 	if (select_log(reader, words->only, reader->log != NULL, err) != 0 ||
 	    cluster_restore_open(&restore, &options, err) != 0)

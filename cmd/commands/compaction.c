@@ -23,7 +23,7 @@ static int set_flag(struct remote *remote, uint32_t log, const char *name, enum 
 	snprintf(what, sizeof what, "the log was created, but you still need to run 'clog retain %s --%s'", name,
 	         service_command_row(kind)->word);
 	remote_fail(remote, rc, what, err);
-	/* The removal replaces the server's sentence. It fails if somebody has appended meanwhile. */
+	/* Word the error now: removing the log overwrites the server's message. An append may make removal fail. */
 	struct clog_error undone = {0};
 	remote_fail(remote, rc, "the log was not created because compaction could not be turned on", &undone);
 	if (!service_unknown(rc) &&
@@ -50,9 +50,9 @@ int compaction_create(const struct target *target, const char *name, bool expire
 	return status;
 }
 
-/* ---- A pass ---- */
+/* ---- Running a compaction ---- */
 
-/* Names on stderr what has kept the pass from reaching the log's last record. */
+/* Explains on stderr which readers or settings stopped compaction before the log's `last` record. */
 static void name_obstacles(struct remote *remote, uint64_t last)
 {
 	const struct service_log log = remote_log(remote);
@@ -61,7 +61,7 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 	bool any = false;
 	for (struct service_reader reader = {0};
 	     listed && service_reader_next(remote->service, remote->log, reader.name, &reader);) {
-		/* A Kafka group reads kept records. Its reader is in the way only if something else uses it. */
+		/* A Kafka group can read compacted records, so it blocks only with `keep` or at the first offset. */
 		if (reader.offset >= last || (reader.of_group && !reader.keep && reader.offset != log.first_offset))
 			continue;
 		fprintf(stderr, "clog: the reader '%s' %s, so compaction stopped at offset %" PRIu64 "\n", reader.name,

@@ -1,4 +1,4 @@
-/* compaction: what `clog log` does for a compacted log. Both calls return a command's exit status. */
+/* compaction: the subcommands of `clog log` for compacted logs. Both functions return an exit status. */
 #ifndef CLOG_CMD_COMMANDS_COMPACTION_H
 #define CLOG_CMD_COMMANDS_COMPACTION_H
 
@@ -9,7 +9,7 @@ struct target;
 
 /* Creates a log, and turns `compact` on. */
 int compaction_create(const struct target *target, const char *name, bool expire_keys, struct clog_error *err);
-/* Runs a pass over the log, waits until it is over, and says what it has done and what has held it up. */
+/* Compacts the log now, waits for the end, and prints the result and anything that stopped compaction early. */
 int compaction_run(const struct target *target, const char *name, struct clog_error *err);
 
 #endif

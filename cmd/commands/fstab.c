@@ -13,7 +13,7 @@
 
 enum { PROGRAM, SERVERS, FOLDER, DASH_O, OPTIONS, WORD_COUNT };
 
-/* An option of the kernel. Without it a read has up to 256 pages, which is too much if they are large. */
+/* A FUSE mount option. Without it a read may span 256 pages, which is too much where pages are larger than 4 KiB. */
 #define MAX_READ "max_read=1048576"
 #define SMALL_PAGE_SIZE 4096
 
@@ -49,7 +49,7 @@ static bool is_ignored(const char *option)
 	return false;
 }
 
-/* Writes the flag for an option, and returns its size with the NUL. */
+/* Translates a mount option into a flag such as --read-only. Returns the flag's size, including the NUL. */
 static size_t write_flag(char *flag, size_t room, const char *option)
 {
 	const int size = snprintf(flag, room, "--%s", strcmp(option, "ro") == 0 ? "read-only" : option);
@@ -59,7 +59,7 @@ static size_t write_flag(char *flag, size_t room, const char *option)
 	return (size_t)size + 1;
 }
 
-/* mount(8) passes a folder that does not exist yet as it was typed, and the process is going to work in /. */
+/* Makes a path absolute before the process moves to /. mount(8) leaves it relative if the folder does not exist. */
 static int make_absolute(char absolute[static PATH_MAX], const char *path)
 {
 	char here[PATH_MAX] = "";
@@ -97,7 +97,7 @@ static bool take_value(const char *option, const char *name, const char **value)
 	return found;
 }
 
-/* Keeps an option that does not become a flag of its own. */
+/* Records a mount option that needs special handling instead of becoming a flag. Returns false for any other. */
 static bool keep(struct translation *to, const char *option)
 {
 	const bool limits_reads = strcmp(option, MAX_READ) == 0;
@@ -106,7 +106,7 @@ static bool keep(struct translation *to, const char *option)
 	       take_value(option, "gid=", &to->group);
 }
 
-/* The flag for owner=, uid= and gid=, or NULL without them. The last two each replace a part of the first. */
+/* Builds --owner from the options owner=, uid= and gid=, or returns NULL. uid= and gid= override parts of owner=. */
 static char *owner_flag(struct translation *to, const char *servers)
 {
 	char ids[32];
@@ -133,11 +133,11 @@ int fstab_translate(int *argc, char ***argv, struct clog_error *err)
 	const int rc = find_folder(&to, given[FOLDER], err);
 	if (rc != 0)
 		return rc;
-	/* mount -a recognizes a line that is mounted by its source. */
+	/* Pass the servers as --fsname, because `mount -a` recognizes an existing mount by its source. */
 	char *const first[] = {given[PROGRAM], command, to.folder, server, given[SERVERS], name, given[SERVERS]};
 	size_t count = sizeof first / sizeof first[0];
-	/* One block: the list, a copy of the options to cut up, and the flags. Each byte of the options makes at most
-	 * one flag, and the owner another. */
+	/* One allocation holds the new argv, a copy of the options to split, and the flags' text. Each byte of the
+	 * options yields at most one flag, and --owner adds one more. */
 	const size_t size = strlen(given[OPTIONS]) + 1, flags_size = size * sizeof "--read-only";
 	words = calloc(1, (count + size + 2) * sizeof *words + size + flags_size);
 	if (words == NULL)

@@ -11,13 +11,13 @@
 
 struct clog_error;
 
-/* Whether a command line has that form. The caller checks that the first word is not a command. */
+/* Whether the command line is `clog SERVERS DIR -o OPTIONS`. The caller checks that SERVERS is not a command. */
 bool fstab_called(int argc, char *const argv[]);
-/* Replaces such a command line by the equivalent one of clog mount, which stays for the rest of the process's life.
- * Errors have a sentence. */
+/* Replaces the command line from mount.fuse3 with the equivalent `clog mount` command line, which is never freed.
+ * Errors come with a message. */
 int fstab_translate(int *argc, char ***argv, struct clog_error *err);
-/* Points to the FUSE descriptor that mount.fuse3 has passed, or to -1 if it has passed none. Whoever moves or takes
- * the descriptor updates the value. */
+/* Returns the address of the variable with the FUSE descriptor that mount.fuse3 passed, or -1 if it passed none. A
+ * caller that moves or takes over the descriptor must update the variable. */
 int *fstab_device(void);
 
 #endif

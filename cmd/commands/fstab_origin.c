@@ -31,7 +31,7 @@ char *fstab_origin_next_option(char **list)
 	return option;
 }
 
-/* Cuts a list up, and returns the value of its last owner=, or else the one that is given. */
+/* Splits a list of mount options in place. Returns the value of its last owner=, or `owner` if it has none. */
 static const char *last_owner(char *list, const char *owner)
 {
 	while (list != NULL) {
@@ -44,10 +44,10 @@ static const char *last_owner(char *list, const char *owner)
 
 /* ---- The command line ---- */
 
-/* The first size bytes of origin->line are words that each end with a NUL. */
+/* Parses the command line of mount(8): the first `size` bytes of origin->line, as NUL-terminated words. */
 static void parse(struct fstab_origin *origin, size_t size)
 {
-	/* Those of mount(8) that have a value. */
+	/* The long options of mount(8) that take a value. */
 	static const struct option names[] = {
 		{"options", required_argument, NULL, 'o'},
 		{"fstab", required_argument, NULL, 'T'},
@@ -120,13 +120,13 @@ void fstab_origin_find(struct fstab_origin *origin)
 static bool is_same_folder(char *listed, const char *folder)
 {
 	char true_path[PATH_MAX];
-	/* With a final slash, realpath would ask the mount there, which may be waiting for this process. */
+	/* Strip trailing slashes, or realpath would query the mount, which may be waiting for this process. */
 	for (size_t size = strlen(listed); size > 1 && listed[size - 1] == '/'; size--)
 		listed[size - 1] = '\0';
 	return strcmp(listed, folder) == 0 || (realpath(listed, true_path) != NULL && strcmp(true_path, folder) == 0);
 }
 
-/* The options of a mount's first line in a file, until the next call; NULL: it has none. */
+/* Returns the options of the first fstab line for these servers and folder, or NULL. Valid until the next call. */
 static char *options_in(const char *path, const char *servers, const char *folder)
 {
 	static char line[FSTAB_ORIGIN_LINE_SIZE];
@@ -136,7 +136,7 @@ static char *options_in(const char *path, const char *servers, const char *folde
 	if (table == NULL)
 		return NULL;
 	while (options == NULL && getmntent_r(table, &entry, line, sizeof line) != NULL) {
-		/* The type `fuse` names the program in the source. */
+		/* With the filesystem type `fuse`, the source has the form PROGRAM#SERVERS. */
 		const char *const hash = strchr(entry.mnt_fsname, '#');
 		if (strcmp(hash != NULL ? hash + 1 : entry.mnt_fsname, servers) == 0 &&
 		    is_same_folder(entry.mnt_dir, folder))
@@ -161,7 +161,7 @@ const char *fstab_origin_owner(const struct fstab_origin *origin, const char *se
 	return last_owner(options, NULL);
 }
 
-/* systemd, which mounts several at a time, names the folder. Otherwise it is that of the newest mount. */
+/* Prefers the folder on the command line, which systemd gives when it mounts in parallel; else the newest mount. */
 int fstab_origin_mounted(const struct fstab_origin *origin, char folder[static PATH_MAX])
 {
 	char line[FSTAB_ORIGIN_LINE_SIZE];

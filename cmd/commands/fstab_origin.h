@@ -8,14 +8,14 @@
 
 #include <limits.h>
 
-#define FSTAB_ORIGIN_LINE_SIZE 16384u /* of mount(8)'s command line, and of a line of a table of mounts */
+#define FSTAB_ORIGIN_LINE_SIZE 16384u /* the most bytes in mount(8)'s command line or in an fstab line */
 
-/* In the caller's memory. The pointers lead into line. */
+/* The parsed command line of mount(8). The caller owns the struct, and its pointers may point into `line`. */
 struct fstab_origin {
 	char line[FSTAB_ORIGIN_LINE_SIZE];
-	const char *table;  /* the fstab, or a folder of them; NULL: mount(8) has read none */
-	const char *folder; /* NULL: mount(8) has taken it from the table */
-	const char *owner;  /* the value of the last owner= in its -o; NULL: none */
+	const char *table;  /* the fstab that mount(8) read, or a folder of such files; NULL if it read none */
+	const char *folder; /* the mount point on the command line; NULL if it came from the fstab */
+	const char *owner;  /* the value of the last owner= after -o, or NULL */
 };
 
 /* Reads the command line of mount(8). If /proc shows none, the result is as for `mount -a`. */
@@ -23,11 +23,11 @@ void fstab_origin_find(struct fstab_origin *origin);
 /* The value of the owner= that applies to a mount of these servers at an absolute path, or NULL. It is valid until the
  * next call. */
 const char *fstab_origin_owner(const struct fstab_origin *origin, const char *servers, const char *folder);
-/* Gives the folder at which mount.fuse3 has just mounted, without touching that mount. -ENOENT: there is none. */
+/* Finds the folder that mount.fuse3 has just mounted, without accessing it. -ENOENT if clog has no mount. */
 int fstab_origin_mounted(const struct fstab_origin *origin, char folder[static PATH_MAX]);
 
-/* Cuts the first option off a list, as strsep does. Commas between double quotes belong to it; the quotes are
- * dropped. */
+/* Splits the first option off a comma-separated list, as strsep does. Commas inside double quotes do not split, and the
+ * quotes are dropped. */
 char *fstab_origin_next_option(char **list);
 
 #endif

@@ -13,8 +13,8 @@ struct target;
 struct command {
 	const char *name;
 	int (*run)(const struct target *target, int argc, char *argv[], struct clog_error *err);
-	bool local; /* it asks no server */
-	const char *except; /* a second word with which a local command does ask one, or NULL */
+	bool local; /* the command does not contact a server */
+	const char *except; /* a subcommand of a local command that does contact a server, or NULL */
 	enum {
 		COMMAND_NO_LOG,
 		COMMAND_ONE_LOG, /* chosen by --log or CLOG_LOG */
@@ -23,7 +23,7 @@ struct command {
 };
 
 struct help_page {
-	const char *command; /* or "options" */
+	const char *command; /* the command's name, or "options" for the page of shared options */
 	const char *verb;    /* "" for the whole command */
 	const char *text;    /* NULL after the last page */
 };
@@ -35,7 +35,7 @@ extern const struct help_page help_pages[];
 /* The command with a name, or NULL. */
 const struct command *help_find(const char *name);
 /* Prints the help for the command and verb that the words begin with, or else the overview. Returns CLOG_OK, or
- * CLOG_FAILED with a sentence. */
+ * CLOG_FAILED with a message. */
 int help_print(int count, char *const words[], struct clog_error *err);
 
 #endif

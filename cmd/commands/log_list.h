@@ -7,7 +7,7 @@
 struct clog_error;
 struct target;
 
-/* Prints the logs by name, as a table or as lines of JSON. Returns CLOG_OK, or another status with a sentence. */
+/* Prints the logs sorted by name, as a table or as lines of JSON. Returns CLOG_OK, or a failure with a message. */
 int log_list(const struct target *target, bool json, struct clog_error *err);
 
 #endif

@@ -12,7 +12,7 @@
 
 #include <systemd/sd-login.h>
 
-#define EXTENSION_MS (3 * CLIENT_DEADLINE_MS) /* an attempt, with time to spare on a machine that boots */
+#define EXTENSION_MS (3 * CLIENT_DEADLINE_MS) /* one connection attempt, with a margin for a slow boot */
 
 bool mount_wait_is_usual(void)
 {
@@ -31,7 +31,7 @@ bool mount_wait_helps(int cause)
 void mount_wait_report(const char *reason)
 {
 	char lines[SERVICE_HEALTH_SIZE + 128];
-	/* A line's end would begin another message. */
+	/* Send only the reason's first line: systemd would read the next as another variable. */
 	snprintf(lines, sizeof lines, "EXTEND_TIMEOUT_USEC=%llu\nSTATUS=waiting for a server: %.*s",
 	         EXTENSION_MS * 1000ULL, (int)strcspn(reason, "\n"), reason);
 	notify_send(lines, -1, MSG_DONTWAIT);

@@ -11,14 +11,14 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#define SURVEYS_MAX 64u /* that are under way at once */
+#define SURVEYS_MAX 64u /* the most logs whose readers are being fetched at once */
 #define CELL_SIZE 24
 
 struct listing {
 	struct remote *remote;
 	bool all, json;
-	struct buffer logs; /* struct service_log */
-	size_t count;       /* of these */
+	struct buffer logs; /* an array of struct service_log */
+	size_t count;       /* the number of `logs` */
 	size_t asked, answered;
 	struct service_command surveys[SURVEYS_MAX];
 	uint32_t page;
@@ -65,8 +65,8 @@ static int find_logs(struct listing *listing)
 	return listing->status;
 }
 
-/* A log may have been removed since it was listed. And an older server also lists those that the caller may not
- * read. */
+/* Counts one reply and keeps the first error. With --all, a log that has since been removed or may not be read is no
+ * error: older servers also list logs that the caller may not read. */
 static void take_status(struct listing *listing, int status)
 {
 	listing->answered++;
@@ -103,11 +103,11 @@ static int survey_logs(struct listing *listing)
 	return listing->status;
 }
 
-/* ---- Printing. Scripts rely on the columns, so only people get new ones. ---- */
+/* ---- Printing. Scripts rely on the columns, so new ones appear only on a terminal. ---- */
 
 #define ROW "%-*s%-*s %10s %10s  %-4s %10s  %-6s %7s %9s %7s %7s %5s%s\n"
 
-/* Room for a cell's text, until the end of the enclosing block. */
+/* A buffer for one table cell, valid until the end of the enclosing block. */
 #define CELL ((char[CELL_SIZE]){0})
 
 static const char *number(uint64_t value, char cell[CELL_SIZE])
@@ -121,7 +121,7 @@ static const char *figure(int64_t value, char cell[CELL_SIZE])
 	return value < 0 ? "?" : number((uint64_t)value, cell);
 }
 
-/* In the largest unit of which it has at least two. */
+/* Formats an age in the largest unit that gives at least 2, such as "90m" or "3h". A negative age gives "?". */
 static const char *age(int64_t age_ms, char cell[CELL_SIZE])
 {
 	static const int64_t units_s[] = {86400, 3600, 60, 1};
@@ -180,7 +180,7 @@ static int print(struct listing *listing, struct clog_error *err)
 		                      "NAME", "OFFSET", "LAG", "KEEP", "SKIPPED", "PAUSED", "WORKERS", "IN_FLIGHT",
 		                      "FAILING", "DEAD", "AGE", waiting_cell("WAITING", CELL));
 	for (size_t i = 0; i < listing->count; i++) {
-		struct service_log log; /* as its survey has left it */
+		struct service_log log; /* fetched again: the query for its readers has updated it */
 		if (service_log(service, log_at(listing, i)->id, &log) != 0)
 			continue;
 		for (struct service_reader reader = {0};

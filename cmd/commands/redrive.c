@@ -36,7 +36,7 @@ int redrive_check(const struct redrive_words *words, struct clog_error *err)
 	return CLOG_OK;
 }
 
-/* Gives the command until its range is done. */
+/* Sends back the dead letters from `first` up to `end`, repeating the command until it has covered that range. */
 static int send_range(struct remote *remote, struct service_command *command, uint64_t first, uint64_t end)
 {
 	struct service_redrive *redrive = command->redrive;
@@ -51,13 +51,13 @@ static int send_range(struct remote *remote, struct service_command *command, ui
 	return rc;
 }
 
-/* *missing: the first range that begins past the log's end, if any does. */
+/* Sends back the dead letters in all given ranges. Sets *missing to the first range that starts past the log's end. */
 static int send_ranges(struct remote *remote, const struct redrive_words *words, struct service_command *command,
                        const char **missing)
 {
 	if (words->count == 0)
 		return send_range(remote, command, 0, SERVICE_REDRIVE_ALL);
-	/* The end is taken once, so that a later range does not meet the letters that an earlier one has caused. */
+	/* An empty range fetches the log's end. Fixing it now keeps out letters that fail again during this run. */
 	int rc = send_range(remote, command, SERVICE_REDRIVE_ALL, SERVICE_REDRIVE_ALL);
 	const uint64_t end = command->redrive->end;
 	for (int i = 0; rc == 0 && i < words->count; i++) {

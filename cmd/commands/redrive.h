@@ -10,17 +10,17 @@ struct remote;
 
 /* The command line. */
 struct redrive_words {
-	const char *dead_letter; /* the log that has the letters; NULL: the one in the reader's delivery */
+	const char *dead_letter; /* the dead-letter log; NULL: the one in the reader's delivery settings */
 	bool unlabelled;
 	bool json;
-	int count; /* of the ranges; 0: all letters */
+	int count; /* the number of `ranges`; 0 means all dead letters */
 	char *const *ranges; /* each OFFSET or FIRST..LAST */
 };
 
-/* Checks the ranges. Returns CLOG_OK, or CLOG_USAGE with a sentence. */
+/* Checks the syntax of the ranges. Returns CLOG_OK, or CLOG_USAGE with a message. */
 int redrive_check(const struct redrive_words *words, struct clog_error *err);
-/* Sends the letters of a reader of the remote's log, and prints how many. Returns CLOG_OK, or CLOG_FAILED with a
- * sentence. */
+/* Appends a reader's dead letters to the remote's log again, and prints how many. Returns CLOG_OK, or CLOG_FAILED with
+ * a message. */
 int redrive_run(struct remote *remote, const struct redrive_words *words, uint32_t reader, struct clog_error *err);
 
 #endif

@@ -19,8 +19,8 @@
 
 struct column {
 	const char *heading; /* NULL ends a table's columns */
-	const char *key;     /* in a row's object */
-	bool right;          /* it is aligned to the right */
+	const char *key;     /* the key of this column's value in a row's JSON object */
+	bool right;          /* align the column to the right */
 };
 
 /* clang-format off */
@@ -52,15 +52,15 @@ static const char *retention_text(const json_t *row, char cell[CELL_SIZE])
 	return size > 0 ? cell + 1 : "all";
 }
 
-/* The state and the members of a group are about Kafka's consumers, so a plain reader would always look empty. Scripts
- * still get the released cells for one that has no workers. */
+/* Whether to show a group as a named reader with workers. A group's state and members describe Kafka consumers, so it
+ * would look empty. For compatibility, piped output keeps those cells if the reader has no workers. */
 static bool is_plain_reader(const json_t *row)
 {
 	return json_is_false(json_object_get(row, "kafka")) &&
 	       (output_is_for_people() || topics_number(row, "workers") > 0);
 }
 
-/* An array's numbers are printed by print_cell. */
+/* Returns a cell's text, or the heading if `row` is NULL. An array gives "": print_cell prints its numbers. */
 static const char *cell_text(const json_t *row, const struct column *column, char cell[CELL_SIZE])
 {
 	const char *const key = strcmp(column->key, "member_count") == 0 && is_plain_reader(row) ? "workers"
@@ -90,13 +90,13 @@ static int print_cell(const json_t *row, const struct column *column, int width,
 	return status == CLOG_OK ? output_print(err, last ? "\n" : "  ") : status;
 }
 
-/* The headings are row 0. */
+/* Returns row i of a table, counting from 1. Row 0 is NULL, which stands for the headings. */
 static const json_t *row_at(const json_t *rows, size_t i)
 {
 	return i == 0 ? NULL : json_is_array(rows) ? json_array_get(rows, i - 1) : rows;
 }
 
-/* rows is an array of objects, or a single one. */
+/* Prints a table with aligned columns. `rows` is a JSON array of objects, or a single object. */
 static int print_table(const struct column *columns, const json_t *rows, struct clog_error *err)
 {
 	const size_t count = json_is_object(rows) ? 1 : json_array_size(rows);
@@ -113,7 +113,7 @@ static int print_table(const struct column *columns, const json_t *rows, struct 
 
 /* ---- Answers ---- */
 
-/* An answer's tables. Without a key the answer itself is the only row. */
+/* The tables to print for each kind of request. `key` names the rows in the JSON answer; if NULL, it is the one row. */
 static const struct part {
 	const char *key;
 	const struct column *columns;
@@ -153,7 +153,7 @@ static int print_json(const struct part *first, json_t *answer, struct clog_erro
 	return status;
 }
 
-/* A table has no room to mark the rows that it lacks, and neither has a line for each row. */
+/* Warns on stderr if the server left out rows for lack of rights, since neither output format can show that. */
 static void say_withheld(const struct service_topic_request *request, const json_t *answer)
 {
 	const enum service_withheld part = request->kind == SERVICE_TOPICS_LIST ? SERVICE_WITHHELD_LOGS
@@ -162,7 +162,7 @@ static void say_withheld(const struct service_topic_request *request, const json
 		fprintf(stderr, "clog: %s\n", service_withheld_sentence(part));
 }
 
-/* A retention that names one limit lifts the other, which is easy to miss. */
+/* Warns if setting only the size or only the age limit has removed the other one, which is easy to miss. */
 static void warn_of_lifting(const json_t *before, const struct service_topic_request *request)
 {
 	const json_t *const limits = json_object_get(before, "retention");
@@ -174,7 +174,7 @@ static void warn_of_lifting(const json_t *before, const struct service_topic_req
 		        by_age ? "size" : "age");
 }
 
-/* The first partition of a topic whose flags or retention the request changes. It has no name if there is none. */
+/* Looks up the topic's first partition if the request changes flags or retention. Otherwise returns a zeroed log. */
 static struct service_log find_first(struct remote *remote, const struct service_topic_request *request)
 {
 	struct service_command find = {.kind = SERVICE_FIND_LOG, .name = request->topic};
@@ -185,7 +185,7 @@ static struct service_log find_first(struct remote *remote, const struct service
 	return log;
 }
 
-/* As topics_ask. It also reports a change, and warns as `clog retain` does for the first partition. */
+/* Sends the request. After a change, reports it, and prints the warning of `clog retain` for the first partition. */
 static int ask_and_warn(struct remote *remote, const struct service_topic_request *request, json_t **answer,
                         struct clog_error *err)
 {

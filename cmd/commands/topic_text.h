@@ -4,8 +4,8 @@
 
 #include "cmd/tool/topics.h"
 
-/* A change prints nothing. With json a list prints a line for each row, and anything else one line. Returns a status of
- * clog.h. */
+/* Runs the request and prints its answer; a change prints nothing to stdout. With `json`, a list prints a line for each
+ * row, and anything else a single line. Returns an exit status. */
 int topic_text_run(const struct target *target, const struct service_topic_request *request, bool json,
                    struct clog_error *err);
 

@@ -11,9 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define STOP_MS 100 /* that clog waits for a sidecar to end */
+#define STOP_MS 100 /* how long sidecar_stop waits for the child process to exit */
 
-/* Keeps nothing of clog's that another process may wait for: its pipes, its connections, its folder. */
+/* In the forked child, drops the inherited pipes, sockets and working directory, which others may be waiting on. */
 static void detach(const char *name, int socket, bool keeps_stderr)
 {
 	static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE};

@@ -9,31 +9,30 @@ struct clog_error;
 struct http;
 struct uv_loop_s;
 
-/* What the HTTP door is told. */
+/* The HTTP server's configuration. */
 struct http_options {
 	struct acceptor_options acceptor; /* HTTP renews the TLS context itself, to offer its own protocols */
-	const char *names;      /* NAME[:PORT],... by which clients reach it through a proxy; NULL: none; borrowed */
-	const char *tls_folder; /* from which the TLS context was loaded; NULL without one; borrowed */
-	bool split_long_lines;  /* a line that is too long for a record becomes several */
+	const char *names;      /* the public NAME[:PORT],... of proxies in front of it, or NULL; borrowed */
+	const char *tls_folder; /* the folder of the TLS certificates, or NULL without TLS; borrowed */
+	bool split_long_lines;  /* split a line that is too long for one record into several records */
 };
 
-/* Opens the door over a service. -EADDRINUSE and the like, -EINVAL for an address that is none, -EACCES where others
- * than this machine could reach it without TLS, -ENOMEM; each with a sentence. Blocks: the name to listen at is looked
- * up. */
+/* Starts the HTTP server. Errors come with a message: -EADDRINUSE and the like, -EINVAL for an invalid address, -EACCES
+ * if other machines could reach it without TLS, -ENOMEM. Blocks while it resolves the host name that it listens on. */
 int http_open(struct http **http, struct uv_loop_s *loop, struct service *service, const struct http_options *options,
               struct clog_error *err);
-/* Checks http_options.names as http_open does. -EINVAL with a sentence. */
+/* Checks the syntax of http_options.names as http_open does. Returns 0, or -EINVAL with a message. */
 int http_check_names(const char *names, struct clog_error *err);
 struct fileset;
-/* Takes the certificates from copies of their files, for the connections to come; if they are wrong, the old ones are
- * kept, and an event says why. */
+/* Loads new certificates for future connections from in-memory copies of their files. If they are invalid, keeps the
+ * old ones and logs an event with the reason. */
 void http_reload(struct http *http, const struct fileset *files);
-/* Takes no more requests; once those under way are answered and all connections have ended, calls stopped(arg),
- * later. */
+/* Stops accepting requests. Calls stopped(arg) later, once the requests in progress have been answered and all
+ * connections have closed. */
 void http_stop(struct http *http, void (*stopped)(void *arg), void *arg);
-/* Closes the door's handles. Stopped, or never used. NULL is allowed. */
+/* Closes the server's libuv handles. The server must have stopped, or never have been used. NULL is allowed. */
 void http_close(struct http *http);
-/* Frees the door, once the loop has run the close callbacks of its handles. NULL is allowed. */
+/* Frees the server, once the loop has run the close callbacks of its handles. NULL is allowed. */
 void http_free(struct http *http);
 
 #endif

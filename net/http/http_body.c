@@ -8,8 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-/* Shippers and curl label lines with the types that any web page may send unasked. An old browser does not name that
- * page in Origin, so browsers have to use another type. */
+/* Whether the Content-Type is acceptable for /lines. Log shippers and curl send text and form types, which any web page
+ * can also POST. Old browsers omit Origin then, so browsers may not use those types. */
 static bool is_type_of_lines(const struct http_request *request)
 {
 	static const char *const types[] = {

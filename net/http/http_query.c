@@ -11,11 +11,11 @@
 #include <string.h>
 #include <strings.h>
 
-/* One NAME=VALUE. Each take_ function looks at it, and does nothing unless it has that name for the first time. */
+/* One NAME=VALUE of a query. Each take_ function ignores it unless the name matches and has not been seen before. */
 struct parameter {
 	struct http_target *target;
 	struct service_bytes text;
-	bool listed; /* the route takes its name */
+	bool listed; /* the route accepts a parameter of this name */
 	bool taken;
 	int status;
 	struct clog_error *err;
@@ -45,7 +45,7 @@ static bool route_takes(const struct http_target *target, const char *text)
 	       (http_route_has(target->route, "{key}") && is_listed("name", text));
 }
 
-/* Returns its value and sets *given, or returns NULL. */
+/* If the parameter is called `name`, is allowed and is not yet *given, sets that and returns its value. Else NULL. */
 static const char *take_value(struct parameter *parameter, const char *name, bool *given)
 {
 	const char *const text = parameter->text.data;
@@ -79,7 +79,7 @@ static void take_number(struct parameter *parameter, const char *name, unsigned 
 		REFUSE(parameter, "invalid query parameter '%s': expected a number from %u to 2^63 - 1", name, least);
 }
 
-/* A bare number is seconds. */
+/* Parses a duration parameter such as 500ms or 2m. A bare number means seconds. */
 static void take_duration(struct parameter *parameter, const char *name, bool *given, uint64_t *time_ms)
 {
 	const char *const value = take_value(parameter, name, given);
@@ -102,7 +102,7 @@ static bool copy_name(struct http_target *target, const char *name)
 	return snprintf(target->name, sizeof target->name, "%s", name) < (int)sizeof target->name;
 }
 
-/* The prefix of names of logs or topics. */
+/* Parses ?prefix=, which filters a listing of logs or topics by name. */
 static void take_prefix(struct parameter *parameter)
 {
 	const char *const value = take_value(parameter, "prefix", &parameter->target->has_prefix);
@@ -131,7 +131,7 @@ static void take_since(struct parameter *parameter)
 	if (value == NULL)
 		return;
 	snprintf(text, sizeof text, "%s", value);
-	/* Libraries send a blank as a plus, and people leave a zone's plus as it is. A zone follows a time of day. */
+	/* A '+' encodes a space, except for an unescaped time zone offset: after the time, and before a digit. */
 	const char *const clock = text + strcspn(text, ":T");
 	for (char *plus = strchr(text, '+'); plus != NULL; plus = strchr(plus + 1, '+'))
 		if (plus < clock || !isdigit((unsigned char)plus[1]))
@@ -141,7 +141,7 @@ static void take_since(struct parameter *parameter)
 		parameter->status = -EINVAL;
 }
 
-/* A receipt is empty in a loop's first turn. Returns whether it took the parameter. */
+/* Parses a receipt, which may be empty in a client's first request. Returns whether the parameter had this name. */
 static bool take_receipt(struct parameter *parameter, const char *name)
 {
 	const char *const value = take_value(parameter, name, &parameter->target->has_ack);
@@ -153,7 +153,7 @@ static bool take_receipt(struct parameter *parameter, const char *name)
 	return value != NULL;
 }
 
-/* Only these may have a NUL. */
+/* Parses the parameters that hold a key or part of one. Only these may contain a NUL byte. */
 static void take_key(struct parameter *parameter)
 {
 	struct http_target *const target = parameter->target;
@@ -163,7 +163,7 @@ static void take_key(struct parameter *parameter)
 	take_bytes(parameter, "to", &target->to);
 }
 
-/* All other parameters. */
+/* Parses any parameter whose value is plain text, as opposed to the bytes of a key. */
 static void take_text(struct parameter *parameter)
 {
 	struct http_target *const target = parameter->target;
@@ -203,7 +203,7 @@ static bool is_secret(const char *parameter)
 static int refuse_unknown(const struct http_target *target, const char *text, struct clog_error *err)
 {
 	const char *const query = target->route->query;
-	/* A guess such as key=NAME deserves the list of parameters rather than an alarm. */
+	/* On a route for keys, key=NAME is a wrong guess and not a leaked secret, so just list the valid names. */
 	if (is_secret(text) && !(http_target_is_keys(target) && strncmp(text, "key", strlen("key")) == 0))
 		return clog_error_set(err, -EINVAL,
 		                      "secrets are not accepted in the URL, which may be logged; rotate the one you "

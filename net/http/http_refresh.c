@@ -1,13 +1,13 @@
-/* http_refresh: requests whose answer shows where a log ends, or which logs exist, first refresh (service/refresh.h). A
- * single record sees to that itself. The access list and the tokens are refreshed, too. An answer without the leader's
- * word says so. */
+/* http_refresh: before an answer shows where a log ends, which logs exist, the access list or the tokens, this member
+ * catches up with the leader (service/refresh.h). A read of a single record does that itself. If no leader confirms the
+ * member's state, the answer gets a header that says so. */
 #include "net/http/private.h"
 
 #include "net/http/protocol/protocol.h"
 
 #include <errno.h>
 
-/* Whether this member has all records of a range already. */
+/* Whether this member already has all the records that ?from= and ?limit= ask for. */
 static bool is_here(const struct http_target *target, const struct service_log *log)
 {
 	return target->has_from && target->has_limit && target->from <= log->next_offset &&
@@ -23,7 +23,7 @@ static bool depends_on_end(const struct http_request *request)
 		return false;
 	if (!http_route_needs_log(target->route))
 		return true;
-	/* The leader is asked for an unknown name anyway. */
+	/* No refresh is needed for an unknown log: looking up its name asks the leader anyway. */
 	if (service_log_find(request->http->service, http_request_log(request), &log) != 0)
 		return false;
 	if (view == HTTP_VIEW_RANGE)

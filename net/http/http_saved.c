@@ -14,13 +14,13 @@
 
 #include <jansson.h>
 
-#define KEY_SIZE 32                  /* bytes of a key that may be known here, its NUL included */
-#define EXACT_MAX 9007199254740992.0 /* up to which each whole number has a double */
+#define KEY_SIZE 32                  /* bytes of the longest key that we recognize, including the NUL */
+#define EXACT_MAX 9007199254740992.0 /* 2^53: doubles represent all integers up to here exactly */
 #define SECOND_NS UINT64_C(1000000000)
 
 /* ---- Bytes ---- */
 
-/* Which byte of each two of UTF-16 is the letter's: 0 or 1; -1 when it is none. */
+/* Detects UTF-16. Returns the index of the ASCII byte in each pair (0 or 1), or -1 if the text is not UTF-16. */
 static int letter_of(const unsigned char *text, size_t size)
 {
 	if (size < 2)
@@ -63,7 +63,7 @@ void http_saved_finish(struct http_saved *saved)
 
 /* ---- Causes ---- */
 
-/* What people write that JSON does not have, where the parser has stopped: behind the byte that it could not take. */
+/* Returns a hint at the common mistake behind a JSON syntax error at `position`, or NULL if none is recognized. */
 static const char *cause_of(const char *text, size_t size, size_t position)
 {
 	static const struct {
@@ -84,7 +84,7 @@ static const char *cause_of(const char *text, size_t size, size_t position)
 	if (size == 0)
 		return "the input is empty";
 	at = at < size ? at : size;
-	/* The position is that of the last byte of what was read, or behind it. */
+	/* The parser reports a position at or just after the offending token, so also try the 3 bytes before. */
 	for (unsigned back = 0; back < 4; back++, at--) {
 		for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
 			if (strlen(causes[i].begin) <= size - at &&
@@ -103,7 +103,7 @@ static bool is_number(const char *key)
 	return strcmp(key, "offset") == 0 || strcmp(key, "bytes") == 0 || strcmp(key, "seconds") == 0;
 }
 
-/* Takes what stands for a whole number: digits in quotes, or 7.0. */
+/* Converts digits in quotes, or a real such as 7.0, to an integer. Returns false for any other value. */
 static bool take_number(const json_t *value, uint64_t *number)
 {
 	const double real = json_real_value(value); /* 0 for another type */
@@ -121,7 +121,7 @@ static int settle_key(json_t *object, const char *key, json_t *value, struct clo
 	uint64_t number;
 	const size_t size = strlen(key);
 	if (size >= sizeof small)
-		return 0; /* it is not known, however it is written */
+		return 0; /* too long to be a known key in any letter case */
 	for (size_t i = 0; i <= size; i++)
 		small[i] = (char)tolower((unsigned char)key[i]);
 	const bool other = strcmp(small, key) != 0;
@@ -136,7 +136,7 @@ static int settle_key(json_t *object, const char *key, json_t *value, struct clo
 	return json_object_set_new(object, small, settled) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
-/* Nesting is bounded before. */
+/* Recursively lower-cases keys and converts loosely written integers. The nesting depth has been limited already. */
 static int settle(json_t *json, struct clog_error *err)
 {
 	const char *key;
@@ -181,7 +181,7 @@ static int refuse_text(const char *key, const char *reason, struct clog_error *e
 	return clog_error_set(err, -EINVAL, "invalid \"%.32s\": %s", key, reason);
 }
 
-/* Reads a size, or a duration in units of `unit_ns`. Bare digits count in the key's own unit. */
+/* Parses a size if `unit_ns` is 0, and else a duration in units of `unit_ns`. Bare digits are taken as they are. */
 static int read_amount(const char *key, const char *text, uint64_t unit_ns, uint64_t *amount, struct clog_error *err)
 {
 	struct clog_error cause;

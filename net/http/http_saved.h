@@ -1,5 +1,5 @@
-/* http_saved: JSON as people type it and Windows saves it. What can only mean one thing is taken; of the rest the cause
- * is told. */
+/* http_saved: lenient parsing of JSON as people type it and as Windows saves it. It accepts any unambiguous variant,
+ * and explains what is wrong with the rest. */
 #ifndef CLOG_NET_HTTP_HTTP_SAVED_H
 #define CLOG_NET_HTTP_HTTP_SAVED_H
 
@@ -12,19 +12,19 @@ struct json_t;
 struct http_saved {
 	const char *text;
 	size_t size;
-	char *made; /* what was made for it; freed by http_saved_finish */
+	char *made; /* the copy converted from UTF-16, or NULL; freed by http_saved_finish */
 };
-/* Takes a text, which is borrowed; UTF-16 as well, with a mark or without, as far as it is ASCII: nothing else has a
- * meaning in the bodies here. -EINVAL, -ENOMEM, each with a sentence. */
+/* Borrows a text and strips its byte order mark. Converts UTF-16, with or without a mark, if it holds only ASCII, which
+ * is all that these request bodies need. Returns 0, or -EINVAL or -ENOMEM with a message. */
 int http_saved_take(struct http_saved *saved, const char *text, size_t size, struct clog_error *err);
 void http_saved_finish(struct http_saved *saved);
 
-/* Parses a document with jansson's flags, as the caller's. Letter case of keys does not count, and an offset, bytes and
- * seconds may be texts of digits, or end with .0. -EINVAL, -ENOMEM, each with a sentence. */
+/* Parses JSON with the given jansson flags; the caller frees *json. Keys are case-insensitive, and "offset", "bytes"
+ * and "seconds" may be quoted digits or end in .0. Returns 0, or -EINVAL or -ENOMEM with a message. */
 int http_saved_parse(const char *text, size_t size, size_t flags, struct json_t **json, struct clog_error *err);
 /* In the top level of a parsed request, replaces the strings that stand for sizes, durations and yes or no with the
  * numbers and booleans that they mean: "bytes":"50MiB", "seconds":"7d", "pause_ms":"30s", "final":"yes". -EINVAL,
- * -ENOMEM, each with a sentence. */
+ * -ENOMEM, each with a message. */
 int http_saved_convert(struct json_t *json, struct clog_error *err);
 
 #endif

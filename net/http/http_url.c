@@ -1,4 +1,4 @@
-/* http_url: decodes a request's path and query. Only keys may have any bytes. */
+/* http_url: decodes a request's path and query. Only a record's key may contain arbitrary bytes, such as NUL. */
 #include "net/http/http_target.h"
 
 #include "base/error/error.h"
@@ -10,7 +10,7 @@
 static int take_parameter(struct http_target *target, char *text, struct clog_error *err)
 {
 	const bool of_keys = http_target_is_keys(target);
-	/* Libraries send a blank as a plus. */
+	/* Client libraries encode a space as '+', so undo that in the parameters of routes for keys. */
 	for (char *plus = text; of_keys && (plus = strchr(plus, '+')) != NULL;)
 		*plus = ' ';
 	const ssize_t size = http_parse_decode(text);

@@ -8,15 +8,15 @@
 
 #include "net/http/private.h"
 
-/* Takes a sample if one is due. */
+/* Adds a sample of throughput and latency to the history, if one is due. */
 void http_history_look(struct http *http);
-/* Makes room for a command on the request's log. Answers, and gives NULL, without memory. */
+/* Allocates request->admin for a command on the request's log. Out of memory, sends an error and returns NULL. */
 struct http_admin *http_admin_create(struct http_request *request, enum service_command_kind kind);
-/* Gives the command to the cluster; once it is done that is answered by text, which is freed. */
+/* Checks the rights for the request's command and runs it. Takes over `text`, the default JSON answer on success. */
 void http_admin_start(struct http_request *request, char *text);
 void http_admin_destroy(struct http_admin *admin);
-/* Gives the settings whose keys begin so, that are count at most; their count. Answers, and gives -EAGAIN, where they
- * are not known. */
+/* Fills in up to `capacity` cluster settings whose keys start with `key`, and returns their count. If this member does
+ * not have the settings yet, sends an error and returns -EAGAIN. */
 ssize_t http_admin_settings(struct http_request *request, const char *key, struct service_setting *settings,
                             size_t capacity);
 

@@ -1,5 +1,5 @@
-/* http_compaction: runs a pass, and waits for it. The request repeats SERVICE_COMPACT_NOW at each sweep, as that
- * command asks, and watches the log, to answer as soon as the pass is over. */
+/* http_compaction: compacts a log on request, and waits for the result. It repeats SERVICE_COMPACT_NOW at each timer
+ * tick, as that command requires, and watches the log in order to answer as soon as compaction has finished. */
 #include "net/http/admin/admin.h"
 
 #include "net/http/protocol/http_status.h"
@@ -27,7 +27,7 @@ static void refuse(struct http_request *request, int status)
 		                  service_log_reason(request->http->service, &request->admin->command, status, text));
 }
 
-/* Answers if the pass is over, or the wait is. Returns whether it has. */
+/* Answers 200 if compaction has finished, or 202 if the wait has ended first. Returns whether it has answered. */
 static bool tell(struct http_request *request)
 {
 	const uint64_t cut = request->admin->command.offset;
@@ -66,7 +66,7 @@ static void on_sweep(struct http_request *request)
 		ask(request);
 }
 
-/* The first command is the request's event. A later one may meet an election, and is then simply repeated. */
+/* Handles a result of the repeated command. The first is audited. Later ones ignore transient errors and retry. */
 static void on_command(struct service_command *command, void *arg)
 {
 	struct http_request *request = arg;

@@ -7,13 +7,13 @@
 
 #include <errno.h>
 
-/* Unlike the loop's clock, this one goes on while the machine is suspended. */
+/* Returns the time since boot. Unlike the event loop's clock, it advances while the machine is suspended. */
 static uint64_t now_ms(void)
 {
 	return clock_ns(CLOCK_BOOTTIME) / 1000000;
 }
 
-/* Whether the member's logs grow as the cluster's do. */
+/* Whether this member keeps up with a leader, so that the growth of its logs measures the cluster's throughput. */
 static bool is_current(const struct service_state *state)
 {
 	const enum service_condition condition = state->condition;
@@ -28,7 +28,7 @@ void http_history_look(struct http *http)
 {
 	const uint64_t time_ms = now_ms();
 	struct service_state state;
-	/* The nearest sweep takes the reading, so that sampling needs no timer of its own. */
+	/* Sample at the HTTP timer's tick that is nearest to the due time, so that no extra timer is needed. */
 	if (http->stopping || time_ms - http->samples.last.time_ms < HTTP_SAMPLE_MS - HTTP_SWEEP_MS / 2)
 		return;
 	service_state(http->service, &state);
@@ -43,7 +43,7 @@ static void add_log(const struct http_samples *samples, uint32_t log, uint64_t r
 		records[i] += http_samples_records(http_samples_at(samples, i), log);
 }
 
-/* Gives each sample's records in the logs that the query names. -ENOENT. */
+/* Counts, per sample, the records appended to the requested log, topic or cluster. -ENOENT for an unknown name. */
 static int count_records(const struct http_request *request, uint64_t records[HTTP_SAMPLES_MAX])
 {
 	const struct http_samples *samples = &request->http->samples;

@@ -14,7 +14,7 @@ struct http_log_end {
 	uint64_t next_offset;
 };
 
-/* The time below which a part of what was timed between two readings lies, as Prometheus estimates it. */
+/* Estimates a quantile in seconds (`part` is 0 to 1) of the durations between two histograms, as Prometheus does. */
 static double quantile(const struct observe_durations *before, const struct observe_durations *now, double part)
 {
 	uint64_t all = 0;
@@ -38,7 +38,7 @@ static struct http_latency latency(const struct observe_durations *before, const
 	return (struct http_latency){quantile(before, now, .5), quantile(before, now, .99)};
 }
 
-/* Notes where a log ends, and gives the records since the last reading. Of a new log these are all that it has. */
+/* Saves the log's end in *end, and returns the records added since it was last saved; for a new log, all of them. */
 static uint64_t advance(struct http_log_end *end, const struct service_log *log)
 {
 	const uint64_t before = end->log == log->id ? end->next_offset : log->first_offset;
@@ -77,7 +77,7 @@ void http_samples_take(struct http_samples *samples, struct service *service, co
 	const bool first = samples->ends == NULL;
 	const bool stalled = !first && reading->time_ms - last.time_ms >= HTTP_SAMPLE_STALL_MS;
 	samples->last = *reading;
-	/* After a standstill it has not heard yet how far it is behind. */
+	/* After a long pause the member cannot know yet how far it has fallen behind. */
 	samples->last.current = reading->current && !stalled;
 	if (first)
 		samples->ends = calloc(SERVICE_LOG_SLOTS, sizeof *samples->ends);

@@ -12,19 +12,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define HTTP_SAMPLES_MAX 150u       /* a further one replaces the oldest */
-#define HTTP_SAMPLE_MS 2000u        /* between two readings */
-#define HTTP_SAMPLE_STALL_MS 10000u /* between two readings, from which on the member counts as having stood still */
+#define HTTP_SAMPLES_MAX 150u       /* the ring's size; a new sample then replaces the oldest */
+#define HTTP_SAMPLE_MS 2000u        /* the interval between readings */
+#define HTTP_SAMPLE_STALL_MS 10000u /* a gap this long between readings means that the member was paused */
 
-/* The member's counters at one moment, besides the ends of its logs. */
+/* A snapshot of the member's counters. The ends of its logs are stored separately. */
 struct http_reading {
 	uint64_t time_ms;
-	bool current; /* it has a leader and keeps up with it, so its logs grow as the cluster's do */
+	bool current; /* the member keeps up with a leader, so its logs grow as fast as the cluster's */
 	struct observe_durations appends;
 	struct observe_durations syncs;
 };
 
-/* In seconds, estimated from a histogram's buckets. Both are 0 if nothing was timed. */
+/* Latencies in seconds, estimated from a histogram's buckets. Both are 0 if nothing was measured. */
 struct http_latency {
 	double median;
 	double p99;
@@ -33,30 +33,30 @@ struct http_latency {
 struct http_sample {
 	uint64_t begin_ms;
 	uint64_t end_ms;
-	/* The member was current at both ends, and did not stand still. Otherwise the cluster's throughput is unknown:
-	 * a member that is cut off would count nothing, and one that catches up would count old records. */
+	/* Whether `records` is valid: the member kept up with a leader throughout the sample. A member that is cut off
+	 * would count nothing, and one that catches up would count old records. */
 	bool counted;
-	uint64_t records; /* committed in all logs */
+	uint64_t records; /* records committed in all logs during the sample */
 	struct http_latency appends;
 	struct http_latency syncs;
-	struct http_growth *growths; /* by slot */
+	struct http_growth *growths; /* the logs that grew, sorted by their slots (id % SERVICE_LOG_SLOTS) */
 	size_t growth_count;
 };
 
-/* All zero at first. */
+/* A ring of the member's latest samples. Zero it before first use. */
 struct http_samples {
 	struct http_sample ring[HTTP_SAMPLES_MAX];
 	uint64_t taken; /* samples so far */
 	struct http_reading last;
-	struct http_log_end *ends; /* at the last reading, by slot; NULL before the first */
+	struct http_log_end *ends; /* each log's end at the last reading; NULL before the first reading */
 };
 
-/* Reads the ends of the service's logs, and adds the sample since the last reading. The first call adds none. Without
- * memory the sample is not counted. */
+/* Adds a sample for the time since the previous reading; the first call only sets the baseline. If memory runs out, the
+ * sample's `counted` is false. */
 void http_samples_take(struct http_samples *samples, struct service *service, const struct http_reading *reading);
-/* Gives a sample, the oldest at 0; NULL past the newest. Borrowed until the next reading. */
+/* Returns a sample, with the oldest at index 0, or NULL past the newest. It is valid until the next reading. */
 const struct http_sample *http_samples_at(const struct http_samples *samples, size_t index);
-/* The records that a sample has counted in the log with this id. */
+/* Returns how many records the log with this id gained during the sample. */
 uint64_t http_samples_records(const struct http_sample *sample, uint32_t log);
 /* Frees the ring's memory. */
 void http_samples_finish(struct http_samples *samples);

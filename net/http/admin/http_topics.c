@@ -1,4 +1,4 @@
-/* http_topics: topics and groups as units. service/topic_admin/ does the work. */
+/* http_topics: the routes for whole topics and consumer groups. service/topic_admin/ does the work. */
 #include "net/http/private.h"
 
 #include "base/parse/parse.h"

@@ -11,12 +11,12 @@ function element(tag, properties, ...children) {
   return made;
 }
 
-// Sets a text that is read out when it changes: only then.
+// Sets the text of a live region only if it differs, because screen readers announce each change.
 function announce(id, text) {
   if (at(id).textContent !== text) at(id).textContent = text;
 }
 
-// The answer of a member, or a proxy, that does not do what was asked.
+// An error response from a member or a proxy.
 class Refusal extends Error {
   constructor(status, code, text) {
     super(text);
@@ -50,14 +50,14 @@ const askJson = async (path, signal) => (await ask(path, signal)).json();
 const reasonOf = error => error instanceof Refusal ? error.message : 'The member did not respond.';
 const lacks = (right, things) => `You need the right '${right}' to see ${things}.`;
 
-// The offsets of the first record kept and of the next one to come, for those who may read records and not the status.
+// Fetches the log's first and next offsets in a way that needs only the right to read records.
 async function ends(signal) {
   const {headers} = await ask(logPath('/records'), signal, {method: 'HEAD'});
   return {first: Number(headers.get('Clog-First-Offset')), next: Number(headers.get('Clog-Next-Offset')),
     id: headers.get('Clog-Log-Id'), cluster: headers.get('Clog-Cluster')};
 }
 
-// Waits for a time, or until the page is looked at again or the network is back: what it shows may be old then.
+// Waits for `ms`, or until the page becomes visible or the network returns, when its figures may be stale.
 function wait(ms, signal) {
   return new Promise(resolve => {
     const over = new AbortController();

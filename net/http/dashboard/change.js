@@ -1,4 +1,4 @@
-// What all of the page's changes share: the question before, and the sentence afterwards.
+// Shared by all actions that change something: the confirmation before, and the message afterwards.
 
 // Resolves to whether the user agrees. Escape and the first button, which has the focus, say no.
 function confirmed(title, text, verb) {
@@ -24,7 +24,7 @@ async function change({path, doing, done, failed, ...request}, tell) {
     tell(true, done(await (await ask(path, AbortSignal.timeout(600000), request)).json()));
     return true;
   } catch (error) {
-    // Only a status below 500 says for sure what has happened.
+    // Only a status below 500 proves that nothing was changed.
     tell(false, error.status < 500 ? `${failed} ${error.message}` : `${reasonOf(error)} The outcome is unknown: the change may still take effect.`);
     return false;
   }

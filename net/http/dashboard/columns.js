@@ -9,7 +9,7 @@ const figure = number => number === null ? '?' : numberWords.format(number);
 const figureColumn = (title, field) =>
   ({title, number: true, key: item => item[field] ?? -1, text: item => figure(item[field])});
 
-// These take a log or a topic.
+// The following functions take a log or a topic.
 const lagOf = owner => owner.readers?.max_lag ?? -1;
 const retentionOf = owner => owner.mixed_retention || owner.mixed_compaction ? 'mixed'
   : (owner.compact ? 'compacted, ' : '').concat(retention(owner.retention)).replace(', unlimited', '');
@@ -17,7 +17,7 @@ const sizeColumn = () => ({title: 'Size', number: true, key: owner => owner.byte
 const noReaders = owner => withholds(owner, 'readers') ? WITHHELD : '–';
 const worstLagColumn = () => ({title: 'Worst lag', number: true, key: lagOf,
   text: owner => owner.readers ? figure(lagOf(owner)) : noReaders(owner)});
-// By age, then by size; no limit is the longest.
+// The column sorts by age limit, then by size limit. No limit sorts as the largest.
 const retentionColumn = () => ({title: 'Retention', number: true, text: retentionOf,
   key: ({retention: {seconds, bytes}}) => (BigInt(seconds || 2 ** 64) << 65n) + BigInt(bytes || 2 ** 64)});
 

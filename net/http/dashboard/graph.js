@@ -1,4 +1,4 @@
-// Graphs over the same time. A pointer, or the arrow keys, choose a moment, whose values all then tell.
+// Graphs that share a time axis. The pointer or the arrow keys select a moment, and every graph shows its values.
 const [LEFT, RIGHT, TOP, BOTTOM] = [52, 8, 8, 22];  // room around the lines, in pixels
 const charts = [
   {id: 'throughput', scale: linear, words: short, filled: true, lines: [{of: 'records', name: 'records per second'}]},
@@ -7,7 +7,7 @@ const charts = [
   {id: 'syncs', scale: decades, words: duration, idle: 'no syncs',
     lines: [{of: 'syncMedian', name: 'median'}, {of: 'syncSlow', name: 'at the 99th percentile'}]},
 ];
-const STEPS_MS = [15000, 30000, 60000];  // between two times below a graph
+const STEPS_MS = [15000, 30000, 60000];  // the possible intervals between labels on the time axis
 const LEAST_SPAN_MS = 60000;
 const calm = matchMedia('(prefers-reduced-motion: reduce)');
 const CALM_MS = 10000;
@@ -21,14 +21,14 @@ function shape(name, attributes, text) {
   return made;
 }
 
-// Scales: the values that have a line across, and how high a value is, from 0 to 1. This one ends with a round number.
+// A linear scale up to a round number: returns the values of the grid lines, and a map from a value to 0..1.
 function linear(values) {
   const most = Math.max(10, ...values), unit = 10 ** Math.floor(Math.log10(most));
   const top = [1, 2, 5, 10].map(times => times * unit).find(end => end >= most);
   return {marks: [0, top / 2, top], height: value => value / top};
 }
 
-// Each step is ten times the one below: the slowest appends take many times as long as most.
+// A logarithmic scale, because the slowest appends take many times as long as most.
 function decades(values) {
   const low = Math.floor(Math.log10(Math.min(.001, ...values))), high = Math.ceil(Math.log10(Math.max(.01, ...values)));
   const marks = Array.from({length: high - low + 1}, (_, i) => 10 ** (low + i))
@@ -36,7 +36,7 @@ function decades(values) {
   return {marks, height: value => (Math.log10(value) - low) / (high - low)};
 }
 
-// Samples that follow each other without a break, and have a value.
+// Splits the samples that have a value for `key` into runs without gaps in time.
 function runs(key) {
   const found = [];
   let before = null;
@@ -48,7 +48,7 @@ function runs(key) {
   return found;
 }
 
-// When nothing was measured: [from, to]. A latency that is missing only means that nothing happened.
+// Returns the gaps [from, to] in the measurements. A missing latency is no gap: the member was just idle.
 function breaks(chart, now) {
   const found = [];
   let until = samples[0]?.from;
@@ -99,7 +99,7 @@ function chosenSample(chart) {
   return samples.find(({from, to}) => from < moment && moment <= to);
 }
 
-// Writes the values at the moment, and gives them as a sentence.
+// Shows the chart's values at the selected moment, and returns them as a sentence.
 function tell(chart, section) {
   const sample = chosenSample(chart), time = clock(sample?.to ?? moment ?? Date.now());
   const missing = !sample || sample[chart.lines[0].of] === null;
@@ -111,7 +111,7 @@ function tell(chart, section) {
   return missing ? when : chart.lines.map((line, i) => `${values[i]} ${line.name}`).join(', ') + ' ' + when;
 }
 
-// What is shown: all that was measured, up to SPAN_MS.
+// The length of the time axis: all that was measured, from LEAST_SPAN_MS to SPAN_MS.
 const spanAt = now => Math.min(Math.max(now - (samples[0]?.from ?? now), LEAST_SPAN_MS), SPAN_MS);
 
 function draw(chart, plot, now) {
@@ -133,7 +133,7 @@ function speak(plot, words, now) {
   plot.setAttribute('aria-valuetext', words);
 }
 
-// For those who want little to move, the lines stand still for a while unless there is a reason; the values never do.
+// Redraws all graphs. If the user prefers reduced motion, lines move only every CALM_MS, or if `reason` is true.
 function drawAll(reason) {
   const now = Date.now(), still = !reason && calm.matches && now - drawn < CALM_MS;
   if (moment < now - SPAN_MS) moment = null;
@@ -145,7 +145,7 @@ function drawAll(reason) {
     const appears = plot.hidden && !empty;
     plot.hidden = section.querySelector('.values').hidden = empty;
     if (!empty && (!still || appears)) draw(chart, plot, now);
-    // What a screen reader is on is not changed under it by the clock.
+    // Do not update the focused graph's description, which a screen reader may be reading.
     if (document.activeElement !== plot) speak(plot, words, now);
   }
 }
@@ -180,5 +180,5 @@ for (const chart of charts) {
   plot.addEventListener('keydown', event => step(chart, event));
   plot.addEventListener('blur', () => choose(null));
 }
-// Not all of #charts: drawing changes its height.
+// Observe one plot and not all of #charts, whose height changes with drawing.
 new ResizeObserver(() => drawAll(true)).observe(at('throughput').querySelector('.plot'));

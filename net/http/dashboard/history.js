@@ -1,6 +1,6 @@
 // Which records the list shows: the latest, or those from a time on, a page at a time; all, or those with a text.
 const SCANNED = 50000;       // records that one page looks at for a text, at most
-const SCANNED_BYTES = 64e6;  // and bytes of their JSON
+const SCANNED_BYTES = 64e6;  // the same limit in bytes of JSON
 const TYPING_MS = 250;       // after the last key, until the filter applies
 let since = '';              // the time as it was typed, for the member to parse; '': the latest
 let later = '';              // the query for the next page

@@ -1,6 +1,6 @@
 // A log's compaction: its flags, a pass on demand, its keys, and a form for one of them.
 const KEYS_SHOWN = 10;
-const KEYS_UNASKED = 100000;  // records of a log whose keys are listed at once: the member builds an index for that
+const KEYS_UNASKED = 100000;  // larger logs list keys only on request: the member must build an index
 let compaction = null;  // the log, as it was last seen
 let keysWanted = false;
 let keyPages = [null];  // the name after which each page up to the shown one begins
@@ -15,7 +15,7 @@ function keyText(name) {
   try { return name ? oneLine(decodeURIComponent(name) + '\n') : '(empty)'; } catch { return name; }
 }
 
-// The member sorts and pages.
+// A table of keys. The member does the sorting and paging.
 class KeyTable extends Table {
   turn(step) {
     if (step > 0 && keysGoOn) keyPages.push(this.items.at(-1).name);
@@ -128,7 +128,7 @@ async function openKey(name) {
   }
 }
 
-// Both changes fail if somebody else has changed the key since it was opened.
+// Saves or removes the open key. Fails if somebody else has changed it since it was opened.
 async function changeKey(method, verb, text) {
   const key = openedKey, {name = nameOf(at('key-name').value), etag, headers} = key;
   const done = await changeKeys({path: keyPath(name), method, text, doing: 'Saving…',

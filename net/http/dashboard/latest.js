@@ -30,7 +30,7 @@ function drawLatest() {
   items.forEach((made, i) => { if (shown.children[i] !== made) shown.insertBefore(made, shown.children[i] ?? null); });
 }
 
-// Returns the pause until the next look, if that must be longer than usual.
+// Updates the list. Returns the pause until the next poll, if that must be longer than usual.
 async function findLatest(signal) {
   const logs = partitionTable.shown, depth = Math.ceil(SHOWN / logs.length), found = new Map(), failures = [];
   const isPaused = () => at('latest-pause').ariaPressed === 'true';

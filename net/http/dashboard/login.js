@@ -5,7 +5,7 @@ function loadToken() {
   try { token = sessionStorage.getItem(TOKEN_ITEM) ?? ''; } catch { /* storage is blocked: a reload signs the user out */ }
 }
 
-// The field is shown until a token is entered, and again if the member rejects that.
+// Shows the token field until a token is entered, and again if the member rejects it.
 function showLogin(rejected) {
   at('token').parentNode.hidden = Boolean(token) && !rejected;
   at('sign-out').hidden = !token;

@@ -1,7 +1,7 @@
 // What the page shows, by its address: the overview, one topic (#topic=orders), or one log (#log=orders@1).
 const DEFAULT_LOG = 'log';
 let logName = null;    // null: no log is shown
-let topicName = null;  // likewise; the overview has neither
+let topicName = null;  // null: no topic is shown. On the overview both names are null
 let ownTopic = null;   // the topic of the log that is shown; null: not known
 
 const inAddress = key => new URLSearchParams(location.hash.slice(1)).get(key) ?? undefined;
@@ -18,7 +18,7 @@ function address(name, offset) {
 
 const readerAddress = (name, reader) => '#' + new URLSearchParams({log: name, reader});
 
-// The same for a topic, and for a group of it.
+// The page's address for a topic, or for one of its groups.
 const topicAddress = (topic, group) => '#' + new URLSearchParams(group === undefined ? {topic} : {topic, group});
 
 // The path of something in the log that is shown. A browser would resolve a name such as ".." to another log's path.

@@ -1,8 +1,8 @@
 // The samples that the graphs show. The member takes them; the page only places them on its own clock.
-const SPAN_MS = 5 * 60 * 1000;  // that the graphs show
+const SPAN_MS = 5 * 60 * 1000;  // the longest time that the graphs show
 // {from, to, records, median, slow, syncMedian, syncSlow}: ms since 1970, records a second, and seconds. null: not known.
 let samples = [];
-let earlier = [];  // those of the member's previous processes, which it has forgotten
+let earlier = [];  // samples from before the member restarted, which it has lost
 
 // The member's samples for what the page shows. A log or topic that does not exist has none.
 async function findSamples(signal) {

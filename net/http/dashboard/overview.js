@@ -1,9 +1,9 @@
 // All logs and topics that the user may see. The member lists a log as a topic with one partition.
 // Rates are the differences between listings.
-const LOGS_PER_MS = 2;    // that the member is asked to list: 10,000 logs every 5 s, up to 2,000 every second
-const RECENT_MS = 10000;  // over which a rate is averaged
+const LOGS_PER_MS = 2;    // limits the polling rate: 10,000 logs every 5 s, up to 2,000 every second
+const RECENT_MS = 10000;  // the period over which a rate is averaged
 let listings = [];        // of the last RECENT_MS: {ticks, ends}, with the records ever appended by the topics' names
-let logsWithheld = false; // the last listing has left some out
+let logsWithheld = false; // the last listing omitted logs that the user may not see
 
 const addressOf = ({name, partitions}) => partitions > 1 ? topicAddress(name) : address(name);
 const logTable = new Table({id: 'logs', thing: 'log', length: 15, order: 1, columns: [

@@ -4,7 +4,7 @@ let readerName = null;  // null: none is open
 const openedReader = () => readerTable.items.find(({name}) => name === readerName);
 const readerPath = (name, rest) => logPath(`/readers/${encodeURIComponent(name)}${rest}`);
 
-const WAITING_ROWS = 1000;  // of each list that the page asks for
+const WAITING_ROWS = 1000;  // the most rows that the page fetches of each list of jobs
 const WHY = {retry: 'failed', release: 'postponed', due: 'scheduled'};
 
 const waitingTable = new Table({id: 'waiting', thing: 'waiting job', length: 10, order: 0, columns: [
@@ -23,7 +23,7 @@ function holderNames(holders) {
   return list(names.length > named ? [...names.slice(0, named), `${names.length - named} more`] : names) || 'none';
 }
 
-// Shows what the list of readers knows of the one that is open.
+// Draws the open reader from its row in the list of readers.
 function drawReader() {
   const reader = openedReader();
   at('reader').hidden = readerName === null;
@@ -58,7 +58,7 @@ function waitingWords({failing, waiting}, {rows, whole}) {
     (rows.length < waiting && !whole ? `. The table shows ${figure(rows.length)}; 'clog reader waiting' lists them all` : '');
 }
 
-// As the mount's file `delivery` has them, except for the dead-letter log, which has a line of its own.
+// Formats delivery settings as in the mount's file `delivery`, but without the dead-letter log, which is shown apart.
 function deliveryWords({in_flight, timeout_ms, retry_ms, retry_most_ms, delay_ms, attempts}) {
   const time = ms => ms && exactTime(ms / 1000);
   const retry = [...new Set([retry_ms, retry_most_ms])].filter(Boolean).map(time).join('..');

@@ -17,7 +17,7 @@ const readerTable = new Table({id: 'readers', thing: 'reader', length: 10, order
   figureColumn('Skipped', 'skipped'),
 ]});
 
-// One request after the other: a browser has few connections, and the status needs one.
+// Sends its requests one after the other: a browser has few connections, and the status poll needs one.
 async function findReaders(signal) {
   readerTable.update((await askJson(logPath('/readers'), signal)).readers);
   drawReader();

@@ -4,7 +4,7 @@ let opening = new AbortController();
 let record = null;   // {offset, bytes} of the one that is shown
 let chosen = null;   // the form in which records are shown; null: what suits each
 
-// JSON with a line for each part. Numbers and names stay as they are, which JSON.stringify would not promise.
+// Pretty-prints JSON text. Unlike JSON.stringify, it keeps numbers and names exactly as they were written.
 function indent(json) {
   let depth = 0, before = ',', text = '';
   for (const [word] of json.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g)) {
@@ -60,7 +60,7 @@ function showBytes() {
   at('cut').hidden = bytes.length <= PART && (form !== 'json' || words.length < PART);
 }
 
-// Links to the neighbours; one that is not there has no address. Without the status it is not known, and found out.
+// Links to the previous and next records, unless they do not exist. Without the log's status it assumes that they do.
 function linkNeighbours() {
   if (!record) return;
   const {offset} = record;

@@ -1,4 +1,4 @@
-// Everything begins anew with the page, with each token, and with each topic or log.
+// Restarts all polling when the page loads, and whenever the token, topic or log changes.
 let life = new AbortController();
 
 function start() {

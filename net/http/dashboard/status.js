@@ -1,11 +1,11 @@
-// What the member says of itself and the others.
+// Shows the member's status, and its view of the other members.
 const heard = new Map();  // when the page last saw a member reachable, by its name
 
-// Words of a health that is a warning: appends work.
+// The health states that are only warnings: appends still work.
 const FAIR = ['voter_unreachable', 'voter_behind', 'clock_far', 'certificate', 'certificate_refused', 'compaction',
   'queue_stopped'];
 
-// The word for the state, its kind, and a sentence. While a voter is away, a member that is fine is not enough.
+// Returns the badge's word, its style and a sentence. A healthy member still gets a warning if a voter is unreachable.
 function judge(status, members) {
   const away = members.filter(({role, state}) => role === 'voter' && state === 'unreachable').map(({name}) => name);
   if (status.health !== 'ok')
@@ -58,7 +58,7 @@ function cell(row, text, kind, more) {
   }
 }
 
-// Of a member that is away only the last known is told: it may lack more by now.
+// Formats a member's lag. For an unreachable member, the last known lag is only a lower bound.
 function lag(member) {
   if (member.state === 'leader') return '–';
   if (member.state !== 'unreachable') return numberWords.format(member.lag);
@@ -83,7 +83,7 @@ function showMembers(told, metrics) {
   at('members').replaceWith(body);
 }
 
-// When the member last heard another one, where the page was not there to see it.
+// The time at which this member last heard from the peer `name`, in ms since 1970, according to its metrics.
 function lastContact(name, metrics) {
   const line = metrics.split('\n').find(text => text.startsWith(`clog_peer_last_contact_seconds{peer="${name}"}`));
   return line && Date.now() - 1000 * Number(line.split(' ').at(-1));

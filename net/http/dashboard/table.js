@@ -5,7 +5,7 @@ class Table {
   shown = [];     // those on the page
   page = 0;
   wanted = '';    // a part of the name, in lower case
-  message = '';   // stands in place of the count
+  message = '';   // if not empty, shown instead of the count
   total = () => count(this.found.length, this.thing);  // the words for all items that the filter lets through
 
   // A column is {title, number, alarm, key, text, more, link, act, label}; all from key on are functions of an item. key gives
@@ -51,7 +51,7 @@ class Table {
     else this.draw();
   }
 
-  // Rows go where the user may not see them or they are gone, and otherwise turn grey.
+  // Shows an error. A refusal (status below 500) clears the rows; after other errors they stay, greyed out.
   fail(error, message = reasonOf(error)) {
     this.update(error.status < 500 ? [] : this.items, message);
     this.table.classList.add('stale');

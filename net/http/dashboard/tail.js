@@ -1,15 +1,15 @@
 // The latest records, as they come.
 const SHOWN = 100;    // records on the page
-const BEHIND = 5000;  // records behind the log's end, from which on it is gone to at once
+const BEHIND = 5000;  // if the list is this many records behind, it skips to the log's end
 const TEXT = 600;     // bytes of a record that are shown
 const SEARCHED = 2000;        // latest records that a filter looks at, at most
-const SEARCHED_BYTES = 16e6;  // and about so many bytes of them
+const SEARCHED_BYTES = 16e6;  // the rough limit on their total size
 let filter = null;            // what records must contain, as a RegExp; null: anything
 let paused = false;
-let turn = new AbortController();  // of the request that is read
-let fresh = [];                    // what is not on the page yet
+let turn = new AbortController();  // aborts the tail request in progress
+let fresh = [];                    // rows that wait for the next animation frame
 
-// What does not show, or turns the direction of what stands around it, is shown as a sign of its own.
+// Invisible characters and those that change the text's direction. The page shows a placeholder for each.
 const HIDDEN = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202f\u2060-\u206f\ufeff]/g;
 const plain = text => text.replace(HIDDEN, '·');
 
@@ -41,7 +41,7 @@ function rowOf({offset, time, key, value, headers}) {
     isNull: value === null, letter};
 }
 
-// A word of the page's own among a record's bytes.
+// Styles a word such as "null", so that it is not mistaken for a record's content.
 const aside = word => element('i', {className: 'soft'}, word);
 
 // A text as strings and elements, with the filter's matches marked.
@@ -106,7 +106,7 @@ async function* events(stream) {
   }
 }
 
-// Reads on from a place, and keeps it: until the answer ends, or the place is so far behind that it is left.
+// Streams records from place.next and advances it, until the stream ends, a record is corrupt, or it falls far behind.
 async function follow(signal, place) {
   const answer = await ask(logPath(`/tail?from=${place.next}&id=${place.id}`), signal);
   announce('tail', 'live');
@@ -126,7 +126,7 @@ async function follow(signal, place) {
   }
 }
 
-// What the page shows belongs to a log that is gone.
+// Clears the list and the position, because the log that they came from is gone.
 function forget(place) {
   if (place.next < 0) return;
   place.next = -1;
@@ -158,7 +158,7 @@ async function findPlace(signal, place) {
   place.next = start;
 }
 
-// While the page is not seen it keeps no connection: a browser has few for all its pages.
+// Follows the log and reconnects. A hidden page holds no connection, because browsers allow few per host.
 async function tail(signal) {
   const place = {next: -1};
   while (!signal.aborted) {
@@ -183,7 +183,7 @@ async function tail(signal) {
   }
 }
 
-// Ends the request: what it waits for may never come.
+// Aborts the current tail request, which might otherwise wait for ever.
 function interrupt() {
   turn.abort();
 }

@@ -1,13 +1,13 @@
-// Looks at the member each second, and says so when it does not answer: within two seconds, since a request without an
-// answer soon counts as silence, though it is still waited for. Who is slow gets more patience, and is asked sooner.
-const NOTICE_MS = 1800;    // from one look to the end of the patience with the next
-const PATIENCE_MS = 800;   // the least
-const PATIENCE_PARTS = 3;  // so that it is not used up while the page itself, or the computer, stands still
-const HOPELESS_MS = 4000;  // then it is sent again, on another connection
-const REFUSED_MS = 5000;   // until the next look after a refusal, each of which is an event in the member's log
+// Polls the member every second, and reports silence within two seconds. A request that outlasts its `patience` counts
+// as silence, though the page still waits for it. A slow member gets more patience, and the next poll comes sooner.
+const NOTICE_MS = 1800;    // from the start of one poll until silence is reported for the next
+const PATIENCE_MS = 800;   // the shortest wait for an answer before silence is reported
+const PATIENCE_PARTS = 3;  // the wait is counted in ticks, so a suspended page or computer does not use it up
+const HOPELESS_MS = 4000;  // a request is abandoned after this long, and sent again on another connection
+const REFUSED_MS = 5000;   // the pause after a refusal, because the member logs an event for each one
 let status = null;   // null: not known yet
-let answered = 0;    // when it was, in ms since 1970
-let old = false;     // that is too long ago, since the member is silent or refuses to tell
+let answered = 0;    // when the member last answered, in ms since 1970
+let old = false;     // the figures are stale, because the member is silent or refuses the requests
 let silent = false;
 
 function badge(word, kind) {
@@ -22,7 +22,7 @@ function notice(text, kind) {
   at('notice').hidden = !text;
 }
 
-// From here on what the page shows is old.
+// Marks the page's figures as stale, with `word` in the badge and `text` as the reason.
 function outdate(word, text) {
   const fresh = !old;
   old = true;
@@ -48,7 +48,7 @@ function refuse(error) {
     text + (status ? ` The figures below are from ${clock(answered)}.` : ''));
 }
 
-// A member that serves nobody tells why at its probe, which takes no token.
+// Replaces a 503 error with the reason from /readyz, which needs no token.
 async function explain(error, signal) {
   if (error.status !== 503) return error;
   const answer = await fetch('/readyz', {signal, cache: 'no-store'}).catch(() => null);
@@ -75,7 +75,7 @@ function show([now, told, metrics, fresh]) {
   if (back && !at('missing').hidden) openRecord();
 }
 
-// The status comes first: one refusal is enough.
+// Fetches all figures. The status goes first and alone, so that a refused user causes only one audit event.
 async function look(signal) {
   const now = await askJson('/v1/status', signal);
   const [log, ...rest] = await Promise.all([
@@ -87,7 +87,7 @@ async function look(signal) {
   return [{...now, ...log}, ...rest];
 }
 
-// Calls silence, unless it is stopped before; gives what stops it.
+// Calls silence() after `patience` ms. Returns a function that cancels that.
 function expect(patience) {
   let parts = 0;
   const timer = setInterval(() => { if (++parts === PATIENCE_PARTS) silence(); }, patience / PATIENCE_PARTS);
@@ -113,7 +113,7 @@ async function watch(signal) {
       const reason = error instanceof Refusal && await explain(error, limit);
       if (signal.aborted) return done();
       if (reason) refuse(reason);
-      else if (error.name !== 'TimeoutError' || ++missed > 1) silence();  // once may be the page's own standstill
+      else if (error.name !== 'TimeoutError' || ++missed > 1) silence();  // one timeout may be the page's own pause
       if ([401, 403].includes(error.status)) pause = REFUSED_MS;
     }
     done();

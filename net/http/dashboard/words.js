@@ -39,7 +39,7 @@ function exactSize(bytes) {
   return bytes / length + unit;
 }
 
-// In the largest unit of which it has at least two.
+// Formats an age in the largest unit that gives at least 2.
 function roughAge(seconds) {
   const [length, unit] = [[86400, 'd'], [3600, 'h'], [60, 'm']].find(([length]) => seconds >= 2 * length) ?? [1, 's'];
   return Math.floor(seconds / length) + unit;

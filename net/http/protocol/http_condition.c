@@ -33,8 +33,8 @@ static bool is_given(const char *text)
 	return text != NULL && text[0] != '\0';
 }
 
-/* Whether a list of tags has one. Tags have no quotes in them, so that what is found is whole. A weak one stands for
- * the same, but not for the same bytes. */
+/* Whether a header's list of ETags contains `tag`. Tags have no inner quotes, so a substring match is a whole tag. With
+ * `strong`, weak tags (W/) do not count. */
 static bool lists(const char *list, const char *tag, bool strong)
 {
 	for (const char *at = list; tag != NULL && (at = strstr(at, tag)) != NULL; at++)
@@ -49,7 +49,7 @@ static bool has(const char *list, const struct http_state *state, bool strong)
 	                              : lists(list, state->tag, strong) || lists(list, state->other_tag, strong);
 }
 
-/* Whether it has changed after a date; a date that is none says nothing. */
+/* Returns 1 if the resource changed after `date`, -1 if not, and 0 if either time is missing or invalid. */
 static int compare(const char *date, const struct http_state *state)
 {
 	int64_t time_s;
@@ -60,7 +60,7 @@ static int compare(const char *date, const struct http_state *state)
 
 int http_condition_judge(const struct http_condition *condition, const struct http_state *state, bool reads)
 {
-	/* In the order of section 13.2.2. */
+	/* Evaluate the headers in the order of RFC 9110, section 13.2.2. */
 	if (is_given(condition->match) ? !has(condition->match, state, true)
 	                               : compare(condition->unmodified_since, state) > 0)
 		return 412;

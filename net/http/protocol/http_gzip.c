@@ -14,7 +14,7 @@
 #define GZIP_WINDOW (16 + MAX_WBITS) /* zlib's way to ask for gzip's framing */
 #define STEP_SIZE (64u << 10)        /* bytes that are unpacked at once */
 
-/* Returns zlib's last status, which is Z_OK if there are too many bytes. */
+/* Inflates concatenated gzip streams. Returns zlib's last status; Z_OK means that the output exceeded size_max. */
 static int inflate_members(z_stream *stream, size_t size_max, struct buffer *plain)
 {
 	int status = Z_OK;

@@ -7,9 +7,9 @@
 struct buffer;
 struct clog_error;
 
-/* Unpacks one or more members of gzip into an empty buffer, and puts a NUL behind the bytes. It stops as soon as there
- * are more than size_max. Errors have a sentence: -EINVAL (not gzip, damaged or cut short), -EMSGSIZE, -ENOMEM. The
- * caller finishes the buffer in any case. */
+/* Decompresses one or more concatenated gzip streams into an empty buffer, and adds a NUL. Stops as soon as the output
+ * exceeds size_max. Errors come with a message: -EINVAL (not gzip, damaged or truncated), -EMSGSIZE, -ENOMEM. The
+ * caller frees the buffer, even after an error. */
 int http_gzip_unpack(const void *data, size_t size, size_t size_max, struct buffer *plain, struct clog_error *err);
 
 #endif

@@ -10,11 +10,11 @@
 #include <string.h>
 #include <strings.h>
 
-/* HOST[:PORT], taken apart. */
+/* A parsed HOST[:PORT]. */
 struct authority {
-	const char *host; /* brackets included, and without a dot at its end */
+	const char *host; /* `size` bytes, including IPv6 brackets but not a trailing dot */
 	size_t size;
-	unsigned port; /* 0: there is none */
+	unsigned port; /* 0 if no port is given */
 };
 
 static bool take_apart(const char *text, size_t size, struct authority *authority)
@@ -74,8 +74,8 @@ int http_origin_names(const char *names, struct clog_error *err)
 	}
 }
 
-/* Whether a proxy has the host, and, unless port is 0, at that port; usual: what counts where none stands with the
- * name. */
+/* Whether the host is one of the configured proxy names. Unless `port` is 0, the port must match too; `usual` is the
+ * port of a name that was configured without one. */
 static bool is_public(const struct http_place *place, const struct authority *host, unsigned port, unsigned usual)
 {
 	for (const char *at = place->names; at != NULL; at = strchr(at, ',')) {
@@ -88,7 +88,7 @@ static bool is_public(const struct http_place *place, const struct authority *ho
 	return false;
 }
 
-/* Whether an origin is the place that was asked. */
+/* Whether the Origin header names this server: a configured proxy name, or the request's own scheme and Host. */
 static bool is_here(const struct http_place *place, const char *host, bool is_proxy, const char *origin)
 {
 	const bool tls = strncasecmp(origin, "https://", 8) == 0;

@@ -1,4 +1,4 @@
-/* http_origin: the names by which clients may ask, and which web pages may. */
+/* http_origin: checks Host and Origin headers, against DNS rebinding and requests from other sites' pages. */
 #ifndef CLOG_NET_HTTP_PROTOCOL_HTTP_ORIGIN_H
 #define CLOG_NET_HTTP_PROTOCOL_HTTP_ORIGIN_H
 
@@ -6,28 +6,27 @@
 
 struct clog_error;
 
-/* Where the server is to be found. */
+/* The addresses under which clients reach this server. */
 struct http_place {
-	const char *listen; /* HOST:PORT */
-	const char *names;  /* NAME[:PORT] with commas between: how clients reach it through a proxy; NULL: none */
+	const char *listen; /* the HOST:PORT that it listens on */
+	const char *names;  /* the comma-separated public NAME[:PORT] of its proxies, or NULL */
 	bool tls;           /* this connection has TLS */
 };
 
-/* Checks the form of names. -EINVAL with a sentence. */
+/* Checks the syntax of a comma-separated list of NAME[:PORT]. Returns 0, or -EINVAL with a message. */
 int http_origin_names(const char *names, struct clog_error *err);
 
-/* Whether a web page may have made the request, by its headers; NULL for one that was not sent.
+/* Checks a request's Host, Origin and Sec-Fetch-Site (`site`) headers. Pass NULL for a header that was not sent.
  *
- * Host has to be an address, localhost, the name in listen, one of the names, or, with TLS, whose certificate binds it,
- * any: so that no name which somebody else makes point here is served. Letter case and a dot at the end do not count.
+ * Without TLS, Host must be an IP address, localhost, the name in `listen` or one of `names`, which defeats DNS
+ * rebinding. With TLS, the certificate does that, so any Host is allowed. Case and a trailing dot are ignored.
  *
- * Origin has to be the very same place. Where a proxy is between, Host may be the proxy's choice, and TLS may end
- * there: then Origin has to be one of the names by http or https, at the port that stands with the name, or else at the
- * scheme's own.
+ * Origin must match the request's scheme and Host. A proxy may rewrite Host and terminate TLS, so behind one, Origin
+ * must instead be one of `names`, over http or https, with that name's port or else the scheme's default port.
  *
- * A browser's word that another site is behind a request is believed.
+ * A request is refused if the browser's Sec-Fetch-Site says that another site made it.
  *
- * -EINVAL for a malformed Host, -EACCES for what is not let in, each with a sentence. */
+ * Returns 0, -EINVAL for a malformed Host, or -EACCES for a refused request; errors come with a message. */
 int http_origin_check(const struct http_place *place, const char *host, const char *origin, const char *site,
                       struct clog_error *err);
 

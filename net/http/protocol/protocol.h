@@ -11,13 +11,13 @@
 /* ---- http_wire.c ---- */
 
 extern const struct acceptor_protocol http_wire_protocol;
-/* There is more of the answer: it is written when the wire takes it. */
+/* Schedules a write because more of the answer is ready. It is sent when the socket can take it. */
 void http_wire_wake(struct http_connection *connection);
-/* Tells the budget what waits for its client. */
+/* Charges the connection's unsent data to the memory budget for answers, and throttles it if that is exceeded. */
 void http_wire_count(struct http_connection *connection);
-/* Gives bytes to the wire. */
+/* Queues bytes for sending on the connection. */
 void http_wire_write(struct http_connection *connection, const void *data, size_t size);
-/* Ends a connection once what was written has gone. */
+/* Closes the connection once its queued bytes have been sent. */
 void http_wire_leave(struct http_connection *connection);
 /* Applies the connection's timeouts. This may free it. */
 void http_wire_look(struct http_connection *connection, uint64_t now_ms);
@@ -26,9 +26,9 @@ void http_wire_look(struct http_connection *connection, uint64_t now_ms);
 
 /* Computes Sec-WebSocket-Accept from a client's key. -EINVAL if the key is malformed. */
 int http_websocket_key(const char *key, char answer[HTTP_WEBSOCKET_SIZE]);
-/* The connection is a WebSocket from here on. */
+/* Sends 101 Switching Protocols, and starts streaming the log's tail over the WebSocket. */
 void http_websocket_open(struct http_request *request);
-/* Why one is closed (RFC 6455, section 7.4.1). */
+/* The status codes of a WebSocket's close frame (RFC 6455, section 7.4.1). */
 enum http_close {
 	HTTP_CLOSE_GOING_AWAY = 1001,
 	HTTP_CLOSE_PROTOCOL = 1002,
@@ -36,50 +36,50 @@ enum http_close {
 	HTTP_CLOSE_TEXT = 1007,
 	HTTP_CLOSE_POLICY = 1008,
 	HTTP_CLOSE_ERROR = 1011,
-	HTTP_CLOSE_REMOVED = 4410, /* private use; after HTTP's 410 */
+	HTTP_CLOSE_REMOVED = 4410, /* the log was removed; a private code, modelled on HTTP's 410 */
 };
 /* Consumes one frame and returns its size, or 0 if it is incomplete. */
 ssize_t http_websocket_take(struct http_request *request, const char *data, size_t size);
-/* Gives the wire a message. */
+/* Sends a WebSocket text message. */
 void http_websocket_text(struct http_connection *connection, const void *data, size_t size);
-/* Gives it the pong or ping that is due, if it takes more. */
+/* Sends any pong or ping that is due, unless the connection is busy or the WebSocket has closed. */
 void http_websocket_turn(struct http_request *request);
-/* Closes it in order, behind what was written: with a code, 0 for none. */
+/* Sends a close frame after the data already queued, with a status code unless `code` is 0. */
 void http_websocket_close(struct http_request *request, unsigned code);
 
 /* ---- http_answer.c ---- */
 
-/* Answers with a body, which is the answer's from here on and freed; NULL for none, and then size is what it would
- * have. More headers each end with a line end; NULL for none. */
+/* Sends a complete answer, and frees `body`. If `body` is NULL, `size` still gives the Content-Length. `headers` is
+ * NULL, or extra header lines that each end in CRLF. */
 void http_answer(struct http_request *request, int status, const char *type, const char *headers, char *body,
                  size_t size);
-/* Says in an event, and in the answer if that is a success, that the input may have been misread. The sentence is
- * printable ASCII. */
+/* Warns that the input may have been misread: in an event, and in a Clog-Warning header if the request succeeds.
+ * `sentence` must be printable ASCII. */
 void http_answer_warn(struct http_request *request, const char *sentence);
 /* Answers with a copy of a text. */
 void http_answer_text(struct http_request *request, int status, const char *type, const char *text);
 /* Finishes a JSON document, and answers with it and a newline. Without memory, a GET or HEAD gets the error ENOMEM. Any
  * other request loses its connection, because an error would claim that it had no effect. */
 void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json);
-/* Answers with an error: a negative errno, and a sentence or NULL for the errno's own. */
+/* Answers with the error for a negative errno. If `sentence` is NULL, the errno's default message is used. */
 void http_answer_error(struct http_request *request, int code, const char *sentence);
-/* The same with another status than the errno's, and more headers. */
+/* Like http_answer_error, but with the given HTTP status and extra headers. */
 void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence);
-/* The same with advice that fits better than the errno's own. */
+/* Like http_answer_refusal, but `advice` replaces the errno's default advice unless it is NULL. */
 void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
                         const char *advice);
-/* Answers where a request's conditions say so, by 304 with more headers or by 412, and gives false then. */
+/* Returns whether the request's conditional headers let it proceed. If not, answers 304 with `headers`, or 412. */
 bool http_answer_condition(struct http_request *request, const struct http_state *state, const char *headers);
-/* Begins an answer of unknown length; more makes the rest. */
+/* Starts a streamed answer of unknown length. `more` is called whenever more of the body is needed. */
 void http_answer_begin(struct http_request *request, int status, const char *type, const char *headers,
                        void (*more)(struct http_request *request));
-/* Puts a piece of it. -ENOMEM. */
+/* Appends bytes to the body of a streamed answer. Returns 0 or -ENOMEM. */
 int http_answer_put(struct http_request *request, const void *data, size_t size);
-/* There is no more of it. */
+/* Ends a streamed answer normally. */
 void http_answer_finish(struct http_request *request);
 /* Aborts the answer by closing the connection. */
 void http_answer_break(struct http_request *request);
-/* Whether the header Accept asks for a type. */
+/* Whether the request's Accept header lists this content type. */
 bool http_answer_wanted(const struct http_request *request, const char *type);
 
 #endif

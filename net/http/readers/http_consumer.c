@@ -1,8 +1,8 @@
 /* http_consumer: consuming through a named reader, by POST .../next and .../release.
  *
- * Each answer has a receipt, and only a request that brings it back acknowledges: a lost answer is simply given again.
- * The receipt is all of a consumer's state, so its requests may go to any member. The member that answered last keeps
- * holding the reader while the client handles the records. */
+ * Each answer has a receipt, and the records are acknowledged only when a later request returns it, so a lost answer is
+ * simply delivered again. The receipt holds all of a consumer's state, so its requests may go to any member. The member
+ * that answered last keeps holding the reader while the client handles the records. */
 #include "net/http/readers/readers.h"
 
 #include "base/chain/chain.h"
@@ -14,19 +14,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ACQUIRE_MS 2000u /* to get the reader and to commit, even with ?wait=0 */
+#define ACQUIRE_MS 2000u /* the least time allowed to acquire the reader and commit, even with ?wait=0 */
 
 struct http_consumer {
 	struct http *http;
-	struct http_request *request; /* NULL once it has ended */
+	struct http_request *request; /* NULL once the request has ended, and only the lease remains */
 	struct http_consumer *next, **place;
 	struct service_hold hold;
-	struct service_watch watch; /* while there is a request */
-	uint64_t grant, offset;     /* of the hold when records were delivered; grant 0: none were */
+	struct service_watch watch; /* watches the log for new records while a request waits */
+	uint64_t grant, offset;     /* copied from `hold` at the last delivery; grant is 0 before that */
 	uint64_t since_ms;          /* when its request began to wait */
-	uint64_t until_ms;          /* without a request: when its lease ends */
-	bool stay;                  /* the client may go on under this token */
-	/* Whose lease it is, and on which log: it outlives the request. */
+	uint64_t until_ms;          /* when the lease ends, once `request` is NULL */
+	bool stay;                  /* on release, reserve the reader for this client until its lease ends */
+	/* Copies of the client's identity and the log's name, to check rights after the request has ended. */
 	struct auth_principal principal;
 	char principal_name[AUTH_NAME_SIZE], log[SERVICE_LOG_NAME_SIZE];
 };
@@ -78,7 +78,7 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 		http_answer(request, 204, NULL, headers, NULL, 0);
 }
 
-/* Passes the receipt on. 0 once the reader is held and nothing is left to commit; else what stands in the way. */
+/* Commits the receipt's offset. Returns 0 once the reader is held and that is done, or else why it must still wait. */
 static int acknowledge(struct http_consumer *consumer)
 {
 	const struct http_receipt *receipt = &consumer->request->target.receipt;
@@ -103,7 +103,7 @@ static void release(struct http_consumer *consumer)
 	http_answer_json(consumer->request, 200, NULL, &json);
 }
 
-/* Answers a waiting request, if it is time to. */
+/* Answers a waiting request if records are ready, its release has been committed, or its wait has ended. */
 static void serve(struct http_consumer *consumer)
 {
 	struct http_request *request = consumer->request;
@@ -129,9 +129,9 @@ static void serve(struct http_consumer *consumer)
 		deliver(consumer, &log, first, end);
 }
 
-/* ---- Its life ---- */
+/* ---- A consumer's lifetime ---- */
 
-/* Whether a lease has ended. When the place moves, the client has gone on at another member. */
+/* Whether an idle consumer's lease has ended. A changed offset means that its client now uses another member. */
 static bool is_over(const struct http_consumer *consumer)
 {
 	const struct service_hold *hold = &consumer->hold;
@@ -154,7 +154,7 @@ static void changed(struct service_hold *hold, void *arg)
 	advance(arg);
 }
 
-/* A client's request ends the lease of its earlier ones. */
+/* Ends the leases left by earlier requests with this token, because the client has sent a new request. */
 static void supersede(struct http *http, uint64_t token)
 {
 	for (struct http_consumer *consumer = http->consumers, *next; consumer != NULL; consumer = next) {
@@ -217,7 +217,7 @@ void http_consumer_run(struct http_request *request)
 		http_answer_error(request, -EINVAL, "invalid receipt: it refers to records past the end of the log");
 	else
 		rc = receipt->offset > log->next_offset ? -ESTALE : create(request, reader);
-	if (rc == -ESTALE) { /* it may be of another cluster, so its client starts as a new consumer */
+	if (rc == -ESTALE) { /* the receipt may be from another cluster, so start as a new consumer */
 		request->target.receipt = (struct http_receipt){0};
 		rc = create(request, reader);
 	}

@@ -5,7 +5,7 @@
 #include "service/readers/activity.h"
 #include "service/topic_admin/topic_admin.h"
 
-/* Returns whether a reader's dead-letter log is withheld. */
+/* Writes the log's readers that have a dead-letter log. Returns true if it left one out for lack of rights on that. */
 static bool print_readers(struct json_out *json, const struct gate_caller *caller, const struct service_log *log)
 {
 	char name[SERVICE_LOG_NAME_SIZE];

@@ -1,4 +1,4 @@
-/* http_readers: lists, creates, changes and removes a log's named readers; and the flags of both. */
+/* http_readers: lists, creates, changes and removes a log's named readers; also the flags of logs and readers. */
 #include "net/http/readers/readers.h"
 
 #include "base/error/error.h"
@@ -16,7 +16,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* Makes the request's command one of that kind, on its log and reader. */
+/* Resets the request's command to this kind, addressed to the request's log and reader, and returns it. */
 static struct service_command *prepare(struct http_request *request, enum service_command_kind kind)
 {
 	struct http_admin *admin = request->admin;
@@ -25,7 +25,7 @@ static struct service_command *prepare(struct http_request *request, enum servic
 	return &admin->command;
 }
 
-/* Gives the service the request's command, which only reads. */
+/* Runs the request's read-only command, or answers with an error if it cannot start. */
 static void ask(struct http_request *request, service_command_cb done)
 {
 	const int rc = service_command(request->http->service, &request->admin->command, done, request);
@@ -92,7 +92,7 @@ void http_readers_flag(struct http_request *request)
 	http_answer_text(request, 200, "application/json", on ? "true\n" : "false\n");
 }
 
-/* Returns whether the command has rows to show. If not, the request is over or gets its error here. */
+/* Returns whether the command succeeded and the client still waits. If not, frees the request or sends the error. */
 static bool has_rows(struct http_request *request, const struct service_command *command)
 {
 	char reason[SERVICE_REASON_SIZE];
@@ -161,7 +161,7 @@ void http_readers_waiting(struct http_request *request)
 
 /* ---- Changing ---- */
 
-/* Starts the request's command if its body is valid, and otherwise says what is expected. */
+/* Starts the request's command if its body is `valid`. Otherwise answers with the error message `expected`. */
 static void change_if(struct http_request *request, bool valid, const char *expected)
 {
 	if (valid)
@@ -173,7 +173,7 @@ static void change_if(struct http_request *request, bool valid, const char *expe
 static void create_or_remove(struct http_request *request, enum service_command_kind kind)
 {
 	prepare(request, kind)->offset = request->target.from;
-	(void)http_body_word(request); /* blanks count as no body */
+	(void)http_body_word(request); /* trims the body, so that white space counts as empty */
 	change_if(request, request->body_size == 0,
 	          "this request must not have a body; use ?from= or ?since= to choose where a new reader starts");
 }
@@ -223,7 +223,7 @@ void http_readers_set_flag(struct http_request *request)
 	change_if(request, parse_switch(word, strlen(word), &command->on), "invalid body: " PARSE_SWITCH_EXPECTED);
 }
 
-/* False once it has refused the request. */
+/* Parses the body's delivery settings into the command. Returns false after answering with an error. */
 static bool take_delivery(struct http_request *request, struct service_command *command)
 {
 	struct clog_error err = {0};
@@ -284,8 +284,8 @@ static void refreshed(struct service_command *command, void *arg)
 
 void http_readers_find(struct http_request *request)
 {
-	/* The client's last request may have gone to another member, and rights depend on the reader's present
-	 * state. */
+	/* Always ask the leader: the client's last request may have changed the reader through another member, and
+	 * rights depend on the reader's current state. */
 	struct http_admin *admin = http_admin_create(request, SERVICE_FIND_READERS);
 	if (admin == NULL)
 		return;

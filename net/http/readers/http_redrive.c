@@ -1,4 +1,4 @@
-/* http_redrive: sends a reader's dead letters back. One request gives all the commands, and is one event. */
+/* http_redrive: sends a reader's dead letters back. A request may run many commands, but is audited once. */
 #include "net/http/private.h"
 
 #include "base/error/error.h"
@@ -42,7 +42,7 @@ static void done(struct service_command *command, void *arg)
 		answer(request, command->status);
 }
 
-/* Rights may end during a long run, so each command is judged. */
+/* Runs the next batch of the redrive. Rights are checked each time, since they may be revoked during a long run. */
 static void ask(struct http_request *request)
 {
 	struct service_command *command = &request->admin->command;
@@ -57,7 +57,7 @@ static void ask(struct http_request *request)
 		answer(request, rc);
 }
 
-/* False once it has refused the request. */
+/* Fills `redrive` from the request's optional JSON body. Returns false after answering with an error. */
 static bool take_body(struct http_request *request, struct service_redrive *redrive)
 {
 	struct clog_error err = {0};

@@ -1,7 +1,7 @@
-/* http_worker: work queues, by POST .../take, and the words .../ok, .../working, .../release, .../retry and .../fail.
+/* http_worker: work queues. POST .../take gets a job; /ok, /working, /release, /retry and /fail report on it.
  *
- * The receipt names the take, so a worker's requests may go to any member: each resumes the take, and the leader ends
- * it where it was before. Between requests the member that answered last keeps the record, until the lease ends. */
+ * The receipt identifies the job's delivery (its take), so a worker's requests may go to any member: each resumes the
+ * take there, and the leader ends it at the previous member. The last member keeps the job until the lease ends. */
 #include "net/http/readers/readers.h"
 
 #include "base/chain/chain.h"
@@ -16,24 +16,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TAKE_MARK (UINT64_C(1) << 63) /* in a receipt's grant, beside the attempt: no hold has such a grant */
+#define TAKE_MARK (UINT64_C(1) << 63) /* ORed with the attempt in a receipt's grant, to mark a job's receipt */
 
 struct http_worker {
 	struct http *http;
-	struct http_request *request; /* NULL once it has ended */
+	struct http_request *request; /* NULL once the request has ended, and only the lease remains */
 	struct http_worker *next, **place;
 	struct service_take take;
 	enum http_step step;
 	struct service_word word;
-	bool says; /* the word is still to be passed on */
+	bool says; /* `word`, the worker's result for the job, has not been passed to the service yet */
 	uint64_t lease_ms;
-	uint64_t until_ms; /* when the wait for a record ends; without a request, the lease */
-	/* Whose lease it is, and on which log. */
+	uint64_t until_ms; /* when the wait for a job ends; once `request` is NULL, when the lease ends */
+	/* The client's identity and the log's name, to check rights after the request has ended. */
 	struct gate_caller caller;
 	char log[SERVICE_LOG_NAME_SIZE];
 };
 
-/* Returns its request, or NULL if there is none to answer. */
+/* Gives up the worker's job and frees the worker. Returns its request if that still needs an answer, else NULL. */
 static struct http_request *destroy(struct http_worker *worker, enum service_take_end how)
 {
 	struct http_request *request = worker->request;
@@ -47,7 +47,7 @@ static struct http_request *destroy(struct http_worker *worker, enum service_tak
 
 /* ---- Answering ---- */
 
-/* Answers without a record. */
+/* Answers with 204 or an error, but no job. Does nothing if `request` is NULL. */
 static void answer(struct http_request *request, int status)
 {
 	if (request == NULL)
@@ -117,13 +117,13 @@ static void fetched(void *arg)
 		http_wire_wake(request->connection);
 }
 
-/* A request with a receipt is carried out even if its client has gone. */
+/* Called when the state of the worker's job changes. A result is passed on even if its client has disconnected. */
 static void changed(struct service_take *take, void *arg)
 {
 	struct http_worker *worker = arg;
 	struct http_request *request = worker->request;
 	int status = take->status;
-	if (worker->says) { /* also if the take is over, for a late `ok` */
+	if (worker->says) { /* even if the lease has ended, since a late `ok` may still count */
 		worker->says = false;
 		status = service_take_say(worker->http->service, take, &worker->word);
 		if (status == 0)
@@ -135,7 +135,7 @@ static void changed(struct service_take *take, void *arg)
 	} else if (worker->step == HTTP_STEP_FAIL) {
 		answer(destroy(worker, SERVICE_TAKE_FAILED), 0);
 	} else if (worker->step == HTTP_STEP_WORKING) {
-		answer(request, 0); /* resuming has restarted the timeout */
+		answer(request, 0); /* presenting the receipt has already restarted the job's timeout */
 	} else if (!gate_has(&request->caller, AUTH_CONSUME, worker->log)) {
 		http_allow(destroy(worker, SERVICE_TAKE_UNSEEN), AUTH_CONSUME);
 	} else {
@@ -145,10 +145,10 @@ static void changed(struct service_take *take, void *arg)
 	}
 }
 
-/* ---- Its life ---- */
+/* ---- A worker's lifetime ---- */
 
-/* Returns 1 with the request's word, or an error with a sentence. Returns 0 for a request that only takes or resumes,
- * and for a /fail without a body, which ends the take without waiting for a majority. */
+/* Parses the result that the request reports for its job into *word. Returns 1 if there is one, or an error with a
+ * message. Returns 0 for /take, /working, and a /fail without a body, which needs no commit by a majority. */
 static int read_word(const struct http_request *request, struct service_word *word, struct clog_error *err)
 {
 	const enum http_step step = request->target.route->step;
@@ -164,7 +164,7 @@ static int read_word(const struct http_request *request, struct service_word *wo
 	return rc == 0 ? 1 : rc;
 }
 
-/* word may be NULL. */
+/* Creates the request's worker, which takes a job or resumes the receipt's job. `word` is its result, or NULL. */
 static int create(struct http_request *request, const struct service_reader *reader, const struct service_word *word)
 {
 	struct http *http = request->http;

@@ -14,16 +14,16 @@ void http_readers_find(struct http_request *request);
 
 /* ---- http_consumer.c ---- */
 
-/* A request with a consumer has ended; the consumer may keep its reader for a while. */
+/* Called when a consumer's request ends. The consumer may keep holding its reader until its lease expires. */
 void http_consumer_detach(struct http_request *request);
-/* Ends the waits and leases that are over, and all of them once the door is closing. */
+/* Ends the consumers' expired waits and leases, or all of them if the server is stopping. */
 void http_consumer_look(struct http *http);
 
 /* ---- http_worker.c ---- */
 
-/* A request with a worker has ended; the worker keeps a record that was delivered for its lease. */
+/* Called when a worker's request ends. If a job was delivered, the worker keeps it until its lease expires. */
 void http_worker_detach(struct http_request *request);
-/* As http_consumer_look. */
+/* Ends the workers' expired waits and leases, or all of them if the server is stopping. */
 void http_worker_look(struct http *http);
 
 #endif

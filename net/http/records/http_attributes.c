@@ -13,7 +13,7 @@
 #include <strings.h>
 
 #define PREFIX "clog-"
-#define NULL_TEXT "%null" /* no percent-encoding of any bytes */
+#define NULL_TEXT "%null" /* stands for null; it is invalid as percent-encoding, so it is unambiguous */
 
 /* ---- Requests ---- */
 
@@ -25,7 +25,7 @@ static int parse_time(const char *text, uint64_t *time_ns, struct clog_error *er
 	                                : rc;
 }
 
-/* Decodes text, without the blanks around it, to *room, and moves that past the bytes. */
+/* Trims and percent-decodes text into *room, and advances *room. Returns false for an invalid escape. */
 static bool unescape(const char *text, const char *end, char **room, struct service_bytes *bytes)
 {
 	char *const begin = *room;
@@ -121,7 +121,7 @@ int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_
 			rc = take_one(&attributes, lines, &lines->headers[i], &room, err);
 	if (rc == 0 && attributes.null && attributes.newline)
 		rc = clog_error_set(err, -EINVAL, "Clog-Null and Clog-Newline cannot both be true");
-	/* Never too large: the headers of a request are smaller than attributes may be. */
+	/* This cannot fail: the limit on a request's headers is below the limit on a record's attributes. */
 	const int encoded_size = rc == 0 ? service_attributes_size(&attributes) : 0;
 	if (encoded_size <= 0)
 		return rc;
@@ -135,7 +135,7 @@ int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_
 
 /* ---- Answers ---- */
 
-/* Writes a text and then escaped bytes, and moves *at past them. False if they do not fit before `end`. */
+/* Writes `before` and then the percent-encoded bytes, and advances *at. Returns false if they do not fit. */
 static bool put(char **at, const char *end, const char *before, struct service_bytes bytes)
 {
 	if (end - *at <= (ptrdiff_t)(strlen(before) + strlen(NULL_TEXT)))

@@ -6,14 +6,14 @@
 #include "net/http/protocol/http_parse.h"
 #include "service/attributes.h"
 
-/* Bytes of Clog-Key and Clog-Headers in an answer. With the other headers they fit into a proxy's usual 4 KiB. */
+/* The most bytes of Clog-Key and Clog-Headers in an answer, so that all headers fit a proxy's usual 4 KiB. */
 #define HTTP_ATTRIBUTES_SHOWN_MAX 3072u
 #define HTTP_ATTRIBUTES_TEXT_SIZE (HTTP_ATTRIBUTES_SHOWN_MAX + 192u)
 
 /* Encodes the attributes that a request's headers give. The caller frees *encoded, which is NULL if there are none.
- * -EINVAL or -E2BIG with a sentence; -ENOMEM. */
+ * -EINVAL or -E2BIG with a message; -ENOMEM. */
 int http_attributes_take(const struct http_lines *lines, void **encoded, uint32_t *size, struct clog_error *err);
-/* Writes encoded attributes as headers, each with its line end. -EBADMSG. */
+/* Formats a record's encoded attributes as HTTP header lines. Returns 0, or -EBADMSG if they are malformed. */
 int http_attributes_print(struct service_bytes encoded, char text[static HTTP_ATTRIBUTES_TEXT_SIZE]);
 
 #endif

@@ -1,12 +1,12 @@
 /* http_keys: reads, lists and changes the keys of a log (service/keys.h).
  *
- * HTTP's conditions say more than one version can: they are lists, and may exclude tags. So a conditional change looks
- * the key up, judges what it finds, and asks the service for a change of exactly that version. If another writer came
- * between, it begins again. The first lookup does not ask the leader, which checks every success; a refusal always
- * rests on a fresh one.
+ * HTTP's conditions can list or exclude several ETags, but the service accepts only one expected version. So a
+ * conditional change looks the key up, checks the conditions, and asks to change exactly that version. If another
+ * writer got in between, it starts again. The first lookup is local, since the leader checks the version anyway; a
+ * refusal always rests on a fresh lookup.
  *
  * A plain PUT is a blind append, which needs neither an index nor the right to read, so it cannot know whether the key
- * existed. With ?upsert=true it goes the way of a conditional change, and answers 201 if it created the key. */
+ * existed. With ?upsert=true it works like a conditional change, and answers 201 if it created the key. */
 #include "net/http/records/records.h"
 
 #include "base/error/error.h"
@@ -24,13 +24,13 @@
 #include <sys/param.h>
 
 #define TAG_SIZE 64
-#define ROW_SIZE 128u /* bytes that a listing asks the service for, for each key that it wants */
+#define ROW_SIZE 128u /* the estimated bytes per key, for sizing a listing's read */
 
 struct http_keys {
 	struct service_key_change change;
 	struct service_attributes attributes;
-	unsigned tries; /* lookups that have been judged */
-	char bytes[];   /* of the target's key, prefix and `to` */
+	unsigned tries; /* lookups of the key so far */
+	char bytes[];   /* storage for the copies of the target's key, prefix and `to` */
 };
 
 /* ---- The request ---- */
@@ -52,7 +52,7 @@ static char *keep(struct service_bytes *bytes, char *room)
 	return room + bytes->size;
 }
 
-/* The headers of an answer to GET may be sent back as they are. */
+/* Reads a PUT's record attributes from its headers. It accepts the headers of a GET's answer unchanged. */
 static int take_attributes(struct http_request *request, const struct http_lines *lines, struct clog_error *err)
 {
 	struct service_attributes *attributes = &request->keys->attributes;
@@ -100,7 +100,7 @@ int http_keys_take(struct http_request *request, const struct http_lines *lines,
 
 /* ---- Answers ---- */
 
-/* A version recurs in a new log of the same name, and in a restored cluster. So a tag has the ids of both. */
+/* Builds a key's ETag. It has the log's and cluster's ids, because versions recur in a recreated or restored log. */
 static const char *tag_of(const struct http_request *request, uint64_t version, bool json, char tag[TAG_SIZE])
 {
 	struct service_state state;
@@ -120,7 +120,7 @@ static void refuse(struct http_request *request, int status)
 		                  reads(request) ? NULL : service_reason(request->http->service, status));
 }
 
-/* A value may change twice within a second, so it has no Last-Modified. */
+/* Answers with the key's value. There is no Last-Modified, because a value may change twice within a second. */
 static void tell_value(struct http_request *request)
 {
 	const struct service_record *record = &request->read.record;
@@ -145,7 +145,7 @@ static uint32_t limit_of(const struct http_target *target)
 	return target->has_limit ? (uint32_t)MIN(target->limit, HTTP_KEYS_PAGE_MAX) : HTTP_KEYS_PAGE_MAX;
 }
 
-/* Adds text and a percent-encoded key to the last string. Such a key is harmless in a query and on a terminal. */
+/* Appends `before` and a key to the last JSON string. Percent-encoding makes the key safe in URLs and on terminals. */
 static void add_name(struct json_out *json, const char *before, struct service_bytes name)
 {
 	enum { STEP = 256 };
@@ -219,7 +219,7 @@ static void tell_changed(struct http_request *request)
 {
 	const struct service_key_change *change = &request->keys->change;
 	char tag[TAG_SIZE] = "", headers[TAG_SIZE + 96];
-	/* After a rename the header ETag would describe the old name. */
+	/* Only a PUT gets an ETag. After a rename, it would describe the old name in the URL. */
 	const bool tagged = change->action == SERVICE_KEY_PUT;
 	snprintf(headers, sizeof headers, "%s%s%sClog-Offset: %" PRIu64 "\r\nClog-Log-Id: %" PRIu32 "\r\n",
 	         tagged ? "ETag: " : "", tagged ? tag_of(request, change->offset, false, tag) : "",
@@ -264,7 +264,7 @@ static void start_change(struct http_request *request, uint64_t version)
 		changed(change, request);
 }
 
-/* The tags of both forms of a value stand for its version. */
+/* Whether If-Match and If-None-Match hold for this version of the key. Its raw and its JSON ETag both match. */
 static bool holds(const struct http_request *request, uint64_t version)
 {
 	const bool exists = version != SERVICE_VERSION_NONE;
@@ -291,7 +291,7 @@ static void refuse_condition(struct http_request *request, uint64_t version)
 	                   "GET the key's current value, then decide whether to try again");
 }
 
-/* Goes on with what a lookup has found. */
+/* Starts the change if the key's looked-up version allows it. Before refusing, it checks with a fresh lookup. */
 static void judge(struct http_request *request, uint64_t version, uint32_t size)
 {
 	struct http_keys *keys = request->keys;
@@ -305,7 +305,7 @@ static void judge(struct http_request *request, uint64_t version, uint32_t size)
 		else
 			refuse_condition(request, version);
 	} else if (!request->target.replace && keys->change.status == -EEXIST && keys->change.version == version) {
-		/* The key is as it was, so the new name has stopped the rename. */
+		/* The old key has not changed, so -EEXIST must have been about the new name. */
 		http_answer_advice(request, 409, NULL, -EEXIST,
 		                   "cannot rename the key: a key with the new name already exists",
 		                   "choose another name, or remove 'replace=false' from the URL to overwrite the "
@@ -331,7 +331,7 @@ static void looked_up(struct service_read *read, void *arg)
 	if (status == 0 || status == -ENOENT) {
 		judge(request, status == 0 ? record.offset : SERVICE_VERSION_NONE, record.size);
 	} else if (status == -EMEDIUMTYPE && request->keys->tries++ == 0) {
-		look_up(request); /* this member may not have the flag yet */
+		look_up(request); /* ask the leader: this member may not know yet that the log is compacted */
 	} else {
 		refuse(request, http_status_of_lookup(status));
 	}
@@ -351,7 +351,7 @@ static void look_up(struct http_request *request)
 		refuse(request, rc);
 }
 
-/* Replaces a compressed body. False once it has refused the request. */
+/* Replaces the request's gzipped body with its contents. Returns false after answering with an error. */
 static bool unpack(struct http_request *request)
 {
 	struct buffer plain = {0};

@@ -20,7 +20,7 @@ struct output {
 	uint32_t line_count;
 };
 
-/* Cutting these at the byte 0x0a would give records that nobody can read. */
+/* Refuses compressed or UTF-16 data, which would become unreadable records if it were split at newline bytes. */
 static int check_text(const char *text, size_t size, struct clog_error *err)
 {
 	const char *const format = parse_compression(text, size);
@@ -34,7 +34,7 @@ static int check_text(const char *text, size_t size, struct clog_error *err)
 	return 0;
 }
 
-/* Adds the bytes and a newline, for which it borrows the byte behind them. */
+/* Adds a line and a newline to the batch. It overwrites line[size] with the newline temporarily, to avoid a copy. */
 static int add(struct output *output, char *line, size_t size)
 {
 	const uint32_t number = ++output->line_count;
@@ -108,7 +108,7 @@ static char *end_of_string(char *at, const char *end)
 	return NULL;
 }
 
-/* Returns the byte behind the value that begins here, or NULL if the value is missing or unfinished. */
+/* Returns the position just after the JSON value at `begin`, or NULL if the value is missing or unfinished. */
 static char *end_of_value(char *begin, const char *end)
 {
 	size_t depth = 0;
@@ -125,7 +125,7 @@ static char *end_of_value(char *begin, const char *end)
 	return NULL;
 }
 
-/* Strings contain no line breaks, so each one lies between two tokens. */
+/* Adds a JSON value as one line. Removing its line breaks is safe, because they cannot occur inside strings. */
 static int add_value(struct output *output, char *begin, const char *end)
 {
 	char *to = begin;
@@ -146,7 +146,7 @@ static int refuse_json(const struct output *output)
 	                      output->line_count + 1);
 }
 
-/* `at` is behind the array's opening bracket, and `last` is its closing one. */
+/* Adds each element of a JSON array as a line. `at` follows the opening bracket, and `last` is the closing one. */
 static int add_elements(struct output *output, char *at, const char *last)
 {
 	for (at = skip_blanks(at, last); at < last;) {

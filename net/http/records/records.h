@@ -10,35 +10,35 @@
 
 /* ---- http_keys.c ---- */
 
-/* Checks the head of a request about keys, and copies the bytes that its target borrows. Errors have a sentence. */
+/* Checks the URL and headers of a request about keys, and copies the key names. Errors come with a message. */
 int http_keys_take(struct http_request *request, const struct http_lines *lines, struct clog_error *err);
 /* Answers with the outcome of request->read. */
 void http_keys_tell(struct http_request *request);
 
 /* ---- Reading ---- */
 
-/* Sets the cursor to the first record of the answer. */
+/* Points the request's cursor at `offset`, the first record to send. */
 void http_pieces_start(struct http_request *request, uint64_t offset);
-/* Puts records until enough is ready or one has to be waited for. True when nothing was put, and nothing is waited
- * for. */
+/* Adds records to the answer until its buffer is full enough or a read must wait. Returns true if the buffer is still
+ * empty and it has not stopped for a read or an error. */
 bool http_pieces_fill(struct http_request *request);
 
-/* Carries out request->read in the connection's turn in the budget, and answers. */
+/* Runs request->read once the memory budget for answers allows it, and answers with the result. */
 void http_record_read(struct http_request *request);
-/* Answers with one record, as JSON or as its value, and with more headers. Else returns -ENOMEM or -EIO, and has not
- * answered. */
-#define HTTP_RECORD_HEADERS_SIZE 512u /* bytes of those headers at most, their NUL included */
+/* Answers with one record, as JSON or as its raw value, adding `more_headers`. On failure, returns -ENOMEM or -EIO
+ * without answering. */
+#define HTTP_RECORD_HEADERS_SIZE 512u /* the most bytes in `more_headers`, including the NUL */
 int http_record_send(struct http_request *request, const struct service_record *record, const void *data,
                      const char *more_headers);
 /* Answers with the records from the cursor to request->end, and with more headers. */
 void http_range_send(struct http_request *request, const char *more_headers);
-/* Sets the target's from by its since, if it has one, and calls resume, now or later; else answers. */
+/* Converts ?since=, if given, to an offset in target.from, then calls `resume`, now or later. Answers on an error. */
 void http_since_find(struct http_request *request, void (*resume)(struct http_request *request));
-/* The connection is a WebSocket from here on. */
+/* Starts streaming the log's tail on a connection that has just become a WebSocket. */
 void http_tail_upgraded(struct http_request *request);
-/* A tail has been quiet for long: says that it lives. */
+/* Sends a keep-alive on an idle tail: a WebSocket ping, or a comment in server-sent events. */
 void http_tail_beat(struct http_request *request);
-/* Ends a tail in order, after what was read for it. */
+/* Ends a tail cleanly, after sending the records that were already read for it. */
 void http_tail_stop(struct http_request *request);
 
 #endif
