@@ -19,31 +19,31 @@
 #include "cluster/message.h"
 #include "service/readers/queue.h"
 
-#define FORWARD_SENT_MAX 8u /* forwarded batches under the member's session; past that, the next one grows */
+#define FORWARD_SENT_MAX 8u /* unanswered batches forwarded in the member's session; then the next one grows */
 
 struct clog_error;
 struct log_tail;
 
 struct session {
-	uint64_t id;            /* 0: none is open */
-	bool wanted;            /* a batch waits for one */
-	uint64_t number;        /* of the request that opens one; 0: none is under way */
-	bool asked;             /* that request is on its way; it is repeated after a while */
-	uint64_t next_sequence; /* of the next record */
-	uint64_t next_ordinal;  /* of the next batch */
+	uint64_t id;            /* 0: this member has no session with the leader */
+	bool wanted;            /* a batch is waiting for a session */
+	uint64_t number;        /* the number of the request that opens a session; 0: none is pending */
+	bool asked;             /* that request has been sent; it is repeated after a while */
+	uint64_t next_sequence; /* the sequence number of the session's next record */
+	uint64_t next_ordinal;  /* the ordinal of the session's next batch */
 };
 
 struct appends {
 	struct batch_list lists[BATCH_STATES];
 	size_t queue_size;
 	uint32_t queue_count;
-	struct rounds rounds; /* that are traced */
+	struct rounds rounds; /* the latest entries with traced appends */
 	struct session session;
-	uint64_t produced_count;   /* batches of producers that were begun */
-	struct producers gathered; /* the rows that the frame being gathered changes */
-	struct service_command raise; /* level.c */
-	bool raising;                 /* that command is under way */
-	uint32_t raised;              /* the level that it has last confirmed */
+	uint64_t produced_count;      /* counts the batches of producers, to number them */
+	struct producers gathered;    /* the producers' rows that the next frame will change */
+	struct service_command raise; /* raises the cluster's level for a waiting batch */
+	bool raising;                 /* the command `raise` is pending */
+	uint32_t raised;              /* the level that the leader last confirmed to `raise` */
 };
 
 /* ---- append.c ---- */
@@ -55,11 +55,11 @@ void append_tell_ready(struct cluster *cluster);
 
 /* ---- propose.c ---- */
 
-/* Decides or proposes the waiting batches. After an error, whose sentence is in err, the member must fail. */
+/* As leader: proposes or refuses the waiting batches. After an error, described in err, the member must fail. */
 int append_propose(struct cluster *cluster, struct clog_error *err);
-/* Moves the gathered batches to PROPOSED: their frame is in the log. */
+/* Moves the gathered batches to BATCH_PROPOSED, once their frame is in the log. `after` is the log's new tail. */
 void append_accepted(struct cluster *cluster, const struct log_tail *after);
-/* Notes the time in the proposed batches that have just reached this member's disk. */
+/* Sets written_ns in the proposed batches that have just become durable on this member's disk. */
 void append_written(struct cluster *cluster);
 
 /* ---- answer.c ---- */
@@ -68,22 +68,22 @@ void append_written(struct cluster *cluster);
 void append_apply(struct cluster *cluster);
 /* Answers and frees the batches that are DONE. */
 void append_answer(struct cluster *cluster);
-/* Moves a batch to SETTLED, with an answer that is given once the entry is applied. */
+/* Decides a batch without proposing it. Its writers get this status and offset once `entry` is applied. */
 void append_settle(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset);
-/* Moves a batch to DOUBTFUL. It is settled with this answer once a majority has confirmed the term (echo.c). */
+/* As append_settle, but the answer counts only once a majority has confirmed this leader's term (core/echo.c). */
 void append_doubt(struct cluster *cluster, struct batch *batch, int status, uint64_t entry, uint64_t first_offset);
-/* echo.c calls these when an echo begins, when it has its majority, and when it is given up. */
+/* Called when the leader asks a majority to confirm its term, when that has succeeded, and when it is given up. */
 void append_doubts_begin(struct cluster *cluster);
 void append_doubts_settle(struct cluster *cluster);
 void append_doubts_forget(struct cluster *cluster);
-/* The log was cut from an entry on. Batches that those entries had settled are retried, before another leader's
- * entries of the same numbers come. */
+/* Call this when the Raft log was truncated from entry `first` on. It retries the batches whose answers depended on
+ * those entries, before another leader's entries with the same numbers arrive. */
 void append_cut(struct cluster *cluster, uint64_t first);
 /* The leader or the term has changed. Retries this member's undecided batches, and drops those of other members. */
 void append_leader_changed(struct cluster *cluster);
 /* Answers the batches that are past their deadlines. */
 void append_expire(struct cluster *cluster);
-/* The member was removed: nobody answers it any more, so its appends end soon, refused or unknown as at their
+/* Call this when the member was removed and gets no more answers: its appends end soon, refused or unknown as at their
  * deadlines. If a leader admits it again before that, they keep their own deadlines. */
 void append_abandon(struct cluster *cluster);
 /* Answers all batches, when the member has failed. */
@@ -94,31 +94,31 @@ void append_finish(struct cluster *cluster);
 
 /* ---- forward.c ---- */
 
-/* Puts a waiting batch under this member's session, if it needs one. Returns false if it has to wait for a session, or
- * for room in it. */
+/* Gives a waiting batch sequence numbers in this member's session, if it needs them. Returns false if it has to wait
+ * for a session, or for room in it. */
 bool forward_prepare(struct cluster *cluster, struct batch *batch);
-/* Whether the leader has to be asked for a session now. If so, makes the request, whose data is `code`. */
+/* Whether this member must ask the leader for a session now. If so, builds the request, with its data in `code`. */
 bool forward_wants_session(struct cluster *cluster, struct message *message, unsigned char code[CONTROL_SIZE]);
-/* The leader does not know the session any more: if it was this member's own, the next batch gets a new one. */
+/* The leader no longer knows this session. If it was this member's own, the next batch opens a new one. */
 void forward_session_ended(struct cluster *cluster, uint64_t session);
 /* Forwards the waiting batches to the leader. */
 void forward_send(struct cluster *cluster);
-/* Probes for the batches that the leader has not answered, or forwards them again. */
+/* Asks the leader whether it has got the batches that it has not answered, or forwards them again. */
 void forward_repeat(struct cluster *cluster);
-/* Takes another member's batch or probe. It drops one that is stale, repeated or malformed. */
+/* As leader: queues a forwarded batch, or answers a question about one. Drops stale, repeated or malformed ones. */
 void forward_receive(struct cluster *cluster, const struct message *message);
 /* The forwarded batch with that request number, or NULL. */
 struct batch *forward_find(const struct cluster *cluster, uint64_t number);
-/* Takes the leader's answer to a forwarded batch, or to the request for a session. Returns false for any other. */
+/* Handles the leader's answer to a forwarded batch or to the request for a session. False for any other result. */
 bool forward_result(struct cluster *cluster, const struct message_result *result);
 
 /* ---- level.c ---- */
 
 #define LEVEL_OF_ATTRIBUTES 3u
 
-/* Whether a batch that needs the level would have to wait for it. */
+/* Whether the cluster's level, as far as this member knows, is below the given one. */
 bool level_lacks(const struct cluster *cluster, uint32_t level);
-/* Whether a batch has to wait for its level. If so, asks the leader to raise it; a refusal settles the batch. */
+/* Whether a batch needs a higher cluster level. If so, asks the leader to raise it; a refusal fails the batch. */
 bool level_awaited(struct cluster *cluster, const struct batch *batch);
 
 /* ---- due.c ---- */
@@ -127,65 +127,65 @@ struct catalog;
 
 /* Whether a log's retention by age would drop one of these records before it is due. */
 bool due_is_overtaken(const struct catalog *table, const struct service_log *log, struct service_dues dues);
-/* The attributes of a batch's records, for due_of_run; empty if none can have a due time. */
+/* The encoded attributes of a batch's records, for due_of_run; empty if no record can have a due time. */
 struct log_bytes due_notes(const struct cluster *cluster, const struct batch *batch);
-/* Takes those of the batch's next run from them. */
+/* Returns the due times of a run's records, and advances *notes (from due_notes) past their attributes. */
 struct service_dues due_of_run(const struct cluster *cluster, struct log_bytes *notes, const struct log_run *run);
-/* Whether a gathered batch has due times for a log that lacks has_due. */
+/* Whether a batch for the next frame has due times for a log whose flag has_due is not set yet. */
 bool due_lacks_flag(const struct cluster *cluster);
-/* Makes the gathered batches wait again, and proposes that flag for those logs. It refuses a batch whose flag
- * finds no room. Returns as core_submit. */
+/* Proposes the flag has_due for the logs that need it, and makes the gathered batches wait again. A batch whose flag
+ * finds no disk space is refused. Returns as core_submit. */
 int due_propose_flags(struct cluster *cluster);
 
 /* ---- place.c ---- */
 
-#define PLACE_RUNS_MAX 16384u /* in a batch */
+#define PLACE_RUNS_MAX 16384u /* the most runs (consecutive records of one log) in a batch */
 #define PLACE_ROW_SIZE 24u    /* bytes of a session row in a frame */
 
-/* Makes room for one more run. -ENOMEM. */
+/* Makes sure that the batch can record one more append's log. 0 or -ENOMEM. */
 int place_reserve(struct batch *batch, const struct service_append *append);
-/* Notes an append whose records were added to the batch's frame. */
+/* Adds an append, whose records are in the batch's frame, to the batch's last run, or to a new one for a new log. */
 void place_add(struct batch *batch, struct service_append *append, uint32_t size);
-/* Takes the runs of a frame that another member sent. -EBADMSG, -ENOMEM. */
+/* Fills a forwarded batch's runs from its frame. 0, -EBADMSG or -ENOMEM. */
 int place_receive(const struct cluster *cluster, struct batch *batch);
-/* Whether all its records are for the default log. */
+/* Whether all records of the batch are for the default log. */
 bool place_is_plain(const struct batch *batch);
 struct catalog_row;
-/* As service_log_refuses; the row may be NULL. */
+/* Whether the log's cap refuses an append of that size. False if `row` is NULL. */
 bool place_is_capped(const struct catalog_row *row, size_t size);
-/* Gives the runs their offsets, and moves the ends of the machine's logs. */
+/* Gives a batch's runs their offsets, and advances the ends of their logs in the state machine. */
 void place_batch(struct cluster *cluster, struct batch *batch);
-/* Moves those ends back, for all gathered batches. */
+/* Undoes place_batch's change of the logs' ends, for all gathered batches. The runs keep their offsets. */
 void place_undo(struct cluster *cluster);
-/* The answer to a run's appends: its offset, or its part's outcome. */
+/* The first offset that a run has got, or a value from LOG_RUN_VOID on if it was not appended (see struct part). */
 uint64_t place_outcome(const struct batch *batch, uint32_t run);
-/* Finds the offsets that a batch got in an entry. Returns as lookup does; -ENOENT if the entry lacks them. */
+/* Recovers a repeated batch's offsets from the entry that has it. Returns as lookup; -ENOENT if it lacks them. */
 int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry);
-/* Answers another member's batch, with its offsets. */
+/* Sends the result of a forwarded batch, with the offsets of its runs, to the member that it came from. */
 void place_answer(struct cluster *cluster, const struct batch *batch, int status);
-/* Takes the offsets from the leader's answer to a forwarded batch. Returns false if the answer lacks them. */
+/* Copies the runs' offsets from the leader's answer into the forwarded batch. False if the answer lacks them. */
 bool place_result(struct cluster *cluster, const struct message *message);
-/* Sets the answer of an append whose batch ended with that status. */
+/* Sets an append's status and first offset, once its batch has ended with that status. */
 void place_finish(const struct batch *batch, struct service_append *append, int status);
 
 /* ---- produce.c ---- */
 
-/* Makes room for that many parts. -ENOMEM. */
+/* Makes room in a batch for `count` appends of idempotent producers. 0 or -ENOMEM. */
 int produce_reserve(struct batch *batch, uint32_t count);
-/* Notes a producer's append, after place_add. */
+/* Records the producer of an append in its batch. Call it after place_add. */
 void produce_add(struct cluster *cluster, struct batch *batch, const struct service_append *append);
-/* Adds the session rows of its parts to a frame. As log_frame_add_session. */
+/* Adds a session row for each producer's append in the batch to a frame. Returns as log_frame_add_session. */
 int produce_add_rows(const struct batch *batch, struct log_frame *frame);
-/* Takes the parts of a frame that another member sent, after place_receive. -EBADMSG, -ENOMEM. */
+/* Reads the producers of a forwarded batch from its frame, after place_receive. 0, -EBADMSG or -ENOMEM. */
 int produce_receive(const struct cluster *cluster, struct batch *batch);
-/* Judges the parts, and places the new ones as place_batch does. first: no other batch is gathered. Returns false
- * if the batch needs no entry: it is then settled or doubtful. */
+/* Checks the sequence number of each producer's append, and gives the new ones offsets. first: no other batch is
+ * gathered. Returns false if the batch needs no entry; this has then decided its answer. */
 bool produce_place(struct cluster *cluster, struct batch *batch, bool first);
-/* The answer to an append whose part ended with that status. */
+/* The status for a producer's append. An error becomes -ETIMEDOUT if an earlier attempt may have been appended. */
 int produce_status(const struct batch *batch, int status);
-/* Puts this member's waiting batches of producers first, in the order in which they were begun. */
+/* Moves this member's waiting batches of idempotent producers to the front of the list, oldest first. */
 void produce_sort(struct cluster *cluster);
-/* As leader: proposes a new producer, whose id is in *value. Returns as propose_level. */
+/* As leader: proposes a new idempotent producer, and stores its id in *value. Returns as propose_level. */
 int produce_issue(struct cluster *cluster, uint64_t *value);
 
 #endif

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #define QUEUED (STATE(BATCH_DONE) - STATE(BATCH_WAITING))
-/* A batch that has to wait may be tried again, expire, or be given up. */
+/* The states to which any waiting batch can move: it is retried, expires, or is given up. */
 #define SETBACKS (STATE(BATCH_WAITING) | STATE(BATCH_DONE) | STATE(BATCH_NONE))
 
 static const uint32_t moves[BATCH_STATES] = {
@@ -69,7 +69,7 @@ int batch_add_records(struct batch *batch, const struct service_batch *records, 
 		if (rc == 0)
 			rc = log_frame_add_attributes(batch->frame, (struct log_bytes){encoded, encoded_size});
 		assert(rc == 0);
-		value = value_size > 0 ? value + value_size : value; /* it may be NULL where all are empty */
+		value = value_size > 0 ? value + value_size : value; /* NULL if all records are empty */
 		encoded += encoded_size;
 	}
 	return rc;
@@ -82,7 +82,7 @@ static void join(struct batch_list *list, struct batch *earlier, struct batch *l
 	*(later != NULL ? &later->previous : &list->last) = earlier;
 }
 
-/* Asserts only what this member has set or checked itself: a SETTLED batch has any answer that a peer cares to send. */
+/* Asserts only what this member has set or checked itself: a SETTLED batch's answer may come from a faulty peer. */
 static void assert_invariants(const struct cluster *cluster, const struct batch *batch)
 {
 	const enum batch_state state = batch->state;
@@ -92,14 +92,14 @@ static void assert_invariants(const struct cluster *cluster, const struct batch 
 	assert(state == BATCH_WAITING || (batch->origin == 0) == (batch->append_count > 0));
 	if (state == BATCH_FORWARDED)
 		assert(batch->origin == 0 && batch->exposed && !level_lacks(cluster, batch->level));
-	/* Where another member may lead next, that one must be able to recognise a second copy. */
+	/* Unless this is the only member, a later leader must be able to recognise a repeated batch. */
 	if (state == BATCH_GATHERED)
 		assert((batch->session != 0 || batch->produced || cluster_alone(cluster)) &&
 		       !level_lacks(cluster, batch->level));
 	if (state == BATCH_PROPOSED)
 		assert(batch->exposed && batch->status == 0 &&
 		       (batch->previous == NULL || batch->previous->entry <= batch->entry));
-	/* A doubtful batch is refused, unless it has producers' answers in its parts. */
+	/* Only refusals wait for a confirmed term, and producers' batches, whose answers are in their parts. */
 	if (state == BATCH_DOUBTFUL)
 		assert(batch->status != 0 || batch->produced);
 }

@@ -31,66 +31,66 @@ struct cluster;
 struct log_frame;
 struct spans_origin;
 
-/* In the states from WAITING up to, but not including, DONE a batch is queued: it counts in the queue's limits. */
+/* From BATCH_WAITING up to, but not including, BATCH_DONE, a batch counts towards the limits of the append queue. */
 enum batch_state {
 	BATCH_NONE,       /* It is in no list: it is being made, or answered and freed. */
 	BATCH_WAITING,    /* It waits to be forwarded or decided. More appends may join it. */
 	BATCH_FORWARDED,  /* The leader has not answered it yet. */
 	BATCH_GATHERED,   /* It goes into the next frame. This state ends within append_propose. */
-	BATCH_PROPOSED,   /* It is in the log. The list has the order of the entries. */
+	BATCH_PROPOSED,   /* It is in the Raft log. This state's list is in the order of the entries. */
 	BATCH_SETTLED,    /* Its answer is known, and is given once `entry` is applied. */
-	BATCH_CONFIRMING, /* Its answer holds if a majority confirms the term in the current echo (core/echo.c). */
-	BATCH_DOUBTFUL,   /* The same, but it has to wait for the next echo. */
+	BATCH_CONFIRMING, /* Its answer holds if a majority confirms the term in the running check. */
+	BATCH_DOUBTFUL,   /* Its answer needs a confirmed term, and waits for the next check (core/echo.c). */
 	BATCH_DONE,       /* It is answered in this turn of the event loop. */
 	BATCH_STATES
 };
 
-/* A producer's append in its batch. */
+/* One append of an idempotent producer, within a batch. */
 struct part {
 	struct service_producer producer;
-	uint64_t outcome; /* its offset, or LOG_RUN_VOID plus the errno of its refusal; plus 0 if its log was removed */
+	uint64_t outcome; /* its offset; LOG_RUN_VOID + errno if refused; LOG_RUN_VOID if its log was removed */
 };
 
 struct batch {
 	enum batch_state state;
 	struct batch *previous, *next;
 
-	/* Its contents. */
+	/* The batch's contents. */
 	struct log_frame *frame;
 	struct service_append *first, **last; /* its appends, in order; another member's batch has none */
-	struct log_run *runs, only_run;       /* the logs of its records (place.c) */
-	struct part *parts;                   /* one for each run, if it is `produced` */
+	struct log_run *runs, only_run;       /* which records are for which log (place.c) */
+	struct part *parts;                   /* the producer of each run, if `produced` is set */
 	uint32_t append_count, run_count, run_capacity, part_capacity;
-	size_t size;       /* bytes that it counts for in the queue */
+	size_t size;       /* the bytes that it counts for in the limit of the append queue */
 	bool frame_closed; /* the frame takes no more records */
-	bool produced;     /* its appends are producers' (produce.c), and it has no session */
+	bool produced;     /* its appends are from idempotent producers (produce.c), so it needs no session */
 
-	/* Its conditions. */
-	uint32_t level;                          /* that the cluster must have before it leaves this member; 0: any */
-	uint64_t expected;                       /* offset of its first record, or SERVICE_ANYWHERE */
-	bool by_key;                             /* as in service_target */
-	uint64_t locks[SERVICE_APPEND_LOCKS];    /* likewise */
-	uint64_t deadline;                       /* ms */
-	uint64_t removed_deadline;               /* ms; also applies, but only while this member is removed */
-	const struct service_patience *patience; /* that all its appends have, or NULL */
+	/* The conditions under which the batch may be appended. */
+	uint32_t level;                          /* the cluster level that it needs before it is sent; 0: any */
+	uint64_t expected;                       /* the offset that its first record must get, or SERVICE_ANYWHERE */
+	bool by_key;                             /* instead, its keys must be unchanged from `expected` on */
+	uint64_t locks[SERVICE_APPEND_LOCKS];    /* tokens of the locks that must be held; 0: none */
+	uint64_t deadline;                       /* when it expires, in monotonic ms */
+	uint64_t removed_deadline;               /* a further deadline in ms, while this member is removed */
+	const struct service_patience *patience; /* how long its appends wait for a leader; NULL: the default */
 
-	/* Its identity. */
+	/* The fields that identify the batch, so that a repeated one is recognised. */
 	uint64_t origin;            /* the member that forwarded it; 0: it is this member's own */
-	uint64_t number;            /* of the request that brought it, or takes it to the leader */
-	uint64_t session, sequence; /* 0, 0: none */
-	uint64_t key;               /* of a client's session; 0: it is under its member's session, or none */
-	uint64_t ordinal;           /* among this member's batches under its session, or among those of producers */
+	uint64_t number;            /* the number of the request that forwards it to the leader */
+	uint64_t session, sequence; /* its session, and its first record's sequence number; 0: none */
+	uint64_t key;               /* the key of a client's session; 0: it has its member's session, or none */
+	uint64_t ordinal;           /* its order among this member's batches in the session, or of producers */
 
-	/* Its attempts so far. These facts outlast a return to WAITING. */
-	bool exposed;                /* some log may have it, so after a failure its outcome is unknown */
-	bool exposed_before;         /* that was so already before the latest attempt */
-	uint64_t again;              /* ms: when the leader is asked about it, if no answer comes */
-	uint64_t wait;               /* ms from the latest attempt until then; 0: this leader has not had it */
+	/* The batch's attempts so far. These fields keep their values when it returns to BATCH_WAITING. */
+	bool exposed;                /* some Raft log may have it, so after a failure its outcome is unknown */
+	bool exposed_before;         /* `exposed` was already set before the latest attempt */
+	uint64_t again;              /* when to ask the leader about it, if no answer comes; in ms */
+	uint64_t wait;               /* ms from the latest attempt until `again`; 0: not sent to this leader */
 	uint64_t proposed_ns;        /* when it was first proposed or forwarded; 0: never */
 	uint64_t written_ns;         /* when this member, as the leader, had synced it; 0: it has not */
-	struct spans_origin *traced; /* of another member's batch with traced appends; else NULL */
+	struct spans_origin *traced; /* the trace contexts of a forwarded batch; NULL: none */
 
-	/* Its answer, from PROPOSED or DOUBTFUL on. */
+	/* The batch's answer, valid from BATCH_PROPOSED or BATCH_DOUBTFUL on. */
 	int status;
 	uint64_t entry, first_offset;
 };
@@ -102,7 +102,7 @@ struct batch_list {
 /* The first batch in a state, or NULL. */
 #define BATCH_FIRST(cluster, state) ((cluster)->appends.lists[state].first)
 
-/* Whether it depends on a lock. */
+/* Whether the batch may be appended only while its writer holds a lock. */
 static inline bool batch_is_fenced(const struct batch *batch)
 {
 	return (batch->locks[0] | batch->locks[1]) != 0;
@@ -112,9 +112,9 @@ static inline bool batch_is_fenced(const struct batch *batch)
 struct batch *batch_create(void);
 /* Frees a batch in any state, without an answer. */
 void batch_destroy(struct cluster *cluster, struct batch *batch);
-/* Bytes of its records and their attributes. */
+/* The bytes of a batch's records and their attributes. */
 size_t batch_payload(const struct batch *batch);
-/* Adds the records to its frame, all or none; size is theirs as stored. Returns as log_frame_add_many. */
+/* Adds all the records to the batch's frame, or none. `size` is their stored size. Returns as log_frame_add_many. */
 int batch_add_records(struct batch *batch, const struct service_batch *records, size_t size, size_t attributes_size);
 
 /* Moves a batch to a state, and into that state's list: ahead of `before`, or last if that is NULL. Takes constant

@@ -1,13 +1,13 @@
-/* Records with a due time (service/readers/due.h). The member that takes one waits for the level (level.c). The leader
- * finds the headers again in the frames that it is about to propose, so a forwarded batch needs no mark. If a log lacks
- * has_due, an entry that sets it goes first: no log can then have the record without the flag.
+/* Records with a due time (service/readers/due.h). The member that gets one waits for the cluster's level (level.c).
+ * The leader finds the headers again in the frames that it is about to propose, so a forwarded batch needs no mark. If
+ * a log lacks has_due, an entry that sets it goes first: no log can then have the record without the flag.
  *
  * Below that level the header means nothing. An older member may forward it, and the leader passes it on. */
 #include "cluster/state.h"
 
 #include <errno.h>
 
-/* Kafka's groups ignore due times. Any other reader may get workers. Without a reader nothing holds the retention. */
+/* Whether retention waits for all workers: the log has readers, other than Kafka's groups, and all have `keep`. */
 static bool is_kept(const struct readers *readers, uint32_t log)
 {
 	bool kept = false;
@@ -46,9 +46,9 @@ struct service_dues due_of_run(const struct cluster *cluster, struct log_bytes *
 	return dues;
 }
 
-/* ---- The flag ---- */
+/* ---- The flag has_due ---- */
 
-/* Takes the next run of a batch that is placed. A run that was refused is void. */
+/* Whether a run has due times for a log without the flag has_due, and is not refused. Advances *notes past the run. */
 static bool needs_flag(const struct cluster *cluster, struct log_bytes *notes, const struct log_run *run)
 {
 	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, run->log);

@@ -7,11 +7,11 @@
 
 bool level_lacks(const struct cluster *cluster, uint32_t level)
 {
-	/* A member that gets no log knows the level only from the leader's answers. */
+	/* A member that gets no entries knows the level only from the leader's answers, in `raised`. */
 	return level > cluster->appends.raised && level > catalog_level(&cluster->logs.served);
 }
 
-/* Where the outcome is unknown, the batches ask again until their deadlines. */
+/* Fails the waiting batches whose level was refused. If the outcome is unknown, they ask again until they expire. */
 static void raised(struct service_command *command, void *arg)
 {
 	struct cluster *cluster = arg;

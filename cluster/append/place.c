@@ -121,7 +121,7 @@ static bool recall_from(const struct log_frame *frame, struct batch *batch)
 	return true;
 }
 
-/* The machine remembers only the first run's offset. */
+/* Only a batch with several runs needs its entry read, since the state machine remembers the first run's offset. */
 int place_recall(struct cluster *cluster, struct batch *batch, uint64_t entry)
 {
 	struct log_frame *frame = log_pending_frame(cluster->log, entry);

@@ -1,6 +1,6 @@
 /* Appends of idempotent producers. Those of all producers and logs share batches, in which each is a *part*: a run and
  * a session row. The leader judges each part by itself (machine/producers.h), and makes the run void unless the part is
- * new. So the entry's commit also confirms its refusals. A batch without new parts needs no entry, only an echo.
+ * new. So the entry's commit also confirms its refusals. A batch without new parts needs only a confirmed term.
  *
  * Such a batch needs no session, since the table recognises its parts when it is sent again. But order matters: a
  * member has one of them at the leader at a time, and those that come back to wait are sorted by age. */
@@ -59,7 +59,7 @@ int produce_receive(const struct cluster *cluster, struct batch *batch)
 
 /* ---- The leader's verdicts ---- */
 
-/* Places the run of a new part, and makes any other void. Returns the part's outcome. */
+/* Checks a producer's append. Gives its run an offset if it is new, and else voids it. Returns as in struct part. */
 static uint64_t place_part(struct cluster *cluster, struct log_run *run, const struct service_producer *producer,
                            struct service_dues dues)
 {
@@ -103,7 +103,7 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 		                                     due_of_run(cluster, &notes, &batch->runs[i]));
 		appends = appends || batch->runs[i].offset != LOG_RUN_VOID;
 	}
-	/* Behind other batches its outcomes may depend on these, and so on their entry. */
+	/* If other batches are gathered, these answers may depend on them, so the batch must share their entry. */
 	if (appends || !first)
 		return true;
 	append_doubt(cluster, batch, 0, cluster->machine.entry, batch->parts[0].outcome);
@@ -112,7 +112,7 @@ bool produce_place(struct cluster *cluster, struct batch *batch, bool first)
 
 int produce_status(const struct batch *batch, int status)
 {
-	/* An earlier copy may have been appended: before its epoch ended, say, or before the disk was full. */
+	/* An earlier attempt may have been appended, say before the producer's epoch ended or the disk filled. */
 	const bool unknown = batch->exposed_before && status != 0 && status != -EALREADY && status != -ECONNABORTED;
 	return unknown ? -ETIMEDOUT : status;
 }
@@ -121,7 +121,7 @@ int produce_status(const struct batch *batch, int status)
 
 void produce_sort(struct cluster *cluster)
 {
-	const struct batch *newest = NULL; /* the last of the sorted ones, which are at the front */
+	const struct batch *newest = NULL; /* the last of the batches that are sorted so far, at the list's front */
 	for (struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING), *next; batch != NULL; batch = next) {
 		struct batch *before = BATCH_FIRST(cluster, BATCH_WAITING);
 		next = batch->next;
@@ -143,11 +143,11 @@ void produce_sort(struct cluster *cluster)
 int produce_issue(struct cluster *cluster, uint64_t *value)
 {
 	struct cluster_host *const host = cluster->host;
-	/* A producer that cannot append is no reason to give up the way back. */
+	/* Raising the level prevents a downgrade. That is not worth it for a producer that a full disk refuses. */
 	if (catalog_level(&cluster->machine.logs) < PRODUCERS_LEVEL && room_is_short(cluster))
 		return -ENOSPC;
 	int rc = propose_level(cluster, PRODUCERS_LEVEL, value);
-	/* Any client may ask, and must not use up the room of trims. */
+	/* Any client may ask for an id, so this must not use up the disk space that is reserved for trims. */
 	if (rc == 0)
 		rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc != 0)

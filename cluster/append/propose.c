@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <errno.h>
 
-/* Batches in one entry: each is compared with those that are gathered already. */
+/* The most batches in one entry. It is limited because each batch is compared with all earlier ones in the entry. */
 #define GATHERED_MAX 512u
 
 /* Whether the disks have room for a frame. If not, the leader refuses its batches before they become an entry. */
@@ -14,24 +14,24 @@ static bool has_room(struct cluster *cluster, uint32_t size)
 {
 	if (room_for_records(cluster, size))
 		return !members_full(cluster);
-	/* A chore may free some space for the next attempt, and another voter that has room may lead instead. */
+	/* Background work may free some space for the next attempt, and a voter that has space may lead instead. */
 	disk_retry_chores(cluster);
 	if (!cluster_alone(cluster))
 		members_hand_over(cluster);
 	return false;
 }
 
-/* Looks up a batch in its session. */
+/* Looks up a batch's sequence number in its session, to learn whether it is new or was appended before. */
 static enum machine_answer find(const struct cluster *cluster, const struct batch *batch, struct machine_result *result)
 {
-	/* A session that is older than damaged entries may have records that the machine lacks. */
+	/* If the session began before damaged entries, the state machine may not know all its records. */
 	if (cluster->machine_broken && batch->session <= cluster->broken_entry)
 		return MACHINE_ENDED;
 	return machine_find(&cluster->machine, batch->session, batch->key, batch->sequence,
 	                    log_frame_count(batch->frame), result);
 }
 
-/* Whether the batch is in the log already, and its offsets are being read from there. */
+/* Whether the batch repeats one that is in the log, and must wait while its offsets are read from that entry. */
 static bool awaits_recall(struct cluster *cluster, struct batch *batch)
 {
 	struct machine_result result;
@@ -39,8 +39,8 @@ static bool awaits_recall(struct cluster *cluster, struct batch *batch)
 	       place_recall(cluster, batch, result.entry) == VERDICT_WAIT;
 }
 
-/* Refuses a batch whose session is not in the machine. If the session has ended, the answer waits for the commit of
- * the log's end, which could still be cut. If it was opened past that end, a newer leader may exist: an echo tells. */
+/* Refuses a batch whose session is unknown. If the session has ended, the answer waits until the log's end commits. If
+ * it was opened past that end, a newer leader may exist, so a majority must confirm the term first. */
 static void decide_ended(struct cluster *cluster, struct batch *batch)
 {
 	int status = batch->key == 0 || batch->exposed ? -ETIMEDOUT : -EKEYEXPIRED;
@@ -50,7 +50,7 @@ static void decide_ended(struct cluster *cluster, struct batch *batch)
 		append_settle(cluster, batch, status, cluster->machine.entry, 0);
 }
 
-/* Decides a batch by its session. Returns false if the batch is new. */
+/* Decides a batch that is a repetition, or whose session or sequence number is invalid. False if the batch is new. */
 static bool decide_known(struct cluster *cluster, struct batch *batch)
 {
 	struct machine_result result;
@@ -58,7 +58,7 @@ static bool decide_known(struct cluster *cluster, struct batch *batch)
 	case MACHINE_NEW:
 		return false;
 	case MACHINE_KNOWN:
-		/* Later leaders may have that entry, too. */
+		/* Later leaders may have that entry, too, so the batch can no longer be reported as refused. */
 		batch->exposed = true;
 		append_settle(cluster, batch, place_recall(cluster, batch, result.entry) == 0 ? 0 : -ETIMEDOUT,
 		              result.entry, result.offset);
@@ -101,12 +101,12 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	log_tail(cluster->log, &tail);
 	if (batch->session != 0 && !MUTANT(RETRY_IS_NEW) && decide_known(cluster, batch))
 		return true;
-	/* An offset that damage hides must not be given again. */
+	/* If damage hides where the logs end, refuse appends, so that no offset is given out twice. */
 	if (catalog_active(&cluster->machine.logs) ? cluster->machine.logs.lost : !place_is_plain(batch)) {
 		append_settle(cluster, batch, batch->exposed || batch->origin != 0 ? -ETIMEDOUT : -EUCLEAN, 0, 0);
 		return true;
 	}
-	/* A newer leader may have the batch in its log, or know of its lock. */
+	/* Confirm the term before refusing: a newer leader may have the batch in its log, or know of its lock. */
 	if (locking_judge(cluster, batch) != 0) {
 		append_doubt(cluster, batch, -ENOLCK, tail.entry, 0);
 		return true;
@@ -121,7 +121,7 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
 	}
 	if (batch->expected == SERVICE_ANYWHERE || batch->expected == next_offset)
 		return false;
-	/* A record at that offset must commit first. An offset past the end may exist in a newer leader's log. */
+	/* Refuse a used offset only once its record is committed. One past the end may exist at a newer leader. */
 	if (batch->expected < next_offset)
 		append_settle(cluster, batch, -EEXIST, tail.entry, 0);
 	else if (batch->expected == SERVICE_NOWHERE && !has_room(cluster, log_frame_size(batch->frame)))
@@ -135,20 +135,20 @@ static bool decide(struct cluster *cluster, struct batch *batch, uint64_t next_o
  *
  * - Only a single batch may exceed the limits of `fits`.
  * - Without runs, all records are for the default log.
- * - The frame has exactly the batches' records. It has their runs if it is `viewed`, and all their session rows if
+ * - The frame has exactly the batches' records. It has their runs if `viewed` is set, and all their session rows if
  *   any batch has a session or producers.
  * - A batch with an expected offset gets that offset, unless its condition is on keys or its log was removed.
  *
  * `add_batch` asserts the first two, and `assert_frame` the others before Raft gets the frame. */
 struct gathering {
 	size_t data_size, frame_size;
-	uint32_t count; /* records */
+	uint32_t count; /* the number of records */
 	uint32_t batch_count, run_count, row_count;
-	bool viewed; /* the frame gets runs */
-	bool removes; /* they only remove keys, which a full disk still allows */
+	bool viewed;  /* the cluster has a catalog of logs, so the frame lists its runs */
+	bool removes; /* the batches only delete keys, which a full disk still allows */
 };
 
-/* The session rows that a batch takes in a frame that has any. */
+/* The number of session rows that a batch adds to a frame, if the frame has such rows at all. */
 static uint32_t rows_of(const struct batch *batch)
 {
 	return batch->produced ? batch->run_count : 1;
@@ -165,8 +165,8 @@ static bool fits(const struct gathering *gathering, const struct batch *batch)
 	       gathering->frame_size + log_frame_size(batch->frame) <= LOG_FRAME_SIZE_MAX / 2;
 }
 
-/* Whether a batch has to wait for the next frame because of the room on disk. Removals get frames of their own there,
- * one at a time, so that they are not refused with other records. */
+/* Whether a batch has to wait for the next frame because the disk is filling. Deletions of keys then get frames of
+ * their own, one at a time, so that they are not refused together with other records. */
 static bool awaits_room(struct cluster *cluster, const struct gathering *gathering, const struct batch *batch,
                         bool removes)
 {
@@ -188,8 +188,8 @@ static bool overlaps(const struct cluster *cluster, const struct batch *batch)
 	return false;
 }
 
-/* The offset that a batch would get. A batch for a removed log meets any condition, since it is void. So does one
- * whose condition is on keys that nobody has written meanwhile. */
+/* The offset to compare with a batch's expected one: normally the offset that it would get. The condition is met if its
+ * log was removed, or if it is on keys that nobody has written meanwhile. */
 static uint64_t offset_for(struct cluster *cluster, const struct gathering *gathering, const struct batch *batch)
 {
 	const struct catalog_row *row = catalog_row(&cluster->machine.logs, batch->runs[0].log);
@@ -219,7 +219,7 @@ static void add_batch(struct gathering *gathering, const struct batch *batch, bo
 	assert(gathering->data_size <= CLUSTER_BATCH_SIZE && gathering->frame_size <= LOG_FRAME_SIZE_MAX / 2);
 }
 
-/* A batch whose lock may yet be adopted holds up no others. */
+/* The first waiting batch, skipping those whose locks a new leader cannot verify yet, so that they block no others. */
 static struct batch *first_decidable(struct cluster *cluster)
 {
 	struct batch *batch = BATCH_FIRST(cluster, BATCH_WAITING);
@@ -240,11 +240,11 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		}
 		uint64_t next_offset = offset_for(cluster, gathering, batch);
 		uint64_t compared = MUTANT(CONDITION_OF_COMMITTED) ? cluster->applied.next_offset : next_offset;
-		/* Its offset may be taken by a record that is only being gathered: that one must be an entry first. */
+		/* If a record of this frame may have taken the expected offset, propose the frame before refusing. */
 		if (batch->expected < next_offset &&
 		    (batch->by_key ? 1 : next_offset - batch->expected) <= gathering->count)
 			return;
-		/* So must the records that fill its log. */
+		/* If records of this frame may have filled the log to its cap, propose the frame before refusing. */
 		if (gathering->count > 0 && meets_cap(cluster, batch))
 			return;
 		const bool removes = room_is_removal(cluster, batch->frame, batch->runs, batch->run_count);
@@ -252,7 +252,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 		    awaits_recall(cluster, batch) || awaits_room(cluster, gathering, batch, removes))
 			return;
 		bool twin = overlaps(cluster, batch);
-		/* The gathered twin must become an entry first. The session then has its result. */
+		/* A copy of this batch is in the frame. Propose that first; the session then has the result. */
 		if (twin && !MUTANT(TAKEN_TWICE))
 			return;
 		if (twin) {
@@ -271,7 +271,7 @@ static void gather(struct cluster *cluster, struct gathering *gathering)
 	}
 }
 
-/* Makes the frame of the gathered batches. A single batch lends its own frame, if that is still open. */
+/* Makes one frame of the gathered batches. A single batch's own frame is reused, if that is still open. */
 static int join_frames(const struct batch *first, bool viewed, struct log_frame **frame)
 {
 	int rc = 0;
@@ -331,7 +331,7 @@ static void refuse_gathered(struct cluster *cluster, int status)
 		append_settle(cluster, BATCH_FIRST(cluster, BATCH_GATHERED), status, 0, 0);
 }
 
-/* Records that a full disk refuses must not use up the room of trims with their flags. */
+/* Proposes the flags has_due for the gathered batches, unless a full disk refuses them: that would waste reserve. */
 static int propose_flags(struct cluster *cluster, const struct gathering *gathering)
 {
 	if (has_room(cluster, (uint32_t)gathering->frame_size))
@@ -344,12 +344,12 @@ static int propose_flags(struct cluster *cluster, const struct gathering *gather
 static int propose(struct cluster *cluster, const struct gathering *gathering)
 {
 	struct log_frame *frame = NULL;
-	/* This comes first, because joining changes the frame of a single batch. */
+	/* Check this first, because join_frames changes the frame of a single batch. */
 	if (due_lacks_flag(cluster))
 		return propose_flags(cluster, gathering);
 	int rc = join_frames(BATCH_FIRST(cluster, BATCH_GATHERED), gathering->viewed, &frame);
 	if (rc == -ENOBUFS) {
-		/* The sender left no room for the row of its session. */
+		/* The sender has made the frame so large that its session's row does not fit. */
 		refuse_gathered(cluster, -EMSGSIZE);
 		rc = 0;
 	} else if (rc == 0 && !has_room(cluster, log_frame_size(frame)) &&
@@ -402,7 +402,7 @@ void append_accepted(struct cluster *cluster, const struct log_tail *after)
 	if (trace_on())
 		spans_propose(cluster, after->entry, now_ns);
 	for (struct batch *batch; (batch = BATCH_FIRST(cluster, BATCH_GATHERED)) != NULL;) {
-		/* It may have had another answer, which rested on an entry that was cut since. */
+		/* Reset the status: an earlier answer may have depended on an entry that was truncated since. */
 		batch->status = 0;
 		batch->entry = after->entry;
 		batch->first_offset = catalog_active(&cluster->machine.logs) ? place_outcome(batch, 0) : offset;

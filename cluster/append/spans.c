@@ -71,7 +71,7 @@ static void add_part(const struct trace_context *under, const char *name, uint64
 		.scope = trace_under(under, begun_ns), .ended_ns = ended_ns, .kind = TRACE_INTERNAL, .name = name});
 }
 
-/* What an append has waited for, under its span here. */
+/* Adds child spans under `under` for the stages of an append: queue, disk, and forward or commit. */
 static void add_parts(const struct batch *batch, const struct trace_context *under, uint64_t begun_ns,
                       struct round *round, int status, uint64_t now_ns)
 {
@@ -97,7 +97,7 @@ static void add_parts(const struct batch *batch, const struct trace_context *und
 	round->link_count++;
 }
 
-/* What this member, the leader, did for a batch of another one. */
+/* As leader: adds an "append" span, with its stages, for each traced append of a forwarded batch. */
 static void answer_origin(const struct cluster *cluster, const struct batch *batch, struct round *round, int status,
                           uint64_t now_ns)
 {
@@ -135,7 +135,7 @@ void spans_end_round(struct cluster *cluster, uint64_t entry, uint64_t now_ns)
 	struct round *const round = find_round(cluster, entry);
 	if (round == NULL || round->ended)
 		return;
-	round->ended = true; /* it stays for the members that have not got it yet */
+	round->ended = true; /* the slot stays, for the spans of members that lack the entry yet */
 	if (round->written_ns != 0)
 		add_part(&round->scope.context, "disk", round->scope.begun_ns, round->written_ns);
 	trace_add(&(struct trace_span){.scope = round->scope,

@@ -40,7 +40,7 @@ static void count(struct estimate *estimate, const struct service_record *record
 	struct catalog_estimate *const result = &estimate->result;
 	const uint64_t size = record->size + record->newline, before = estimate->freed;
 	const uint64_t overhead = goal->on_disk ? record->attributes.size + PLAN_RECORD_WEIGHT : 0;
-	/* The count begins with all kept bytes, since no read shows the copies that a trim has ended. */
+	/* `freed` starts with all kept bytes, since reads hide trimmed copies. So subtract each copy that stays. */
 	if (record->offset < estimate->log.first_offset) {
 		estimate->freed = replaced ? before + overhead : before - MIN(before, size);
 		return;
@@ -90,7 +90,7 @@ static void take_range(struct cluster *cluster, int status)
 		estimate->incomplete = true;
 		estimate->state = ESTIMATE_COUNTING;
 		estimate->offset = estimate->end;
-		estimate->result.next_offset = 0; /* so that it is made again, for after the repair */
+		estimate->result.next_offset = 0; /* so that the estimate is repeated after the repair */
 	} else if (status != 0) {
 		estimate_finish(cluster);
 	}
@@ -135,7 +135,7 @@ void estimate_turn(struct cluster *cluster)
 		estimate->offset = service_log_start(log);
 		estimate->end = estimate->state == ESTIMATE_COUNTING ? log->next_offset : log->first_offset;
 	} else {
-		/* If in doubt, a pass that harms no reader is worth a try. It also reports damage. */
+		/* If the estimate is incomplete, try a compaction that overtakes no reader. It reports damage. */
 		if (estimate->incomplete)
 			estimate->result.useful = MIN(estimate->result.useful, log->first_offset + 1);
 		plan_take_estimate(cluster, log->id, &estimate->result, estimate->begun_ms);

@@ -5,18 +5,18 @@
 #include <errno.h>
 
 struct find {
-	struct index_wait wait; /* first: its callback casts it back */
+	struct index_wait wait; /* must be first: its callback casts it to struct find */
 	LIST_ENTRY(find) link;
 	struct cluster *cluster;
 	struct service_read *asked;
 	struct service_command end;
 	struct service_read value;
-	uint64_t copy; /* for gaps_read */
+	uint64_t copy; /* a hint for gaps_read: the value's offset in the hidden log of kept records */
 	struct buffer listing;
 };
 
-/* Each step returns SERVICE_PENDING, SERVICE_DONE with the status in the caller's read, or AGAIN to ask the index
- * anew. */
+/* Each step of a read by key returns SERVICE_PENDING, SERVICE_DONE with the status in the caller's read, or AGAIN to
+ * query the index once more. */
 enum { AGAIN = SERVICE_DONE + 1 };
 
 static int answer(const struct find *find, int status)
@@ -44,7 +44,7 @@ static int take_value(struct find *find, int status)
 	asked->data = NULL;
 	if (status != 0 && status != -ESTALE)
 		return answer(find, status);
-	/* A pass has dropped the record for a newer one, or a trim has. The index has yet to take that in. */
+	/* Compaction or a trim has dropped the record that the index names. If the index is behind, ask it again. */
 	served_log(find->cluster, asked->log, &log);
 	return log.next_offset > asked->as_of || service_log_start(&log) > value->offset ? AGAIN : answer(find, -EIO);
 }
@@ -141,7 +141,7 @@ static void resume(struct find *find, int step)
 		find->asked->cb(find->asked, find->asked->arg);
 }
 
-/* ---- The leader's word ---- */
+/* ---- Learning the log's end from the leader ---- */
 
 static void end_found(struct service_command *command, void *arg)
 {
@@ -149,7 +149,7 @@ static void end_found(struct service_command *command, void *arg)
 	resume(arg, status == 0 ? AGAIN : answer(arg, status));
 }
 
-/* A refresh is cheap, but gives up early. A command waits for a leader as long as an append does. */
+/* If the cheap refresh gave up before the leader confirmed the log's end, asks with a command, which waits longer. */
 static int take_refresh(struct find *find)
 {
 	if (find->asked->refresh.freshness == SERVICE_CONFIRMED || MUTANT(KEY_READ_UNCONFIRMED))

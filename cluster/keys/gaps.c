@@ -1,8 +1,8 @@
 /* Reads that include kept records.
  *
  * A read looks for the first copy at or above its offset or time: by bisection in the companion's new part, then in its
- * old part, and else it goes to the log itself (machine/kept.h). It keeps to the state in which it began, and begins
- * again if a pass has trimmed what it wanted to read. That can also happen to a log that had no companion at first.
+ * old part, and else it goes to the log itself (machine/kept.h). It uses the bounds from its start, and begins again if
+ * a pass has trimmed the records that it wanted. That can also happen to a log that had no companion at first.
  *
  * An index knows where the copy is, and its guess is tried first. */
 #include "cluster/state.h"
@@ -10,22 +10,22 @@
 #include <errno.h>
 #include <sys/param.h>
 
-/* The two logs as of the applied entries. All zeros without a companion. */
+/* The applied offsets of a compacted log and of its hidden log of kept records. All zeros if it has no hidden log. */
 struct bounds {
-	uint64_t first, turn, next; /* of the companion */
-	uint64_t start, log_first;  /* of the log */
+	uint64_t first, turn, next; /* the hidden log's first offset, where the last pass's copies begin, its end */
+	uint64_t start, log_first;  /* the log's first offset with and without the kept records */
 };
 
 struct gaps_read {
 	LIST_ENTRY(gaps_read) link;
 	struct cluster *cluster;
 	struct service_read *asked, probe;
-	uint64_t *copy; /* of gaps_read, or NULL */
+	uint64_t *copy; /* the caller's hint, which the answer updates (see gaps_read); or NULL */
 	uint32_t companion;
 	struct bounds bounds;
 	enum { GUESSING, IN_NEW_PART, IN_OLD_PART, FETCHING_COPIES, IN_LOG, ANSWERED } stage;
-	uint64_t low, high, end; /* the copy lies from low to high, and does not exist if that is the part's end */
-	uint64_t found;          /* the original offset of the copy at high */
+	uint64_t low, high, end; /* the bisection's range; it finds no copy if `high` stays at `end` */
+	uint64_t found;          /* the original offset of the copy at `high` */
 };
 
 static void find_bounds(struct gaps_read *read, struct bounds *bounds)
@@ -61,14 +61,14 @@ static void begin(struct gaps_read *read)
 	read->stage = (seeks ? bounds->start : asked->offset) < bounds->log_first ? IN_NEW_PART : IN_LOG;
 	read->low = bounds->turn;
 	read->high = read->end = bounds->next;
-	/* A table that lacks entries may lack copies. */
+	/* If damage has cost the catalog some entries, kept records may be missing from it. */
 	if (read->stage == IN_NEW_PART && read->cluster->logs.served.lost)
 		answer(read, -EIO);
 	else if (!seeks && asked->offset < bounds->start)
 		answer(read, -ESTALE);
 }
 
-/* Only a read that has just begun, and would have to search, takes a guess. */
+/* Makes a new read try the hinted offset of the copy first, if it would have to search and the hint is in range. */
 static void guess(struct gaps_read *read, uint64_t copy)
 {
 	const struct bounds *const bounds = &read->bounds;
@@ -79,7 +79,7 @@ static void guess(struct gaps_read *read, uint64_t copy)
 	read->end = copy < bounds->turn ? bounds->turn : bounds->next;
 }
 
-/* The bisection of a part has ended. */
+/* Chooses the next stage after a bisection: search the older copies, read the log itself, or use the copy found. */
 static void conclude(struct gaps_read *read)
 {
 	if (read->high == read->end && read->stage == IN_NEW_PART && !MUTANT(OLD_PART_NOT_READ)) {
@@ -96,7 +96,7 @@ static void conclude(struct gaps_read *read)
 	}
 }
 
-/* Turns a range of copies into one of the originals, in place: each record only shrinks. */
+/* Gives a range of copies their original offsets, times and attributes. It works in place, as records only shrink. */
 static int restore_originals(const struct gaps_read *read, struct service_read *range)
 {
 	struct service_record record;
@@ -116,7 +116,7 @@ static int restore_originals(const struct gaps_read *read, struct service_read *
 	return size > 0 ? 0 : -EIO;
 }
 
-/* The caller's read takes the place of the probe, with its memory. */
+/* Answers the caller's read with the result of `probe`, and hands over its memory. */
 static void pass_on(struct gaps_read *read)
 {
 	struct service_read *const asked = read->asked, *const probe = &read->probe;
@@ -132,7 +132,7 @@ static void pass_on(struct gaps_read *read)
 	answer(read, 0);
 }
 
-/* After any failure the search decides: a wrong guess may have hit damage that does not concern this read. */
+/* Uses the hinted copy if it is the right one. After any error it searches: the hint may have hit unrelated damage. */
 static void take_guess(struct gaps_read *read, int status)
 {
 	struct service_record record;
@@ -166,8 +166,8 @@ static uint64_t first_offset_now(const struct gaps_read *read)
 	return served_log(read->cluster, read->asked->log, &log) ? log.first_offset : 0;
 }
 
-/* Whether a pass may have kept records that are trimmed here. A member that is full or far behind trims ahead of its
- * entries, even of those that make the catalog and the companion. */
+/* Whether compaction may have kept some of the records that are trimmed here. A member that is full or far behind trims
+ * before it applies the entries, even those that create the catalog and the hidden log of kept records. */
 static bool may_have_kept(const struct gaps_read *read)
 {
 	const struct cluster *const cluster = read->cluster;
@@ -177,7 +177,7 @@ static bool may_have_kept(const struct gaps_read *read)
 	return row->companion != 0 || row->log.first_offset > row->trimmed_offset;
 }
 
-/* A seek in the log passes over what is trimmed meanwhile, but a pass may have kept some of that. */
+/* Whether the log was compacted during a seek by time, which then skipped records that may still exist as copies. */
 static bool was_overtaken(const struct gaps_read *read)
 {
 	const uint64_t first = first_offset_now(read);
@@ -207,7 +207,7 @@ static void take(struct gaps_read *read, int status)
 	if (status == -ESTALE && memcmp(&now, &read->bounds, sizeof now) != 0)
 		begin(read);
 	else if (status == -ESTALE && may_have_kept(read))
-		answer(read, -EHOSTUNREACH); /* this member lacks the newer copies */
+		answer(read, -EHOSTUNREACH); /* this member does not have the newer copies yet */
 	else if (status != 0)
 		answer(read, status);
 }
@@ -232,7 +232,7 @@ static int ask(struct gaps_read *read)
 	return reads_own(read->cluster, probe, probed, read);
 }
 
-/* DONE, and then it is freed, or PENDING. */
+/* Runs a read until it has to wait (SERVICE_PENDING), or is answered. In that case frees it and gives SERVICE_DONE. */
 static int go_on(struct gaps_read *read)
 {
 	while (read->stage != ANSWERED) {

@@ -8,11 +8,11 @@
 
 #ifndef CLOG_SIMULATED
 #define READ_SIZE KEYS_READ_SIZE
-#else /* In a simulation (mutant.h) an index takes many turns, too. */
+#else /* In the simulator (mutant.h), even a small index should take many turns to build. */
 #define READ_SIZE 1024U
 #endif
 
-/* Why a log has no index, or 0. */
+/* Returns 0 if this member can have an index of the log's keys, or else the error for reads by key. */
 static int obstacle(const struct cluster *cluster, uint32_t id)
 {
 	const struct catalog_row *const row = catalog_shown(&cluster->logs.served, id);
@@ -69,7 +69,7 @@ static const uint32_t moves[INDEX_STATES] = {
 	[INDEX_EVICTED] = STATE(INDEX_FOLLOWING),
 };
 
-/* Asserts nothing about the offsets of records, since those of kept ones come from the disk. */
+/* Asserts nothing about the offsets of records, since those of compacted records come from the disk. */
 static void assert_invariants(const struct index *index)
 {
 	const enum index_state state = index->state;
@@ -104,7 +104,7 @@ static void assert_totals(const struct indexes *indexes)
 	assert(indexes->count == count && indexes->size == size);
 }
 
-/* Takes a table out of the totals before it changes, or puts it back. */
+/* Subtracts an index's table from the totals of all indexes before a change, or with `counts` adds it back. */
 static void count_table(const struct index *index, bool counts)
 {
 	struct indexes *const indexes = &index->cluster->keys.indexes;
@@ -131,7 +131,7 @@ static bool is_over_limit(const struct indexes *indexes)
 	return indexes->count > SERVICE_KEYS_MAX || indexes->size > SERVICE_KEYS_SIZE_MAX;
 }
 
-/* Empties other indexes until the limits hold. These then stand still, until their next use. */
+/* Evicts the least recently used other indexes until the memory limits hold. False if no more can be evicted. */
 static bool make_room(const struct index *needy)
 {
 	struct cluster *const cluster = needy->cluster;
@@ -151,7 +151,7 @@ static bool make_room(const struct index *needy)
 
 /* ---- Following the log ---- */
 
-/* Takes in what trims and passes have done to the log. */
+/* Updates the index for the log's trims and compactions. If a tombstone was dropped unread, the index starts over. */
 static void follow_trims(struct index *index)
 {
 	const struct kept *const kept = kept_of(index);
@@ -161,7 +161,7 @@ static void follow_trims(struct index *index)
 		count_table(index, false);
 		table_remove_below(&index->table, kept->start);
 		count_table(index, true);
-		/* A key that has just gone may have got a new value before that trim. */
+		/* A key that was just removed may have a newer value, so the index must reach the log's end first. */
 		index->right_offset = row_of(index)->log.next_offset;
 	}
 	index->forgotten = kept->forgotten;
@@ -199,7 +199,7 @@ static int take_range(struct index *index)
 	const void *data;
 	int rc = 0;
 	const uint64_t end = MUTANT(INDEX_TRUSTS_GAPS) ? 0 : row_of(index)->log.next_offset;
-	/* A range can end within a batch, and half of a batch must not show. The log's end is that of a batch. */
+	/* A read can end inside a batch, but half a batch must not be visible. The log's end is between batches. */
 	if (index->offset >= index->right_offset)
 		index->right_offset = end;
 	count_table(index, false);
@@ -220,7 +220,7 @@ static int take_range(struct index *index)
 	return rc;
 }
 
-/* Evicts other indexes, or else this one, if it has grown past the limits. */
+/* If the indexes exceed their memory limits, evicts other indexes, or failing that this one. */
 static void keep_limits(struct index *index)
 {
 	if (is_narrow(index) || make_room(index))
@@ -236,7 +236,7 @@ static void take(struct index *index, int status)
 	const bool usable = obstacle(index->cluster, index->log) == 0;
 	if (usable)
 		follow_trims(index);
-	/* A trim or a pass may have moved the index since the read began. */
+	/* Discard the result if a trim or a compaction has moved the index's offset since the read began. */
 	if (!usable || index->offset != index->read.offset) {
 		move(index, INDEX_FOLLOWING, 0);
 	} else {
@@ -294,7 +294,7 @@ static void take_copies(struct index *index, int status)
 		note_copy(index, &copy);
 		index->located = MAX(index->located, copy.offset + 1);
 	}
-	/* It does not try again. Reads of the keys that it has missed search for their copies, until the next pass. */
+	/* After an error, skip these copies. Reads of their keys then have to search, until the next compaction. */
 	if (status != 0 && obstacle(index->cluster, index->log) == 0) {
 		const struct service_log *const copies = &companion_of(index)->log;
 		index->located = index->read.offset < copies->first_offset ? copies->first_offset : copies->next_offset;
@@ -333,7 +333,7 @@ uint64_t index_copy(const struct index *index, const struct table_row *row)
 
 /* ---- Users ---- */
 
-/* Reads one range of the log, and one of the companion once the log has no more. */
+/* Reads the next range of the log into the index. At the log's end, reads on to learn where the kept copies are. */
 static void advance(struct index *index)
 {
 	follow_trims(index);
@@ -371,7 +371,7 @@ static struct index *find(const struct cluster *cluster, uint32_t log, bool narr
 	return index;
 }
 
-/* Finds or makes an index that has the key, and puts it first. */
+/* Finds or creates an index of the log that covers the key, and marks it as the most recently used. */
 static struct index *use(struct cluster *cluster, uint32_t log, struct service_bytes key)
 {
 	struct index *index = find(cluster, log, true);
@@ -405,14 +405,14 @@ const struct index *index_await(struct cluster *cluster, uint32_t log, struct in
 		*status = *status != 0 ? *status : -ENOMEM;
 		return NULL;
 	}
-	/* If it has stood still for that long, any tombstone below `forgotten` may have gone. */
+	/* If the index has been stopped for that long, compaction may have dropped any tombstone: force a recheck. */
 	if (index->status != 0 && index->used_ms - index->moved_ms > PASS_TOMBSTONE_S * UINT64_C(1000) / 2)
 		index->forgotten = 0;
 	const bool still_refused = index->status == -ENOBUFS && index->used_ms < index->refused_ms + INDEX_HOLD_MS &&
 	                           index->refused_first == row_of(index)->log.first_offset;
 	if (index->status != 0 && !still_refused)
 		move(index, INDEX_FOLLOWING, 0);
-	/* While others wait, the turns do the work. */
+	/* Read at once, unless other callers are waiting: index_turn then does the reading. */
 	if (TAILQ_EMPTY(&index->waits))
 		advance(index);
 	else
@@ -427,7 +427,7 @@ const struct index *index_await(struct cluster *cluster, uint32_t log, struct in
 	return NULL;
 }
 
-/* A callback may wait again, at the end of the list. */
+/* Calls back the waiters whose offset the index has reached, or all after an error. A callback may wait again. */
 static void answer(struct index *index)
 {
 	for (struct index_wait *wait; (wait = TAILQ_FIRST(&index->waits)) != NULL;) {
@@ -460,9 +460,9 @@ void index_turn(struct cluster *cluster)
 	if (!indexes->due)
 		return;
 	indexes->due = false;
-	/* A callback may move an index to the front, and then asks for another turn if that one has work. */
+	/* A callback may move an index to the list's front. It then asks for another turn if that one has work. */
 	for (struct index *index = LIST_FIRST(&indexes->all), *next; index != NULL; index = next) {
-		answer(index); /* before it goes into the next batch */
+		answer(index); /* before the index reads into the next batch, and is inconsistent again */
 		if (obstacle(cluster, index->log) == 0)
 			advance(index);
 		answer(index);

@@ -1,13 +1,13 @@
 /* A member's index of a compacted log: each key's last offset, time and size.
  *
  * It is built at the first read by key, from the kept records and the log, a little in each turn of the event loop.
- * From then on it follows the log. It is only in memory, and goes when another log needs the room.
+ * From then on it follows the log. It is only in memory, and is evicted when another log needs the memory.
  *
  * It answers only between two entries, so that a batch or a rename shows whole.
  *
  * A pass may drop a record ahead of an index, because a later one replaces it. So an index that has read across a gap
- * is right only once it has reached what was the log's end then. If a tombstone has gone ahead of it, it begins
- * again.
+ * is right only once it has reached what was the log's end then. If a pass has dropped a tombstone that it had not
+ * read, it begins again.
  *
  * Each row also notes where the copy of its record is, so that a read of a kept value needs no search. Every pass moves
  * the copies, so an index that has reached the log's end goes on to read the companion's new records. No answer waits
@@ -25,77 +25,77 @@
 struct cluster;
 struct index;
 
-/* For so long after its last use an index does not give way to another, and one that did not fit is not built again
- * unless its log's beginning moves. */
+/* An index of keys is not evicted for another within this time of its last use. One that was too large is not rebuilt
+ * within this time either, unless its log's first offset moves. */
 #define INDEX_HOLD_MS 60000U
 
-/* In its owner's memory. */
+/* A request to be called back when a log's index of keys has caught up. The caller owns its memory. */
 struct index_wait {
-	uint64_t offset;          /* the index must have all records below it */
-	struct service_bytes key; /* the only one that is needed; NULL: all */
-	/* Is called once: with an index that is valid during the call, or with an error. */
+	uint64_t offset;          /* the index must include all records below this offset */
+	struct service_bytes key; /* the only key that the caller needs; data NULL: all keys */
+	/* Called once: with an index that is valid during the call, or with NULL and an error. */
 	void (*cb)(struct index_wait *wait, const struct index *index, int status);
 	TAILQ_ENTRY(index_wait) link;
 };
 
 enum index_state {
-	INDEX_FOLLOWING, /* It reads on whenever the log has more. */
-	INDEX_READING,   /* A read is under way. */
-	INDEX_LOCATING,  /* A read of the companion is under way. */
+	INDEX_FOLLOWING, /* No read is pending; the index reads on whenever the log has more. */
+	INDEX_READING,   /* A read of the log is pending. */
+	INDEX_LOCATING,  /* A read of the hidden log of compacted records is pending. */
 	INDEX_FAILED,    /* A read or an allocation has failed. It keeps its table, and goes on at its next use. */
-	INDEX_EVICTED,   /* It was emptied to keep the limits. A later use builds it again. */
+	INDEX_EVICTED,   /* It was emptied to stay within the memory limits. A later use rebuilds it. */
 	INDEX_STATES
 };
 
-/* Invariants, which index.c asserts at each move:
+/* An in-memory index of a compacted log's keys. index.c asserts these invariants at each change of state:
  *
  * - It has a status exactly if it is FAILED or EVICTED.
- * - It makes one read at a time, at `offset` or `located`, and only after it has taken in the log's trims.
- * - An eviction leaves no key, and sets `offset` back to 0. It hits no index that waits for a read.
- * - A narrow index has no more keys than it was given, and is never evicted. No other index is `replaced`.
+ * - It makes one read at a time, at `offset` or `located`, and only after it has applied the log's trims.
+ * - An eviction leaves no key, and sets `offset` back to 0. An index with a pending read is never evicted.
+ * - A narrow index, which covers only the keys in `only`, is never evicted. No other index is `replaced`.
  *
  * And after each turn: the totals in struct indexes are the sums over the indexes that are not narrow. */
 struct index {
 	struct table table;
-	uint64_t offset; /* of the next record to take in */
-	/* Private. */
+	uint64_t offset; /* the next record of the log to add to the index */
+	/* Private to index.c. */
 	struct cluster *cluster;
 	uint32_t log;
-	struct table only;         /* the keys of a narrow one; else empty */
-	bool replaced;             /* by a newer narrow one */
-	uint64_t right_offset;     /* from which on it is right again */
-	uint64_t start, forgotten; /* as it has last seen them (machine/kept.h) */
-	uint64_t located;          /* in the companion: it has noted the copies below */
+	struct table only;         /* if not empty, the index is *narrow*: it covers only these keys */
+	bool replaced;             /* a newer narrow index has replaced this one */
+	uint64_t right_offset;     /* the index is consistent only once `offset` has reached this */
+	uint64_t start, forgotten; /* the values of struct kept (machine/kept.h) that it last applied */
+	uint64_t located;          /* the next offset to read in the hidden log of compacted records */
 	struct service_read read;
-	uint64_t copy; /* for gaps_read */
+	uint64_t copy; /* the offset of the next record's copy in that hidden log, or GAPS_NO_COPY */
 	enum index_state state;
-	int status; /* why it has stopped; 0: it follows the log */
+	int status; /* the error that has stopped the index; 0: it follows the log */
 	uint64_t used_ms, moved_ms;
-	uint64_t refused_ms, refused_first; /* with -ENOBUFS: the time, and the log's first offset */
+	uint64_t refused_ms, refused_first; /* when it proved too large; the log's first offset then */
 	TAILQ_HEAD(, index_wait) waits;
 	LIST_ENTRY(index) link;
 };
 
-/* All zeros at first. */
+/* This member's indexes of keys. All zeros at first. */
 struct indexes {
 	LIST_HEAD(, index) all; /* the most recently used first */
-	size_t count, size;     /* of all tables */
-	bool due;               /* one of them has work for the next turn */
+	size_t count, size;     /* the keys and bytes of all indexes, except narrow ones */
+	bool due;               /* some index has work for the next turn of the event loop */
 };
 
-/* Asks for a log's index. Returns it if it has reached the wait's offset. Otherwise it returns NULL and sets *status:
- * to an error of service/read.h, or to SERVICE_PENDING, and then the callback follows. */
+/* Returns a log's index of keys if it has reached wait->offset. Otherwise returns NULL, and sets *status to an error of
+ * service/read.h, or to SERVICE_PENDING, in which case wait->cb is called later. */
 const struct index *index_await(struct cluster *cluster, uint32_t log, struct index_wait *wait, int *status);
-/* Where the copy of a row's record probably is, for gaps_read. */
+/* The likely offset of a key's record in the hidden log of compacted records: a hint for gaps_read. */
 uint64_t index_copy(const struct index *index, const struct table_row *row);
-/* Makes a narrow index for these keys, at least one, and takes the table over unless it fails. It lasts until the log's
- * next one, or for INDEX_HOLD_MS after its last use. -ENOMEM. */
+/* Creates an index of only these keys (at least one), and takes over the table. It lasts until the log's next such
+ * index, or for INDEX_HOLD_MS after its last use. After -ENOMEM the caller still owns the table. */
 int index_narrow(struct cluster *cluster, uint32_t log, const struct table *keys);
-/* Has the indexes follow their logs, and drops those of logs that are gone or no longer compacted. */
+/* The periodic check: schedules a turn in which the indexes catch up with their logs, and needless ones are freed. */
 void index_look(struct cluster *cluster);
-/* Does the work of one turn. */
+/* Lets each index of keys read a little more, and answers its waiters. Call it in each turn of the event loop. */
 void index_turn(struct cluster *cluster);
-/* Ends all waits with -ESHUTDOWN. */
+/* Answers all callers that wait for an index with -ESHUTDOWN. */
 void index_stop(struct cluster *cluster);
 void index_finish(struct cluster *cluster);
 

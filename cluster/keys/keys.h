@@ -1,9 +1,9 @@
 /* Compacted logs, and their keys (service/keys.h). machine/kept.h has the replicated state; all else is in memory.
  *
  *   plan.c      the leader decides when a log needs a pass, and how far (plan.h)
- *   estimate.c  it finds out how much room a pass would make (estimate.h)
- *   pass.c      it makes one (pass.h); sieve.c chooses the records that stay
- *   turns.c     it pauses a long pass, so that other logs get their turn
+ *   estimate.c  estimates how much space a pass would free (estimate.h)
+ *   pass.c      runs a pass (pass.h); sieve.c chooses the records that stay
+ *   turns.c     pauses a long pass, so that other logs get their turn
  *   newest.c    finds the newest record of each key, for a pass (newest.h)
  *   gaps.c      reads that include kept records, whose offsets have gaps
  *   index.c     each member's index of a log's keys (index.h)
@@ -21,19 +21,19 @@ struct keys {
 	struct plans plans;
 	struct estimate estimate;
 	struct pass pass;
-	struct pass *paused; /* a list */
+	struct pass *paused; /* a list of compaction passes that have paused for other logs */
 	struct indexes indexes;
-	LIST_HEAD(, gaps_read) gaps_reads; /* under way */
-	LIST_HEAD(, find) finds;           /* likewise */
+	LIST_HEAD(, gaps_read) gaps_reads; /* the pending reads of compacted logs by offset or time */
+	LIST_HEAD(, find) finds;           /* the pending reads by key */
 };
 
-/* Bytes that a pass or an index reads in one turn of the event loop. */
+/* Bytes that a compaction pass or an index of keys reads in one turn of the event loop. */
 #define KEYS_READ_SIZE (128U << 10)
 
-/* Whether keys_look has anything to watch. */
+/* Whether the periodic check keys_look has to run. */
 bool keys_busy(const struct cluster *cluster);
 
-/* The periodic work: plans passes, and updates the indexes. */
+/* The periodic check: plans compaction passes, and updates the indexes of keys. */
 static inline void keys_look(struct cluster *cluster)
 {
 	plan_look(cluster);
@@ -41,7 +41,7 @@ static inline void keys_look(struct cluster *cluster)
 	index_look(cluster);
 }
 
-/* Does the work of one turn of the event loop. */
+/* Does one short step of indexing, estimating and compacting. Call it in each turn of the event loop. */
 static inline void keys_turn(struct cluster *cluster)
 {
 	index_turn(cluster);
@@ -51,23 +51,23 @@ static inline void keys_turn(struct cluster *cluster)
 
 /* ---- gaps.c ---- */
 
-/* A RANGE or SEEK with `kept`, of a log that has a companion. As service_read. */
+/* A SERVICE_RANGE or SERVICE_SEEK that includes the records that compaction has kept. Returns as service_read. */
 int gaps_op(struct cluster *cluster, struct service_read *asked);
 #define GAPS_NO_COPY UINT64_MAX
-/* The same for the member's own reads. *copy is a guess, or GAPS_NO_COPY: the offset in the companion of the record
- * that is asked for. A right guess saves the search. With the answer it is the offset of the first record's copy, which
- * those of the others follow, or GAPS_NO_COPY if they came from the log itself. It is borrowed until then. */
+/* As gaps_op, with a callback and a hint. *copy is the likely offset of the wanted record in the hidden log of kept
+ * records, or GAPS_NO_COPY; a right hint saves a search. It must stay valid until the answer, which sets it to the
+ * first record's offset there (the others follow it), or to GAPS_NO_COPY if they came from the log itself. */
 int gaps_read(struct cluster *cluster, struct service_read *asked, uint64_t *copy, service_read_cb cb, void *arg);
 void gaps_finish(struct cluster *cluster);
 
 /* ---- find.c ---- */
 
-/* A read by key, as service_read and service_read_end. */
+/* Begin and end a read by key, as service_read and service_read_end do. */
 int find_op(struct cluster *cluster, struct service_read *asked);
 void find_end(struct service_read *asked);
 void find_finish(struct cluster *cluster);
 
-/* Frees all that struct keys holds. */
+/* Frees the memory of all compaction passes, indexes and pending reads. */
 static inline void keys_finish(struct cluster *cluster)
 {
 	estimate_finish(cluster);

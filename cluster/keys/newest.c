@@ -11,20 +11,20 @@
 #define PRIME 0x7fffffffU
 #ifndef CLOG_SIMULATED
 #define HASH_MASK UINT32_MAX
-#else /* In a simulation (mutant.h) hashes collide all the time. */
+#else /* In the simulator (mutant.h), hashes should collide all the time. */
 #define HASH_MASK 1U
 #endif
 
-/* A slot is 0, or has the hash's top byte and below it 1 + the row's position in units of ROW_ALIGNMENT. */
+/* A slot is 0 if free. Else its top byte is the hash's, and the rest is 1 + the row's position / ROW_ALIGNMENT. */
 #define SLOT_ROW 0xffffffU
 #define ROW_ALIGNMENT 4U
 #define KEY_SIZE_BITS 17
 #define KEY_SIZE_END (1U << KEY_SIZE_BITS)
 #define MARKS_PER_BYTE 4U
 
-/* The key follows it. */
+/* An entry of the table of keys. The key's bytes follow it. */
 struct row {
-	uint64_t number : 64 - KEY_SIZE_BITS; /* of the key's newest record */
+	uint64_t number : 64 - KEY_SIZE_BITS; /* the number of the key's newest record */
 	uint64_t key_size : KEY_SIZE_BITS;
 } __attribute__((packed));
 
@@ -50,7 +50,7 @@ static void add_mark(struct newest *newest, uint64_t number, unsigned mark)
 
 /* ---- The table ---- */
 
-/* The key as a polynomial modulo a prime, at the seed. Two keys of n bytes collide for at most n / 3 + 1 seeds. */
+/* Evaluates the key as a polynomial at the seed, modulo a prime. Keys of n bytes collide for at most n/3 + 1 seeds. */
 static uint32_t hash_of(uint32_t seed, struct service_bytes key)
 {
 	const uint8_t *const bytes = key.data;
@@ -61,7 +61,7 @@ static uint32_t hash_of(uint32_t seed, struct service_bytes key)
 		sum = sum * seed + (bytes[i] | second << 8 | third << 16);
 		sum = (sum & PRIME) + (sum >> 31); /* stays below 2^33, since the seed is at most 2^30 */
 	}
-	/* Keys that count up must not fill neighbouring slots. */
+	/* Mix the bits, so that consecutive keys do not fill neighbouring slots. */
 	sum *= UINT64_C(0x9e3779b97f4a7c15);
 	return (uint32_t)((sum ^ sum >> 32) * UINT64_C(0x9e3779b97f4a7c15) >> 32) & HASH_MASK;
 }
@@ -81,7 +81,7 @@ static bool has_key(const struct row *row, struct service_bytes key)
 	return row->key_size == key.size && memcmp(row + 1, key.data, key.size) == 0;
 }
 
-/* The key's slot, or the free one that it would get. */
+/* Returns the key's slot in the hash table, or the free slot that it would get. */
 static uint32_t *find_slot(const struct newest *newest, struct service_bytes key, uint32_t hash)
 {
 	for (uint32_t at = hash;; at++) {
@@ -91,14 +91,14 @@ static uint32_t *find_slot(const struct newest *newest, struct service_bytes key
 	}
 }
 
-/* Once a key has found no room, no shorter one gets any: a caller may then leave out records. */
+/* Whether a new key fits. After one has not, even shorter keys are refused, so a caller may skip records from there. */
 static bool has_room(const struct newest *newest, struct service_bytes key)
 {
 	return newest->end == UINT64_MAX && newest->key_count < newest->slot_count / 2 &&
 	       row_size(key.size) <= NEWEST_ROWS_SIZE_MAX - newest->rows_size;
 }
 
-/* Returns what its slot must hold. */
+/* Stores a new key, and returns the value for its slot in the hash table. */
 static uint32_t add_row(struct newest *newest, struct service_bytes key, uint32_t hash)
 {
 	const uint32_t slot = (hash & ~SLOT_ROW) | (newest->rows_size / ROW_ALIGNMENT + 1);

@@ -15,7 +15,7 @@ static const uint32_t moves[PASS_STATES] = {
 	[PASS_PROPOSING] = STATE(PASS_COPYING) | STATE(PASS_SCANNING) | STATE(PASS_IDLE),
 };
 
-/* The offset up to which it reads the source in this state. */
+/* The offset at which the pass stops reading its current source, the log or its kept copies, in its current state. */
 static uint64_t source_end(const struct pass *pass)
 {
 	if (pass->state == PASS_STARTING)
@@ -25,7 +25,7 @@ static uint64_t source_end(const struct pass *pass)
 	return pass->state == PASS_SCANNING ? pass->horizon : pass->cut;
 }
 
-/* Asserts nothing about the original offsets in copies, since those come from the disk. */
+/* Asserts nothing about the original offsets in copied records, since those come from the disk. */
 static void assert_invariants(const struct pass *pass)
 {
 	const enum pass_state state = pass->state;
@@ -103,7 +103,7 @@ void pass_begin(struct cluster *cluster, const struct catalog_row *row, uint64_t
 	                                                                                  : 0,
 	                      .slice_ms = cluster_now(cluster) + PASS_SLICE_MS,
 	                      .begun_ms = cluster_now(cluster)};
-	/* The last copy of an interrupted pass tells how far that has come. */
+	/* If an earlier pass was interrupted, read its last copy first, to learn how far it got. */
 	pass->at.source = pass->copies.id;
 	pass->at.offset = pass->turn < pass->copies.next_offset ? pass->copies.next_offset - 1 : pass->turn;
 	move(cluster, PASS_STARTING);
@@ -122,7 +122,7 @@ static const struct catalog_row *companion_of(const struct cluster *cluster)
 	return catalog_known(&cluster->machine.logs, cluster->keys.pass.copies.id);
 }
 
-/* status: 0, an error for the plan, or a verdict if the pass is just given up. */
+/* Ends the running compaction. status: 0, an error to record in the plan, or a positive verdict to just give up. */
 static void end(struct cluster *cluster, int status)
 {
 	const struct pass *const pass = &cluster->keys.pass;
@@ -153,7 +153,7 @@ bool pass_is_intact(const struct cluster *cluster, const struct pass *pass)
 
 /* ---- Reading ---- */
 
-/* On a full disk a step has to fit into an overflow store, which is as large as a pack. */
+/* Whether the step has enough copies. On a full disk it must fit into an overflow store, which has a pack's size. */
 static bool step_is_full(const struct cluster *cluster)
 {
 	const struct pass *const pass = &cluster->keys.pass;
@@ -164,7 +164,7 @@ static bool step_is_full(const struct cluster *cluster)
 static bool has_more_to_read(const struct cluster *cluster)
 {
 	const struct pass *const pass = &cluster->keys.pass;
-	/* If the kept records are distinct, only the log can replace those in the table. */
+	/* A scan reads on past a full table to find newer values, except among kept records whose keys are distinct. */
 	const bool looks_ahead = pass->state != PASS_COPYING && (!pass->distinct || pass->at.source == pass->log.id);
 	return pass->at.offset < source_end(pass) && (looks_ahead || pass->at.number < pass->newest.end) &&
 	       !step_is_full(cluster);
@@ -223,7 +223,7 @@ static void read_done(struct service_read *read, void *arg)
 static void read_range(struct cluster *cluster)
 {
 	struct pass *const pass = &cluster->keys.pass;
-	/* It reads nothing beyond the end, so that damage there does not stop it. */
+	/* Read nothing beyond the source's end, so that damage there does not stop the pass. */
 	const uint64_t size = MIN(KEYS_READ_SIZE, (source_end(pass) - pass->at.offset) * service_range_size(0));
 	pass->read = (struct service_read){
 		.kind = SERVICE_RANGE, .log = pass->at.source, .offset = pass->at.offset, .size = (uint32_t)size};
@@ -274,7 +274,7 @@ int pass_drop_copies(struct cluster *cluster, const struct catalog_row *row)
 	                                          .turn = companion->log.next_offset});
 }
 
-/* Under whole_parts the steps trim the log only where a part begins. A full disk has no room for a part's copies. */
+/* With whole_parts, moves a trim back to a part's start. A filling disk cannot hold a part twice, so it is exempt. */
 static struct pass_place spare_part(const struct cluster *cluster, struct pass_place place)
 {
 	const struct pass *const pass = &cluster->keys.pass;
@@ -286,7 +286,7 @@ static struct pass_place spare_part(const struct cluster *cluster, struct pass_p
 	return (struct pass_place){.offset = pass->log.first_offset, .position = pass->log.stream_begin};
 }
 
-/* Proposes to trim the source to a place, unless that changes nothing. */
+/* Proposes to trim the log that the pass is reading up to `place`, unless that changes nothing. */
 static int trim_source(struct cluster *cluster, struct pass_place place)
 {
 	struct pass *const pass = &cluster->keys.pass;
@@ -319,7 +319,7 @@ static int propose_copies(struct cluster *cluster)
 	const int admitted = propose_must_wait(cluster)
 	                             ? VERDICT_WAIT
 	                             : room_admit_copy(cluster, log_frame_size(pass->frame) + LOG_RUN_SIZE, true);
-	/* The new part must begin before its first copy. On a full disk, the records before that may free the room. */
+	/* Trim first if the start of this pass's copies is not recorded yet, or to free space on a full disk. */
 	const bool turns = pass->turn != companion_of(cluster)->kept.turn;
 	int rc = turns || admitted == -ENOSPC ? trim_source(cluster, pass->first_copy) : 0;
 	if (rc != 0 || admitted != 0)
@@ -333,13 +333,13 @@ static int propose_copies(struct cluster *cluster)
 	return rc == -ENOSPC ? VERDICT_IGNORE : rc;
 }
 
-/* Proposes what the step still lacks. VERDICT_WAIT and -ENOSPC: it can be tried again. */
+/* Proposes the step's remaining entries: expiry, copies and trim. After VERDICT_WAIT or -ENOSPC, call it again. */
 static int propose_step(struct cluster *cluster)
 {
 	struct pass *const pass = &cluster->keys.pass;
 	const struct control expiry = {.type = CONTROL_TRIM_LOG, .log = pass->log.id, .offset = pass->start};
 	const bool expires = pass->start > companion_of(cluster)->kept.start;
-	/* A reader has come meanwhile, or has moved back. */
+	/* Give up if a reader that was created or moved back meanwhile needs these records. */
 	if (pass->at.source == pass->log.id
 	            ? pass->at.offset > MAX(plan_limit(cluster, pass->log.id), pass->log.first_offset)
 	            : expires && pass->start > pass_limit(cluster, pass->log.id))

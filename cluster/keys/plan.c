@@ -5,15 +5,15 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define AGE_PASSES 4U     /* within the time of a retention */
-#define SIZE_SLACK 8U     /* as for a retention of any log */
-#define FILLING_FACTOR 8U /* a pass on a disk that is filling copies so many times its history, at most */
-#define CAP_SHARE 16U     /* overtaking must free this part of the cap, and spares readers that lag by no more */
-#define REST_FACTOR 2U    /* after a try to make room, the next one waits so many times as long as it took */
+#define AGE_PASSES 4U     /* compactions for age within one retention period */
+#define SIZE_SLACK 8U     /* a log may exceed its size limit by one part in this many */
+#define FILLING_FACTOR 8U /* on a filling disk, compact if kept records are at most this times the history */
+#define CAP_SHARE 16U     /* overtaking readers must free cap/16, and spares those that lag by no more */
+#define REST_FACTOR 2U    /* after a try to free space, wait this many times as long as it took */
 #define REST_MS_MIN (PLAN_LOOK_MS / 5)
 #define NS_PER_MS 1000000U
 
-/* What an earlier term has planned may be wrong by now. */
+/* Returns a log's compaction plan. A plan from an earlier term may be wrong by now, so it is reset first. */
 static struct catalog_plan *plan_of(const struct cluster *cluster, struct catalog_row *row)
 {
 	if (row->plan.term != cluster->term)
@@ -28,7 +28,7 @@ static void want(struct catalog_plan *plan, const struct service_log *log, uint6
 	plan->due = true;
 }
 
-/* How far a pass may overtake readers. A user who changes the log's limits takes that permission back. */
+/* The offset up to which compaction may overtake readers; 0 if a user has changed the log's limits since. */
 static uint64_t forced_cut(const struct catalog_plan *plan, const struct service_log *log)
 {
 	const struct service_retention *const limits = &plan->limits;
@@ -45,7 +45,7 @@ static void force(struct catalog_plan *plan, const struct service_log *log, uint
 	want(plan, log, cut);
 }
 
-/* Whether the machine has a log's passes and trims as they are served, so that none of them is under way. */
+/* Whether a log has no compaction in progress, and no trim or compaction entry that is proposed but not applied. */
 static bool is_at_rest(const struct cluster *cluster, const struct catalog_row *row)
 {
 	const struct catalog_row *const ahead = catalog_row(&cluster->machine.logs, row->log.id);
@@ -66,7 +66,7 @@ static uint64_t limit_cut(const struct cluster *cluster, const struct service_lo
 	return MAX(log->first_offset, MIN(MIN(cut, last), pass_limit(cluster, log->id)));
 }
 
-/* The lowest place, from an offset on, of the readers that would not see kept records. */
+/* The lowest offset, at or above `from`, of the log's readers that would miss compacted records; or UINT64_MAX. */
 static uint64_t first_needed(const struct cluster *cluster, uint32_t log, uint64_t from)
 {
 	const struct readers *const readers = &cluster->machine.logs.readers;
@@ -78,7 +78,7 @@ static uint64_t first_needed(const struct cluster *cluster, uint32_t log, uint64
 	return least;
 }
 
-/* The highest cut that overtakes no reader. */
+/* The highest offset up to which the log can be compacted without overtaking a reader. */
 static uint64_t harmless_cut(const struct cluster *cluster, const struct service_log *log)
 {
 	return limit_cut(cluster, log, first_needed(cluster, log->id, 0));
@@ -99,13 +99,13 @@ uint64_t plan_horizon(const struct catalog_row *row, uint64_t cut)
 	return row->plan.to_last && cut == row->plan.cut && !MUTANT(LAST_RECORD_UNSEEN) ? cut + 1 : cut;
 }
 
-/* The cut that is due, as far as the readers allow it now. */
+/* The offset up to which the planned compaction can go, as far as the readers allow it now. */
 static uint64_t due_cut(const struct cluster *cluster, const struct catalog_row *row)
 {
 	return limit_cut(cluster, &row->log, MIN(row->plan.cut, plan_limit(cluster, row->log.id)));
 }
 
-/* Under whole_parts, lowers a cut to the beginning of its part. Returns as border_find_position. */
+/* With whole_parts, lowers the offset *cut to the beginning of its part. Returns as border_find_position. */
 static int spare_part(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
 {
 	struct control trim = {.log = log->id, .offset = *cut};
@@ -118,8 +118,8 @@ static int spare_part(struct cluster *cluster, const struct service_log *log, ui
 	return rc;
 }
 
-/* Lowers a cut to the first record that is not old. Returns as lookup_record. A wrong clock only changes how much
- * history stays, so the records' times will do. */
+/* Lowers *cut to the first record that is too young to compact. Returns 0 or VERDICT_WAIT. It can trust the records'
+ * times, since a wrong clock only changes how much history stays. */
 static int spare_young(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
@@ -130,7 +130,7 @@ static int spare_young(struct cluster *cluster, const struct service_log *log, u
 		const int rc = lookup_record(cluster, LOG_READ_STAT, log->id, middle, &found);
 		if (rc == VERDICT_WAIT)
 			return rc;
-		/* An unreadable record is old only if a later one is. The pass then meets it, and reports it. */
+		/* An unreadable record counts as old only if a later one is. Compaction then reaches and reports it. */
 		if ((rc == 0 && found.record.time_ns + lag_ns <= now_ns) || MUTANT(PASS_TAKES_YOUNG))
 			low = middle + 1;
 		else
@@ -161,20 +161,20 @@ static bool retains_history(const struct service_log *log)
 	return !log->expire_keys && (log->retain_bytes > 0 || log->retain_ns > 0);
 }
 
-/* The weight of history below which no pass is worth it. */
+/* The least amount of history, in weighted bytes, that is worth a compaction. */
 static double least_weight(const struct service_log *log)
 {
 	return log->cap == 0 ? PLAN_WEIGHT_MIN : MIN(PLAN_WEIGHT_MIN, (double)log->cap / SIZE_SLACK);
 }
 
-/* Whether the records below the cut are worth a pass. They count as of average size. */
+/* Whether the records below `cut` are worth compacting. It assumes that they have the log's average size. */
 static bool outweighs(const struct cluster *cluster, const struct service_log *log, uint64_t cut, double least)
 {
 	const uint64_t count = log->next_offset - log->first_offset, size = log->stream_end - log->stream_begin;
 	if (cut <= log->first_offset)
 		return false;
 	const double share = (double)(cut - log->first_offset) / (double)count, history = weight(count, size) * share;
-	/* Half of the room is used. Waiting for the rest would save only every other pass, and make writers fail. */
+	/* Near the cap, compact once the history equals the space left. Waiting saves little, and fails writers. */
 	const bool crowds = is_near_cap(log) && !is_at_cap(log) &&
 	                    ((double)size * share >= (double)(log->cap - service_log_size(log)) ||
 	                     MUTANT(PASS_FOR_EACH_MIB));
@@ -188,7 +188,7 @@ static bool age_calls(const struct cluster *cluster, const struct service_log *l
 	return log->retain_ns > 0 && cluster_now(cluster) - plan->passed_ms >= pause_ms;
 }
 
-/* The oldest kept record stays if it is larger than the excess, so the same excess calls only once. */
+/* Whether the log's size calls for expiring kept records. The same excess counts once, since a large record stays. */
 static bool size_calls(const struct service_log *log, struct catalog_plan *plan)
 {
 	const uint64_t size = service_log_size(log), limit = log->retain_bytes;
@@ -217,7 +217,7 @@ void plan_offer(struct cluster *cluster, uint32_t log, uint64_t offset)
 		force(plan, &row->log, cut);
 }
 
-/* Plans by the reasons that no retention offers. Returns as lookup_record. */
+/* Plans a compaction if kept records have expired, or the history has grown enough. Returns 0 or VERDICT_WAIT. */
 static int consider(struct cluster *cluster, const struct service_log *log, struct catalog_plan *plan)
 {
 	if (kept_expire(cluster, log, plan)) {
@@ -235,9 +235,9 @@ static int consider(struct cluster *cluster, const struct service_log *log, stru
 	return rc;
 }
 
-/* ---- Making room ---- */
+/* ---- Freeing space in a full log ---- */
 
-/* Whether the disks refuse large records. A leader whose followers have room hands over instead. */
+/* Whether the disks refuse large records. If only the leader's disk is full, it hands over leadership instead. */
 static bool disk_is_full(const struct cluster *cluster)
 {
 	const uint32_t size = MIN(LOG_RECORD_SIZE_MAX, cluster->storage.reclaim.segment_size / 2);
@@ -245,12 +245,12 @@ static bool disk_is_full(const struct cluster *cluster)
 	       (machine_voters(&cluster->machine.members) == 1 && !room_for_records(cluster, size));
 }
 
-/* What a pass should free. False if the log accepts appends. */
+/* Sets how many bytes a compaction should free in a log that refuses appends. False if the log accepts appends. */
 static bool find_goal(const struct cluster *cluster, const struct service_log *log, struct estimate_goal *goal)
 {
 	const uint64_t segment = cluster->storage.reclaim.segment_size;
 	const bool full = disk_is_full(cluster);
-	/* A disk gets its room back in segments, but the gains of many logs add up. */
+	/* A disk frees whole segments, but a smaller goal is useful because the gains of many logs add up. */
 	*goal = (struct estimate_goal){.useful = retains_history(log) ? segment / 2 : MIN(PLAN_WEIGHT_MIN, segment / 2),
 	                               .least = segment,
 	                               .ample = 2 * segment,
@@ -296,7 +296,7 @@ static void make_room(struct cluster *cluster, const struct service_log *log, st
 	if (valid && estimate->useful <= cut) {
 		want(plan, log, cut);
 	} else if (!valid || estimate->next_offset != log->next_offset) {
-		/* The removals since the last estimate may have made overtaking needless. */
+		/* Estimate again first: keys that were deleted since then may make it needless to overtake readers. */
 		if (now_ms >= plan->rest_ms)
 			estimate_begin(cluster, log, &goal);
 	} else if (estimate->least <= limit_cut(cluster, log, UINT64_MAX) && now_ms >= plan->overtake_ms &&
@@ -306,10 +306,10 @@ static void make_room(struct cluster *cluster, const struct service_log *log, st
 	plan->thorough = plan->due;
 }
 
-/* ---- Looking ---- */
+/* ---- The periodic check ---- */
 
-/* Lowers the cut that is due to the beginning of a part, unless writers cannot wait for one. VERDICT_IGNORE if that
- * leaves no reason for a pass; else as spare_part. */
+/* Lowers a planned compaction's end to the beginning of a part, unless writers cannot wait for a whole part.
+ * VERDICT_IGNORE if that leaves nothing to do; otherwise returns as spare_part. */
 static int fit_to_parts(struct cluster *cluster, struct catalog_row *row)
 {
 	struct catalog_plan *const plan = &row->plan;
@@ -329,7 +329,7 @@ static int fit_to_parts(struct cluster *cluster, struct catalog_row *row)
 static void begin(struct cluster *cluster, struct catalog_row *row)
 {
 	const struct catalog_row *const companion = kept_companion(&cluster->logs.served, row);
-	/* Room may have come in another way, while the pass waited for its turn or failed. */
+	/* Space may have been freed in another way while this compaction waited or failed. Then overtake no readers. */
 	if (row->plan.thorough && !is_at_cap(&row->log) && !disk_is_full(cluster))
 		row->plan.forced = 0;
 	int rc = letters_protect(cluster, row->log.id);
@@ -342,7 +342,7 @@ static void begin(struct cluster *cluster, struct catalog_row *row)
 	if (rc != 0)
 		return;
 	const uint64_t cut = due_cut(cluster, row);
-	/* A resumed pass leaves its earlier copies as they are. It stops short, so that callers keep waiting. */
+	/* Resuming an interrupted pass needs a second one. Stop one record short, so that callers wait for that. */
 	row->plan.again = companion->kept.turn > companion->log.first_offset && plan_horizon(row, cut) > cut;
 	pass_begin(cluster, row, cut - (row->plan.again && cut > row->log.first_offset && !row->log.whole_parts));
 }
@@ -437,7 +437,7 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	if (ahead == NULL || !ahead->log.compact)
 		return -EMEDIUMTYPE;
 	if (row == NULL || !row->log.compact)
-		return VERDICT_IGNORE; /* the flag is not applied yet */
+		return VERDICT_IGNORE; /* the log's flag `compact` is not applied yet */
 	struct catalog_plan *const plan = plan_of(cluster, row);
 	int rc = letters_protect(cluster, control->log);
 	if (rc != 0)

@@ -31,10 +31,10 @@ struct service_state;
 
 #ifndef CLOG_SIMULATED
 #define PLAN_HISTORY_MS 3600000U
-#define PLAN_WEIGHT_MIN (1U << 20) /* bytes */
-#define PLAN_LOOK_MS 5000U         /* between two looks at a log, and two tries of a pass that fails */
-#define PLAN_GRACE_MS 10000U       /* that readers get to catch up, once appends are refused */
-#else /* A simulation (mutant.h) has seconds, and few records. */
+#define PLAN_WEIGHT_MIN (1U << 20) /* bytes of history below which a compaction is not worth it */
+#define PLAN_LOOK_MS 5000U         /* between two checks of a log, and two tries of a failing compaction */
+#define PLAN_GRACE_MS 10000U       /* how long readers get to catch up, once a log refuses appends */
+#else                              /* The simulator (mutant.h) runs for seconds, and has few records. */
 #define PLAN_HISTORY_MS 1000U
 #define PLAN_WEIGHT_MIN 1024U
 #define PLAN_LOOK_MS 300U
@@ -42,30 +42,30 @@ struct service_state;
 #endif
 #define PLAN_RECORD_WEIGHT 64U /* bytes that a record counts for besides its value */
 
-/* Each log's plan is in its served row (struct catalog_plan). */
+/* The state of compaction planning that all logs share. Each log's own plan is in its row (struct catalog_plan). */
 struct plans {
-	uint32_t turn;  /* the place in the table of the log that is looked at next */
-	uint32_t stuck; /* a log whose last pass has failed, if its plan still says so */
+	uint32_t turn;  /* the index in the catalog of the next log to check */
+	uint32_t stuck; /* the id of a log whose last compaction failed; its plan says if that still holds */
 };
 
-/* As leader: looks at the compacted logs, and begins a pass that is due. */
+/* As leader: checks the compacted logs, and starts a compaction that is due. */
 void plan_look(struct cluster *cluster);
-/* A retention that spares current values would trim a log to this offset. */
+/* Retention would trim a compacted log to this offset: plans a compaction up to there instead, if it is worth it. */
 void plan_offer(struct cluster *cluster, uint32_t log, uint64_t offset);
-/* How far the pass of a served log may go by the places that its readers have now. */
+/* The offset up to which a log may be compacted, given its readers' current offsets. */
 uint64_t plan_limit(const struct cluster *cluster, uint32_t log);
-/* The *horizon* of a pass with that cut: the records below it replace older ones, even those that stay in the history.
- * It is the cut, the end of what was the last record, or the log's end. */
+/* The offset up to which a compaction to `cut` scans for newer values, which may lie among the records that it leaves
+ * alone. It is the cut, one past it if the cut was at the last record, or the log's end. */
 uint64_t plan_horizon(const struct catalog_row *row, uint64_t cut);
-/* An estimate has ended. */
+/* Stores a finished estimate of the space that compacting a log would free, and delays the next estimate. */
 void plan_take_estimate(struct cluster *cluster, uint32_t log, const struct catalog_estimate *estimate,
                         uint64_t begun_ms);
-/* A pass has ended: with 0 and the first offset that it has left, or with an error. */
+/* Updates a log's plan after a compaction has ended: with 0 and the log's new first offset, or with an error. */
 void plan_conclude(struct cluster *cluster, uint32_t log, int status, uint64_t first_offset);
-/* Sets `uncompacted` and its status. */
+/* If the last compaction of some log has failed, sets state->uncompacted and state->compaction_status. */
 void plan_report(const struct cluster *cluster, struct service_state *state);
 
-/* As leader: decides CONTROL_COMPACT, as command_take does. */
+/* As leader: plans the compaction that a CONTROL_COMPACT asks for; *value is its end. Returns as command_take. */
 int plan_take(struct cluster *cluster, const struct control *control, uint64_t *value);
 
 #endif

@@ -1,4 +1,4 @@
-/* Which records a pass keeps. pass.h has the rules. */
+/* Decides which records a compaction pass keeps. pass.h has the rules. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -11,10 +11,10 @@ void sieve_note(struct pass *pass, const struct service_record *original)
 	bool removes;
 	const struct service_bytes key = service_attributes_key(original->attributes, &removes);
 	pass->scan_count++;
-	/* The excess has counted this value twice, since its original is not trimmed yet. */
+	/* `excess` has counted this value twice: as this copy, and as its original, which is not trimmed yet. */
 	if (pass->at.source == pass->copies.id && original->offset >= pass->log.first_offset)
 		pass->excess -= MIN(pass->excess, original->size + original->newline);
-	/* An interrupted step leaves records in the input twice. An original must not replace its own copy. */
+	/* After an interrupted pass a record may come twice, as copy and original. It must not replace itself. */
 	if (original->offset < pass->noted_end)
 		return;
 	pass->noted_end = original->offset + 1;
@@ -23,7 +23,7 @@ void sieve_note(struct pass *pass, const struct service_record *original)
 		pass->hiding_end = MAX(pass->hiding_end, original->offset + 1);
 }
 
-/* Under expire_keys the oldest kept records go, as long as they are past the retention. */
+/* Whether expire_keys drops this kept record. Records expire oldest first, until one is within the retention. */
 static bool expires(struct cluster *cluster, const struct service_record *original)
 {
 	struct pass *const pass = &cluster->keys.pass;
@@ -41,7 +41,7 @@ static bool expires(struct cluster *cluster, const struct service_record *origin
 	return pass->expiring;
 }
 
-/* Whether a tombstone goes. If not, updates since when it is alone. */
+/* Whether a tombstone has been its key's only record for long enough to be dropped. Updates origin->alone_s. */
 static bool is_forgotten(struct cluster *cluster, struct kept_origin *origin)
 {
 	struct pass *const pass = &cluster->keys.pass;
@@ -89,7 +89,7 @@ int sieve_take(struct cluster *cluster, const struct service_record *original, c
 	const bool is_copied = original->offset < pass->copied_end && !MUTANT(PASS_COPIES_AGAIN);
 	pass->copied_end = MAX(pass->copied_end, original->offset + 1);
 	pass->read_count++;
-	/* The excess counts copies that a trim has ended already. No live one must go in their place. */
+	/* `excess` includes copies that are already trimmed. Subtract them, so that no live record expires instead. */
 	if (original->offset < pass->start)
 		pass->excess -= MIN(pass->excess, original->size + original->newline);
 	if (original->offset < pass->start || is_copied || expires(cluster, original))

@@ -9,11 +9,11 @@ static_assert(LOG_RECORD_SIZE_MAX < 1U << 20 && LOG_ATTRIBUTES_SIZE_MAX < 1U << 
 
 #ifndef CLOG_SIMULATED
 #define LEAF_ROWS 255U
-#else /* In a simulation (mutant.h) leaves split, too. */
+#else /* In the simulator (mutant.h), leaves should split even with few keys. */
 #define LEAF_ROWS 3U
 #endif
 
-/* It is never empty. */
+/* A sorted run of the table's rows. A leaf is never empty. */
 struct leaf {
 	uint32_t count;
 	struct table_row *rows[LEAF_ROWS];
@@ -29,7 +29,7 @@ static size_t leaf_count(const struct table *table)
 	return table->leaves.size / sizeof(void *);
 }
 
-/* What malloc takes for a row. */
+/* The bytes that malloc uses for a row, with its header and alignment. */
 static size_t row_size(uint32_t name_size)
 {
 	return (sizeof(struct table_row) + name_size + sizeof(size_t) + 15) & ~(size_t)15;
@@ -64,7 +64,7 @@ struct table_row *table_find(const struct table *table, struct service_bytes key
 	return place->row < leaf->count && compare(leaf->rows[place->row], key) == 0 ? leaf->rows[place->row] : NULL;
 }
 
-/* Puts a leaf without rows at that index. The caller gives it some. */
+/* Inserts an empty leaf at that index, which the caller must fill. NULL without memory. */
 static struct leaf *add_leaf(struct table *table, size_t index)
 {
 	struct leaf *const leaf = buffer_reserve(&table->leaves, sizeof(void *)) == 0 ? malloc(sizeof *leaf) : NULL;
@@ -78,7 +78,7 @@ static struct leaf *add_leaf(struct table *table, size_t index)
 	return leaf;
 }
 
-/* Gives the leaf that has room for a row at the place, and corrects the place. */
+/* Returns the leaf into which a row for *place goes. If it has to split a full leaf, it corrects place->row. */
 static struct leaf *make_room(struct table *table, struct table_place *place)
 {
 	if (table->count == 0)

@@ -5,7 +5,7 @@
 static size_t table_size(const struct pass *pass)
 {
 	const struct newest *const newest = &pass->newest;
-	/* Only the pages that are used take memory. An earlier round has used them all. */
+	/* Only the pages of `rows` that were used take memory. After the first round, assume that all of them were. */
 	const size_t rows = pass->round.number > 0 ? NEWEST_ROWS_SIZE_MAX : newest->rows_size;
 	return newest->slot_count * sizeof *newest->slots + rows + newest->marks_size;
 }

@@ -1,4 +1,4 @@
-/* Keeps a queue's timetable in step with its reader and its tickets. */
+/* Keeps a queue's timetable of waiting jobs in step with its reader and its tickets. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>

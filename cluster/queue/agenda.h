@@ -1,17 +1,17 @@
-/* A reader's agenda at the leader; private to this folder. service/readers/slip.h says what a slip is.
+/* A reader's *agenda* is a hidden log of *slips*: records that say how long a job waits (service/readers/slip.h).
  *
  * Every open record that has failed, was put off or was handed back is a *job* in the queue's timetable. The leader
  * builds that from the agenda and the failed marks, and adds the records with due times as it reads ahead. Without room
  * for a slip, or below SERVICE_AGENDA_LEVEL, a failure is a failed mark, and its job gets a slip later.
  *
- * 1. Only marks finish a job. A lost slip makes it early and resets its attempts, but never loses it.
+ * 1. Only marks finish a job. A lost slip makes it run early and resets its attempts, but never loses it.
  * 2. An open job's last slip counts, unless a failed mark has more attempts.
  * 3. A slip is trimmed only when its job is done, or its successor is in the log.
  * 4. The entry that moves a reader back also removes its agenda.
  * 5. A new leader loads the agenda before it adopts takes or hands out records.
  * 6. A repeated `release TIME` never shortens a wait, and a wake never lengthens one.
- * 7. A job is early by at most the difference between the leaders' clocks. Within a term, durations run on the clock
- *    that never leaps.
+ * 7. A job is early by at most the difference between the leaders' clocks. Within a term, durations run on the
+ *    monotonic clock.
  *
  * The timetable has the time of a failure, not the end of its pause, so a change of retry= applies at once and
  * writes nothing. When dead slips outnumber live ones, the leader writes the live ones again and trims the rest. The
@@ -26,107 +26,107 @@
 struct queue;
 struct ticket;
 
-/* The cause of a job that was handed back without a failure or a pause. It is due, and needs no slip. */
+/* The `cause` of a job that a worker gave back with no failure or pause. It is due at once, and is not stored. */
 #define JOB_RETURNED SERVICE_CAUSES
 
-/* All that decides a job's sets and its due time, besides the job. */
+/* The reader's settings and the other inputs from which retry_sort computes a job's sets and its due time. */
 struct retry_rule {
-	uint64_t first_ns, most_ns; /* the reader's retry= */
+	uint64_t first_ns, most_ns; /* the reader's retry=: the first and the longest pause after a failure */
 	uint32_t attempts;
-	bool ordered;         /* in_flight is 1 */
-	int64_t skew_ms;      /* the time of day less cluster_now */
-	uint64_t rewrite_end; /* slips below it are being written again; 0: none are */
+	bool ordered;         /* the reader allows only one record in flight */
+	int64_t skew_ms;      /* the wall clock minus the monotonic clock (cluster_now) */
+	uint64_t rewrite_end; /* agenda records below this offset are being copied to its end; 0: none are */
 };
 
-/* Reads a log from an offset on, a piece at a time. */
+/* The state of a background read through a log, one piece at a time. */
 struct feed {
 	uint64_t offset;
-	struct feed_read *read; /* that is pending, or NULL */
-	uint64_t failed_ms;     /* since when reads fail; 0: the last one did not */
-	uint64_t again_ms;      /* no read begins before */
+	struct feed_read *read; /* the pending read, or NULL */
+	uint64_t failed_ms;     /* when the reads began to fail; 0: the last one did not fail */
+	uint64_t again_ms;      /* no new read begins before this time */
 };
 
 struct agenda {
 	struct timetable jobs;
 	struct retry_rule rule;
 	bool loaded;
-	bool damaged; /* some slips could not be read */
+	bool damaged; /* some records of the agenda could not be read */
 	struct feed slips;
-	struct feed records;       /* those below its offset were searched for due times */
-	uint64_t wanted_end;       /* somebody waits for that search to get here */
-	uint64_t rewound, place;   /* of the reader, when the jobs were last compared with it */
-	uint64_t rewrite_position; /* of rule.rewrite_end */
-	uint64_t woken;            /* for the next entry, as in struct agenda_state; 0: no news */
-	uint64_t used_ms;          /* when it last had a job */
+	struct feed records;       /* reads the reader's log, to find records with due times */
+	uint64_t wanted_end;       /* a caller needs that search for due times to reach this offset */
+	uint64_t rewound, place;   /* the reader's last rewind and offset, as last applied to `jobs` */
+	uint64_t rewrite_position; /* the byte position that belongs to the offset rule.rewrite_end */
+	uint64_t woken;            /* agenda_state.woken, if a wake of all jobs is not stored yet; else 0 */
+	uint64_t used_ms;          /* when the agenda last had a waiting job */
 };
 
 /* ---- agenda.c: the jobs ---- */
 
-/* The queue is new, or has no tickets in its window. */
+/* Sets up an empty timetable of waiting jobs. The queue must be new, or have no tickets in its window. */
 void agenda_init(struct queue *queue, const struct readers_row *row);
 void agenda_finish(struct queue *queue);
-/* Follows the reader's row: its place, its settings, and a move back. */
+/* Drops the waiting jobs that the reader has passed, or starts afresh if the reader was moved back. */
 void agenda_refresh(struct queue *queue, const struct readers_row *row);
-/* Adds or replaces a job. Without memory the member fails. */
+/* Adds a job to the queue's timetable, or replaces the one at its offset. Out of memory, it fails the member. */
 void agenda_put(struct queue *queue, const struct job *job);
 void agenda_remove(struct queue *queue, uint64_t offset);
-/* A ticket has got the record, or has it no longer. */
+/* Notes whether the record at this offset is now out with a worker. Does nothing unless it is a waiting job. */
 void agenda_note_hand(struct queue *queue, uint64_t offset, bool in_hand);
 /* How many attempts of a record have failed. */
 uint32_t agenda_failures(const struct queue *queue, uint64_t offset);
-/* Whether the reader may get more waiting jobs, by SERVICE_WAITING_MAX. */
+/* Whether the queue may add another waiting job, given the limit SERVICE_WAITING_MAX that all queues share. */
 bool agenda_has_room(const struct queue *queue);
-/* Gives a job's reason, which is empty if it has none or it cannot be read. 0, or VERDICT_WAIT for a lookup. */
+/* Copies out why a job last failed; empty if that is unknown or unreadable. 0, or VERDICT_WAIT during a disk read. */
 int agenda_reason(struct queue *queue, const struct job *job, char reason[SERVICE_FAILURE_SIZE]);
-/* Whether the leader keeps a queue for the reader although no take asks for it. */
+/* Whether the leader needs a queue for the reader even with no workers, because it has or may get waiting jobs. */
 bool agenda_is_wanted(const struct cluster *cluster, const struct readers_row *row);
 
-/* ---- intake.c: where they come from ---- */
+/* ---- intake.c: loading the jobs ---- */
 
-/* Loads a piece of the agenda, or searches a piece of the log for due times, and touches the queue if there is more.
- * True once the agenda is loaded. */
+/* Does one step of loading the queue's waiting jobs from its agenda, or of searching its log for due times, and
+ * schedules the queue again if there is more to do. Returns true once the agenda is loaded. */
 bool intake_advance(struct queue *queue, const struct readers_row *row);
-/* Ends the loading if the agenda has nothing more to read. */
+/* If the whole agenda has been read, adds the jobs that have failed marks, and sets `loaded`. */
 void intake_complete(struct queue *queue, const struct readers_row *row);
-/* Whether a record is in the window or a job. */
+/* Whether the queue already tracks a record, with a ticket or as a waiting job. */
 bool intake_has(const struct queue *queue, uint64_t offset);
-/* Moves an offset to the next record that is not handled, in the window, or a job. False if that is still further on:
- * the queue is touched then. */
+/* Advances *offset to the next record that is unhandled, and has neither a ticket nor a waiting job. Returns false if
+ * it stops early to keep the step short; it then schedules the queue to continue. */
 bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *offset);
-/* Whether all due times below an offset are known. If not, they will be searched for. */
+/* Whether the log has been searched for due times up to `end`. If not, this asks for that search. */
 bool intake_knows(struct queue *queue, uint64_t end);
-/* Abandons the queue's reads; frees those that the host will not answer any more. */
+/* intake_stop abandons a queue's pending reads. intake_finish frees all pending reads when the member ends. */
 void intake_stop(struct queue *queue);
 void intake_finish(struct cluster *cluster);
 
-/* ---- retry.c: their times ---- */
+/* ---- retry.c: when jobs are due ---- */
 
-/* The timetable's `sort`, for a struct retry_rule. */
+/* Returns a job's sets as bits and gives its due time: the timetable's callback. `arg` is a struct retry_rule. */
 unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms);
-/* Makes the rule follow the reader's delivery and the clock. */
+/* Updates the queue's retry_rule if the reader's delivery settings have changed, or the wall clock has jumped. */
 void retry_follow(struct queue *queue, const struct readers_row *row);
-/* Turn a slip into a job and back, but for the reason and for where the slip is. */
+/* Convert between a job and its stored form. They leave out the failure's reason, and the slip's own offset. */
 struct job retry_job_of_slip(const struct cluster *cluster, const struct service_slip *slip);
 struct service_slip retry_slip_of_job(const struct cluster *cluster, const struct job *job);
 struct job retry_job_of_mark(const struct queue *queue, const struct marks_failure *mark);
-/* What becomes of the job of a TICKET_FAILED once an entry has its word. */
+/* The waiting job that a TICKET_FAILED turns into, once the worker's failure or `release TIME` is in the log. */
 struct job retry_job_of_ticket(const struct ticket *ticket);
-/* The time of day from which a job may go out. */
+/* The wall-clock time from which a job may go to a worker. */
 uint64_t retry_due_ns(const struct queue *queue, const struct job *job);
-/* Makes a job due now. False if it is already. */
+/* Makes a waiting job due now. Returns false if it is due already, or has used up its attempts. */
 bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms);
 
 /* ---- slips.c: the agenda's entries ---- */
 
-/* Whether a failure in the queue would get a slip now. */
+/* Whether a failure could be stored in the queue's agenda now: the cluster's level and its disks allow that. */
 bool slips_are_possible(const struct queue *queue);
-/* Makes an entry of the TICKET_FAILED that are pending, as far as they can have slips, and lets them rest. */
+/* Stores the failures of the pending tickets in their agendas where possible, and makes them waiting jobs. */
 void slips_save_failures(struct cluster *cluster);
-/* Makes an entry of a queue's unsaved jobs from an offset on, as many as fit. False if it has made none. */
+/* Proposes one entry that stores the queue's unsaved jobs from an offset on, as many as fit. False if it did not. */
 bool slips_save_jobs(struct queue *queue, uint64_t from);
-/* The queue's jobs have changed, or its agenda may need care. */
+/* Queues the agenda for the next slips_publish, because its jobs have changed or it may need a trim. */
 void slips_revise(struct queue *queue);
-/* Makes an entry of the figures and trims of the revised queues. With `saves` their unsaved jobs come first. */
+/* Proposes the job counts and trims of the changed agendas. With `saves`, it first stores some unsaved jobs. */
 void slips_publish(struct cluster *cluster, bool saves);
 
 #endif

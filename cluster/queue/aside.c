@@ -1,5 +1,5 @@
 /* Dead letters. A record that cannot be read or appended stays where it is, and is tried again. storage/storage.h
- * says which ones a full disk takes. */
+ * says which dead letters a full disk still accepts. */
 #include "base/observe/observe.h"
 #include "cluster/queue/ticket.h"
 
@@ -10,9 +10,9 @@
 #include <sys/param.h>
 
 #define RETRY_MS 1000u
-#define COMPLAIN_MS 60000u  /* between two events for one reader */
-#define LETTERS_MAX 64U     /* of one queue in one turn */
-#define SPARE_TIMEOUTS 120U /* for which a trim waits for one job */
+#define COMPLAIN_MS 60000u  /* the least time between two dead_letter_failed events of a reader */
+#define LETTERS_MAX 64U     /* dead letters of one queue in one turn of the event loop */
+#define SPARE_TIMEOUTS 120U /* election timeouts for which retention waits for one job's dead letter */
 
 /* ---- Jobs that retention would drop ---- */
 
@@ -22,7 +22,7 @@ static bool can_save_jobs(const struct readers_row *row)
 	       (row->holder == 0 || row->holder == READERS_WORKERS);
 }
 
-/* Jobs below this offset are past their log's limits. */
+/* The offset below which the queue's jobs are past the log's retention, and must become dead letters; 0: none. */
 static uint64_t expired_end(const struct queue *queue, const struct readers_row *row)
 {
 	const struct catalog_row *log = queue->aside.end > queue->agenda.place
@@ -38,7 +38,7 @@ bool aside_is_awaited(struct queue *queue, const struct readers_row *row)
 	return timetable_rank(&queue->agenda.jobs, JOBS_LISTED, expired_end(queue, row)) > 0;
 }
 
-/* The first record below the offset that waits, or may turn out to; else that offset. */
+/* The first record below `offset` that is a waiting job, or is not yet known not to be one; else `offset`. */
 static uint64_t first_waiting(struct queue *queue, const struct readers_row *row, uint64_t offset)
 {
 	queue_refresh(queue);
@@ -79,9 +79,9 @@ uint64_t aside_spares(struct cluster *cluster, const struct service_log *log, ui
 	return spared;
 }
 
-/* ---- Setting a record aside ---- */
+/* ---- Making a dead letter ---- */
 
-/* The first job from an offset on that is spent or expired, and that no worker has. */
+/* The next job from `from` on that no worker has, and that has expired or used up its attempts; or NULL. */
 static const struct job *next_to_go(struct queue *queue, const struct readers_row *row, uint64_t from)
 {
 	struct timetable *jobs = &queue->agenda.jobs;
@@ -92,7 +92,7 @@ static const struct job *next_to_go(struct queue *queue, const struct readers_ro
 	return job != NULL && job->offset < end ? job : timetable_next(jobs, JOBS(SPENT), from, 0);
 }
 
-/* 0, or VERDICT_WAIT. */
+/* Writes the reason for a job's dead letter. Returns 0, or VERDICT_WAIT while its last failure is being read. */
 static int find_reason(struct queue *queue, const struct job *job, char reason[SERVICE_FAILURE_SIZE])
 {
 	char last[SERVICE_FAILURE_SIZE], text[2 * SERVICE_FAILURE_SIZE];
@@ -107,8 +107,8 @@ static int find_reason(struct queue *queue, const struct job *job, char reason[S
 	return 0;
 }
 
-/* In a compacted log a letter may replace another letter, but no value of a user. If in doubt it loses its key.
- * VERDICT_WAIT: the lookup may have missed a change. */
+/* In a compacted log a dead letter may replace another letter with its key, but never a user's value. Unless that is
+ * certain, this hides the letter's key. VERDICT_WAIT: the key may have changed since it was looked up. */
 static int protect_value(struct cluster *cluster, uint32_t log, struct service_attributes *attributes)
 {
 	const struct service_read *found = &cluster->queues.dispatch.aside_key;
@@ -125,7 +125,7 @@ static int protect_value(struct cluster *cluster, uint32_t log, struct service_a
 	return guard_objects_to_key(cluster, log, attributes->key, found->as_of) ? VERDICT_WAIT : 0;
 }
 
-/* VERDICT_WAIT: in a moment. */
+/* Proposes the dead letter of the record in `read`. VERDICT_WAIT: the caller should try again shortly. */
 static int propose(const struct ticket *ticket, const struct readers_row *row, const struct service_read *read)
 {
 	struct cluster *cluster = ticket->queue->cluster;
@@ -161,7 +161,7 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	return rc == VERDICT_NOT_LEADER ? VERDICT_WAIT : rc;
 }
 
-/* Makes the letter of the record that was read. */
+/* Proposes a dead letter for a job whose record has been read into dispatch.aside, and removes the job. */
 static int set_aside(struct queue *queue, const struct readers_row *row, const struct job *job)
 {
 	char reason[SERVICE_FAILURE_SIZE];
@@ -183,7 +183,7 @@ static int set_aside(struct queue *queue, const struct readers_row *row, const s
 	return 0;
 }
 
-/* status: of the read. False if the next job has to wait, too. */
+/* Makes a job's dead letter, given the status of reading its record. False if the following jobs must wait, too. */
 static bool conclude(struct queue *queue, const struct readers_row *row, const struct job *job, int status)
 {
 	struct cluster *cluster = queue->cluster;
@@ -217,7 +217,7 @@ static void end_reads(struct cluster *cluster)
 
 static void read_done(struct service_read *done, void *arg);
 
-/* Looks up the key of the record that was read, if the dead-letter log is compacted. True if that is pending. */
+/* Looks up the dead letter's key in the dead-letter log, if that is compacted. True if the lookup is pending. */
 static bool look_up_key(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
@@ -239,7 +239,7 @@ static void read_done(struct service_read *done, void *arg)
 	const struct service_read *read = &dispatch->aside;
 	if (done == read && look_up_key(cluster))
 		return;
-	/* A member may fail, and end this read, in the midst of its work on the queues. */
+	/* A failing member ends this read at once, perhaps in the middle of other work on the queues. */
 	const bool leads = cluster->failure == 0 && queue_leads(cluster);
 	struct queue *queue = leads ? queue_find(cluster, dispatch->aside_reader, NULL) : NULL;
 	const struct readers_row *row = queue != NULL ? queue_refresh(queue) : NULL;
@@ -254,15 +254,15 @@ static void read_done(struct service_read *done, void *arg)
 	end_reads(cluster);
 }
 
-/* On a full disk: whether the record need not even be read yet. It stays due, so it goes as soon as it is the reader's
- * first one. */
+/* Whether a full disk has no room for this record's dead letter yet, so that it need not be read. The job is not
+ * delayed further, so it goes as soon as it is the reader's first record. */
 static bool waits_its_turn(const struct cluster *cluster, const struct readers_row *row, uint64_t offset)
 {
 	const int rc = room_is_short(cluster) ? room_for_copy(cluster, false) : 0;
 	return rc == VERDICT_WAIT || (rc != 0 && offset != row->reader.offset);
 }
 
-/* As conclude. */
+/* Reads a job's record and makes its dead letter. False if the following jobs must wait, as during the read. */
 static bool begin(struct queue *queue, const struct readers_row *row, const struct job *job)
 {
 	struct cluster *cluster = queue->cluster;

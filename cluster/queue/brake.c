@@ -1,8 +1,8 @@
 /* When a reader holds new records back.
  *
  * If SERVICE_BRAKE_FAILURES first attempts fail in a row and their jobs wait, the cause is likely an outage, and more
- * records would only use up attempts. But those that wait may do so for an hour after the outage has ended. So one new
- * record goes out as a probe now and then, and any success lifts the brake. The probe is the newest record, because
+ * records would only use up attempts. But the failed jobs may still wait for an hour after the outage has ended. So one
+ * new record goes out as a probe now and then, and any success lifts the brake. The probe is the newest record, because
  * the cause may also be a long run of bad jobs, with good ones behind it. */
 #include "cluster/queue/ticket.h"
 
@@ -10,10 +10,10 @@
 
 #include <sys/param.h>
 
-#define COMPLAIN_MS 60000U /* between two events for one reader */
-#define PROBE_STEPS 8192U  /* records at the log's end among which a probe is looked for */
+#define COMPLAIN_MS 60000U /* the least time between two events about one reader */
+#define PROBE_STEPS 8192U  /* a probe is chosen among this many records at the log's end */
 
-/* NULL if it is too early for another event. */
+/* Returns the reader's row for an event about the brake, or NULL if it is too early for another one. */
 static const struct readers_row *complains(struct queue *queue, uint64_t now_ms)
 {
 	if (!observe_limit_allows(&queue->brake.event, now_ms, COMPLAIN_MS))
@@ -98,7 +98,7 @@ bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t
 		return true;
 	if (busy >= 2 * SERVICE_IN_FLIGHT_MAX)
 		return false;
-	/* Below the level of agendas, a job without a failed mark will need a mark yet. */
+	/* Below the cluster level that has agendas, each waiting job without a failed mark will still need one. */
 	const uint32_t unmarked = cluster->machine.logs.level < SERVICE_AGENDA_LEVEL
 	                                  ? jobs - MIN(jobs, row->failed_count)
 	                                  : 0;

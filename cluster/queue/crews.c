@@ -14,7 +14,7 @@
 bool crews_has_schedule(const struct catalog *table, const struct readers_row *row)
 {
 	if (row->reader.waiting == 0 || (row->holder != 0 && row->holder != READERS_WORKERS))
-		return false; /* a holder ignores due times */
+		return false; /* a process that holds the reader ignores due times */
 	const struct catalog_row *log = catalog_row(table, row->reader.log);
 	return row->reader.put_off > 0 || (log != NULL && log->log.has_due);
 }
@@ -25,7 +25,7 @@ static int64_t ms_since(struct cluster *cluster, uint64_t time_ns)
 	return (int64_t)((now_ns - MIN(now_ns, time_ns)) / MS_NS);
 }
 
-/* The longest time for which a job has been due, a record has been in hand, or a new record has waited its turn. */
+/* The age of a queue's backlog: the longest time that a job has been due or out, or a new record has waited. */
 static int64_t age_of(struct queue *queue, const struct readers_row *row)
 {
 	struct cluster *cluster = queue->cluster;
@@ -64,7 +64,7 @@ struct crew crews_count(struct cluster *cluster, uint32_t reader)
 	return crew;
 }
 
-/* ---- Telling ---- */
+/* ---- Encoding ---- */
 
 static int add_row(struct buffer *rows, uint32_t reader, uint32_t first, uint32_t second)
 {

@@ -1,5 +1,5 @@
-/* A reader's delay=. Records go out in the order of their times, so only the one at the cursor is looked at, and those
- * behind it cost nothing.
+/* A reader's delay=. Records go out in the order of their times, so only the one at the cursor is checked, and those
+ * after it cost nothing.
  *
  * A record's age is the leader's time of day less the time of its entry. For one that cannot be read, the log's last
  * record stands in. A clock that was far ahead must not hold records back for good, so they are also old enough once

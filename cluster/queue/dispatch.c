@@ -1,14 +1,14 @@
-/* A reader's lowest `in_flight` unhandled records go to its takes, in the order in which these came. Jobs that
+/* A reader's lowest `in_flight` unhandled records go to its takes, first come, first served. Jobs that
  * wait in the timetable do not count, unless they are in JOBS_HOLDING. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
 #include <sys/param.h>
 
-/* Why no more records go out. */
+/* Why a queue hands out no more records for now. */
 enum halt {
-	HALT_EMPTY,  /* there is none to give */
-	HALT_MOMENT, /* there may be one after a step that is under way */
+	HALT_EMPTY,  /* no record is available */
+	HALT_MOMENT, /* a record may be available once a pending step, such as a read, is done */
 };
 
 static uint64_t timeouts_ms(const struct cluster *cluster, unsigned count)
@@ -92,7 +92,7 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
 }
 
-/* Gives the reader to the workers, if no process holds it. */
+/* Proposes to make the workers the reader's holder, if there is work for them and no process holds it. */
 static enum halt acquire(struct queue *queue, const struct readers_row *row)
 {
 	struct cluster *cluster = queue->cluster;
@@ -116,7 +116,7 @@ static uint32_t in_flight(const struct readers_row *row)
 	return row->reader.delivery.in_flight > 1 ? row->reader.delivery.in_flight : 1;
 }
 
-/* Gives the record to the take that has waited longest, whose ticket also gets a reason that no slip has. */
+/* Gives a record to the take that has waited longest. Its ticket inherits any unsaved reason of the last failure. */
 static void give(struct queue *queue, uint64_t offset, uint64_t now_ms)
 {
 	struct ticket *ticket = TAILQ_FIRST(&queue->waiting), *resting = queue_ticket(queue, offset);
@@ -144,8 +144,8 @@ static bool can_give(const struct queue *queue, const struct readers_row *row)
 	       queue->counts[TICKET_OUT] + queue->counts[TICKET_ORPHANED] < in_flight(row);
 }
 
-/* Whether the records that count as in flight leave room for that one. A failure counts until it is in the timetable,
- * unless the reader's settings say that it will not. */
+/* Whether the reader's in_flight limit lets the record at this offset go out. A failure that is not in the timetable
+ * yet counts as in flight, unless the reader's settings let later records overtake it. */
 static bool is_in_reach(struct queue *queue, const struct readers_row *row, uint64_t offset)
 {
 	const bool failures_count = in_flight(row) == 1 || row->reader.delivery.retry_ns == 0;
@@ -155,7 +155,7 @@ static bool is_in_reach(struct queue *queue, const struct readers_row *row, uint
 	       in_flight(row);
 }
 
-/* Gives out the job that has been due the longest; or the lowest that is due, while some job holds others back. */
+/* Hands out the waiting job that has been due longest; or, while any job holds others back, the lowest due one. */
 static bool give_job(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	struct timetable *jobs = &queue->agenda.jobs;
@@ -173,7 +173,7 @@ static bool give_job(struct queue *queue, const struct readers_row *row, uint64_
 	return true;
 }
 
-/* Gives out a new record: 0, -EAGAIN, or VERDICT_WAIT if a step is under way. */
+/* Hands out the next new record. 0, -EAGAIN if none may go out, or VERDICT_WAIT while a read is pending. */
 static int give_new(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	if (queue->cursor >= queue_log_end(queue) || !is_in_reach(queue, row, queue->cursor) ||
@@ -187,7 +187,7 @@ static int give_new(struct queue *queue, const struct readers_row *row, uint64_t
 	return rc;
 }
 
-/* Jobs and new records take turns, or enough failing records would keep all workers busy for ever. */
+/* Alternates between retries and new records. Otherwise many failing records would keep all workers busy for ever. */
 static enum halt give_all(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	while (can_give(queue, row)) {
@@ -201,7 +201,7 @@ static enum halt give_all(struct queue *queue, const struct readers_row *row, ui
 	return HALT_EMPTY;
 }
 
-/* In order, a record waits until what has finished the one before it cannot be lost any more. */
+/* Whether the next record must wait: with in_flight=1, the previous record's outcome has to be applied first. */
 static bool awaits_order(const struct queue *queue, const struct readers_row *row)
 {
 	const struct readers_row *served = readers_row(&queue->cluster->logs.served.readers, queue->reader);
@@ -297,7 +297,7 @@ void dispatch_advance(struct cluster *cluster)
 		return;
 	const uint64_t now_ms = cluster_now(cluster);
 	settle_answer(cluster);
-	/* One that is touched again meanwhile is for the next turn. */
+	/* A queue that is scheduled again during this loop waits for the next turn. */
 	const struct queue *last = TAILQ_LAST(&dispatch->touched, queue_list);
 	for (bool more = last != NULL; more && cluster->failure == 0;) {
 		struct queue *queue = TAILQ_FIRST(&dispatch->touched);
@@ -336,7 +336,7 @@ static void look_at_window(struct queue *queue, uint64_t now_ms)
 	}
 }
 
-/* Creates the queues that are wanted without takes. */
+/* Creates a queue for each reader that needs one even without workers, because it has or may get waiting jobs. */
 static void survey(struct cluster *cluster)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;

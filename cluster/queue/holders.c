@@ -1,4 +1,4 @@
-/* SERVICE_FIND_HOLDERS: the leader answers from its memory, in updates. So does waiting.c. */
+/* SERVICE_FIND_HOLDERS: the leader answers from its memory. The rows are updates (updates.h), as in waiting.c. */
 #include "cluster/queue/ticket.h"
 
 #include <errno.h>
@@ -82,7 +82,7 @@ bool holders_result(struct cluster *cluster, const struct message *message)
 	size_t count = 0;
 	if (command == NULL || (command->kind != SERVICE_FIND_HOLDERS && !service_lists_jobs(command->kind)))
 		return true;
-	/* A result with an entry could wait for it, while others overwrite its rows (service_shared_rows). */
+	/* A result with an entry would wait for it, and other commands could overwrite its shared rows meanwhile. */
 	if (message->result.entry != 0 || updates_open(message->data, message->size, &head) != 0)
 		return false;
 	const size_t room = command->kind == SERVICE_FIND_HOLDERS ? SERVICE_HOLDERS_MAX : SERVICE_FAILING_MAX;

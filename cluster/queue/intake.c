@@ -11,9 +11,9 @@
 
 #define PIECE_SIZE (256U << 10)
 #define SEEK_STEPS 8192U
-#define REPAIR_TIMEOUTS 10U /* for which a record that cannot be read may yet be repaired */
+#define REPAIR_TIMEOUTS 10U /* election timeouts to wait for the repair of an unreadable record */
 
-/* False stops the feed before this record. */
+/* Handles one record of a background read. Returning false stops the read, which later resumes at this record. */
 typedef bool (*feed_cb)(struct queue *queue, const struct readers_row *row, const struct service_record *record,
                         const void *data);
 
@@ -21,7 +21,7 @@ struct feed_read {
 	struct service_read read;
 	LIST_ENTRY(feed_read) link;
 	struct cluster *cluster;
-	struct queue *queue; /* NULL: abandoned */
+	struct queue *queue; /* NULL: the queue has abandoned this read */
 	struct feed *feed;
 	feed_cb take;
 };
@@ -34,7 +34,7 @@ static void go_on_soon(struct queue *queue)
 
 /* ---- Feeds ---- */
 
-/* Waits for a repair, or for a disk that may come back. Then it passes over the damage, one record at a time. */
+/* Handles a failed read. Retries while a repair or the disk's return is possible, then skips one damaged record. */
 static void note_failure(struct queue *queue, struct feed *feed, int status)
 {
 	const struct cluster *cluster = queue->cluster;
@@ -148,7 +148,7 @@ static bool take_slip(struct queue *queue, const struct readers_row *row, const 
 	return true;
 }
 
-/* A job with a failed mark gets a new slip in any case, since that is what removes the mark. */
+/* Adds the job of a failed mark. It always counts as unsaved, since storing it in the agenda removes the mark. */
 static void take_mark(struct queue *queue, const struct marks_failure *mark)
 {
 	const struct job *known = timetable_find(&queue->agenda.jobs, mark->offset);
@@ -199,7 +199,7 @@ bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *o
 	return false;
 }
 
-/* A record that is due, or that delay= holds back for longer, goes out in its turn like any other. */
+/* Makes a record with a due time a waiting job, unless it is due or delay= holds it longer. False without room. */
 static bool take_record(struct queue *queue, const struct readers_row *row, const struct service_record *record,
                         const void *data)
 {

@@ -3,17 +3,17 @@
  *   sessions.c   as leader: the updates from and to each member
  *   ticket.c     as leader: tickets, its memory of takes and records (ticket.h)
  *   dispatch.c   as leader: which take gets which record, and whose turn it is, the takes' or a hold's
- *   brake.c      as leader: when no new record goes out                     delay.c   a reader's delay=
+ *   brake.c      as leader: holding back new records                        delay.c   a reader's delay=
  *   agenda.c     as leader: the jobs that wait (agenda.h), in a timetable.c, with their times from retry.c
  *   intake.c     reads them from the agenda and the log                     slips.c   writes the agenda
  *   settle.c     the entries for acknowledgements and failed marks          aside.c   and for dead letters
  *   holders.c    SERVICE_FIND_HOLDERS                                       waiting.c lists and wakes jobs
  *   crews.c      how many workers each reader has (crews.h)
  *
- * Who has which record is only in the leader's memory. The catalog has what workers have done (machine/marks.h), and
- * that a reader belongs to them: its holder is READERS_WORKERS. That entry is committed before the first record goes
- * out, so a new leader knows which readers may have records in hand. For these it waits out the grace of
- * session/session.h.
+ * Only the leader's memory says which worker has which record. The catalog has the results (machine/marks.h), and
+ * says that workers have the reader: its holder is READERS_WORKERS. That entry is committed before any record goes
+ * out, so a new leader knows which readers may have records in hand. For these it waits out a grace period
+ * (session/session.h).
  *
  * No record goes out twice at once, and none after its acknowledgement, because of three times (lease.h). A leader
  * hands out only within DISPATCH_CONFIRMED of asking a majority for its term. A member accepts a record only within
@@ -49,13 +49,13 @@
 struct cluster;
 struct message;
 
-/* In election timeouts. */
+/* In election timeouts. The leader hands out records only for this long after a majority has confirmed its term. */
 #define DISPATCH_CONFIRMED 2u
-#define DISPATCH_SILENT 3u /* after which a member's session ends, and a hold no longer counts as waiting */
-/* A hold stops the takes for this long while it waits for their records. Then they get as long a turn, and the time
- * doubles: so a stuck worker does not stop the others for good, and slow workers do not keep the hold out. */
+#define DISPATCH_SILENT 3u /* election timeouts of silence that end a member's session, or a hold's wait */
+/* Election timeouts for which a process that wants to hold a reader stops new takes. If records are still out then, the
+ * workers get as long a turn and the time doubles. So a stuck or slow worker starves neither side. */
 #define DISPATCH_PATIENCE 20u
-#define DISPATCH_TURN 2u /* for which takes keep a reader that a hold waits for */
+#define DISPATCH_TURN 2u /* election timeouts for which workers keep a reader that a process wants to hold */
 
 /* The most updates of one member that wait for agendas to load. A take sends at most three before it gets an answer
  * (as UPDATE_HAS, UPDATE_STAYS, UPDATE_UNSEEN), and keeps its id until then or until the epoch ends. So only a faulty
@@ -66,55 +66,55 @@ TAILQ_HEAD(take_list, take);
 TAILQ_HEAD(ticket_list, ticket);
 TAILQ_HEAD(queue_list, queue);
 
-/* This member's takes. */
+/* This member's takes. A take is one worker's request for a record, and lasts until the worker's answer counts. */
 struct takes {
-	struct take **slots; /* by id modulo SERVICE_TAKES_MAX */
+	struct take **slots; /* the takes, indexed by id modulo SERVICE_TAKES_MAX */
 	struct take_list all, changed, arriving;
 	uint32_t count, confirming, last_id;
 	struct session_member session;
 	uint64_t asked_ms, looked_ms;
-	bool asks;    /* the next message asks for an answer */
-	bool lapsed;  /* the lease has run out while acknowledgements were under way */
+	bool asks;    /* the next report to the leader asks for an answer, which renews the lease */
+	bool lapsed;  /* the lease ran out while workers' answers were unconfirmed */
 	bool stalled; /* this member cannot read new records, so it asks for none */
-	bool raising; /* `raise` is under way */
+	bool raising; /* the command `raise`, which raises the cluster's level, is under way */
 	struct service_command raise;
 };
 
-/* The leader's session with one member, and the tickets of that member's takes. */
+/* The leader's session with one member, and its tickets for the requests of that member's workers. */
 struct queue_session {
 	struct session_leader end;
 	bool asked;                   /* the member waits for an answer */
-	bool owed;                    /* the leader renews the lease as soon as its term is confirmed */
-	struct ticket **slots;        /* by the take's id modulo SERVICE_TAKES_MAX */
-	uint32_t count;               /* of the tickets in `slots` */
+	bool owed;                    /* the leader owes the member a lease renewal, once its term is confirmed */
+	struct ticket **slots;        /* the tickets, indexed by the take's id modulo SERVICE_TAKES_MAX */
+	uint32_t count;               /* the number of tickets in `slots` */
 	struct session_rows deferred; /* the member's updates for queues whose agendas are still loading */
-	uint32_t deferred_count;      /* at most DISPATCH_DEFERRED_MAX */
+	uint32_t deferred_count;      /* the number of updates in `deferred`; at most DISPATCH_DEFERRED_MAX */
 };
 
-/* The leader's side. It is emptied when the term ends. */
+/* The leader's state for all work queues. It is emptied when the term ends. */
 struct dispatch {
-	uint64_t term; /* 0: this member does not lead */
+	uint64_t term; /* the Raft term of this state; 0: this member does not lead */
 	bool adopted;  /* the records that earlier leaders gave out are known, or their leases are over */
 	struct queue_session sessions[SERVICE_MEMBERS_MAX];
-	struct session_table ends; /* of `sessions` */
-	struct queue **slots; /* by reader modulo SERVICE_READER_SLOTS */
+	struct session_table ends; /* points to the generic part of each of `sessions` */
+	struct queue **slots;      /* the queues, indexed by the reader's id modulo SERVICE_READER_SLOTS */
 	struct queue_list all, touched, revised;
-	struct ticket_list pending, proposed;    /* for the next entry; in one that is not applied */
-	uint32_t in_windows;                     /* busy tickets of all queues, each of which may need a mark */
-	uint32_t jobs;                           /* in the timetables of all queues */
-	struct observe_limit level_event;        /* of the event that the level is too low to store a pause */
-	uint64_t full_ms;                        /* on a full disk no entry is made before */
-	uint64_t confirmed_ms;                   /* a majority has confirmed the term since then; 0: not yet */
-	uint64_t confirming_ms, confirming_term; /* of the question that is out; 0: none is */
+	struct ticket_list pending, proposed;    /* tickets that need an entry; those in an unapplied one */
+	uint32_t in_windows;                     /* records in progress in all queues; each may need a mark */
+	uint32_t jobs;                           /* the number of waiting jobs in all queues */
+	struct observe_limit level_event;        /* rate limit of the event pause_not_stored */
+	uint64_t full_ms;                        /* on a full disk, the next entry waits until this time */
+	uint64_t confirmed_ms;                   /* when the last successful check of the term began; 0: none */
+	uint64_t confirming_ms, confirming_term; /* when and in which term `confirm` began; term 0: idle */
 	struct service_command confirm;
-	bool awaits_lookup;        /* some queue or listing does */
-	bool awaits_intake;        /* some listing or wake does */
-	bool surveys;              /* a reader without a queue may need one */
+	bool awaits_lookup; /* a queue or a listing waits for a disk read */
+	bool awaits_intake; /* a listing or a wake waits for a queue to load its jobs */
+	bool surveys;       /* the next tick must create queues for readers with waiting jobs */
 	LIST_HEAD(, feed_read) reads;
 	struct listing *listings;
-	struct service_read aside; /* of a record that is to be set aside, */
-	struct service_read aside_key; /* and then of its key, in a compacted dead-letter log, */
-	uint32_t aside_reader;     /* for this reader; 0: there is none */
+	struct service_read aside;     /* reads a record that is to become a dead letter */
+	struct service_read aside_key; /* looks up the letter's key, if the dead-letter log is compacted */
+	uint32_t aside_reader;         /* the reader for which `aside` or `aside_key` is pending; 0: none */
 };
 
 struct queues {
@@ -130,12 +130,12 @@ int take_answer_op(struct service *service, struct service_take *caller, const s
 void take_working_op(struct service *service, struct service_take *caller);
 void take_end_op(struct service *service, struct service_take *caller, int how);
 uint64_t take_unhandled_op(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
-/* Delivers the records that have arrived, and tells the leader what has changed. Ends the takes of a member that
- * stops or fails. */
+/* Passes newly assigned records to this member's workers, and reports changed takes to the leader. Ends the takes if
+ * the member stops or fails. */
 void take_advance(struct cluster *cluster);
-/* Applies the timeouts, of takes and of tickets. */
+/* The periodic check of work queues: applies the timeouts of this member's takes, and those of the leader. */
 void queues_look(struct cluster *cluster);
-/* Whether queues_look has anything to watch. */
+/* Whether the periodic check queues_look has to run. */
 bool queues_busy(const struct cluster *cluster);
 void queues_finish(struct cluster *cluster);
 
@@ -147,45 +147,45 @@ void queues_receive(struct cluster *cluster, const struct message *message);
 
 /* ---- dispatch.c ---- */
 
-/* As leader: answers what is committed, and hands out records. */
+/* As leader: answers the workers whose acknowledgements are applied, and hands out records. */
 void dispatch_advance(struct cluster *cluster);
-/* A command about the reader is applied. For a CONTROL_PLACES the caller passes the first row's reader: a move has one
- * row. */
+/* Call this when a command about a reader has been applied, so that its queue is served again. For a CONTROL_PLACES
+ * pass the first row's reader: a command that moves a reader has only one row. */
 void dispatch_follow(struct cluster *cluster, uint32_t reader);
-/* A CONTROL_SKIP or a redrive is proposed: takes the record from its worker, or out of its pause. */
+/* Call this after proposing a skip or a redrive of a record: takes it from its worker, or drops its waiting job. */
 void dispatch_skip(struct cluster *cluster, uint32_t reader, uint64_t offset);
-/* A lookup is back. */
+/* Call this when a lookup is back from the disk: continues the queues and listings that waited for it. */
 void dispatch_resume(struct cluster *cluster);
-/* Whether this member leads, but no majority has confirmed that within DISPATCH_CONFIRMED. If so, it asks for that. */
+/* Whether this member leads, but no majority has confirmed that lately. It asks for a new confirmation if need be. */
 bool dispatch_may_be_deposed(struct cluster *cluster);
-/* As leader: whether a process may begin to hold a reader that no other one holds. If not, it gets its turn by asking
- * again. */
+/* As leader: whether the reader's workers let a process take it over as its only consumer. If not, the process gets its
+ * turn by asking again. */
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row);
 
 /* ---- settle.c ---- */
 
-/* As leader: makes an entry of the acknowledgements and failed attempts that have gathered. */
+/* As leader: proposes entries for the workers' acknowledgements and failures that have accumulated. */
 void settle_propose(struct cluster *cluster);
 
 /* ---- aside.c ---- */
 
-/* As leader: retention is about to trim a log to the offset. Returns how far it may go now, which is less while jobs
- * that wait below that offset become dead letters. */
+/* As leader: call this before retention trims a log to `offset`. Returns how far it may trim now. That is less while
+ * waiting jobs below the offset are still being turned into dead letters. */
 uint64_t aside_spares(struct cluster *cluster, const struct service_log *log, uint64_t offset);
 
 /* ---- waiting.c ---- */
 
-/* As leader: answers a CONTROL_WAITING or a CONTROL_FAILING, now or later; origin 0 is this member. */
+/* As leader: lists a reader's waiting or failing jobs for a member, now or later. Origin 0 is this member. */
 void waiting_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control);
-/* As leader: takes a CONTROL_WAKE. 0, a refusal, a verdict, or an error of proposing. */
+/* As leader: makes waiting jobs due now, and counts them in *value. 0, a refusal, a verdict, or a proposal's error. */
 int waiting_wake(struct cluster *cluster, const struct control *control, const struct readers_row *row,
                  uint64_t *value);
 
 /* ---- holders.c ---- */
 
-/* As leader: answers a CONTROL_HOLDERS; origin 0 is this member. */
+/* As leader: tells a member which processes and workers have a reader's records. Origin 0 is this member. */
 void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control);
-/* Copies the rows of that answer or of waiting_answer's, if the message is one. False when they are invalid. */
+/* If the message answers a listing of holders or jobs, copies its rows into the command. False if they are invalid. */
 bool holders_result(struct cluster *cluster, const struct message *message);
 
 #endif

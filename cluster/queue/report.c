@@ -23,7 +23,7 @@ static bool is_leased(const struct cluster *cluster, unsigned timeouts)
 	return session_member_left_ms(&cluster->queues.takes.session, lease_ms, cluster_now(cluster)) > 0;
 }
 
-/* Gives workers the records that this member can read by now. */
+/* Gives workers the records that the leader has assigned to them, once this member has a lease and can read them. */
 static void deliver(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
@@ -64,7 +64,7 @@ static int status_of(const struct takes *takes, const struct take *take, int sta
 	return status == -EALREADY || (status == 0 && take->state != TAKE_CONFIRMING) ? -ECANCELED : status;
 }
 
-/* Applies an update from the leader, unless it does not fit the take's state. */
+/* Applies an update from the leader to its take, unless it does not fit the take's state. */
 static void apply_update(struct takes *takes, const struct update *update)
 {
 	struct take *take = takes->slots == NULL ? NULL : takes->slots[update->id % SERVICE_TAKES_MAX];
@@ -125,7 +125,7 @@ static void begin_epoch(struct cluster *cluster)
 	}
 }
 
-/* Adds the details to an update that hands a record back, if the leader can read them. */
+/* Adds the reason and the pause to an update that gives a record back, if the leader's version can read them. */
 static void add_details(struct cluster *cluster, struct take *take, struct update *update)
 {
 	const struct peer *leader = peer_find(cluster, cluster->leader, false);
@@ -152,7 +152,7 @@ static void add_update(struct cluster *cluster, struct take *take)
 	    (update.kind == UPDATE_WANTS || update.kind == UPDATE_WANTS_NOW))
 		return;
 	if (take->state == TAKE_EXPIRED && take->epoch != takes->session.epoch)
-		update.kind = UPDATE_UNSEEN; /* its failure was only presumed */
+		update.kind = UPDATE_UNSEEN; /* the session broke during the timeout, so count no attempt */
 	if (update.kind == UPDATE_FAILED || update.kind == UPDATE_UNSEEN)
 		add_details(cluster, take, &update);
 	if (take->reported)

@@ -1,6 +1,6 @@
 /* When a job is due, and which sets it is in.
  *
- * A job's time_ms is on the clock of cluster_now, but for SERVICE_CAUSE_DUE_AT, where it is a time of day. After a
+ * A job's time_ms is on the clock of cluster_now, except for SERVICE_CAUSE_DUE_AT, where it is a time of day. After a
  * failure without a pause of its own it is the time of that failure, so that a change of retry= applies to the pauses
  * under way. Every conversion rounds up. */
 #include "cluster/queue/ticket.h"
@@ -9,9 +9,9 @@
 #include <sys/param.h>
 
 #define MS_NS UINT64_C(1000000)
-#define FIRST_NS (100 * MS_NS) /* without retry= */
+#define FIRST_NS (100 * MS_NS) /* the first and the longest pause of a reader without retry= */
 #define MOST_NS (30000 * MS_NS)
-#define SKEW_MS 100 /* by which the time of day may leap unnoticed */
+#define SKEW_MS 100 /* smaller jumps of the wall clock are ignored */
 
 static int64_t to_ms(uint64_t ns)
 {
@@ -32,7 +32,7 @@ static bool has_readers_pause(const struct job *job)
 	return job->cause == SERVICE_CAUSE_FAILURE || job->cause == SERVICE_CAUSE_FAIL;
 }
 
-/* Up to a tenth of the pause, so that jobs that failed together come apart. It is the same at every leader. */
+/* Up to a tenth of the pause, to spread out jobs that failed together. Every leader computes the same value. */
 static uint64_t jitter_ns(const struct job *job, uint64_t pause_ns)
 {
 	uint64_t hash = (job->offset ^ (uint64_t)job->failures << 40) * UINT64_C(0x9e3779b97f4a7c15);
@@ -117,7 +117,7 @@ bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
 {
 	int64_t due_ms;
 	retry_sort(rule, job, &due_ms);
-	/* A spent job is never due. One that waits may count as in hand, if its worker's member has died. */
+	/* INT64_MAX: no attempts are left. Ignore in_hand, which stays set for a while if the worker's member dies. */
 	if (due_ms == INT64_MAX || due_ms <= (int64_t)now_ms)
 		return false;
 	if (has_readers_pause(job))
@@ -130,8 +130,8 @@ bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
 
 /* ---- Slips, marks and tickets ---- */
 
-/* A wait that began in the future, by a clock that was ahead, begins now. The 1 is for the part of the current
- * millisecond that has passed. */
+/* Converts a stored job to the monotonic clock. If a fast clock has put the start of its wait in the future, the wait
+ * starts now. The 1 is for the part of the current millisecond that has passed. */
 struct job retry_job_of_slip(const struct cluster *cluster, const struct service_slip *slip)
 {
 	struct job job = {.offset = slip->offset, .failures = slip->failures, .cause = slip->cause};
@@ -165,7 +165,7 @@ static struct service_slip slip_of_failure(uint64_t offset, uint32_t failures, u
 	return (struct service_slip){offset, since_ns, pause_ns, failures, SERVICE_CAUSE_RETRY};
 }
 
-/* Where the time of the failure is not known, its pause begins again, unless it is the short default one. */
+/* Makes a job of a failed mark. If the failure's time is unknown, the pause restarts, unless it is the default one. */
 struct job retry_job_of_mark(const struct queue *queue, const struct marks_failure *mark)
 {
 	const bool pauses_again = queue->agenda.rule.first_ns != 0 || mark->pause_ns != 0;

@@ -48,7 +48,7 @@ void sessions_give(struct ticket *ticket)
 	                                                         .since_ns = ticket->since_ns});
 }
 
-/* Detaches a ticket from its session. If it has a record, no other worker gets that until the lease is over. */
+/* Detaches a ticket from its session. If it has a record, no other worker gets that until the member's lease ends. */
 static void orphan(struct ticket *ticket)
 {
 	ticket->due_ms = session_lease_end_ms(ticket->queue->cluster, &ticket->session->end);
@@ -119,7 +119,7 @@ static int defer(struct queue_session *session, struct queue *queue, const struc
 	return VERDICT_WAIT;
 }
 
-/* Drops a session's deferred updates. Their takes may have records, so their queues wait for the lease to end. */
+/* Drops a session's deferred updates. Their workers may have records, so those queues wait until the lease ends. */
 static void drop_deferred(struct cluster *cluster, struct queue_session *session)
 {
 	const struct buffer *bytes = &session->deferred.bytes;
@@ -168,7 +168,7 @@ static int want(struct queue_session *session, struct queue *queue, const struct
 	return 0;
 }
 
-/* Whether the update's record can be one that an earlier leader gave out, and that nobody has had since. */
+/* Whether an earlier leader can have given out the update's record, and no worker has had it in this term. */
 static bool is_adoptable(const struct queue *queue, const struct job *job, const struct update *update)
 {
 	const struct cluster *cluster = queue->cluster;
@@ -222,7 +222,7 @@ static int adopt(struct queue_session *session, struct queue *queue, const struc
 	if (ticket == NULL)
 		return -ENOMEM;
 	attach(session, ticket, update);
-	/* The entry that resolved the take may not be committed yet, so the answer waits for it. */
+	/* The entry that has the take's outcome may not be committed yet, so the answer waits for it. */
 	ticket->status = resolved ? -EALREADY : 0;
 	ticket_move(ticket, resolved ? TICKET_PROPOSED : TICKET_OUT);
 	return 0;
@@ -325,7 +325,7 @@ void sessions_replay(struct cluster *cluster, uint32_t reader)
 	}
 }
 
-/* After a member's process has described all its takes, takes back its other records: they never arrived. */
+/* After a member's first report of an epoch, frees the records that it did not mention: they never reached it. */
 static void take_back_unseen(struct cluster *cluster, const struct queue_session *session)
 {
 	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all); queue != NULL;
@@ -366,7 +366,7 @@ static struct queue_session *session_of(struct cluster *cluster, uint64_t member
 	return session;
 }
 
-/* Ends the new leader's grace when that is due. */
+/* Ends a new leader's grace period once it knows all records that earlier leaders gave out, or their leases end. */
 static void check_adopted(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;

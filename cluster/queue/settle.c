@@ -1,5 +1,5 @@
-/* Acknowledgements and failed attempts gather while a round is on its way to disk, as appends do, and make one
- * entry of marks and one of slips. */
+/* Acknowledgements and failed attempts accumulate while the disk syncs, as appends do. They then share one entry of
+ * marks, and one entry of slips (agenda.h). */
 #include "cluster/queue/ticket.h"
 
 #include "base/observe/observe.h"
@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <string.h>
 
-#define FULL_MS 200u       /* between two entries while room is scarce */
-#define COMPLAIN_MS 60000u /* between two events */
+#define FULL_MS 200u       /* the least time between two entries while the disks are nearly out of reserve */
+#define COMPLAIN_MS 60000u /* the least time between two pause_not_stored events */
 
 bool settle_control(struct cluster *cluster, const struct control *control)
 {
@@ -22,7 +22,7 @@ bool settle_control(struct cluster *cluster, const struct control *control)
 	return propose_own(cluster, control, (uint32_t)control->value_size) == 0;
 }
 
-/* The ticket's change is in the last entry. It has had no effect if an adopted record found no room among the marks. */
+/* Advances a ticket whose outcome was just proposed. An acknowledgement that found no free mark is retried later. */
 static void proposed(struct cluster *cluster, struct ticket *ticket)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, ticket->queue->reader);
@@ -35,7 +35,7 @@ static void proposed(struct cluster *cluster, struct ticket *ticket)
 	ticket_rest(ticket, &job);
 }
 
-/* Drops the pending tickets that entries have overtaken. */
+/* Before their outcomes are proposed, drops the pending tickets that a move, a trim or a removal has made obsolete. */
 static void refresh_pending(struct dispatch *dispatch)
 {
 	struct ticket *kept = NULL;
@@ -45,7 +45,7 @@ static void refresh_pending(struct dispatch *dispatch)
 			return;
 		struct queue *queue = ticket->queue;
 		const uint32_t count = queue->count;
-		/* A second refresh of a queue changes nothing, so the ones that were kept stay. */
+		/* Refreshing a queue a second time ends no tickets, so `kept` and the tickets before it stay valid. */
 		const bool removed = queue_refresh(queue) == NULL;
 		if (removed && ticket->state == TICKET_FAILED) {
 			sessions_answer(ticket, -ECANCELED);
@@ -58,8 +58,8 @@ static void refresh_pending(struct dispatch *dispatch)
 	}
 }
 
-/* Raises the level for the workers' pauses, if there are any. While a member prevents that, they stay in this leader's
- * memory. True if the cluster can store them. */
+/* If a pending ticket has a pause (a `release TIME` with puts_off, else a failure), raises the cluster's level to store
+ * it, and returns whether that worked. While an old member prevents it, pauses stay in memory. */
 static bool stores_pauses(struct cluster *cluster, bool puts_off)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
@@ -78,7 +78,7 @@ static bool stores_pauses(struct cluster *cluster, bool puts_off)
 	return rc == 0;
 }
 
-/* No mark can say `release TIME`. Without a slip only this leader remembers it, and the worker learns that. */
+/* Handles each `release TIME` that no agenda could store. It stays in memory only, and the worker gets an error. */
 static void put_off_unsaved(struct cluster *cluster)
 {
 	const int status = cluster->machine.logs.level < SERVICE_AGENDA_LEVEL ? -EPROTONOSUPPORT : -ENOSPC;
@@ -129,7 +129,7 @@ void settle_propose(struct cluster *cluster)
 	put_off_unsaved(cluster);
 	propose_marks(cluster);
 	slips_publish(cluster, true);
-	/* A worker that has its answer finds the reader's figures up to date. */
+	/* Delay the answers until the last of these entries, so that a worker then sees up-to-date counts of jobs. */
 	for (struct ticket *ticket = TAILQ_LAST(&dispatch->proposed, ticket_list);
 	     ticket != NULL && ticket->entry > before; ticket = TAILQ_PREV(ticket, ticket_list, link))
 		ticket->entry = cluster->machine.entry;

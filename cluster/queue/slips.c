@@ -1,4 +1,4 @@
-/* Writes agendas. A round's slips share one entry, and one more has the figures and trims of all agendas.
+/* Writes agendas. The slips of one group commit share an entry, and one more has the counts and trims of all agendas.
  *
  * An agenda is trimmed whole. When its dead slips outnumber the live ones, the leader first writes those again, so each
  * slip is copied about once. */
@@ -8,18 +8,18 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define SLIPS_MAX 1024U  /* in one entry */
-#define REASONS_MAX 128U /* that are read for one */
+#define SLIPS_MAX 1024U  /* agenda records in one entry */
+#define REASONS_MAX 128U /* reasons of failures that are read from disk for one entry */
 #ifndef CLOG_SIMULATED
-#define DEAD_SLIPS 1024U /* that an agenda may have in any case */
+#define DEAD_SLIPS 1024U /* obsolete records that an agenda may always have before it is rewritten */
 #else
 #define DEAD_SLIPS 8U
 #endif
-#define LOGS_MAX (SERVICE_LOGS_MAX / 10 * 9) /* beyond so many no agenda is created */
-#define TRIM_TIMEOUTS 2U                     /* without jobs, after which an agenda is emptied, */
-#define REMOVE_TIMEOUTS 120U                 /* and removed */
+#define LOGS_MAX (SERVICE_LOGS_MAX / 10 * 9) /* with this many logs, no further agenda is created */
+#define TRIM_TIMEOUTS 2U                     /* election timeouts without jobs until an agenda is emptied */
+#define REMOVE_TIMEOUTS 120U                 /* election timeouts without jobs until an agenda is removed */
 
-/* An entry that is being made. Its runs are placed in the machine's catalog until it is submitted. */
+/* An entry of agenda records that is being built. Its runs reserve offsets in the catalog until it is submitted. */
 struct proposal {
 	struct cluster *cluster;
 	struct log_frame *frame;
@@ -28,7 +28,7 @@ struct proposal {
 	struct log_run runs[SLIPS_MAX];
 	struct {
 		struct queue *queue;
-		struct job job; /* as it is once the entry is made */
+		struct job job; /* the job as it will be once the entry is proposed */
 	} slips[SLIPS_MAX];
 };
 
@@ -46,7 +46,7 @@ static bool propose_changes(struct cluster *cluster, const struct agendas_change
 	                      &(struct control){CONTROL_AGENDAS, .value = rows, .value_size = count * sizeof *rows});
 }
 
-/* Creates the agenda if the queue has none. */
+/* Creates the queue's agenda if it has none. Returns whether jobs can be stored in it now. */
 static bool prepare(struct queue *queue)
 {
 	const struct catalog *table = &queue->cluster->machine.logs;
@@ -91,7 +91,7 @@ static void proposal_add(struct proposal *proposal, struct queue *queue, struct 
 	proposal->slips[proposal->count++].job = job;
 }
 
-/* A mark that stays is dropped with its job, or by the next leader. */
+/* Removes the failed marks of jobs that an agenda now has. If that fails, the job's end or the next leader does. */
 static void drop_failed_marks(const struct proposal *proposal)
 {
 	unsigned char rows[SLIPS_MAX * CONTROL_MARK_SIZE];
@@ -111,7 +111,7 @@ static void drop_failed_marks(const struct proposal *proposal)
 		               &(struct control){CONTROL_SLIPPED, .value = rows, .value_size = size});
 }
 
-/* True if it has become an entry. */
+/* Proposes the collected agenda records as one entry, and returns whether that worked. */
 static bool proposal_submit(struct proposal *proposal)
 {
 	struct cluster *cluster = proposal->cluster;
@@ -185,7 +185,7 @@ bool slips_save_jobs(struct queue *queue, uint64_t from)
 	return true;
 }
 
-/* ---- Figures and trims ---- */
+/* ---- Counts and trims ---- */
 
 void slips_revise(struct queue *queue)
 {
@@ -195,7 +195,7 @@ void slips_revise(struct queue *queue)
 	TAILQ_INSERT_TAIL(&queue->cluster->queues.dispatch.revised, queue, revise);
 }
 
-/* Decides where the agenda is to begin. */
+/* Decides whether to rewrite, trim or remove a queue's agenda, and puts a trim or a removal into `change`. */
 static void plan_trim(struct queue *queue, const struct service_log *log, struct agendas_change *change)
 {
 	const struct cluster *cluster = queue->cluster;
@@ -222,7 +222,7 @@ static void plan_trim(struct queue *queue, const struct service_log *log, struct
 		change->log = 0;
 }
 
-/* False if the catalog has it all already. */
+/* Fills in an agenda's current job counts and its trim. Returns false if the catalog has the same already. */
 static bool make_change(struct queue *queue, struct agendas_change *change)
 {
 	const struct catalog_row *row = queue_agenda(queue);
@@ -253,7 +253,7 @@ void slips_publish(struct cluster *cluster, bool saves)
 		struct queue *queue = TAILQ_FIRST(revised);
 		more = queue != last;
 		const bool current = queue_refresh(queue) != NULL && queue->agenda.loaded;
-		/* One entry of slips for each round leaves the disk to the others. */
+		/* Store at most one entry of jobs per call, so that other writers get their share of the disk. */
 		saves = saves && !(current && slips_save_jobs(queue, 0));
 		if (current && make_change(queue, &rows[count])) {
 			rows[count] = agendas_swap(rows[count]);

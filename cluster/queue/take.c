@@ -1,5 +1,5 @@
-/* The takes at this member. Calls of the service only mark a take; the next turn tells the leader of all that have
- * changed, in one message. */
+/* The takes at this member. Calls of the service only mark a take; the next turn of the event loop tells the leader of
+ * all that have changed, in one message. */
 #include "cluster/queue/take.h"
 
 #include "base/observe/observe.h"
@@ -45,12 +45,12 @@ static const uint32_t moves[TAKE_STATES] = {
 	[TAKE_VANISHED] = STATE(TAKE_EXPIRED),
 };
 
-/* The update for each state. The states that are missing keep the one that the take has. */
+/* The update that reports each state of a take to the leader. In the other states a take keeps its last update. */
 static const enum update_kind kinds[TAKE_STATES] = {
 	[TAKE_IN_HAND] = UPDATE_HAS,   [TAKE_FAILED] = UPDATE_FAILED, [TAKE_EXPIRED] = UPDATE_FAILED,
 	[TAKE_UNSEEN] = UPDATE_UNSEEN, [TAKE_STAYING] = UPDATE_STAYS, [TAKE_VANISHED] = UPDATE_STAYS};
 
-/* The reason for a failure of which the worker has said nothing. */
+/* The reason that is stored for a failed attempt if the worker has given none. */
 static const char *const reasons[TAKE_STATES] = {[TAKE_FAILED] = "the handler ended without acknowledging the job",
                                                  [TAKE_EXPIRED] = "the handler timed out",
                                                  [TAKE_VANISHED] = "the worker closed its connection"};
@@ -78,7 +78,7 @@ void take_move(struct takes *takes, struct take *take, enum take_state next)
 	assert(take->caller == NULL || (take->caller->state == SERVICE_TAKE_WAITING) == STATE_IN(next, UNDELIVERED));
 }
 
-/* The next turn tells the leader of the take. */
+/* Restarts the take's timer, and has the next turn of the event loop report the take to the leader. */
 static void mark_changed(struct cluster *cluster, struct take *take)
 {
 	struct takes *takes = &cluster->queues.takes;
@@ -108,7 +108,7 @@ static void tell_over(struct service_take *caller, int status)
 void take_destroy(struct takes *takes, struct take *take, int status)
 {
 	struct service_take *caller = take->caller;
-	/* A worker hears of success only after its word has gone to the leader. */
+	/* A worker hears of success only after its answer has gone to the leader. */
 	assert(caller == NULL || status != 0 || take->state == TAKE_CONFIRMING || take->state == TAKE_IN_DOUBT);
 	take_enlist(take, NULL);
 	TAILQ_REMOVE(&takes->all, take, link);
@@ -120,7 +120,7 @@ void take_destroy(struct takes *takes, struct take *take, int status)
 	tell_over(caller, status);
 }
 
-/* Parts the take from its caller. `next` says what becomes of its record, if a worker has it unacknowledged. */
+/* Detaches a take from its caller. If the worker has a record and has not answered, the take moves to `next`. */
 static void release(struct cluster *cluster, struct take *take, enum take_state next)
 {
 	if (next == TAKE_VANISHED && take->state == TAKE_IN_HAND)
@@ -193,7 +193,7 @@ int take_answer_op(struct service *service, struct service_take *caller, const s
 		return rc;
 	struct take *take = caller->inner;
 	take->late = late;
-	/* Only a leader that remembers the token knows that nobody else has had the record. */
+	/* For a late `ok`, only a leader that remembers the token knows that no other worker has had the record. */
 	take->update.status = late ? -ESTALE : take->update.status;
 	take->update.kind = said[word->kind];
 	take->update.pause_ns = word->kind == SERVICE_WORD_FAIL ? SERVICE_PAUSE_FINAL
@@ -229,7 +229,7 @@ uint64_t take_unhandled_op(struct service *service, const struct service_hold *h
 
 /* ---- The turn ---- */
 
-/* Ends all takes that have a caller, except those that can still get their word through. */
+/* Ends all takes that have a caller. Those whose worker has answered go on, if the leader can still be reached. */
 static void end_all(struct cluster *cluster, int status)
 {
 	struct takes *takes = &cluster->queues.takes;
@@ -258,7 +258,7 @@ static void raised(struct service_command *command, void *arg)
 		end_all(cluster, command->status == -ECONNABORTED ? -ESHUTDOWN : command->status);
 }
 
-/* The first take raises the cluster's level. */
+/* Raises the cluster's level to the one that work queues need, if any worker is waiting for a record. */
 static void raise_level(struct cluster *cluster)
 {
 	struct takes *takes = &cluster->queues.takes;
@@ -298,7 +298,7 @@ void take_advance(struct cluster *cluster)
 static void watch_worker(struct cluster *cluster, struct take *take, uint64_t age_ms, uint64_t step_ms)
 {
 	const struct readers_row *row = readers_row(&cluster->logs.served.readers, take->update.reader);
-	/* A member that has stood still may not have read the worker's answer yet. */
+	/* If this member was stalled, it may not have read the worker's answer yet, so the worker gets more time. */
 	if (take->caller->delayed || step_ms >= cluster->election_ms)
 		take->delay_ms += step_ms;
 	const uint64_t grace_ms = MIN(take->delay_ms, cluster->deadline_ms);
@@ -322,14 +322,14 @@ static void expire(struct cluster *cluster, struct take *take, uint64_t now_ms)
 		take_move(takes, take, take->state == TAKE_VANISHED ? TAKE_EXPIRED : TAKE_UNSEEN);
 		mark_changed(cluster, take);
 	} else if (age_ms >= cluster->deadline_ms && take->update.kind != UPDATE_WANTS) {
-		/* The leader may still count on it. */
+		/* The leader may still have a ticket for this take. A new epoch of the session makes it drop that. */
 		if (take->reported)
 			session_member_end(&takes->session);
 		take_destroy(takes, take, STATE_IN(take->state, ANSWERED) ? -ETIMEDOUT : -EHOSTUNREACH);
 	}
 }
 
-/* Lets the takes rest whose record a stranded member does not have. Returns whether there are any. */
+/* On a member that lags with a full disk: pauses the takes whose record it lacks. Returns whether there are any. */
 static bool begin_rests(struct cluster *cluster, uint64_t now_ms)
 {
 	bool lacks = false;
@@ -358,15 +358,15 @@ void queues_look(struct cluster *cluster)
 		expire(cluster, take, now_ms);
 	}
 	takes->looked_ms = now_ms;
-	/* Takes must not keep records from others while they cannot read them. A new epoch would drop answers that are
-	 * on their way. */
+	/* A member that cannot read new records must not keep them from others, so it gives them back by starting a new
+	 * epoch. That would drop workers' answers that are on their way, so it waits for those. */
 	const bool stalled = !progress_keeps_up(cluster) && !is_stranded;
 	if (takes->confirming == 0 && (stalled != takes->stalled || (is_stranded && begin_rests(cluster, now_ms)))) {
 		takes->stalled = stalled;
 		if (takes->count > 0)
 			session_member_end(&takes->session);
 	}
-	/* A new leader drops what comes before it is ready. */
+	/* Keep asking until the leader answers, since a new leader drops reports that come before it is ready. */
 	takes->asks = takes->asks || (takes->session.epoch != 0 && takes->session.received == 0) ||
 	              (takes->count > 0 && now_ms >= takes->asked_ms + cluster->election_ms);
 	dispatch_look(cluster);

@@ -1,6 +1,6 @@
 /* A take at its worker's member; private to take.c and report.c. The leader's side of it is a ticket (ticket.h).
  *
- *   WAITING <--> ARRIVING --> IN_HAND --a word--> ANSWERED --sent--> CONFIRMING --new epoch--> IN_DOUBT
+ *   WAITING <--> ARRIVING --> IN_HAND --answer--> ANSWERED --sent--> CONFIRMING --new epoch--> IN_DOUBT
  *      |            |            |
  *      +------------+------------+--service_take_end, timeout--> FAILED, EXPIRED, UNSEEN, STAYING or VANISHED
  *                                        after a lease: STAYING --> UNSEEN, and VANISHED --> EXPIRED
@@ -15,13 +15,13 @@
 #include "cluster/queue/queues.h"
 
 enum take_state {
-	TAKE_WAITING,    /* for the leader to give it a record, or the one that its receipt names */
-	TAKE_ARRIVING,   /* the leader has given it one; it waits for the lease, and until it can read the record */
+	TAKE_WAITING,    /* for the leader to assign a record, or to confirm the one in the worker's receipt */
+	TAKE_ARRIVING,   /* the leader has assigned a record; this member still needs a lease, or the record */
 	TAKE_IN_HAND,    /* the worker has the record */
 	TAKE_ANSWERED,   /* the worker has said `ok`, `release`, `retry` or `fail` */
-	TAKE_CONFIRMING, /* the member has sent that word */
-	TAKE_IN_DOUBT,   /* it did so in an earlier epoch, where the word may have been committed */
-	TAKE_FAILED,     /* from here on it has no caller; enum service_take_end explains these five */
+	TAKE_CONFIRMING, /* the member has sent the worker's answer to the leader */
+	TAKE_IN_DOUBT,   /* the answer was sent in an earlier epoch of the session, and may have committed */
+	TAKE_FAILED,     /* this and the next four states have no caller; see enum service_take_end */
 	TAKE_EXPIRED,
 	TAKE_UNSEEN,
 	TAKE_STAYING,
@@ -36,35 +36,35 @@ enum take_state {
 
 struct take {
 	TAILQ_ENTRY(take) link, change;
-	struct take_list *list; /* `changed` or `arriving`, or NULL */
+	struct take_list *list; /* the list of struct takes that it is in: `changed`, `arriving`, or NULL */
 	enum take_state state;
 	struct service_take *caller; /* NULL after service_take_end */
-	struct update update;        /* describes it to the leader */
-	bool reported;               /* the leader has heard of it in this epoch */
+	struct update update;        /* describes the take to the leader */
+	bool reported;               /* the take was reported to the leader in this epoch of the session */
 	uint64_t since_ms;           /* when its current timeout began */
-	uint64_t delay_ms;           /* of the time since then, what was not the worker's */
-	uint64_t epoch;              /* in which its worker was last heard of */
-	uint64_t rest_end_ms;        /* it asks for no record before (readers/stranded.h); 0: it does not rest */
-	bool late;                   /* it carries a late `ok` */
-	bool simplified;             /* its leader is too old for the word, and has got a plain failure */
+	uint64_t delay_ms;           /* the part of the time since since_ms for which the worker is not to blame */
+	uint64_t epoch;              /* the session's epoch when the worker was last heard from */
+	uint64_t rest_end_ms;        /* it asks for no record before this time (readers/stranded.h); 0: no wait */
+	bool late;                   /* it carries an `ok` from a worker whose earlier take had ended */
+	bool simplified;             /* the leader is too old for the worker's pause, so that was left out */
 	char reason[SERVICE_FAILURE_SIZE];
 };
 
 /* ---- take.c ---- */
 
-/* Moves it to `changed`, to `arriving`, or with NULL out of both. */
+/* Moves a take to the end of the list `changed` or `arriving`, or with NULL removes it from its list. */
 void take_enlist(struct take *take, struct take_list *list);
-/* Makes every move, and checks it. */
+/* Changes a take's state, and asserts that the move is allowed. All changes of state go through here. */
 void take_move(struct takes *takes, struct take *take, enum take_state next);
 void take_restart_timeout(struct cluster *cluster, struct take *take);
-/* Ends the take for its caller, who gets the status. `next` says what becomes of a record that the worker has. */
+/* Ends the take for its caller, who gets the status. If the worker has a record, the take goes on in state `next`. */
 void take_cancel(struct cluster *cluster, struct take *take, enum take_state next, int status);
-/* Frees it. A caller gets the status. */
+/* Frees a take. If it still has a caller, calls that back with the status. */
 void take_destroy(struct takes *takes, struct take *take, int status);
 
 /* ---- report.c ---- */
 
-/* Gives workers the records that this member can read by now, and tells the leader what has changed. */
+/* Gives workers their assigned records once this member can read them, and reports changed takes to the leader. */
 void report_advance(struct cluster *cluster);
 
 #endif

@@ -49,7 +49,7 @@ static struct ticket_list *list_of(struct queue *queue, enum ticket_state state)
 	return state == TICKET_WAITING ? &queue->waiting : NULL;
 }
 
-/* Puts the ticket into the window or takes it out, as its new state demands. */
+/* Inserts the ticket into the queue's sorted array `window` or removes it, as its new state demands. */
 static void update_window(struct queue *queue, struct ticket *ticket)
 {
 	const uint32_t i = queue_search(queue, ticket->offset);
@@ -64,7 +64,7 @@ static void update_window(struct queue *queue, struct ticket *ticket)
 	}
 }
 
-/* The ticket has got its record, or has it no longer. */
+/* Updates the count of records in progress, and the record's waiting job, when a ticket gains or loses a record. */
 static void update_job(struct queue *queue, const struct ticket *ticket)
 {
 	const bool busy = STATE_IN(ticket->state, BUSY);
@@ -99,7 +99,7 @@ void ticket_move(struct ticket *ticket, enum ticket_state next)
 	assert(ticket->session == NULL || ticket->session->slots[ticket->id % SERVICE_TAKES_MAX] == ticket);
 	assert(!STATE_IN(next, IN_WINDOW) || queue->grant != 0);
 	assert(!STATE_IN(next, IN_WINDOW) || queue->agenda.loaded);
-	/* An entry would read a failure of attempt 0 as an acknowledgement. */
+	/* In an entry, a mark with 0 failures means an acknowledgement, so a failed attempt must not have number 0. */
 	assert(!STATE_IN(next, TICKETS_OUT | STATE(TICKET_FAILED)) || ticket->attempt != 0);
 }
 
@@ -287,7 +287,7 @@ void queue_destroy(struct queue *queue, int status)
 	free(queue);
 }
 
-/* The answers are never sent: members tell the next leader of their takes. */
+/* The tickets' answers are never sent. Members report their takes again to the next leader. */
 void queue_destroy_all(struct cluster *cluster)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;

@@ -8,11 +8,11 @@
  *    |                          +<--> ORPHANED --lease is over----------------+           |
  *    +--a dead letter--> SET_ASIDE --applied----------------------------------------------+
  *
- * A leader that *adopts* what an earlier one gave out skips ahead from NEW: to OUT, or to PROPOSED if the record is
- * handled. A record that waits is a job in the timetable (agenda.h). Its ticket rests only for what the job lacks: the
- * token for a late `ok`, which brings a FAILED or RESTING one back to OUT, or a reason that no slip has. The take of a
- * FAILED one gets its answer from a new PROPOSED one. Any ticket ends with its term or its reader, and one in the
- * window also when a move, a trim, a skip or a hold overtakes it. */
+ * When a leader *adopts* a record that an earlier one gave out, the ticket goes from NEW to OUT, or to PROPOSED if the
+ * record is handled. A waiting record is a job in the timetable (agenda.h). Its ticket stays RESTING only to hold an
+ * unsaved reason, or the token for a late `ok`, which brings a FAILED or RESTING ticket back to OUT. A new PROPOSED
+ * ticket answers the take of a FAILED one. All tickets end with their term or their reader. A ticket with a record also
+ * ends when a move, a trim, a skip or a hold overtakes it. */
 #ifndef CLOG_CLUSTER_QUEUE_TICKET_H
 #define CLOG_CLUSTER_QUEUE_TICKET_H
 
@@ -21,123 +21,123 @@
 #include "cluster/queue/agenda.h"
 
 enum ticket_state {
-	TICKET_NEW,       /* its creator moves it on at once */
-	TICKET_WAITING,   /* a take without a record */
-	TICKET_OUT,       /* its take has the record */
-	TICKET_ORPHANED,  /* its session has ended; the record stays out until due_ms, and a take may resume it */
+	TICKET_NEW,       /* just created; its creator changes the state at once */
+	TICKET_WAITING,   /* a worker waits for a record */
+	TICKET_OUT,       /* a worker has the record */
+	TICKET_ORPHANED,  /* its member's session has ended; the record stays out until due_ms, for a resume */
 	TICKET_ACKED,     /* the acknowledgement waits for the next entry */
-	TICKET_DEFERRED,  /* it found no room among the marks, or no reader; the next look tries again */
+	TICKET_DEFERRED,  /* the acknowledgement found no free mark or no reader; the next tick retries it */
 	TICKET_FAILED,    /* the failed attempt, or the `release TIME`, waits for the next entry */
-	TICKET_RESTING,   /* its record waits in the timetable */
-	TICKET_PROPOSED,  /* `entry` has its take's word; the ticket ends when that is applied */
-	TICKET_SET_ASIDE, /* the same for a dead letter */
+	TICKET_RESTING,   /* its record waits in the timetable for another attempt */
+	TICKET_PROPOSED,  /* the worker's answer is in `entry`; the ticket ends when that is applied */
+	TICKET_SET_ASIDE, /* the record's dead letter is in `entry`; the ticket ends when that is applied */
 	TICKET_ENDED,     /* ticket_end frees it */
 	TICKET_STATES
 };
 
-/* A worker may have the record. */
+/* The ticket states in which a worker may have the record. */
 #define TICKETS_OUT (STATE(TICKET_OUT) | STATE(TICKET_ORPHANED))
-/* The record is acknowledged, but no entry says so yet. */
+/* The ticket states in which a worker has acknowledged the record, but the log does not have that yet. */
 #define TICKETS_ACKED (STATE(TICKET_ACKED) | STATE(TICKET_DEFERRED))
 
 struct ticket {
 	TAILQ_ENTRY(ticket) link; /* in the list of its state, if that has one */
 	enum ticket_state state;
 	struct queue *queue;
-	struct queue_session *session; /* of its take, or NULL */
-	uint64_t member, epoch;        /* of its last session */
-	uint32_t id, attempt;          /* these two lines and the worker are as in struct update */
+	struct queue_session *session; /* the session with the worker's member; NULL: no take is attached */
+	uint64_t member, epoch;        /* the member and the epoch of its latest session */
+	uint32_t id, attempt;          /* the take's id at its member; the record's attempt, from 1 */
 	uint64_t token, offset, since_ns;
 	struct service_worker worker;
-	bool at_once;  /* its take does not wait for records to come */
+	bool at_once;  /* the worker wants a record only if one is available now */
 	bool declined; /* its worker has handed the record back, and cannot acknowledge it any more */
-	int status;    /* its take's answer once `entry` is applied */
+	int status;    /* the status for the worker once `entry` is applied */
 	uint64_t due_ms, entry;
-	/* Of its worker's word. */
-	char *reason;      /* NULL: none. It stays with the record until the next word, unless a slip has it */
-	uint64_t pause_ns; /* as in struct service_mark */
-	bool puts_off;     /* the word is `release TIME` */
+	/* The details of the worker's last failure or `release TIME`. */
+	char *reason;      /* NULL: none. It stays with the record until the next failure, or until it is stored */
+	uint64_t pause_ns; /* the pause that the worker asked for; 0: none; SERVICE_PAUSE_FINAL: no retry */
+	bool puts_off;     /* the worker said `release TIME`, which counts as no failure */
 };
 
-/* A reader that has takes or waiting jobs, or may get these (agenda_is_wanted). */
+/* The leader's state for a reader that has workers or waiting jobs, or may get waiting jobs (agenda_is_wanted). */
 struct queue {
 	TAILQ_ENTRY(queue) link, touch, revise;
-	bool touched, revised; /* it is in the dispatch's list of that name */
-	bool idle;             /* it has no records for its takes: only an entry can change that */
+	bool touched, revised; /* it is in the list of that name in struct dispatch */
+	bool idle;             /* it has no records to hand out, so ticks skip it; only a new entry can change that */
 	struct cluster *cluster;
 	struct service_watch watch;
 	uint32_t reader, log;
-	uint64_t grant;  /* under which its records are out; 0: the reader does not belong to the workers */
-	uint64_t cursor; /* each unhandled record below it is in the window or the timetable */
+	uint64_t grant;  /* the reader's grant to its workers (readers_row); 0: the workers do not have the reader */
+	uint64_t cursor; /* the next new record: each unhandled one below it has a ticket or is a waiting job */
 	struct ticket_list waiting;
-	struct ticket **window;   /* by offset: the tickets from TICKET_OUT to TICKET_RESTING, one for each record */
-	uint32_t count, capacity; /* of the window, which has room for all tickets */
+	struct ticket **window;   /* the tickets that have a record (TICKET_OUT to TICKET_RESTING), by offset */
+	uint32_t count, capacity; /* the used and allocated length of `window`; all tickets would fit */
 	uint32_t tickets;
-	uint32_t counts[TICKET_STATES]; /* of the tickets in each state; TICKET_ENDED only grows */
-	uint32_t at_once;               /* the waiting tickets that are at_once */
-	uint32_t deferred;              /* updates that wait in the sessions for its agenda */
-	uint64_t unknown_ms;            /* until then takes whose deferred updates were dropped may have records */
-	uint64_t turn_ms, hold_ms;      /* until when it is the takes' turn, and a hold waits */
-	uint64_t patience_ms;           /* for which a hold stops the takes before they get another turn */
-	bool job_went_last;             /* the last record that went out came from the timetable */
+	uint32_t counts[TICKET_STATES]; /* the number of tickets in each state; TICKET_ENDED only grows */
+	uint32_t at_once;               /* the number of tickets in `waiting` that have at_once set */
+	uint32_t deferred;              /* the number of members' updates that wait for the agenda to load */
+	uint64_t unknown_ms;            /* until then, workers whose deferred updates were dropped may have records */
+	uint64_t turn_ms, hold_ms;      /* until when the workers have priority; until when a hold is waiting */
+	uint64_t patience_ms;           /* for how long a waiting hold stops the workers before their next turn */
+	bool job_went_last;             /* the last record that went out was a waiting job, not a new record */
 	struct agenda agenda;
 	struct {
-		uint32_t failures;    /* first attempts that have failed in a row */
-		uint64_t probe_ms;    /* a new record may go out then in spite of the brake */
-		struct observe_limit event; /* of the events about the brake */
+		uint32_t failures;          /* the number of first attempts that have failed in a row */
+		uint64_t probe_ms;          /* from this time one new record may go out despite the failures */
+		struct observe_limit event; /* rate limit of queue_braked and queue_full */
 	} brake;
 	struct {
-		uint64_t from, again_ms; /* jobs below that offset have failed to go, and are tried again then */
-		struct observe_limit event; /* of dead_letter_failed */
-		/* Jobs below the end are past these limits of the log. The trim waits at `spared` since that time. */
+		uint64_t from, again_ms;    /* after an error, jobs below `from` are retried only at again_ms */
+		struct observe_limit event; /* rate limit of the event dead_letter_failed */
+		/* Under these limits, retention wants to trim to `end`. It has waited at `spared` since since_ms. */
 		uint64_t end, retain_bytes, retain_ns, spared, since_ms;
 	} aside;
 	struct {
-		uint64_t offset, time_ns; /* of the record that was looked up last; time_ns 0: none was */
-		uint64_t end, end_ms;     /* the records below `end` existed at that time */
+		uint64_t offset, time_ns; /* the record whose time was last read, and that time; time_ns 0: none */
+		uint64_t end, end_ms;     /* the records below `end` already existed at end_ms */
 	} delay;
 };
 
 /* ---- ticket.c ---- */
 
-/* Whether this member leads and is ready. Empties the dispatch when its term is over. */
+/* Whether this member leads and is ready. If its term has ended, this first frees all queues. */
 bool queue_leads(struct cluster *cluster);
-/* A reader's queue, or NULL. With a row it is created, unless memory runs out. */
+/* Finds a reader's queue. If there is none and `row` is given, creates it. NULL if not found or out of memory. */
 struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct readers_row *row);
-/* Ends the tickets that entries have overtaken: a move, a trim, a hold. Gives the machine's row; NULL if the reader is
- * being removed. */
+/* Ends the queue's tickets that a move, a trim or a hold of the reader has made obsolete. Returns the reader's row in
+ * the state machine, or NULL if the reader is being removed. */
 const struct readers_row *queue_refresh(struct queue *queue);
-/* The reader's place; or the log's beginning, if a trim has passed the place while it did not belong to the workers. */
+/* The reader's committed offset, or the log's first offset if a trim has passed the reader. */
 uint64_t queue_first_kept(const struct queue *queue, const struct readers_row *row);
-/* The end of its log, as far as that is applied. */
+/* The end of the queue's log, according to the applied entries. */
 uint64_t queue_log_end(const struct queue *queue);
-/* The machine's row of its agenda, or NULL. */
+/* The state machine's row of the reader's agenda, the hidden log that stores its waiting jobs; or NULL. */
 const struct catalog_row *queue_agenda(const struct queue *queue);
-/* Its tickets in the window that do not rest. */
+/* The number of the queue's records that are out with workers, or whose outcome is not in the log yet. */
 uint32_t queue_busy(const struct queue *queue);
-/* Whether workers have the reader, or nobody has it and it has a delivery. */
+/* Whether the reader is used as a work queue: workers have it, or it is free and has delivery settings. */
 bool queue_is_worked(const struct readers_row *row);
-/* A served log's name for an event; empty if it is gone. */
+/* A log's name, for an event; empty if the log is gone. */
 const char *queue_log_name(const struct cluster *cluster, uint32_t log);
-/* dispatch_advance serves the queue in this turn or the next. */
+/* Schedules the queue, so that dispatch_advance serves it in this turn of the event loop or the next. */
 void queue_touch(struct queue *queue);
-/* The same for all that are not idle. */
+/* Schedules all queues that are not idle, as queue_touch does. */
 void queue_touch_all(struct cluster *cluster);
-/* The index in the window of the first ticket at or above the offset; and the ticket at the offset, or NULL. */
+/* queue_search gives the index in `window` of the first ticket at or above the offset; queue_ticket the one at it. */
 uint32_t queue_search(const struct queue *queue, uint64_t offset);
 struct ticket *queue_ticket(const struct queue *queue, uint64_t offset);
-/* Ends its tickets with that status, and frees it. */
+/* Ends the queue's tickets with that status, and frees the queue. */
 void queue_destroy(struct queue *queue, int status);
 void queue_destroy_all(struct cluster *cluster);
 
-/* A TICKET_NEW with the update's token and record, or NULL without memory. */
+/* Creates a ticket in state TICKET_NEW, with the update's token and record. NULL without memory. */
 struct ticket *ticket_create(struct queue *queue, const struct update *update);
-/* Makes every move: checks it, and keeps the lists, the window and the counts. It needs no memory. */
+/* Changes a ticket's state, and updates the lists, the window and the counts. It allocates nothing. */
 void ticket_move(struct ticket *ticket, enum ticket_state next);
-/* Its record goes into the timetable as that job; with NULL as it was before, or else as JOB_RETURNED. The ticket rests
- * or ends, and must have no take. */
+/* Makes the ticket's record wait in the timetable as `job`. With NULL it keeps its earlier job, or else is due at once.
+ * The ticket must have no take attached, and may be freed. */
 void ticket_rest(struct ticket *ticket, const struct job *job);
-/* Answers its take, if it has one, and frees it. */
+/* Frees a ticket. If a take is attached, sends it the status first. */
 void ticket_end(struct ticket *ticket, int status);
 
 /* ---- sessions.c ---- */
@@ -145,67 +145,67 @@ void ticket_end(struct ticket *ticket, int status);
 /* Makes all sessions vacant, and frees their memory. They must have no tickets. */
 void sessions_reset(struct dispatch *dispatch);
 void sessions_receive(struct cluster *cluster, const struct message *message, const struct session_head *head);
-/* Tells a ticket's take that it has its record. */
+/* Adds an update to the session's next message, which tells the ticket's take which record it has got. */
 void sessions_give(struct ticket *ticket);
-/* Tells a ticket's take, if it has one, that it is over, and parts the two. */
+/* If a take is attached to the ticket, tells it that it has ended with that status, and detaches it. */
 void sessions_answer(struct ticket *ticket, int status);
-/* The same as sessions_answer with 0, once the last entry is applied. */
+/* Detaches the ticket's take, and answers it with success once the last proposed entry is applied. */
 void sessions_promise(struct ticket *ticket);
-/* Applies the updates that have waited for a reader's agenda. */
+/* Applies the members' updates that were deferred until this reader's agenda was loaded. */
 void sessions_replay(struct cluster *cluster, uint32_t reader);
-/* Sends what there is to tell. */
+/* Sends each member its pending updates, and renews its lease if it has asked for that. */
 void sessions_send(struct cluster *cluster);
-/* Ends the sessions of silent members, and checks whether any records are left to adopt. */
+/* The periodic check: ends the sessions of silent members, and a new leader's grace period when that is over. */
 void sessions_look(struct cluster *cluster);
 
 /* ---- dispatch.c ---- */
 
-/* Whether a majority has confirmed the term lately. Asks it again in time. */
+/* Whether a majority has confirmed this leader's term lately. Asks for a new confirmation before that expires. */
 bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms);
-/* Whether a reader may have records out that this leader does not know of. */
+/* Whether workers may have records of this reader from an earlier leader, which this leader does not know of yet. */
 bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *row);
 void dispatch_look(struct cluster *cluster);
 
 /* ---- brake.c ---- */
 
-/* Whether a record that has never failed may go out now; and notes that one does. */
+/* brake_admits: whether a record that has never failed may go out now. brake_note: records that one has gone out. */
 bool brake_admits(struct queue *queue, uint64_t now_ms);
 void brake_note(struct queue *queue, uint64_t now_ms);
-/* The new record that goes out next: the one at the cursor, or a probe. */
+/* The offset of the next new record to hand out: the cursor, or during a suspected outage one near the log's end. */
 uint64_t brake_choose(struct queue *queue, const struct readers_row *row);
-/* Whether the record at the cursor will find room among the marks and the jobs, whatever becomes of it. */
+/* Whether the limits on marks and waiting jobs allow the next new record to go out, whether it succeeds or fails. */
 bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t now_ms);
 
 /* ---- delay.c ---- */
 
-/* Whether the record at the cursor is as old as the reader's delay= demands: 0, -EAGAIN, or VERDICT_WAIT until a
- * lookup is back. */
+/* Checks that the queue's next new record is as old as the reader's delay= demands. Returns 0 if so, -EAGAIN if not, or
+ * VERDICT_WAIT while the record's time is being read. */
 int delay_check(struct queue *queue, const struct readers_row *row, uint64_t now_ms);
 
 /* ---- settle.c ---- */
 
-/* Proposes a control for a queue, at a slower pace on a full disk. False if it has to be tried again. */
+/* Proposes a control entry for a queue, at a limited rate on a full disk. False if the caller has to try again. */
 bool settle_control(struct cluster *cluster, const struct control *control);
-/* Answers the acknowledgements that are applied. */
+/* Ends the tickets whose entries are applied, and answers their workers. */
 void settle_answer(struct cluster *cluster);
 
 /* ---- aside.c ---- */
 
-/* Whether retention waits for the queue's jobs to become dead letters. */
+/* Whether retention is waiting to trim the log until some of the queue's waiting jobs have become dead letters. */
 bool aside_is_awaited(struct queue *queue, const struct readers_row *row);
-/* Whether a spent job is about to become a dead letter, and neither a failure nor a full disk delays that. */
+/* Whether a job with no attempts left is about to become a dead letter, with no error or full disk in the way. */
 bool aside_is_imminent(struct queue *queue);
-/* Makes dead letters of some jobs of either kind. */
+/* Makes dead letters of some jobs that have no attempts left, or that retention would drop. */
 void aside_advance(struct queue *queue, const struct readers_row *row);
-/* Reports a TICKET_SET_ASIDE whose entry is applied. */
+/* Emits the event and the metric for a dead letter whose entry is applied. */
 void aside_done(const struct ticket *ticket);
 
 /* ---- holders.c, waiting.c ---- */
 
-/* Sends an answer with its rows; origin 0 is this member. */
+/* Sends the result of a listing, with its rows, to the member that asked. Origin 0 is this member. */
 void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result,
                   struct session_rows *rows);
-/* Goes on with the listings that wait; drops them. */
+/* waiting_resume continues the listings of jobs that had to wait. waiting_finish drops them without an answer. */
 void waiting_resume(struct cluster *cluster);
 void waiting_finish(struct cluster *cluster);
 

@@ -11,22 +11,22 @@
 #ifndef CLOG_SIMULATED
 #define LEAF_JOBS 64U
 #define BRANCH_LINKS 32U
-#else /* A simulation (mutant.h) has few jobs. */
+#else /* The simulator (mutant.h) has few jobs, so it needs small nodes. */
 #define LEAF_JOBS 8U
 #define BRANCH_LINKS 8U
 #endif
 
-/* No job below the node has a lower offset. That of a branch's first link does not count. */
+/* A branch's pointer to a child. No job in the child is below `offset`, which is ignored in a branch's first link. */
 struct link {
 	uint64_t offset;
 	struct timetable_node *node;
 };
 
-/* Only the root may be empty, and only within a call. */
+/* A node of the B+ tree. Only the root may be empty, and only during a change. */
 struct timetable_node {
-	uint32_t count; /* of jobs or links */
+	uint32_t count; /* the number of jobs in a leaf, or of links in a branch */
 	bool leaf;
-	bool summed; /* the next two are up to date */
+	bool summed; /* `counts` and `due_ms`, which summarise the subtree, are up to date */
 	uint32_t counts[JOB_SETS];
 	int64_t due_ms[JOB_TIMED_SETS];
 	union {
@@ -48,7 +48,7 @@ static uint64_t offset_at(const struct timetable_node *node, uint32_t i)
 	return node->leaf ? node->jobs[i].offset : node->links[i].offset;
 }
 
-/* Of a leaf, the first job at or above the offset. Of a branch, the link that leads to the offset. */
+/* In a leaf, the index of the first job at or above the offset. In a branch, that of the link towards the offset. */
 static uint32_t search(const struct timetable_node *node, uint64_t offset)
 {
 	if (node->leaf)
@@ -56,7 +56,7 @@ static uint32_t search(const struct timetable_node *node, uint64_t offset)
 	return SEARCH_FIRST(i, 1, node->count, node->links[i].offset > offset) - 1;
 }
 
-/* Moves a node's jobs or links from `first` on to a place in a node, which may be the same. Both end there. */
+/* Moves the jobs or links from index `first` on to index `place` of `to`, which may be `from`. Sets both counts. */
 static void move_tail(struct timetable_node *to, uint32_t place, struct timetable_node *from, uint32_t first)
 {
 	const uint32_t count = from->count - first;
@@ -95,7 +95,7 @@ void timetable_clear(struct timetable *table)
 
 /* ---- Changes ---- */
 
-/* Splits a full child. Jobs mostly come in order, so the table's last node stays nearly full. */
+/* Splits a branch's full child. Jobs mostly come in order, so the tree's last node keeps seven eighths, not half. */
 static int split(struct timetable_node *branch, uint32_t i, bool last)
 {
 	struct timetable_node *left = branch->links[i].node, *right = create(left->leaf);
@@ -107,7 +107,7 @@ static int split(struct timetable_node *branch, uint32_t i, bool last)
 	return 0;
 }
 
-/* Makes room in the root. */
+/* Makes sure that the tree has a root with a free slot, by adding a level if need be. */
 static int grow(struct timetable *table)
 {
 	if (table->root != NULL && table->root->count < capacity(table->root))
@@ -123,7 +123,7 @@ static int grow(struct timetable *table)
 
 int timetable_put(struct timetable *table, const struct job *job)
 {
-	const struct job copy = *job; /* it may lie in the table */
+	const struct job copy = *job; /* `job` may point into the table */
 	const bool adds = timetable_find(table, copy.offset) == NULL;
 	if (adds && grow(table) != 0)
 		return -ENOMEM;
@@ -146,7 +146,7 @@ int timetable_put(struct timetable *table, const struct job *job)
 	return 0;
 }
 
-/* Joins a child and the next one if they fit easily, or if one of them is empty. */
+/* Merges child i with the next one if they fill at most 3/4 of a node, or one is empty. Returns whether it did. */
 static bool join(struct timetable_node *branch, uint32_t i)
 {
 	struct timetable_node *left = branch->links[i].node, *right = branch->links[i + 1].node;
@@ -206,7 +206,7 @@ void timetable_revise(struct timetable *table, void (*change)(struct job *job, v
 		revise_below(table->root, change, arg);
 }
 
-/* ---- Questions ---- */
+/* ---- Queries ---- */
 
 const struct job *timetable_find(const struct timetable *table, uint64_t offset)
 {
@@ -282,7 +282,7 @@ static bool node_answers(const struct question *question, const struct timetable
 	return false;
 }
 
-/* Only the nodes at the question's offset are searched in vain. */
+/* Finds the first matching job in a subtree. The sums prune all fruitless descents except the one towards `from`. */
 static const struct job *next_below(const struct question *question, const struct timetable_node *node)
 {
 	const struct job *found = NULL;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #define ERRNO_MAX 4095u
-#define DETAILED 0x80u /* set in a row's kind if details follow */
+#define DETAILED 0x80u /* set in a row's kind if a struct details follows the row */
 
 /* The fixed part of an update on the wire. The worker's name follows it, and then any details. */
 struct row {

@@ -6,24 +6,24 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LISTINGS_MAX 256U  /* under way; the senders of further ones ask again */
-#define SEARCH_TIMEOUTS 4U /* for which a listing waits for due times that are not found yet */
-#define WAKE_ENTRIES 8U    /* enough for the slips of all failed marks */
+#define LISTINGS_MAX 256U  /* listings in progress; further requests are dropped, and their senders ask again */
+#define SEARCH_TIMEOUTS 4U /* election timeouts for which a listing waits for the search for due times */
+#define WAKE_ENTRIES 8U    /* the most entries for a wake of all jobs; enough to store all failed marks */
 
-/* An answer that is being gathered. */
+/* A listing of a reader's waiting jobs, while the leader collects its rows. */
 struct listing {
 	struct listing *next;
 	uint64_t origin;
 	struct message_result result;
 	uint32_t reader;
-	bool all;               /* not only the jobs that have failed */
+	bool all;               /* list all waiting jobs, not only those that have failed */
 	uint64_t from;          /* the next offset to list */
-	uint64_t end, until_ms; /* it waits so long for the due times below that end */
+	uint64_t end, until_ms; /* until until_ms, it waits for the log to be searched for due times up to `end` */
 	struct session_rows rows;
 };
 
-/* Gives the reader's queue, or NULL if it can have no jobs. VERDICT_WAIT until its agenda is loaded, and the due times
- * below the end are known. -ENOMEM. */
+/* Sets *found to the reader's queue, or NULL if it can have no waiting jobs. Returns 0, -ENOMEM, or VERDICT_WAIT until
+ * the queue has loaded its jobs, including those with due times below `end`. */
 static int find_jobs(struct cluster *cluster, const struct readers_row *row, uint64_t end, struct queue **found)
 {
 	const struct catalog_row *log = catalog_row(&cluster->machine.logs, row->reader.log);
@@ -58,7 +58,7 @@ static void add_row(struct listing *listing, const struct queue *queue, const st
 	                                             .reason_size = strlen(reason)});
 }
 
-/* 0 once it is complete, VERDICT_WAIT, or its error. */
+/* Adds the remaining rows to a listing. Returns 0 once it is complete, VERDICT_WAIT, or an error for the asker. */
 static int gather(struct cluster *cluster, struct listing *listing)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, listing->reader);
@@ -159,7 +159,7 @@ static void wake_failure(struct job *job, void *arg)
 		sweep->count += retry_wake(sweep->rule, job, sweep->now_ms);
 }
 
-/* One number in the catalog stands for the new slips of all jobs that have one. */
+/* Ends the pauses of all failed jobs, and counts them. One offset in the catalog records that for the stored jobs. */
 static uint64_t wake_all(struct queue *queue)
 {
 	const struct catalog_row *agenda = queue_agenda(queue);
@@ -181,7 +181,7 @@ static int wake_one(struct queue *queue, uint64_t offset, uint64_t *count)
 	struct job job = *known;
 	if (!retry_wake(&queue->agenda.rule, &job, cluster_now(queue->cluster)))
 		return 0;
-	/* Its new slip needs the reason. */
+	/* Storing the woken job copies its reason, so that must be readable first. */
 	if (agenda_reason(queue, &job, reason) != 0) {
 		queue->cluster->queues.dispatch.awaits_intake = true;
 		return VERDICT_WAIT;
@@ -199,11 +199,11 @@ int waiting_wake(struct cluster *cluster, const struct control *control, const s
 	struct queue *queue;
 	if (!all && !readers_has_record(&cluster->machine.logs, row->reader.id, control->offset))
 		return REFUSAL_BAD_ARGUMENT;
-	/* During a transfer the wake could not be stored, and the next leader would not know of it. */
+	/* During a transfer of leadership the wake could not be stored, and the next leader would not know of it. */
 	if (!queue_leads(cluster) || core_transferring(cluster->core))
 		return VERDICT_NOT_LEADER;
 	int rc = find_jobs(cluster, row, all ? 0 : control->offset + 1, &queue);
-	/* Where nothing waits, the way back to the last version stays open. */
+	/* With no waiting jobs, do not raise the cluster's level, so that a downgrade stays possible. */
 	if (rc != 0 || queue == NULL || queue->agenda.jobs.count == 0)
 		return rc;
 	rc = propose_level(cluster, SERVICE_AGENDA_LEVEL, value);

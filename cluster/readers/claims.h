@@ -21,84 +21,84 @@
 #include <sys/queue.h>
 
 enum claim_state {
-	CLAIM_WAITING,   /* for the reader, or for the renewal of a lease that has lapsed */
+	CLAIM_WAITING,   /* it waits for the reader, or for the renewal of a lease that has lapsed */
 	CLAIM_HELD,      /* its process may hand out records */
 	CLAIM_EXPIRED,   /* its process was too slow for the reader's timeout, so it gives up the reader */
-	CLAIM_RELEASING, /* it commits its place, and gives up the reader */
-	CLAIM_STAYING,   /* it commits its place, and leaves the lease to the next claim with its token */
+	CLAIM_RELEASING, /* it commits its offset, and gives up the reader */
+	CLAIM_STAYING,   /* it commits its offset, and leaves the lease to the next claim with its token */
 	CLAIM_ENDED,
 };
 #define CLAIM_ACTIVE (STATE(CLAIM_WAITING) | STATE(CLAIM_HELD))
 #define CLAIM_RELEASED (STATE(CLAIM_RELEASING) | STATE(CLAIM_STAYING) | STATE(CLAIM_ENDED))
 
-/* A claim's part in the request: none, a wish, a wish with its label, or the last wish of one that is not active. */
+/* Whether a claim is in the pending request to the leader: no, yes, with its holder's name, or to give up its hold. */
 enum claim_part { CLAIM_UNSENT, CLAIM_SENT, CLAIM_SENT_LABEL, CLAIM_SENT_LAST };
 
-/* The request goes IDLE -> SENT -> IDLE. After an error it stays FAILED until the next hold_look. */
+/* The state of the one request to the leader. After an error it stays FAILED until the next periodic hold_look. */
 enum claims_request { CLAIMS_IDLE, CLAIMS_SENT, CLAIMS_FAILED };
 
 struct hold_claim {
-	TAILQ_ENTRY(hold_claim) link; /* in one of the table's queues */
-	struct service_hold *hold;    /* NULL once it is released */
+	TAILQ_ENTRY(hold_claim) link; /* in one of the lists `urgent`, `resting` and `unused` of struct claims */
+	struct service_hold *hold;    /* NULL once the process has released the hold */
 	uint32_t reader;
 	enum claim_state state;
 	enum claim_part part;
-	bool urgent;  /* it is in the urgent queue */
-	bool noted;   /* it is in the list for review */
-	bool tried;   /* it has asked since the reader became free: takes may be in the way */
+	bool urgent;  /* it is in the list `urgent`, not in `resting` */
+	bool noted;   /* it is in the list `noted`, to be compared with its reader's row */
+	bool tried;   /* it has asked for the reader since that became free; workers may have priority */
 	bool dormant; /* its process has been silent since a timeout, so it does not ask for the reader */
 	uint64_t token, grant;
-	uint64_t acknowledged; /* its place under that grant */
-	uint64_t offered;      /* as much of that as is to be committed now */
-	uint64_t sent;         /* the offer in the last request */
-	uint64_t due_ms;       /* for the next request */
+	uint64_t acknowledged; /* the offset that its process has acknowledged under that grant */
+	uint64_t offered;      /* the offset that is ready to be committed; at most `acknowledged` */
+	uint64_t sent;         /* the value of `offered` in its last request to the leader */
+	uint64_t due_ms;       /* when it is due to be in a request to the leader */
 	uint64_t renewed_ms;   /* when the request that last renewed its lease was sent; 0: it has no lease */
-	uint64_t label_term;   /* the leader of this term has its label */
-	uint64_t given_up_ms;  /* of a released one: when its lease has run out anyway */
-	uint64_t busy_ms;      /* since when it has records in hand; 0: it has none */
-	uint64_t since_ns;     /* since when it holds the reader */
-	uint32_t advances;     /* of its place, since it joined the list `moved` */
+	uint64_t label_term;   /* the term whose leader has been told the holder's name and pid */
+	uint64_t given_up_ms;  /* once released: when the member stops trying to tell the leader */
+	uint64_t busy_ms;      /* since when its process has had unacknowledged records; 0: it has none */
+	uint64_t since_ns;     /* since when it has held the reader */
+	uint32_t advances;     /* how often `acknowledged` has risen since the claim joined the list `moved` */
 	struct hold_claim *next_noted, *next_in_slot, **place_in_slot, *next_moved, **place_moved;
 };
 
 TAILQ_HEAD(claims_queue, hold_claim);
 
 struct claims {
-	struct claims_queue urgent, resting; /* claims with something to ask, and the others; both by due_ms */
-	struct hold_claim *noted;            /* to be reviewed */
-	struct hold_claim *moved;            /* that have acknowledged since the last pause began */
-	uint64_t pause_end_ms;               /* 0: places are committed at once */
+	struct claims_queue urgent, resting; /* claims with news for the leader, and the others; by due_ms */
+	struct hold_claim *noted;            /* a list of claims to compare with their readers' rows */
+	struct hold_claim *moved;            /* a list of claims that have acknowledged in this pause */
+	uint64_t pause_end_ms;               /* when offsets are next committed; 0: at once */
 	uint64_t looked_ms;
-	uint64_t review_ms; /* no lease or timeout ends before */
-	int status;         /* the member's, as the holds know it */
+	uint64_t review_ms; /* no lease or timeout ends before this time */
+	int status;         /* the member's last known error for all holds, or 0 */
 	enum claims_request request;
 	uint64_t sent_ms, sent_term;
 	size_t sent_count;
 	struct service_command command;
 	struct hold_claim *sent[READERS_PLACES_MAX];
 	struct readers_place places[READERS_PLACES_MAX];
-	struct hold_claim *slots[SERVICE_READER_SLOTS]; /* by reader */
-	struct observe_limit warnings[SERVICE_READER_SLOTS]; /* of holder_ignores_times, for each reader */
-	/* Renewals go through all claims every second. Side by side, they cost a fraction of the cache misses. */
+	struct hold_claim *slots[SERVICE_READER_SLOTS];      /* lists of claims, by the reader's id */
+	struct observe_limit warnings[SERVICE_READER_SLOTS]; /* rate limits of holder_ignores_times */
+	/* Claims come from `pool`, since renewals visit all of them every second and an array has few cache misses. */
 	struct claims_queue unused;
-	size_t pool_count; /* that were ever used */
+	size_t pool_count; /* the number of claims in `pool` that were ever used */
 	struct hold_claim pool[SERVICE_HOLDS_MAX];
 };
 
-/* Returns NULL without memory. The caller frees the table with free(). */
+/* Creates an empty table of claims, or returns NULL without memory. The caller frees it with free(). */
 struct claims *claims_create(void);
-/* Adds an urgent, waiting claim for the hold. There must be fewer than SERVICE_HOLDS_MAX. */
+/* Adds a claim for the hold, waiting and due at once. The table must have fewer than SERVICE_HOLDS_MAX claims. */
 struct hold_claim *claims_add(struct claims *table, struct service_hold *hold);
-/* Removes a released claim that is neither noted nor in the request. */
+/* Removes a released claim. It must be neither in the list `noted` nor in the pending request. */
 void claims_remove(struct claims *table, struct hold_claim *claim);
-/* Gives a claim its next state, its next part, or both. Set the fields that the new state needs first. */
+/* Sets a claim's state and its part in the pending request, and checks both. Set the state's other fields first. */
 void claims_move(struct hold_claim *claim, enum claim_state state, enum claim_part part);
 void claims_move_request(struct claims *table, enum claims_request next);
-/* Puts a claim at the end of a queue. */
+/* Moves a claim to the end of the list `urgent` or `resting`, and sets when it is next due for a request. */
 void claims_requeue(struct claims *table, struct hold_claim *claim, bool urgent, uint64_t due_ms);
-/* The claim whose turn it is, or NULL. Renewals become due at looks only, so that they share requests. */
+/* The next claim for a request to the leader, or NULL. Renewals become due only at ticks, so they share requests. */
 struct hold_claim *claims_first_due(const struct claims *table);
-/* Puts claims on the list for review. */
+/* Add claims to the list `noted`, so that the next turn compares them with their readers' rows. */
 void claims_note(struct claims *table, struct hold_claim *claim);
 void claims_note_reader(struct claims *table, uint32_t reader);
 void claims_note_all(struct claims *table);

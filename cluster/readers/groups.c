@@ -6,13 +6,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* The entry that is being made. */
+/* A CONTROL_COMMITS entry that is being built: new offsets and states of consumer groups' readers. */
 struct proposal {
 	const char *name;
 	uint32_t count, created, last_id;
-	int failure; /* of a removal, which is an entry of its own */
+	int failure; /* the error of proposing a reader's removal, which is an entry of its own */
 	size_t texts_size;
-	size_t shared_size; /* that its texts may add to the readers' shared_metadata */
+	size_t shared_size; /* the bytes that `texts` may add to the readers' shared_metadata */
 	struct commits_row rows[COMMITS_ROWS_MAX];
 	char texts[COMMITS_ROWS_MAX * CONTROL_COMMIT_SIZE];
 };
@@ -34,14 +34,14 @@ static void add_row(struct proposal *proposal, struct commits_row row)
 	}
 }
 
-/* Whether an entry has room for the proposal and any further row. */
+/* Whether the entry still has room for one more row with the largest metadata. */
 static bool has_room(const struct proposal *proposal)
 {
 	return (proposal->count + 1) * sizeof proposal->rows[0] + proposal->texts_size + SERVICE_METADATA_SIZE_MAX <
 	       sizeof proposal->texts;
 }
 
-/* Proposes the proposal, if it has rows, and empties it. As propose_entry. */
+/* Proposes the collected rows as one entry, if there are any, and empties the proposal. Returns as propose_entry. */
 static int propose(struct cluster *cluster, struct proposal *proposal)
 {
 	const struct control control = {.type = CONTROL_COMMITS,
@@ -55,7 +55,7 @@ static int propose(struct cluster *cluster, struct proposal *proposal)
 	if (control.value_size == 0)
 		return 0;
 	cluster->readers.groups.watching = true;
-	/* Any consumer may commit, and must not use up the room of trims. */
+	/* Any consumer may commit, so commits must not use up the disk space that is reserved for trims. */
 	const size_t size = CONTROL_SIZE + control.key_size + control.value_size + control.texts_size;
 	const int rc = room_admit(cluster, (uint32_t)size);
 	return rc == 0 ? propose_control(cluster, &control) : rc;
@@ -79,14 +79,14 @@ static int plan_change(struct cluster *cluster, struct proposal *proposal, struc
 	const bool held = old->holder == READERS_GROUP, holds = row.flags & COMMITS_HOLDS;
 	const bool moves = (row.offset != SERVICE_COMMIT_NO_OFFSET && row.offset != old->reader.offset) ||
 	                   (row.flags & COMMITS_METADATA);
-	/* A fetch names no group, so a pause can only keep a group from starting. */
+	/* Kafka's fetch requests name no group, so pausing a reader can only keep a group from starting to use it. */
 	if (!held && ((holds && old->reader.paused) || !lease_is_free(cluster, old, old->holder)))
 		return -EBUSY;
-	/* The grant tells a sweep whether the group has been seen in this term. */
+	/* A grant from this term tells the periodic sweep that the group has been seen since the election. */
 	const bool renews = holds ? !held || old->grant <= cluster->ready_entry : old->idle_hours > 0;
 	if (!moves && (!renews || catalog_level(&cluster->machine.logs) < SERVICE_GROUP_LEVEL))
 		return 0;
-	/* A reader that retention waits for must get on when the disk is full. */
+	/* On a full disk, moves are rate-limited but not refused outright: retention may be waiting for this reader. */
 	if (room_is_scarce(cluster) && !lease_spends_reserve(cluster, old))
 		return moves ? -ENOSPC : 0;
 	row.reader = old->reader.id;
@@ -95,7 +95,7 @@ static int plan_change(struct cluster *cluster, struct proposal *proposal, struc
 	return 0;
 }
 
-/* SERVICE_COMMIT_RESET. */
+/* Plans a SERVICE_COMMIT_RESET: removes the reader if service_reader_resets allows that, and else keeps its offset. */
 static int plan_reset(struct cluster *cluster, struct proposal *proposal, struct commits_row row,
                       struct readers_row *old)
 {
@@ -118,7 +118,7 @@ static bool stores_offset(const struct service_commit *commit)
 	return commit->offset < SERVICE_COMMIT_RESET;
 }
 
-/* Plans a row that stores an offset. old is NULL for a new reader. */
+/* Adds a row that commits an offset, with its metadata, to the proposal. `old` is NULL for a new reader. */
 static int plan_offset(struct cluster *cluster, struct proposal *proposal, struct commits_row row,
                        struct readers_row *old, const char *metadata)
 {
@@ -140,7 +140,7 @@ static int plan_offset(struct cluster *cluster, struct proposal *proposal, struc
 	return rc;
 }
 
-/* Adds to the proposal what a row of the command changes. Returns the row's status. */
+/* Adds the change that one row of a group's commit asks for to the proposal. Returns that row's status. */
 static int plan(struct cluster *cluster, struct proposal *proposal, const struct service_commit *commit, bool holds)
 {
 	const struct catalog *table = &cluster->machine.logs;
@@ -156,7 +156,7 @@ static int plan(struct cluster *cluster, struct proposal *proposal, const struct
 	return plan_change(cluster, proposal, row, old);
 }
 
-/* Refuses the rows that are wrong in themselves. Returns whether one with an offset is left. */
+/* Sets an error in each invalid row of a commit. Returns whether a valid row that stores an offset is left. */
 static bool screen(const struct cluster *cluster, struct service_command *command)
 {
 	const struct catalog *table = &cluster->machine.logs;
@@ -190,8 +190,8 @@ static void refuse_rows(struct service_command *command, size_t first, size_t en
 			command->commit.rows[i].status = status;
 }
 
-/* In the last room of a full disk a reader moves only now and then. Its commit waits for that, and so slows its
- * consumer. */
+/* Whether the commit moves a reader that has moved too recently for a full disk's last reserve. The commit then waits,
+ * which slows its consumer. */
 static bool comes_too_soon(struct cluster *cluster, const struct service_command *command)
 {
 	for (size_t i = 0; i < command->commit.count; i++) {
@@ -205,7 +205,7 @@ static bool comes_too_soon(struct cluster *cluster, const struct service_command
 	return false;
 }
 
-/* Raises the level for the rows' metadata, or takes that out: an offset is worth more. As propose_entry. */
+/* Raises the cluster's level for the rows' metadata. If it cannot, drops the metadata and keeps the offsets. */
 static int prepare_metadata(struct cluster *cluster, struct service_command *command)
 {
 	struct service_commit *const rows = command->commit.rows;
@@ -222,7 +222,7 @@ static int prepare_metadata(struct cluster *cluster, struct service_command *com
 	return 0;
 }
 
-/* Sets the results of the rows. VERDICT_WAIT: nothing was decided yet. Otherwise as propose_entry. */
+/* Proposes a group's commit and sets each row's status. VERDICT_WAIT: try again later. Otherwise as propose_entry. */
 static int decide(struct cluster *cluster, struct service_command *command, uint64_t *member)
 {
 	struct proposal proposal;
@@ -261,13 +261,13 @@ void groups_add(struct cluster *cluster, struct service_command *command)
 	cluster->readers.groups.busy = true;
 }
 
-/* False if the later commits have to wait. */
+/* Decides a group's command, and has it answered after the commit. False if it and the later commands must wait. */
 static bool take(struct cluster *cluster, struct service_command *command)
 {
 	uint64_t member = 0;
 	const int rc = command->kind == SERVICE_ROSTERS ? groups_rosters_store(cluster, command)
 	                                                : decide(cluster, command, &member);
-	/* A member that has failed has answered all its commands. */
+	/* A member that has failed has already answered all its commands, so `command` may be gone. */
 	if (propose_check(cluster, rc) == VERDICT_WAIT || cluster->failure != 0)
 		return false;
 	request_move(cluster, command, COMMAND_PROPOSED);
@@ -302,7 +302,7 @@ bool groups_advance(struct cluster *cluster)
 			waiting[count++] = command;
 		over = over || command->transit.deadline_ms == 0;
 	}
-	/* The list has the newest first. */
+	/* The list of commands has the newest first, so go through `waiting` backwards. */
 	while (count > 0 && cluster_ready(cluster) && take(cluster, waiting[count - 1]))
 		count--;
 	return over;
@@ -316,8 +316,8 @@ static bool has_members(const struct cluster *cluster, const struct readers_row 
 	return service->has_members != NULL && service->has_members(service->coordinator, row->reader.name);
 }
 
-/* Adds the reader's next state to the proposal, if that is another one. rejoined: the groups have had time to come
- * back. */
+/* Releases a reader whose group has no members, or updates its idle hours. rejoined: groups have had time to come back
+ * since the election. hour: another hour has passed. */
 static void age(struct cluster *cluster, struct proposal *proposal, const struct readers_row *row, bool rejoined,
                 bool hour)
 {
@@ -359,7 +359,7 @@ static int age_all(struct cluster *cluster, bool rejoined, bool hour)
 	return rc == 0 ? propose(cluster, &proposal) : rc;
 }
 
-/* The first hour that a reader counts may have begun before it became idle: hence one more than the limit. */
+/* Removes readers that were idle for too long. The count must exceed the limit, since its first hour is partial. */
 static int remove_expired(struct cluster *cluster)
 {
 	const struct catalog *table = &cluster->machine.logs;
@@ -411,7 +411,7 @@ void groups_look(struct cluster *cluster)
 	}
 	if (now_ms < groups->sweep_ms)
 		return;
-	/* On a full disk only releases are worth the reserve. */
+	/* On a full disk, only releasing readers is worth the reserve: count no idle hours, and remove no readers. */
 	const bool full = room_is_short(cluster), hour = now_ms >= groups->hour_ms && !full;
 	const bool rejoined = now_ms >= groups->since_ms + (uint64_t)GROUPS_REJOIN * cluster->election_ms;
 	groups->sweep_ms = now_ms + GROUPS_SWEEP_MS;

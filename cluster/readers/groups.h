@@ -10,32 +10,32 @@ struct cluster;
 
 #ifndef CLOG_SIMULATED
 #define GROUPS_HOUR_MS 3600000u
-#define GROUPS_IDLE_HOURS_MAX (7u * 24u) /* a reader that is idle for longer is removed */
-#define GROUPS_REJOIN 30u                /* election timeouts for which a new leader waits for the members of groups */
-#else                                    /* In a simulation (mutant.h) readers expire, too. */
+#define GROUPS_IDLE_HOURS_MAX (7u * 24u) /* a group's reader that is idle for longer is removed */
+#define GROUPS_REJOIN 30u                /* election timeouts that a new leader gives groups to rejoin */
+#else                                    /* In the simulator (mutant.h), readers must expire within seconds. */
 #define GROUPS_HOUR_MS 2000u
 #define GROUPS_IDLE_HOURS_MAX 2u
 #define GROUPS_REJOIN 4u
 #endif
 #define GROUPS_SWEEP_MS 1000u
-#define GROUPS_REMOVALS_MAX 64u /* in one sweep */
+#define GROUPS_REMOVALS_MAX 64u /* the most expired readers that one periodic sweep removes */
 
 struct groups {
-	bool busy;                  /* some of the member's commands may be commits */
+	bool busy;                  /* the member may have commands of groups to decide */
 	bool watching;              /* there may be readers that groups created or hold */
-	uint64_t term;              /* to which the times belong */
-	uint64_t since_ms;          /* when this leader began to sweep */
-	uint64_t sweep_ms, hour_ms; /* when the next sweep is due, and the next hour is over */
+	uint64_t term;              /* the term in which the following times were set */
+	uint64_t since_ms;          /* when this leader first checked the groups' readers */
+	uint64_t sweep_ms, hour_ms; /* when the next check is due; when the next idle hour is counted */
 };
 
-/* Takes over a command for which request_is_local holds, and which has just joined the member's commands. */
+/* Queues a group coordinator's command (request_is_local) for groups_advance. It must be in the list of commands. */
 void groups_add(struct cluster *cluster, struct service_command *command);
-/* Decides the commands that wait, oldest first. Gives those whose term is over the deadline 0, and returns whether
- * there are any. */
+/* Decides the waiting commands of consumer groups, oldest first. Sets the deadline of those from an ended term to 0,
+ * and returns whether any command has that deadline. */
 bool groups_advance(struct cluster *cluster);
 /* Describes the group that holds a reader, as far as the leader knows it. */
 struct service_holder groups_holder(const struct cluster *cluster, uint32_t reader);
-/* Whether groups_look has anything to do as time passes. */
+/* Whether the periodic check groups_look has to run. */
 bool groups_busy(const struct cluster *cluster);
 void groups_look(struct cluster *cluster);
 

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define WARN_MS 3600000U /* between two events about a reader whose holder ignores its times */
-#define LABELS_MAX 64u /* in one request: they must not hold up the renewals that a new leader waits for */
+#define WARN_MS 3600000U /* the least time between two holder_ignores_times events of a reader */
+#define LABELS_MAX 64u   /* holders' names in one request; more would delay the renewals after an election */
 
 static struct cluster *of(struct service *service)
 {
@@ -32,7 +32,7 @@ static void wake(struct cluster *cluster)
 
 /* ---- The service ---- */
 
-/* No reader has the id 0, so this changes only when the status of all holds may. */
+/* The error that this member gives all holds, or 0. No reader has id 0, so no single reader affects the result. */
 static int member_status(const struct cluster *cluster)
 {
 	return served_reader_status(cluster, 0);
@@ -71,15 +71,15 @@ static void offer(struct cluster *cluster, struct hold_claim *claim)
 	if (claim->offered == claim->acknowledged)
 		return;
 	claim->offered = claim->acknowledged;
-	/* The answer to a request notes its claims, and wakes the member. */
+	/* If a request is pending, its answer will schedule a review of its claims and wake the member. */
 	if (claim->part == CLAIM_UNSENT)
 		claims_note(cluster->readers.holds.table, claim);
 	if (cluster->readers.holds.table->request != CLAIMS_SENT)
 		wake(cluster);
 }
 
-/* The leader cuts a place down to the log's end. After a pause, that would include records that were appended
- * meanwhile. */
+/* Whether the claim has acknowledged past the log's end. That must be sent at once: the leader clamps it to the end,
+ * which later would include new records. */
 static bool is_past_end(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	const struct readers_row *row = row_of(cluster, claim);
@@ -107,7 +107,7 @@ void hold_commit_place_op(struct service *service, struct service_hold *hold)
 	offer(of(service), hold->state);
 }
 
-/* When the claim loses its reader for the records that it has in hand; UINT64_MAX: never. */
+/* When the claim loses its reader for not acknowledging its records within the timeout; UINT64_MAX: never. */
 static uint64_t timeout_at(const struct hold_claim *claim, const struct readers_row *row)
 {
 	return row == NULL || claim->busy_ms == 0 || row->reader.delivery.timeout_ns == 0 || row->reader.paused
@@ -158,7 +158,7 @@ bool hold_describe(const struct cluster *cluster, uint32_t reader, struct servic
 	return claim != NULL;
 }
 
-/* ---- Telling ---- */
+/* ---- Notifying the processes ---- */
 
 static void expire(struct cluster *cluster, struct hold_claim *claim, const struct readers_row *row)
 {
@@ -172,7 +172,7 @@ static void expire(struct cluster *cluster, struct hold_claim *claim, const stru
 	              OBSERVE_NUMBER("pid", claim->hold->worker.pid));
 }
 
-/* A holder gets its records in order, whatever their times. */
+/* Warns if a process holds a reader that has a delay or due times: unlike workers, it gets all records at once. */
 static void warn_of_times(struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row,
                           uint64_t now_ms)
 {
@@ -209,8 +209,8 @@ void hold_check_op(struct service *service, struct service_hold *hold)
 	wake(cluster);
 }
 
-/* A member that gets no records lets its leases lapse, so that a process elsewhere can take over. One that waits for a
- * slow link, its own or a majority's, has as long as an append has. */
+/* Whether this member may renew its leases. One that gets no records lets them lapse, so that a process elsewhere can
+ * take over. If only a slow link delays it, it goes on renewing until an append's deadline. */
 static bool may_renew(const struct cluster *cluster)
 {
 	const struct progress *progress = &cluster->members.progress;
@@ -239,7 +239,7 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 	                    now_ms < lapse_ms && claim->state != CLAIM_EXPIRED &&
 	                    (!cluster->readers.holds.stranded.has_table || stranded_backlog(cluster, row) >= 0);
 	if (leased && row->grant != claim->grant) {
-		/* Before its first grant, a process may have records in hand from another member. */
+		/* At its first grant, a process may have records from another member: restart its timeout. */
 		claim->busy_ms = claim->grant == 0 && claim->busy_ms != 0 ? now_ms : 0;
 		hold->grant = claim->grant = row->grant;
 		claim->acknowledged = claim->offered = 0;
@@ -264,7 +264,7 @@ static void tell(struct cluster *cluster, struct hold_claim *claim, const struct
 		hold->cb(hold, hold->arg);
 }
 
-/* Returns the claim's wish, or READERS_SET if it has none. `due`: it is time to renew or to ask for its lease. */
+/* What the claim should ask of the leader; READERS_SET for nothing. due: it is time to get or renew its lease. */
 static enum readers_wish wish_of(const struct hold_claim *claim, const struct readers_row *row, bool due)
 {
 	if (row == NULL || claim->state == CLAIM_ENDED)
@@ -308,9 +308,9 @@ void hold_follow(struct cluster *cluster, const struct control *control)
 			claims_note_reader(table, readers_place_of(control, i).reader);
 }
 
-/* ---- Asking ---- */
+/* ---- Requests to the leader ---- */
 
-/* Whether the reader's row has the claim as its holder. One that holds it, and is not up for review, need not look. */
+/* Whether the claim is its reader's holder. A held claim with no pending review is, so that case skips the lookup. */
 static bool is_own(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	if (claim->state == CLAIM_HELD && !claim->noted)
@@ -323,15 +323,15 @@ static void apply_answer(struct cluster *cluster, struct hold_claim *claim, int 
 {
 	struct claims *table = cluster->readers.holds.table;
 	const bool own = is_own(cluster, claim);
-	/* A leader whose own lease has lapsed may have been paused while its successor gave the reader away. */
+	/* If this leader's own lease has lapsed, it may have been frozen while a successor gave the reader away. */
 	const bool doubtful = claim->renewed_ms != 0 && own && table->sent_ms >= lapse_at(cluster, claim) &&
 	                      cluster->hooks->may_be_deposed(cluster);
-	/* Without room for an entry the leader still renews leases. */
+	/* A leader with no disk space for an entry still renews leases. */
 	if ((status == 0 || status == -ENOSPC) && !doubtful)
 		claim->renewed_ms = own ? table->sent_ms : 0;
 	if (!own || (claim->part == CLAIM_SENT_LABEL && status == 0))
 		claim->label_term = own ? table->sent_term : 0;
-	/* The offer is settled. A place past the log's end must not count for records to come. */
+	/* The offset is committed, so forget it. If it was past the log's end, it must not cover future records. */
 	if (status == 0 && own && claim->offered == claim->sent) {
 		claim->acknowledged = claim->acknowledged == claim->sent ? 0 : claim->acknowledged;
 		claim->offered = 0;
@@ -360,13 +360,13 @@ static void answered(struct service_command *command, void *arg)
 	stranded_take_result(arg, command->status);
 }
 
-/* Whether the leader should learn who the claim's process is. */
+/* Whether this term's leader still needs the name and pid of the claim's process. */
 static bool lacks_label(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	return claim->label_term != cluster->term && (claim->tried || is_own(cluster, claim));
 }
 
-/* Fills the request with the claims whose turn it is. Returns the number of rows. */
+/* Fills the next request to the leader with the claims that are due. Returns the number of rows. */
 static size_t gather(struct cluster *cluster, uint64_t now_ms)
 {
 	struct claims *table = cluster->readers.holds.table;
@@ -394,7 +394,7 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 		if (claim->renewed_ms == 0)
 			claim->since_ns = time_ns;
 		enum claim_part part = STATE_IN(claim->state, CLAIM_ACTIVE) ? CLAIM_SENT : CLAIM_SENT_LAST;
-		/* Among many places, labels would cost further entries. */
+		/* Add the holder's name, except to a request with many offsets, where it would cost further entries. */
 		if (part == CLAIM_SENT && lacks_label(cluster, claim) && labels < LABELS_MAX &&
 		    (wish == READERS_WANT || count <= HOLD_PROMPT_MAX) &&
 		    count + LEASE_LABEL_ROWS <= READERS_PLACES_MAX) {
@@ -409,7 +409,7 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 	return count;
 }
 
-/* Offers the places that have moved, and begins the pause that their number calls for. */
+/* Releases the delayed offsets for a commit, and starts the next pause, which grows with their number. */
 static void end_pause(struct cluster *cluster, uint64_t now_ms)
 {
 	struct claims *table = cluster->readers.holds.table;
@@ -421,7 +421,7 @@ static void end_pause(struct cluster *cluster, uint64_t now_ms)
 	table->pause_end_ms = count <= HOLD_PROMPT_MAX ? 0 : now_ms + MIN(count * HOLD_PAUSE_MS, HOLD_PAUSE_MAX_MS);
 }
 
-/* Notes the claims whose lease or timeout may have ended, and those that wait; finds out when to do that again. */
+/* Schedules a review of the claims that wait, or whose lease or timeout may have ended. Sets when to do that again. */
 static void note_overdue(struct cluster *cluster, uint64_t now_ms)
 {
 	struct claims *table = cluster->readers.holds.table;
@@ -446,7 +446,7 @@ void hold_look(struct cluster *cluster)
 		return;
 	const uint64_t now_ms = table->looked_ms = cluster_now(cluster);
 	stranded_look(cluster);
-	/* A member that stops does not try again. */
+	/* Allow a retry of a failed request, unless the member is stopping. */
 	if (table->request == CLAIMS_FAILED && !cluster->stopping)
 		claims_move_request(table, CLAIMS_IDLE);
 	if (now_ms >= table->pause_end_ms)

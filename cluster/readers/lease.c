@@ -7,11 +7,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define FULL_MS 2000u /* between two entries for a reader while room is scarce */
+#define FULL_MS 2000u /* the least time between two entries of a reader while the disks are nearly out of reserve */
 
 /* ---- Labels ---- */
 
-/* Little-endian, and spread over the rows: each has a piece after its reader's id. */
+/* A holder's description on the wire, little-endian. It is split over several rows, after each one's reader id. */
 struct label_code {
 	uint64_t member, since_ns;
 	uint32_t pid;
@@ -36,7 +36,7 @@ void lease_label_encode(const struct service_holder *holder, struct readers_plac
 	}
 }
 
-/* Keeps the label that follows a holder's wish, if one does. Without memory the holder stays nameless. */
+/* Stores the holder's description, if one follows row `index` of the request. Without memory it is dropped. */
 static void keep_label(struct lease *lease, const struct control *wishes, size_t index)
 {
 	const struct readers_place wish = readers_place_of(wishes, index);
@@ -64,7 +64,7 @@ static struct service_holder decode_label(const struct label_code *code)
 	return holder;
 }
 
-/* Returns the label of the reader's holder, or NULL if this member has none. */
+/* Returns the stored description of the reader's holder, or NULL if this member has none. */
 static const struct label_code *label_of(const struct lease *lease, const struct readers_row *row)
 {
 	const size_t slot = row->reader.id % SERVICE_READER_SLOTS;
@@ -98,7 +98,7 @@ void lease_restart(struct cluster *cluster)
 	cluster->readers.lease.term = 0;
 }
 
-/* A new leader starts all leases anew. */
+/* In a new term, makes all leases count from now, since the leader does not know when they were last renewed. */
 static void begin_term(struct cluster *cluster)
 {
 	struct lease *lease = &cluster->readers.lease;
@@ -111,7 +111,7 @@ static void begin_term(struct cluster *cluster)
 bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 {
 	begin_term(cluster);
-	if (row->holder == READERS_GROUP) /* groups.c releases it */
+	if (row->holder == READERS_GROUP) /* groups.c releases the readers of groups */
 		return false;
 	const struct label_code *label = label_of(&cluster->readers.lease, row);
 	const uint64_t heard_ms = slow_since(cluster, label != NULL ? le64toh(label->member) : 0,
@@ -126,7 +126,7 @@ bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint6
 	       cluster->hooks->admits_hold(cluster, row);
 }
 
-/* Applies a wish to a reader's row of the entry that is being made. Returns whether that row has changed. */
+/* Applies one row of a member's request to *place, the reader's row in the next entry. True if that changes it. */
 static bool fulfil(struct cluster *cluster, struct readers_row *row, const struct readers_place *wish,
                    struct readers_place *place, uint64_t now_ms)
 {
@@ -146,7 +146,7 @@ static bool fulfil(struct cluster *cluster, struct readers_row *row, const struc
 	}
 	if (wish->wish == READERS_DROP)
 		place->holder = place->grant = 0;
-	/* A holder has a grant. Only the present grant moves a place, and never back over a record. */
+	/* A holder has a grant. Only the current grant moves the offset, and never back over a record. */
 	assert((place->holder == 0) == (place->grant == 0));
 	assert(place->offset == before.offset || (own && wish->grant == before.grant));
 	assert(place->offset >= MIN(before.offset, log->log.next_offset));
@@ -162,7 +162,7 @@ bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row)
 	return true;
 }
 
-/* A reader that retention waits for must make progress when the disk is full, however busy the others are. */
+/* Admits an entry of readers' offsets. On a full disk it limits the rate per reader, so that none is starved. */
 static int admit(struct cluster *cluster, const struct readers_place *places, uint32_t count)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
@@ -178,7 +178,7 @@ static int admit(struct cluster *cluster, const struct readers_place *places, ui
 	return due ? room_admit(cluster, size) : -ENOSPC;
 }
 
-/* Fetches the row of a later wish, because thousands of rows do not fit in the processor's cache. */
+/* Prefetches the reader of a later row of the request, because thousands of readers do not fit in the CPU's cache. */
 __attribute__((always_inline)) static inline void prefetch(const struct readers *readers, const struct control *wishes,
                                                            size_t index)
 {

@@ -1,6 +1,6 @@
 /* Leases on named readers. A member has a *claim* (claims.h) for each process that holds a reader or waits for it. It
- * sends the *wishes* of its claims to the leader, one request at a time (hold.c). The leader makes one entry of what
- * they change (lease.c): WANT gets a free reader or renews its lease, KEEP only renews, and DROP frees the reader.
+ * sends the *wishes* of its claims to the leader, one request at a time (hold.c). The leader makes one entry of their
+ * effects (lease.c): WANT gets a free reader or renews its lease, KEEP only renews, and DROP frees the reader.
  *
  * Holder and place are replicated; leases are not. The leader notes when it last heard of each holder, and a new leader
  * starts all leases anew. A member stops handing out records before the leader would give its reader away. Places do
@@ -19,22 +19,22 @@
 
 struct cluster;
 
-/* In election timeouts. A member renews after one, or after two if its holds fill several requests. A deposed leader
- * may answer for two more. */
+/* Lease lengths in election timeouts. A member renews after one, or two if its holds fill several requests. The
+ * leader's side is longer, since a deposed leader may go on answering for two. */
 #define LEASE_AT_LEADER 6u
 #define LEASE_AT_MEMBER 4u
 
-#define HOLD_PROMPT_MAX 16u     /* places that may move between two looks, and are still committed at once */
-#define HOLD_PAUSE_MS 4u        /* otherwise the pause, for each of them */
-#define HOLD_PAUSE_MAX_MS 4000u /* and for all */
-#define HOLD_MOVES_MAX 16u /* of one place between two looks; later ones wait, so that commits do not slow its holder */
+#define HOLD_PROMPT_MAX 16u     /* if at most so many readers advance per tick, each commits at once */
+#define HOLD_PAUSE_MS 4u        /* with more, the pause between commits is this long per reader */
+#define HOLD_PAUSE_MAX_MS 4000u /* the longest pause between commits of readers' offsets */
+#define HOLD_MOVES_MAX 16u      /* prompt commits of one reader per tick; more would slow its holder, so they wait */
 
-/* Rows after a wish that tell the leader who its holder is. They name reader 0, so version 0.2.0 ignores them. */
+/* Extra rows of a request that tell the leader a holder's name. They have reader id 0, so version 0.2.0 skips them. */
 #define LEASE_LABEL_ROWS 3u
 
 struct lease {
-	uint64_t term, since_ms;    /* when this leader began to count */
-	struct lease_label *labels; /* by the reader's slot; NULL before the first */
+	uint64_t term, since_ms;    /* the term, and the time from which its leader counts all leases */
+	struct lease_label *labels; /* the holders' names, by reader slot; NULL until one arrives */
 };
 
 struct holds {
@@ -45,26 +45,26 @@ struct holds {
 
 /* ---- lease.c ---- */
 
-/* As leader: takes a member's CONTROL_PLACES. As propose_entry. */
+/* As leader: grants, renews or frees the readers in a member's CONTROL_PLACES. Returns as propose_entry. */
 int lease_take(struct cluster *cluster, const struct control *wishes);
-/* Encodes a holder's member, time and worker. */
+/* Encodes a holder's member, start time, name and pid as extra rows of a request to the leader. */
 void lease_label_encode(const struct service_holder *holder, struct readers_place rows[LEASE_LABEL_ROWS]);
 /* Describes the process that holds a reader; false if none does. A member knows its own processes, and the leader those
- * of all members that tell it. Of any other process, member, time and worker are zero. */
+ * of all members that tell it. For any other process, member, since_ns and worker are zero. */
 bool lease_holder(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
 void lease_finish(struct cluster *cluster);
-/* Starts all leases anew, because the machine was rebuilt without their times. */
+/* Restarts all leases on readers. Call it after the state machine was rebuilt, which loses their renewal times. */
 void lease_restart(struct cluster *cluster);
 /* As leader: whether the process that holds a reader has let its lease run out. */
 bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row);
-/* As leader: whether somebody else can have a reader that has this holder. Its workers learn that somebody waits. */
+/* As leader: whether a new process may take over a reader from `holder`. It also tells workers that one is waiting. */
 bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder);
-/* As leader with a full disk: whether the reader may cause an entry now. If so, its next one has to wait. */
+/* As leader with a full disk: whether the reader may write an entry now. If so, it starts the wait for the next. */
 bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row);
 
 /* ---- hold.c ---- */
 
-/* Whether a receipt with that proof can only be of this cluster and its present reader. */
+/* Whether a receipt with that proof surely belongs to this cluster and reader, not a restored or recreated one. */
 bool hold_trusts(const struct cluster *cluster, enum service_proof proof);
 int hold_op(struct service *service, struct service_hold *hold);
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset);
@@ -72,17 +72,17 @@ void hold_commit_place_op(struct service *service, struct service_hold *hold);
 void hold_check_op(struct service *service, struct service_hold *hold);
 void hold_busy_op(struct service *service, struct service_hold *hold, bool busy);
 void hold_release_op(struct service *service, struct service_hold *hold, bool stay);
-/* Fills in member, time and worker if a process at this member holds the reader; else false. */
+/* If a process at this member holds the reader, fills in its member, since_ns and worker, and returns true. */
 bool hold_describe(const struct cluster *cluster, uint32_t reader, struct service_holder *holder);
-/* A command was applied to the served table. NULL: anything in it may have changed. */
+/* Schedules a review of the holds that an applied command may affect. With NULL, all holds are reviewed. */
 void hold_follow(struct cluster *cluster, const struct control *control);
-/* The wishes that were sent have their answer. */
+/* Applies the leader's answer to this member's pending request for leases and offsets. */
 void hold_take_answer(struct cluster *cluster, int status);
 /* Whether a process at this member holds a reader or waits for one. */
 bool hold_any(const struct cluster *cluster);
-/* Time has passed, or the member stops. */
+/* The periodic check of this member's holds: timeouts, lapsed leases and delayed commits. Also called at a stop. */
 void hold_look(struct cluster *cluster);
-/* Tells the processes what has changed, and sends their wishes. */
+/* Tells the processes that hold readers of any changes, and sends their requests to the leader. */
 void hold_advance(struct cluster *cluster);
 void hold_finish(struct cluster *cluster);
 

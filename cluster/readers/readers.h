@@ -17,16 +17,16 @@ struct reading {
 	struct lease lease;
 	struct groups groups;
 	struct redrive redrive;
-	uint64_t skipped_ms; /* when to look for skipped records that no event has reported; 0: never */
+	uint64_t skipped_ms; /* when to next check for skipped records that no event has reported; 0: never */
 };
 
 /* ---- skipped.c ---- */
 
-/* Counts and reports the records that the last applied command has taken from readers. */
+/* Counts and reports the unread records that the last applied command has trimmed away from readers. */
 void skipped_follow(struct cluster *cluster);
 /* Whether some skipped records are not reported yet. */
 bool skipped_busy(const struct cluster *cluster);
-/* Reports those whose turn has come. */
+/* Emits events for the readers with unreported skipped records, within the rate limits. */
 void skipped_look(struct cluster *cluster);
 
 #endif

@@ -5,20 +5,20 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* What a command has done. The counts share the one number of the leader's result, the first in its lowest bits. */
+/* The counts that a redrive returns. They are packed into the leader's 64-bit result, the first in the lowest bits. */
 enum count { PASSED, SENT, FOREIGN, UNLABELLED, DAMAGED, OUTDATED, COUNTS };
 #define COUNT_BITS 12u
 static_assert(REDRIVE_PASSED_MAX < 1u << COUNT_BITS && REDRIVE_OUTDATED_MAX < 1U << (64 - OUTDATED * COUNT_BITS),
               "the counts fit");
 
-/* One command at the leader. The rows are the machine's. */
+/* One redrive command at the leader. The logs and the reader point into the state machine. */
 struct sweep {
 	struct cluster *cluster;
 	const struct control *control;
 	const struct service_log *log, *letters;
-	const struct service_reader *reader; /* whose letters go back */
+	const struct service_reader *reader; /* the reader whose dead letters go back */
 	uint64_t counts[COUNTS];
-	uint64_t old_member; /* with -EPROTONOSUPPORT */
+	uint64_t old_member; /* with -EPROTONOSUPPORT: the member whose version is too old */
 };
 
 /* The first record of a dead-letter log, from the offset on, that is neither trimmed nor sent back. */
@@ -31,7 +31,7 @@ static uint64_t next_waiting(const struct catalog *table, const struct service_l
 
 /* ---- The tracker: SERVICE_REDRIVE_READER ---- */
 
-/* Whether the tracker can remember this letter. Without its mark, the letter would go back again. */
+/* Whether the reader that tracks redriven letters can mark this one as sent. Otherwise it would be sent twice. */
 static bool can_track(const struct cluster *cluster, const struct readers_row *tracker, uint64_t offset)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
@@ -43,7 +43,7 @@ static bool can_track(const struct cluster *cluster, const struct readers_row *t
 	return marks_can_acknowledge(readers, tracker, offset) && (joins || leaves_room);
 }
 
-/* Sees to it that the tracker can acknowledge the letter, and gives its id. */
+/* Creates or moves the reader that tracks redriven letters, so that it can mark this one. Stores its id in *id. */
 static int prepare_tracker(struct sweep *sweep, uint64_t offset, uint32_t *id)
 {
 	struct cluster *cluster = sweep->cluster;
@@ -62,7 +62,7 @@ static int prepare_tracker(struct sweep *sweep, uint64_t offset, uint32_t *id)
 
 /* ---- Sending ---- */
 
-/* A copy frees nothing, so it gets only the room of ordinary records. */
+/* Checks the disk space for a redriven letter. The copy frees nothing, so it may not use the reserves. */
 static int admit(struct cluster *cluster, uint32_t size)
 {
 	if (!members_full(cluster) && room_for_records(cluster, size))
@@ -92,8 +92,8 @@ static int send_back(struct sweep *sweep, struct letters_copy *copy)
 	return rc;
 }
 
-/* Whether the next letter would leave its key's value as it is: 0, or as in struct redrive_key. VERDICT_WAIT: the
- * lookup may have missed a change. */
+/* In a compacted log, checks that the letter would not overwrite a newer value of its key. 0 if not, -EEXIST if so,
+ * -EIO for damage, or a verdict if the lookup is outdated or has failed. */
 static int judge_key(const struct sweep *sweep, struct service_bytes key)
 {
 	const struct redrive *redrive = &sweep->cluster->readers.redrive;
@@ -111,7 +111,7 @@ static int judge_key(const struct sweep *sweep, struct service_bytes key)
 	return changed && !MUTANT(REDRIVE_UNGUARDED) ? VERDICT_WAIT : 0;
 }
 
-/* Sends a record back, or counts why it stays. */
+/* Sends one dead letter back to its log, or counts the reason why it stays. */
 static int handle(struct sweep *sweep, const struct service_record *record, const void *value)
 {
 	struct service_attributes attributes;
@@ -132,7 +132,7 @@ static int handle(struct sweep *sweep, const struct service_record *record, cons
 	}
 	service_letter_restore_key(&attributes);
 	service_letter_unlabel(&attributes);
-	service_due_remove(&attributes); /* an older version leaves it in a letter */
+	service_due_remove(&attributes); /* an older version leaves the due time in a letter */
 	int rc = judge_key(sweep, attributes.key);
 	if (rc == -EEXIST || rc == -EIO) {
 		sweep->counts[rc == -EEXIST ? OUTDATED : DAMAGED]++;
@@ -156,10 +156,10 @@ static int handle_range(struct sweep *sweep, const struct service_read *read)
 		rc = handle(sweep, &record, value);
 		sweep->counts[PASSED] += rc == 0;
 	}
-	/* The answer waits for the entries that the lookup has missed, and the next command looks again. */
+	/* A key has changed since its lookup. Answer with the progress so far; the next command looks it up again. */
 	if (rc == VERDICT_WAIT)
 		return 0;
-	/* What is done is reported first. The next command meets the obstacle again. */
+	/* If any letters were handled, report those first. The next command then meets the same obstacle. */
 	const bool obstacle = rc == VERDICT_IGNORE || rc == -ENOSPC || rc == -EOVERFLOW || rc == -EBUSY ||
 	                      rc == -EMLINK;
 	return obstacle && sweep->counts[PASSED] > 0 ? 0 : rc;
@@ -173,7 +173,7 @@ struct letter {
 	struct service_attributes attributes;
 };
 
-/* As service_read_next, with the original's key. */
+/* Decodes the next dead letter of a range, and restores its original key. False at the end, or if the read failed. */
 static bool next_letter(const struct service_read *read, uint32_t *position, struct letter *letter)
 {
 	if (read->status != 0 || !service_read_next(read, position, &letter->record, &letter->value))
@@ -184,7 +184,7 @@ static bool next_letter(const struct service_read *read, uint32_t *position, str
 	return true;
 }
 
-/* The offset alone would not do: a letter may lack it, or come from an earlier log with this name. */
+/* Whether a letter is its key's current value. Compares bytes, too: the offset may be missing, or of an older log. */
 static bool is_current(const struct letter *letter, const struct service_read *found)
 {
 	uint64_t offset;
@@ -195,7 +195,7 @@ static bool is_current(const struct letter *letter, const struct service_read *f
 	       (found->data_size == 0 || memcmp(letter->value, found->data, found->data_size) == 0);
 }
 
-/* For a log with too many keys: has only those of the range's remaining letters indexed. */
+/* For a log whose keys do not fit in an index: builds an index of only the keys of the remaining letters. */
 static int narrow_index(struct cluster *cluster)
 {
 	const struct redrive *redrive = &cluster->readers.redrive;
@@ -215,7 +215,7 @@ static int narrow_index(struct cluster *cluster)
 	return rc;
 }
 
-/* Moves on to the next letter, unless this one has to be looked up again. */
+/* Stores the result of looking up a letter's key, and moves to the next letter, unless this one needs a retry. */
 static void take_lookup(struct cluster *cluster, int status)
 {
 	struct redrive *redrive = &cluster->readers.redrive;
@@ -234,7 +234,7 @@ static void take_lookup(struct cluster *cluster, int status)
 
 static void lookup_done(struct service_read *read, void *arg);
 
-/* Goes on with the keys of the range that was read. DONE or PENDING. */
+/* Looks up the keys of the remaining letters of the range. Returns SERVICE_DONE or SERVICE_PENDING. */
 static int look_up_keys(struct cluster *cluster)
 {
 	struct redrive *redrive = &cluster->readers.redrive;
@@ -253,14 +253,14 @@ static int look_up_keys(struct cluster *cluster)
 	return SERVICE_DONE;
 }
 
-/* Goes on after a read that had to wait. */
+/* Continues a redrive after a read or a lookup that had to wait for the disk. */
 static void resume(struct cluster *cluster)
 {
 	struct redrive *redrive = &cluster->readers.redrive;
 	assert(redrive->state == REDRIVE_READING);
 	if (look_up_keys(cluster) == SERVICE_PENDING)
 		return;
-	/* The parked command that asked takes the range. Then the next one may begin its own read. */
+	/* The first retry lets the waiting command use this range. The second lets the next one begin its read. */
 	redrive->state = REDRIVE_READ;
 	cluster->hooks->retry_requests(cluster);
 	service_read_end(&cluster->service, &redrive->read);
@@ -278,7 +278,7 @@ static void lookup_done(struct service_read *read, void *arg)
 
 static void read_done(struct service_read *read, void *arg);
 
-/* Begins to read a range. One that meets damage is read again as its first record alone. DONE or PENDING. */
+/* Reads a range of dead letters; after damage, only its first record. Returns SERVICE_DONE or SERVICE_PENDING. */
 static int read_range(struct cluster *cluster, uint32_t log, uint64_t offset, uint32_t size)
 {
 	struct service_read *read = &cluster->readers.redrive.read;
@@ -309,7 +309,7 @@ static int take_read(struct sweep *sweep, const struct service_read *read)
 	if (read->status == 0)
 		return handle_range(sweep, read);
 	if (read->status != -EIO)
-		return VERDICT_IGNORE; /* as for a letter that is not applied here yet */
+		return VERDICT_IGNORE; /* the letter may not be applied here yet; the member asks again */
 	sweep->counts[PASSED] = sweep->counts[DAMAGED] = 1;
 	return 0;
 }
@@ -351,7 +351,7 @@ int redrive_take(struct cluster *cluster, const struct control *control, uint64_
 		return -ENOENT;
 	if (cluster->stopping)
 		return VERDICT_IGNORE;
-	/* The member corrects such a range by its own table, once it has applied what the leader has now. */
+	/* Send nothing for an outdated range. The asking member corrects it after applying the leader's entries. */
 	if (control->end > letters->log.next_offset || control->offset >= control->end ||
 	    (next_waiting(table, &letters->log, control->offset) != control->offset && !MUTANT(REDRIVE_REPEATS)))
 		return 0;

@@ -1,11 +1,11 @@
-/* Reports the records that trims and retention take from readers. machine/marks.c counts them. */
+/* Reports unread records that trims and retention have taken from readers. machine/marks.c counts them. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
 
-#define QUIET_MS 60000u /* between two events about a reader: retention may overtake it all the time */
+#define QUIET_MS 60000u /* the least time between two events of a reader, which retention may pass constantly */
 #define ROUND_MS 1000u
-#define EVENTS_MAX 10u /* in a round */
+#define EVENTS_MAX 10u /* the most events in each ROUND_MS */
 
 static void report(const struct cluster *cluster, const struct readers_row *row)
 {

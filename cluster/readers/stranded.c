@@ -33,13 +33,13 @@ void stranded_drop_table(struct cluster *cluster)
 	stranded->has_table = false;
 }
 
-/* ---- The answer to wishes ---- */
+/* ---- The answer to a request for leases ---- */
 
 bool stranded_skips_wait(const struct cluster *cluster, const struct service_command *command, int *status)
 {
 	if (command->kind == SERVICE_PLACES)
 		return cluster->readers.holds.stranded.needs_table;
-	/* The mount asks this before it opens a reader's file. It would fail in the same way at its deadline. */
+	/* The mount lists the readers before it opens one's file. Fail at once, as it would at its deadline. */
 	const bool fails = command->kind == SERVICE_FIND_READERS && stranded_is(cluster) &&
 	                   cluster->members.progress.stalled;
 	*status = fails ? -EHOSTUNREACH : *status;
@@ -55,7 +55,7 @@ static void ask(struct cluster *cluster)
 	peer_send(cluster, cluster->leader, &question);
 }
 
-/* Whether the leader is still the one that has got the wishes. Another one may not have applied their entry yet. */
+/* Whether the leader is still the one that got the request for leases. Another may not have applied its entry yet. */
 static bool has_same_leader(const struct cluster *cluster)
 {
 	return cluster->leader != 0 && core_term(cluster->core) == cluster->readers.holds.table->sent_term;

@@ -1,18 +1,18 @@
-/* Trimming what is past a limit. The leader takes the logs in turns, and searches each for its first record to keep,
- * with reads that do not block. */
+/* Trims the records that are past a limit. The leader takes the logs in turns, and searches each for its first record
+ * to keep, with reads that do not block. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
 
 #include <errno.h>
 
-#define SEARCHES_MAX 256u    /* in one look */
-#define SIZE_SLACK 8u        /* a log is trimmed to its limit at an eighth more, or at its cap */
-#define STEP_MS_MIN 1000u    /* between two searches by age there is a sixteenth of the limit, but at least this */
-#define STEP_MS_MAX 3600000u /* and at most this */
-#define PART_AGE_FACTOR 4u   /* under whole_parts a part is cut when it has a record of so many times the limit */
+#define SEARCHES_MAX 256u    /* the most logs that are searched in one tick */
+#define SIZE_SLACK 8u        /* a log is trimmed once it is an eighth over its size limit, or at its cap */
+#define STEP_MS_MIN 1000u    /* the least time between two checks of a log's age */
+#define STEP_MS_MAX 3600000u /* the longest time between two checks of a log's age */
+#define PART_AGE_FACTOR 4u   /* with whole_parts, a part is cut once a record is this many spans old */
 
-/* WRONG: the record cannot be read, or a wrong clock gave it its time. */
+/* Whether a record is past the age limit. WRONG: the record cannot be read, or a wrong clock gave it its time. */
 enum verdict { PAST, FRESH, WRONG };
 
 static uint64_t step_ms(uint64_t limit_ns)
@@ -21,7 +21,7 @@ static uint64_t step_ms(uint64_t limit_ns)
 	return ms < STEP_MS_MIN ? STEP_MS_MIN : ms > STEP_MS_MAX ? STEP_MS_MAX : ms;
 }
 
-/* Whether records from before the start may be judged by their times yet. */
+/* Whether the wall clock is steady enough to judge records from before this member's start by their timestamps. */
 static bool trusts_clock(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
@@ -36,7 +36,7 @@ static bool trusts_clock(struct cluster *cluster)
 	return false;
 }
 
-/* This member has had the entries below this one for longer than a limit; 0: none. */
+/* The first entry that this member has not had for longer than limit_ns; 0 if it has had none for that long. */
 static uint64_t first_young(const struct cluster *cluster, uint64_t limit_ns)
 {
 	return age_older(&cluster->expiry.age, limit_ns / 1000000u + 1, cluster_now(cluster));
@@ -55,7 +55,7 @@ static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time
 	return time_ns < now_ns && now_ns - time_ns > limit_ns ? PAST : FRESH;
 }
 
-/* Narrows the search by the read's answer. */
+/* Narrows the search for the first record to keep, by the result of expiry->read. */
 static void take(struct cluster *cluster, int status)
 {
 	struct expiry *expiry = &cluster->expiry;
@@ -63,7 +63,7 @@ static void take(struct cluster *cluster, int status)
 	if (status != 0)
 		disk_read_failed(cluster, read, status);
 	if (read->kind == LOG_READ_LOCATE) {
-		/* Where the record is damaged, the log's growth brings another one to that place. */
+		/* If the record is damaged, trim nothing now. As the log grows, the search will hit another record. */
 		expiry->trim.offset = status == 0 ? read->record.offset : 0;
 		expiry->trim.position = read->record_stream;
 		expiry->low = expiry->high;
@@ -73,7 +73,7 @@ static void take(struct cluster *cluster, int status)
 	const enum verdict verdict = status == 0 ? judge(cluster, read->record.entry, read->record.time_ns, limit_ns)
 	                                         : WRONG;
 	const uint64_t overdue_ns = PART_AGE_FACTOR * service_part_span_ns(&expiry->log);
-	/* Not by its time: the rest of its part may be as old, and seem young because it came after the start. */
+	/* Ignore the timestamp: the rest of the part may be as old, but seem young as it came after the start. */
 	if (verdict == PAST && overdue_ns != 0 && read->record.size > 0 &&
 	    read->record.entry < first_young(cluster, overdue_ns))
 		expiry->overdue = true;
@@ -94,8 +94,8 @@ static bool has_grown(const struct service_log *log)
 	return limit > 0 && size > limit && (size - limit > limit / SIZE_SLACK || (log->cap != 0 && size >= log->cap));
 }
 
-/* Begins the search of a log, if one is due. By age it looks at the first record first: nothing is past while that one
- * is not. */
+/* Sets up the search for a log's first record to keep, and returns true, if a check by age or size is due. By age it
+ * reads the first record first: if that is not past the limit, none is. */
 static bool begin(struct cluster *cluster, struct catalog_row *row, uint64_t now_ms)
 {
 	struct expiry *expiry = &cluster->expiry;
@@ -131,7 +131,7 @@ static void trim_only(struct cluster *cluster, uint64_t offset)
 		propose_check(cluster, propose_control(cluster, &trim));
 }
 
-/* Ends a search at level 1. Records that it could not judge go with their segment, or when the whole log is past. */
+/* Proposes the trim by age at level 1. Records of unknown age go with their segment, or when the whole log is old. */
 static void propose_only(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
@@ -144,7 +144,7 @@ static void propose_only(struct cluster *cluster)
 		if (log_head(cluster->log, &head) &&
 		    judge(cluster, head.entry, oldest.time_ns, expiry->log.retain_ns) == PAST)
 			expiry->trim.offset = expiry->high;
-		/* The next segment may be past, too. */
+		/* The next segment may be past the limit, too, so check again at the next tick. */
 		if (expiry->trim.offset == expiry->high)
 			expiry->only.look_ms = 0;
 	}
@@ -177,7 +177,7 @@ static void propose(struct cluster *cluster)
 		kept = aside_spares(cluster, &row->log, kept < expiry->trim.offset ? kept : expiry->trim.offset);
 	const bool found = expiry->trim.offset <= kept;
 	if (!found) {
-		/* A full disk may wait for this reader, and the step of a long limit is an hour. */
+		/* A reader holds up the trim, and a full disk may wait for it. Check again soon, not in an hour. */
 		const uint64_t soon_ms = cluster_now(cluster) + STEP_MS_MIN;
 		served->look_ms = served->look_ms < soon_ms ? served->look_ms : soon_ms;
 		expiry->trim.offset = kept;
@@ -190,7 +190,7 @@ static void propose(struct cluster *cluster)
 	int rc = room_admit(cluster, CONTROL_SIZE);
 	if (rc == 0)
 		rc = border_trim(cluster, &expiry->trim, &row->log, found);
-	/* No whole part can go. The records' times have failed to end this one, or the cap keeps it from ending. */
+	/* Cut inside a part if it cannot end: the cap stops it from growing, or its timestamps are wrong. */
 	const bool urgent = expiry->read.kind == LOG_READ_LOCATE
 	                            ? border_is_beyond_cap(&row->log) && !MUTANT(PART_BLOCKS_WRITERS)
 	                            : found && expiry->overdue;
@@ -202,7 +202,7 @@ static void propose(struct cluster *cluster)
 
 static void read_done(void *arg, struct log_read *read);
 
-/* Goes on with the search until it ends, or a read has to wait. */
+/* Continues the search for the first record to keep, until a read has to wait. At its end, proposes the trim. */
 static void search(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
@@ -219,7 +219,7 @@ static void search(struct cluster *cluster)
 		propose_only(cluster);
 }
 
-/* Level 1 has no table: its only log gets a row here. That has no limit in bytes, since whole segments go by size. */
+/* Applies retention at level 1, which has one log and no catalog. By size it drops whole segments, with no search. */
 static void look_at_only(struct cluster *cluster)
 {
 	struct expiry *expiry = &cluster->expiry;
@@ -237,8 +237,8 @@ static void look_at_only(struct cluster *cluster)
 		trim_only(cluster, oldest.next_offset);
 	if (expiry->out || !may_trim(cluster) || !begin(cluster, row, cluster_now(cluster)))
 		return;
-	/* By their times records go one segment after the other, so that a wrong time further on cannot take fresh ones
-	 * along. */
+	/* When judging by timestamps, search only the oldest segment, so that a wrong time further on cannot trim fresh
+	 * records. */
 	if (several && first_young(cluster, row->log.retain_ns) == 0 && oldest.next_offset > expiry->low &&
 	    oldest.next_offset < expiry->high)
 		expiry->high = oldest.next_offset;
