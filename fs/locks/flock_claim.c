@@ -8,6 +8,7 @@
 #include "service/gate/gate.h"
 #include "service/text/key_name.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,6 +110,8 @@ static void changed(struct service_lock *claim, void *arg)
 	struct lock *const lock = arg;
 	struct fs *const fs = lock->fs;
 	const int status = claim->status;
+	assert(lock->reach == LOCK_OFFERED);
+	flock_queue_check(lock);
 	if (lock->call != NULL && lock->call->waits && fs->leaving)
 		return; /* the next process asks again */
 	if (claim->state == SERVICE_LOCK_OVER) {
@@ -125,6 +128,7 @@ static void changed(struct service_lock *claim, void *arg)
 void flock_claim_ask(struct lock *lock)
 {
 	struct service_lock *const claim = &lock->claim;
+	assert(lock->reach == LOCK_WANTED);
 	while (claim->token == 0)
 		arc4random_buf(&claim->token, sizeof claim->token);
 	flock_keep_update(lock);

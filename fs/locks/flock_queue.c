@@ -24,13 +24,25 @@ struct obstacles {
 	uint32_t passing; /* they are about to end, or to be decided: even a request that does not wait awaits that */
 };
 
+void flock_queue_check(const struct lock *lock)
+{
+	const enum lock_state state = lock->state;
+	assert((lock->call != NULL) == (state == LOCK_QUEUED || state == LOCK_ASKED));
+	assert(state != LOCK_ASKED || lock->reach != LOCK_LOCAL);
+	assert(state != LOCK_LOST || lock->reach == LOCK_LOCAL);
+	assert(lock->reach != LOCK_OFFERED || (state != LOCK_QUEUED && lock->claim.token != 0));
+	/* locks_unfence finds a pinned lock by its token, and takes 0 for no lock. */
+	assert(lock->pins == 0 || (lock->call == NULL && lock->claim.token != 0));
+	assert(!lock->ended || (lock->released && lock->pins > 0));
+	assert(lock->late == 0 || lock->ended);
+}
+
 void flock_queue_move(struct lock *lock, enum lock_state state)
 {
 	if (lock->state == LOCK_QUEUED)
 		flock_table_admit(lock);
 	STATE_MOVE(moves, lock->state, state);
-	assert((lock->call != NULL) == (state == LOCK_ASKED));
-	assert(state != LOCK_LOST || lock->reach == LOCK_LOCAL);
+	flock_queue_check(lock);
 	flock_keep_update(lock);
 }
 
@@ -46,12 +58,15 @@ static void decide(struct lock *lock, int status)
 
 void flock_queue_pin(struct lock *lock)
 {
+	assert(lock->state == LOCK_HELD && !lock->ended && lock->claim.mode != SERVICE_LOCK_CREATION);
 	if (lock->pins++ == 0)
 		LIST_INSERT_HEAD(&lock->fs->locks->pinned, lock, in_pinned);
 }
 
 void flock_queue_unpin(struct lock *lock)
 {
+	flock_queue_check(lock);
+	assert(lock->pins > (lock->late != 0 ? 1 : 0)); /* the delay keeps its own pin */
 	if (--lock->pins > 0)
 		return;
 	LIST_REMOVE(lock, in_pinned);
@@ -66,6 +81,7 @@ static void late_change_ended(struct wait *wait)
 	if (late_goes_on(fs, lock->late))
 		return;
 	wait_end(wait);
+	lock->late = 0;
 	flock_queue_unpin(lock);
 	flock_queue_settle(fs);
 }
@@ -83,6 +99,7 @@ void flock_queue_end(struct lock *lock, int status)
 	}
 	if (lock->pins > 0) {
 		lock->released = lock->ended = true;
+		flock_queue_check(lock);
 		flock_keep_update(lock);
 		return;
 	}

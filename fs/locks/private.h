@@ -122,6 +122,8 @@ void flock_queue_end(struct lock *lock, int status);
 /* The lock is held, and its call succeeds. */
 void flock_queue_grant(struct lock *lock);
 void flock_queue_move(struct lock *lock, enum lock_state state);
+/* Asserts the invariants of a lock that is neither being added nor being freed. */
+void flock_queue_check(const struct lock *lock);
 /* Follows every change: lets those go on that can, and answers the decided calls. Any lock may be gone afterwards. */
 void flock_queue_settle(struct fs *fs);
 
