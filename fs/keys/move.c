@@ -380,6 +380,7 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	change->name = *to;
 	change->node = node->state.id;
 	change->replaced = replaced;
+	assert(node->state.list == KEY_TEMPORARY); /* a draft that comes here is dirty, and so incomplete */
 	node->is_sent = true;
 	change->answered = renamed;
 	calls_change(fs, req, change);

@@ -14,6 +14,13 @@
 #define FNV_PRIME UINT64_C(0x100000001b3)
 #define GOLDEN UINT64_C(0x9e3779b97f4a7c15)
 
+static const uint32_t moves[KEY_LIST_COUNT] = {
+	[KEY_LISTED] = STATE(KEY_LISTED) | STATE(KEY_NAMED) | STATE(KEY_OPEN) | STATE(KEY_TEMPORARY),
+	[KEY_NAMED] = STATE(KEY_NAMED) | STATE(KEY_OPEN),
+	[KEY_OPEN] = STATE(KEY_NAMED) | STATE(KEY_OPEN),
+	[KEY_TEMPORARY] = STATE(KEY_OPEN),
+};
+
 uint64_t keys_hash(uint32_t log, struct service_bytes key)
 {
 	uint64_t hash = FNV_BASIS + log * GOLDEN;
@@ -101,6 +108,18 @@ static uint32_t *log_counts(struct keys *keys, const struct key_node *node)
 	return keys->log_counts[node->state.log % SERVICE_LOG_SLOTS];
 }
 
+static bool is_idle(enum key_list list)
+{
+	return list == KEY_LISTED || list == KEY_NAMED;
+}
+
+/* Does not assert that a KEY_OPEN node has files: a hand-over loads them after the node. */
+static void assert_invariants(const struct key_node *node)
+{
+	assert(!is_idle(node->state.list) || (LIST_EMPTY(&node->files) && node->content.size == 0));
+	assert(!node->is_sent || node->state.list == KEY_TEMPORARY);
+}
+
 static void leave_list(struct keys *keys, struct key_node *node)
 {
 	TAILQ_REMOVE(&keys->lists[node->state.list], node, link);
@@ -114,10 +133,12 @@ static void join_list(struct keys *keys, struct key_node *node, enum key_list li
 	TAILQ_INSERT_TAIL(&keys->lists[list], node, link);
 	keys->counts[list]++;
 	log_counts(keys, node)[list]++;
+	assert_invariants(node);
 }
 
 static void drop(struct fs *fs, struct key_node *node)
 {
+	assert(LIST_EMPTY(&node->files) && !node->is_sent);
 	leave_list(fs->keys, node);
 	LIST_REMOVE(node, by_id);
 	LIST_REMOVE(node, by_key);
@@ -140,8 +161,9 @@ static struct key_node *displaced_by(struct keys *keys, const struct key_node *n
 
 void nodes_move(struct fs *fs, struct key_node *node, enum key_list list)
 {
+	assert(STATE_IN(list, moves[node->state.list]));
 	leave_list(fs->keys, node);
-	if ((list == KEY_LISTED || list == KEY_NAMED) && fs->keys->counts[list] >= KEYS_IDLE_MAX)
+	if (is_idle(list) && fs->keys->counts[list] >= KEYS_IDLE_MAX)
 		drop(fs, displaced_by(fs->keys, node, list));
 	join_list(fs->keys, node, list);
 }

@@ -95,6 +95,7 @@ void temporary_remove(struct fs *fs, struct key_node *node)
 {
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
 		key_file_set_unlinked(file, true);
+	node->is_sent = false;
 	temporary_end(fs, node);
 }
 
