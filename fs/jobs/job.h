@@ -54,7 +54,6 @@ void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 
 /* For inquiry.c: whether job_flush, or one of the last three needs a probe of its caller. job_look_asks
  * completes the question. */
-struct probe_question;
 bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller);
 bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *question);
 

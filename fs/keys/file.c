@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stddef.h>
 #include <string.h>
 
 #define NO_SUCH_VERSION (SERVICE_TAG_BASE - 1) /* neither an offset nor a tag */

@@ -312,21 +312,22 @@ static void list_refreshed(struct fs *fs, fuse_req_t req, const struct settle *s
 		list_from(folder, req, settle->size, (uint64_t)settle->position);
 }
 
-void folder_keys_read(struct handle *handle, fuse_req_t req, size_t size, off_t position)
+void folder_keys_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                      const struct fuse_file_info *info)
 {
-	struct key_folder *const folder = (struct key_folder *)handle;
+	struct key_folder *const folder = handle_of(fs, info);
 	const uint64_t number = (uint64_t)position;
 	struct service_log log;
 	folder->process = caller_process(keys_pid(req));
 	if (number > 0 && folder->state.end > 0 && MAX(number, DOTS) >= folder->state.first)
 		list_from(folder, req, size, number);
-	else if (logs_of(handle->fs, handle->kept->node, &log) == 0 && log.compact)
+	else if (logs_of(fs, node, &log) == 0 && log.compact)
 		read_page(folder, req, size, number, true);
 	else
-		settle_fresh(handle->fs, req,
+		settle_fresh(fs, req,
 		             &(struct settle){.again = list_refreshed,
-		                              .node = handle->kept->node,
+		                              .node = node,
 		                              .size = size,
 		                              .position = position,
-		                              .file = {.fh = handle_number(handle)}});
+		                              .file = {.fh = info->fh}});
 }

@@ -92,8 +92,9 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	reply_error(req, key_file_error(file));
 }
 
-void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operation)
+void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation)
 {
+	struct key_file *const file = handle_of(fs, info);
 	/* A file that was only truncated may be about to get its value. */
 	const bool has_changes = file->commit != NULL || (key_file_is_dirty(file) && file->writers.has_written);
 	if (file->node != NULL && has_changes && locks_is_owner(&file->handle)) {

@@ -4,7 +4,7 @@
  * gets the new name, and is committed when it is complete.
  *
  * A removal that is held back (caller/movers.h) ends with the creation that follows. If none does, it takes effect when
- * its process has ended, or after MOVE_HOLD_MS, unless the key has changed since. */
+ * its process has ended, or after HOLD_MS, unless the key has changed since. */
 #include "fs/keys/private.h"
 
 #include "fs/caller/movers.h"
@@ -13,6 +13,7 @@
 #include <linux/fuse.h>
 #include <string.h>
 
+#define HOLD_MS 1000U /* for which the removal of a key is held back at most; also the pause between two tries */
 #define IRREVOCABLE "changing an existing key's file requires a compacted log"
 
 static void report(struct fs *fs, fuse_req_t req, const struct key_change *change, int status)
@@ -102,7 +103,7 @@ static void held_removal_answered(struct fs *fs, fuse_req_t req, struct key_chan
 		                     : "cannot delete the key, although removing its file appeared to succeed");
 	mover->change = NULL;
 	mover->state.has_failed = true;
-	mover->state.due_ms = uv_now(fs->poll.loop) + MOVE_HOLD_MS;
+	mover->state.due_ms = uv_now(fs->poll.loop) + HOLD_MS;
 	if (!repeats)
 		movers_remove(mover);
 }
@@ -228,7 +229,7 @@ static void hold_back(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	mover->state.log = log;
 	mover->state.name = query->name;
 	mover->state.version = query->read.record.offset;
-	mover->state.due_ms = uv_now(fs->poll.loop) + MOVE_HOLD_MS;
+	mover->state.due_ms = uv_now(fs->poll.loop) + HOLD_MS;
 	forget_written(fs, req, log, &query->name);
 	names_caller(fs, keys_pid(req), true)->deleted = keys_hash_name(log, &query->name);
 	reply_error(req, 0);

@@ -184,9 +184,10 @@ static void reopen(struct fs *fs, fuse_req_t req, struct key_file *file, int fla
 		key_file_reopen(file);
 }
 
-void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info)
+void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info *info)
 {
-	struct key_query question = {.answered = opened, .file = *info, .node = node->state.id};
+	struct key_node *const node = nodes_find(fs, id);
+	struct key_query question = {.answered = opened, .file = *info, .node = id};
 	nodes_name(node, &question.name);
 	const int rc = open_writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
 	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);

@@ -6,7 +6,6 @@
 #include "fs/file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <linux/fuse.h>
 #include <stdio.h>
@@ -86,13 +85,6 @@ static void on_folder_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const 
 	tree_attr(fs, req, id);
 }
 
-static void on_readdir(struct fs *fs, fuse_req_t req, uint64_t id, size_t size, off_t position,
-                       const struct fuse_file_info *info)
-{
-	(void)id;
-	folder_keys_read(handle_of(fs, info), req, size, position);
-}
-
 const struct file_ops ops_keys = {.asks = folder_asks,
                                   .lookup = on_lookup,
                                   .create = on_create,
@@ -101,7 +93,7 @@ const struct file_ops ops_keys = {.asks = folder_asks,
                                   .setattr = on_folder_setattr,
                                   .takes_attributes = file_takes_attributes,
                                   .open = folder_keys_open,
-                                  .read = on_readdir};
+                                  .read = folder_keys_read};
 
 /* ---- A key's node and attributes ---- */
 
@@ -235,22 +227,12 @@ static int before_use(const struct handle *handle, bool *change)
 	return file->node == NULL ? -EIO : 0;
 }
 
-static void on_open(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info *info)
-{
-	open_key(fs, req, nodes_find(fs, id), info);
-}
-
 static void on_read(struct fs *fs, fuse_req_t req, uint64_t id, size_t size, off_t position,
                     const struct fuse_file_info *info)
 {
 	const struct buffer *const content = key_file_content(handle_of(fs, info));
 	(void)id;
 	reply_piece(req, content->data, content->size, size, position);
-}
-
-static void on_write(struct fs *fs, const struct write *write)
-{
-	write_key(handle_of(fs, &write->file), write);
 }
 
 static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct fuse_file_info *info)
@@ -264,11 +246,6 @@ static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 	}
 	locks_note_released(&file->handle);
 	close_key(fs, req, info, DRAFT_RELEASED);
-}
-
-static void on_flock(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation)
-{
-	lock_key(fs, req, handle_of(fs, info), operation);
 }
 
 /* A write changes only the draft, and a cut one spoils it. A commit has its own check of rights. A caller that cannot
@@ -287,9 +264,9 @@ const struct file_ops ops_key = {.looked_up = keys_count_lookup,
                                  .list_xattr = on_list_xattr,
                                  .before_open = before_open,
                                  .before_use = before_use,
-                                 .open = on_open,
+                                 .open = open_key,
                                  .read = on_read,
-                                 .write = on_write,
+                                 .write = write_key,
                                  .end = close_key,
                                  .release = on_release,
-                                 .flock = on_flock};
+                                 .flock = lock_key};

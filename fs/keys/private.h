@@ -4,7 +4,6 @@
 
 #include "fs/keys/file.h"
 #include "fs/keys/keys.h"
-#include "fs/keys/move.h"
 #include "fs/keys/visits.h"
 #include "fs/locks/locks.h"
 #include "service/keys.h"
@@ -247,7 +246,8 @@ void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key
 /* ---- folder.c ---- */
 
 void folder_keys_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *info);
-void folder_keys_read(struct handle *handle, fuse_req_t req, size_t size, off_t position);
+void folder_keys_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
+                      const struct fuse_file_info *info);
 enum key_listing {
 	KEY_UNLISTED, /* the caller is not listing the folder */
 	KEY_EXPIRED,  /* it is, and its next lookup asks the leader */
@@ -272,7 +272,7 @@ struct opening {
 
 /* Whether an open with these flags may change the key. */
 bool open_writes(int flags);
-void open_key(struct fs *fs, fuse_req_t req, struct key_node *node, struct fuse_file_info *info);
+void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info *info);
 /* Whether the caller could commit the key: 0, or the refusal. */
 int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 /* Reads the key for an open with the question's flags. */
@@ -292,7 +292,7 @@ void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct servic
 
 /* ---- write.c ---- */
 
-void write_key(struct key_file *file, const struct write *write);
+void write_key(struct fs *fs, const struct write *write);
 /* These go through a draft, which may be NULL, and answer with the attributes. */
 void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
 void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
@@ -300,7 +300,7 @@ void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct ke
 /* ---- lock.c ---- */
 
 /* Answers flock(2). */
-void lock_key(struct fs *fs, fuse_req_t req, struct key_file *file, int operation);
+void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation);
 
 /* ---- close.c ---- */
 
@@ -327,6 +327,16 @@ void overdue_hurry(struct fs *fs, uint32_t log);
 
 /* ---- move.c ---- */
 
+struct fuse_in_header;
+
+/* Whether the caller has removed the name, though others may still find it. Its O_EXCL then replaces the key. */
+bool move_hides(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
+/* The caller has opened the file. A draft takes the place of the removal of its name. */
+void move_opened(struct key_file *file, fuse_req_t req);
+/* Whether the call below needs a probe of the caller of that lookup. */
+bool move_lookup_asks(const struct fs *fs, const struct fuse_in_header *head);
+/* The error of a lookup that cannot show the caller a key, because it is blind or the name has a condition. */
+int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
                  const struct service_key_name *to, bool replaces);
@@ -347,8 +357,6 @@ bool temporary_is_name(const struct service_key_name *name);
 /* Makes a new node a temporary file. -ENFILE. */
 int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
                     enum temporary_kind kind);
-/* It is no temporary file any more. The node may be freed. */
-void temporary_end(struct fs *fs, struct key_node *node);
 /* Removes it: those who have it open keep its content. */
 void temporary_remove(struct fs *fs, struct key_node *node);
 bool temporary_is_visible(const struct key_node *node, uid_t uid);

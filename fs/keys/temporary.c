@@ -85,18 +85,13 @@ int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal 
 	return 0;
 }
 
-void temporary_end(struct fs *fs, struct key_node *node)
-{
-	nodes_move(fs, node, KEY_OPEN);
-	nodes_tidy(fs, node);
-}
-
 void temporary_remove(struct fs *fs, struct key_node *node)
 {
 	for (struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
 		key_file_set_unlinked(file, true);
 	node->is_sent = false;
-	temporary_end(fs, node);
+	nodes_move(fs, node, KEY_OPEN);
+	nodes_tidy(fs, node);
 }
 
 bool temporary_is_visible(const struct key_node *node, uid_t uid)

@@ -7,8 +7,9 @@
 #include <fcntl.h>
 #include <string.h>
 
-void write_key(struct key_file *file, const struct write *write)
+void write_key(struct fs *fs, const struct write *write)
 {
+	struct key_file *const file = handle_of(fs, &write->file);
 	struct buffer *const content = key_file_content(file);
 	/* The kernel's idea of the end is that of the node, which may be another file's. */
 	const bool at_end = key_file_appends(file) || (write->file.flags & O_APPEND);
