@@ -250,7 +250,6 @@ void job_resume(struct fs *fs)
 	}
 	uint32_t slot = 0;
 	for (struct job *job; (job = job_link_next(fs, &slot)) != NULL;) {
-		job_callers_watch(job);
 		if (job->openings == NULL)
 			handle_destroy(&job->handle);
 		else

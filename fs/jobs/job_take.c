@@ -132,6 +132,8 @@ static int ask(struct take_job *job, bool at_once)
 	access_worker(handle, &job->take.worker);
 	const int rc = service_take(handle->fs->service, &job->take, changed, job);
 	job->asked = rc == 0;
+	if (rc == 0 && is_shown(job))
+		job_callers_watch(&job->job); /* its handler may have failed before a restart */
 	if (rc == 0 || settle_done(handle->fs))
 		return rc;
 	job_watch(&job->job); /* just after a restart the member may not know the reader yet */
