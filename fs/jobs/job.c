@@ -35,8 +35,8 @@ void job_watch(struct job *job)
 
 static int end_read(struct job *job)
 {
-	const int rc = job->take_read(job);
-	job->take_read = NULL;
+	const int rc = job->on_read(job);
+	job->on_read = NULL;
 	service_read_end(job->handle.fs->service, &job->read);
 	return rc;
 }
@@ -52,10 +52,10 @@ static void read_answered(struct service_read *read, void *arg)
 	handle_destroy(&job->handle);
 }
 
-int job_ask(struct job *job, struct service_read read, int (*take)(struct job *job))
+int job_ask(struct job *job, struct service_read read, int (*on_read)(struct job *job))
 {
 	struct fs *fs = job->handle.fs;
-	if (job->take_read != NULL || fs->leaving)
+	if (job->on_read != NULL || fs->leaving)
 		return JOB_BUSY;
 	if (job->error != 0)
 		return job->error;
@@ -64,7 +64,7 @@ int job_ask(struct job *job, struct service_read read, int (*take)(struct job *j
 	const int rc = service_read(fs->service, &job->read, read_answered, job);
 	if (rc < 0)
 		return rc;
-	job->take_read = take;
+	job->on_read = on_read;
 	if (rc == SERVICE_DONE)
 		return end_read(job);
 	handle_keep(&job->handle);
@@ -88,7 +88,7 @@ void job_drop_copy(struct job *job)
 static bool evict_copy(void *arg)
 {
 	struct job *job = arg;
-	if (job->take_read == NULL || job->read.kind != SERVICE_STREAM)
+	if (job->on_read == NULL || job->read.kind != SERVICE_STREAM)
 		job_drop_copy(job);
 	return job->bytes == NULL;
 }

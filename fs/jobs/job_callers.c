@@ -201,7 +201,7 @@ static bool is_in_use(const struct job *job)
 	return process != opener_of(job) && process != (pid_t)job_kept(job)->handler;
 }
 
-static void tell_of_child(const struct job *job)
+static void report_child(const struct job *job)
 {
 	char path[FS_PATH_SIZE];
 	struct fs *const fs = job->handle.fs;
@@ -222,7 +222,7 @@ static void tell_of_child(const struct job *job)
 	              OBSERVE_TEXT("effect", effect));
 }
 
-static bool look_at_handler(struct job *job)
+static bool check_handler(struct job *job)
 {
 	int status;
 	if (job->callers.watches_exit) {
@@ -240,7 +240,7 @@ static bool look_at_handler(struct job *job)
 	if (!opener_has_moved_on(job) || is_in_use(job))
 		return true;
 	job->callers.status_hidden = false;
-	tell_of_child(job);
+	report_child(job);
 	if (failed)
 		job_take_give_up(job, SERVICE_TAKE_FAILED);
 	return false;
@@ -282,7 +282,7 @@ static bool find_starvation(struct job *job)
 	return chronic;
 }
 
-static void tell_of_starvation(const struct job *job)
+static void report_starvation(const struct job *job)
 {
 	char path[FS_PATH_SIZE];
 	if (job->handle.fs->told_starved == opener_of(job))
@@ -295,23 +295,23 @@ static void tell_of_starvation(const struct job *job)
 	                                     "file; open it with O_NONBLOCK, or raise UV_THREADPOOL_SIZE"));
 }
 
-static bool look_at_pool(struct job *job, uint64_t now_ms)
+static bool check_pool(struct job *job, uint64_t now_ms)
 {
 	struct job_callers *callers = &job->callers;
 	struct service_reader reader;
 	if (callers->sizer == 0 || (job_kept(job)->flags & JOB_READ) ||
 	    readers_of(job->handle.fs, job->handle.kept->node, &reader) != 0)
 		return false;
-	if (now_ms < callers->look_ms)
+	if (now_ms < callers->check_ms)
 		return true;
 	const uint64_t age_ms = now_ms - callers->sized_ms, timeout_ms = reader.delivery.timeout_ns / 1000000;
 	const bool chronic = find_starvation(job);
-	callers->look_ms = now_ms + MIN(MIN(age_ms, STARVED_MS), timeout_ms != 0 ? timeout_ms / 4 : STARVED_MS);
+	callers->check_ms = now_ms + MIN(MIN(age_ms, STARVED_MS), timeout_ms != 0 ? timeout_ms / 4 : STARVED_MS);
 	if (!callers->starved)
 		return true;
 	const bool due = chronic || (timeout_ms != 0 && age_ms >= timeout_ms);
 	if (due || age_ms >= STARVED_MS)
-		tell_of_starvation(job);
+		report_starvation(job);
 	if (due)
 		job_take_give_up(job, SERVICE_TAKE_UNSEEN);
 	else if (timeout_ms != 0)
@@ -325,8 +325,8 @@ static void check(struct timer *timer)
 	const struct fs *const fs = job->handle.fs;
 	if (fs->draining || fs->leaving || job->source != &job_take_source || !job_take_is_unanswered(job))
 		return;
-	const bool awaits_opener = look_at_handler(job);
-	if ((job_take_is_unanswered(job) && look_at_pool(job, now_of(job))) || awaits_opener)
+	const bool awaits_opener = check_handler(job);
+	if ((job_take_is_unanswered(job) && check_pool(job, now_of(job))) || awaits_opener)
 		job_callers_watch(job);
 }
 

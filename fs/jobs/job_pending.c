@@ -117,7 +117,7 @@ static int hold_reader(struct pending_job *job)
 
 /* ---- Extents ---- */
 
-static int take_position(struct job *any)
+static int position_read(struct job *any)
 {
 	struct pending_job *job = (struct pending_job *)any;
 	const struct service_read *read = &any->read;
@@ -156,7 +156,7 @@ static int search(struct pending_job *job)
 	uint64_t unused;
 	if (logs_of(fs, job->job.handle.kept->node, &log) != 0)
 		return -EIDRM;
-	if (job->job.take_read != NULL)
+	if (job->job.on_read != NULL)
 		return JOB_BUSY;
 	if (!job->begun)
 		job->next = MAX(job->hold.offset, log.first_offset);
@@ -168,7 +168,7 @@ static int search(struct pending_job *job)
 	if (job->next < kept->end) {
 		const uint64_t offset = job->run_end != 0 ? job->run_end - 1 : job->next;
 		return job_ask(&job->job, (struct service_read){.kind = SERVICE_POSITION, .offset = offset},
-		               take_position);
+		               position_read);
 	}
 	job->found = true;
 	set_busy(job, job->count > 0 && !(kept->flags & JOB_DONE));
@@ -214,7 +214,7 @@ static int find(const struct pending_job *job, uint64_t position, struct extent 
 
 /* ---- Reading ---- */
 
-static int take_bytes(struct job *job)
+static int bytes_read(struct job *job)
 {
 	const struct service_read *read = &job->read;
 	if (read->status != 0 || read->data_size == 0)
@@ -239,7 +239,7 @@ static int fill(struct job *any, uint64_t position, size_t size)
 {
 	struct pending_job *job = (struct pending_job *)any;
 	struct extent rest;
-	int rc = any->take_read != NULL && size > 0 ? JOB_BUSY : 0;
+	int rc = any->on_read != NULL && size > 0 ? JOB_BUSY : 0;
 	set_busy(job, job->count > 0 && !(job_kept(any)->flags & JOB_DONE));
 	if (rc == 0 && size > 0 &&
 	    (position < any->bytes_position || position > any->bytes_position + any->bytes_size ||
@@ -254,14 +254,14 @@ static int fill(struct job *any, uint64_t position, size_t size)
 		rc = job_ask(
 			any,
 			(struct service_read){.kind = SERVICE_STREAM, .position = rest.begin, .size = (uint32_t)piece},
-			take_bytes);
+			bytes_read);
 	}
 	return rc;
 }
 
 /* ---- Acknowledging ---- */
 
-static int take_offset(struct job *any)
+static int offset_read(struct job *any)
 {
 	struct pending_job *job = (struct pending_job *)any;
 	job->below = any->read.record.offset;
@@ -278,7 +278,7 @@ static int locate(struct pending_job *job, uint64_t position, uint64_t *offset)
 	if (position >= job_kept(&job->job)->size || find(job, position, &rest) != 0)
 		return 0;
 	const struct service_read read = {.kind = SERVICE_LOCATE, .position = rest.begin};
-	const int rc = job->located == rest.begin + 1 ? 0 : job_ask(&job->job, read, take_offset);
+	const int rc = job->located == rest.begin + 1 ? 0 : job_ask(&job->job, read, offset_read);
 	*offset = job->below;
 	return rc;
 }
@@ -339,7 +339,7 @@ static void pass_lines(struct job_tally *tally, const char *text, size_t size)
 	}
 }
 
-static int take_lines(struct job *any)
+static int lines_read(struct job *any)
 {
 	const struct pending_job *job = (struct pending_job *)any;
 	struct job_tally *tally = &any->tally;
@@ -375,7 +375,7 @@ static int count(struct job *any)
 		if (rc == 0)
 			rc = locate(job, tally->position, &read.offset);
 		if (rc == 0)
-			rc = job_ask(any, read, take_lines);
+			rc = job_ask(any, read, lines_read);
 	}
 	return rc == 0 && (tally->lines > 0 || tally->position > furthest) ? -ENODATA : rc;
 }

@@ -46,7 +46,7 @@ struct job_callers {
 	int exit_fd;       /* caller_watch of keep_job.handler */
 	pid_t sizer;       /* a thread of the opener, other than its main one, that has got the size */
 	uint64_t sized_ms; /* of the loop's clock */
-	uint64_t look_ms;  /* when to look at that thread again */
+	uint64_t check_ms; /* when to look at that thread again */
 	bool starved;      /* that thread waits for another record */
 	struct timer timer;
 };
@@ -70,7 +70,7 @@ struct job {
 	bool watching;
 	struct service_read read;
 	struct wait reading;               /* for that read */
-	int (*take_read)(struct job *job); /* not NULL while the service reads */
+	int (*on_read)(struct job *job);   /* not NULL while the service reads */
 	int error;                         /* of that read, while the requests that wait are told */
 
 	char *bytes; /* a copy of some of the file, */
@@ -118,7 +118,7 @@ void job_path(const struct job *job, char path[static FS_PATH_SIZE]);
 void job_watch(struct job *job);
 /* Starts job->read, for the job's log. `take` gets the answer and returns 0 or an error. Returns that; or JOB_BUSY, and
  * an error to the calls from the job_changed that follows. */
-int job_ask(struct job *job, struct service_read read, int (*take)(struct job *job));
+int job_ask(struct job *job, struct service_read read, int (*on_read)(struct job *job));
 /* Frees the copy. */
 void job_drop_copy(struct job *job);
 /* The `finish` of a job's handle. */

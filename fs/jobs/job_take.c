@@ -43,7 +43,7 @@ static void end(struct job *any)
 }
 
 /* Copies the record's attributes, and the piece of its value that was asked for. */
-static int take_piece(struct job *job)
+static int copy_piece(struct job *job)
 {
 	const struct service_read *read = &job->read;
 	const struct service_bytes attributes = read->record.attributes;
@@ -64,19 +64,19 @@ static int take_piece(struct job *job)
 	return 0;
 }
 
-static int fetch(struct take_job *job, uint64_t position, size_t size, int (*take)(struct job *job))
+static int fetch(struct take_job *job, uint64_t position, size_t size, int (*on_read)(struct job *job))
 {
-	if (job->job.take_read != NULL)
+	if (job->job.on_read != NULL)
 		return JOB_BUSY;
 	job_drop_copy(&job->job);
 	job->job.bytes_position = position;
 	job->piece_size = size;
 	job->take.delayed = true;
 	return job_ask(&job->job, (struct service_read){.kind = SERVICE_RECORD, .offset = job_kept(&job->job)->offset},
-	               take);
+	               on_read);
 }
 
-static int take_record(struct job *job)
+static int record_read(struct job *job)
 {
 	const struct service_read *read = &job->read;
 	struct take_job *taking = (struct take_job *)job;
@@ -92,7 +92,7 @@ static int take_record(struct job *job)
 		kept->flags |= JOB_SHOWN; /* a record that cannot be read must not come again at full speed */
 		return read->status;
 	}
-	const int rc = take_piece(job);
+	const int rc = copy_piece(job);
 	kept->size = read->record.size;
 	taking->fetched = rc == 0;
 	return rc;
@@ -173,7 +173,7 @@ static int prepare(struct job *any, bool at_once)
 		int rc = is_shown(job) ? 0 : find_record(job, at_once);
 		if (rc != 0 || job->fetched)
 			return rc;
-		rc = fetch(job, 0, SIZE_MAX, take_record);
+		rc = fetch(job, 0, SIZE_MAX, record_read);
 		if (rc != 0)
 			return rc;
 	}
@@ -185,11 +185,11 @@ static int fill(struct job *job, uint64_t position, size_t size)
 	if (size == 0 ||
 	    (job->bytes != NULL && position >= job->bytes_position && end <= job->bytes_position + job->bytes_size))
 		return 0;
-	return fetch((struct take_job *)job, position, MAX(size, PIECE_SIZE_MIN), take_piece);
+	return fetch((struct take_job *)job, position, MAX(size, PIECE_SIZE_MIN), copy_piece);
 }
 
 /* Passes the word of the write on, once. Returns JOB_BUSY until the take is over, or is in hand after `working`. */
-static int tell(struct job *any)
+static int send_word(struct job *any)
 {
 	struct take_job *job = (struct take_job *)any;
 	struct keep_job *kept = job_kept(any);
@@ -211,12 +211,12 @@ static int tell(struct job *any)
 static int ok(struct job *job, uint64_t position)
 {
 	(void)position; /* a handler need not read all of its record */
-	return tell(job);
+	return send_word(job);
 }
 
 static int decline(struct job *job)
 {
-	const int rc = tell(job);
+	const int rc = send_word(job);
 	const bool puts_off = job->word.kind == SERVICE_WORD_RELEASE && job->word.pause_ns != 0;
 	if (puts_off && (rc == -ENOSPC || rc == -EPROTONOSUPPORT))
 		return job_words_refuse(
@@ -264,6 +264,6 @@ static void rest(struct job *any)
 }
 
 const struct job_source job_take_source = {
-	.prepare = prepare, .fill = fill, .ok = ok, .working = tell, .decline = decline, .rest = rest, .end = end};
+	.prepare = prepare, .fill = fill, .ok = ok, .working = send_word, .decline = decline, .rest = rest, .end = end};
 const struct handle_type handle_take_job = {
 	.kind = HANDLE_TAKE_JOB, .size = sizeof(struct take_job), .finish = job_finish};

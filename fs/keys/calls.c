@@ -70,7 +70,7 @@ static bool has_stale_answer(const struct fs *fs, const struct key_query *query)
 }
 
 /* The last known state tells which keys there were, but not that there is no such key: that takes the leader. */
-static void take_read(struct fs *fs, struct key_query *query, int status, bool held)
+static void finish_read(struct fs *fs, struct key_query *query, int status, bool held)
 {
 	const bool stale = query->accepts_stale && !query->read.fresh;
 	const bool lacks = stale && status != 0 && !(status == -ENOENT && fs->stale_keys);
@@ -91,7 +91,7 @@ static void take_read(struct fs *fs, struct key_query *query, int status, bool h
 static void read_answered(struct service_read *read, void *arg)
 {
 	struct key_query *const query = arg;
-	take_read(query->wait.fs, query, read->status, true);
+	finish_read(query->wait.fs, query, read->status, true);
 }
 
 static void send_read(struct fs *fs, struct key_query *query)
@@ -100,7 +100,7 @@ static void send_read(struct fs *fs, struct key_query *query)
 	if (query->reads && !fs->draining && query->wait.req != NULL)
 		rc = service_read(fs->service, &query->read, read_answered, query);
 	if (rc != SERVICE_PENDING)
-		take_read(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
+		finish_read(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
 }
 
 /* A leader that is only slow is worth waiting for. */
@@ -236,7 +236,7 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	free(change);
 }
 
-static void take_status(struct fs *fs, struct key_change *change, int status)
+static void finish_attempt(struct fs *fs, struct key_change *change, int status)
 {
 	if (status == -EAGAIN)
 		wait_set_deadline(&change->wait, timers_next_tick_ms(&fs->timers));
@@ -247,14 +247,14 @@ static void take_status(struct fs *fs, struct key_change *change, int status)
 static void changed(struct service_key_change *service_change, void *arg)
 {
 	struct key_change *const change = arg;
-	take_status(change->wait.fs, change, service_change->status);
+	finish_attempt(change->wait.fs, change, service_change->status);
 }
 
 static void send_change(struct fs *fs, struct key_change *change)
 {
 	const int rc = fs->draining ? -ESHUTDOWN : service_key_change(fs->service, &change->change, changed, change);
 	if (rc != SERVICE_PENDING)
-		take_status(fs, change, rc == SERVICE_DONE ? change->change.status : rc);
+		finish_attempt(fs, change, rc == SERVICE_DONE ? change->change.status : rc);
 }
 
 /* The change has found the service's queue full a tick ago. */

@@ -148,7 +148,7 @@ static bool add_entry(struct fs *fs, fuse_req_t req, size_t *used, size_t room, 
 	return true;
 }
 
-static void tell_unnamed(struct key_folder *folder, const char *beginning)
+static void report_unnamed(struct key_folder *folder, const char *beginning)
 {
 	struct service_log log;
 	if (!folder->state.told && logs_of(folder->handle.fs, folder->handle.kept->node, &log) == 0)
@@ -177,7 +177,7 @@ static size_t list_page(struct key_folder *folder, fuse_req_t req, size_t room, 
 			continue;
 		const struct stat attr = {.st_ino = names_ino(keys_hash(log, key.name), 0), .st_mode = S_IFREG};
 		if (!service_key_name_print(key.name, name))
-			tell_unnamed(folder, name);
+			report_unnamed(folder, name);
 		else if (!add_entry(fs, req, &used, room, name, attr, number))
 			break;
 	}
@@ -198,7 +198,7 @@ static int add_temporary(struct key_folder *folder, struct buffer *page)
 	return rc;
 }
 
-static int take_page(struct key_folder *folder, const struct service_read *read, bool empty)
+static int store_page(struct key_folder *folder, const struct service_read *read, bool empty)
 {
 	struct folder_state *const state = &folder->state;
 	struct buffer page = {0};
@@ -225,7 +225,7 @@ static int take_page(struct key_folder *folder, const struct service_read *read,
 static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number);
 
 /* Remembers a first page, or falls back on that. */
-static int take_answer(struct key_folder *folder, const struct key_query *query, int status)
+static int store_answer(struct key_folder *folder, const struct key_query *query, int status)
 {
 	const struct service_read *const read = &query->read;
 	struct key_page *const last = &folder->handle.fs->keys->last_pages[read->log % KEYS_LAST_PAGES];
@@ -236,18 +236,18 @@ static int take_answer(struct key_folder *folder, const struct key_query *query,
 		last->more = buffer_add(&last->keys, read->data, read->data_size) == 0 && read->more;
 	}
 	if (first && keys_is_outage(status) && query->may_consume && last->log == read->log && last->keys.size > 0)
-		return take_page(folder,
-		                 &(struct service_read){.data = last->keys.data,
-		                                        .data_size = (uint32_t)last->keys.size,
-		                                        .more = last->more},
-		                 false);
-	return status == 0 || status == -EMEDIUMTYPE ? take_page(folder, read, status != 0) : status;
+		return store_page(folder,
+		                  &(struct service_read){.data = last->keys.data,
+		                                         .data_size = (uint32_t)last->keys.size,
+		                                         .more = last->more},
+		                  false);
+	return status == 0 || status == -EMEDIUMTYPE ? store_page(folder, read, status != 0) : status;
 }
 
 static void page_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct key_folder *const folder = (struct key_folder *)query->handle;
-	const int rc = take_answer(folder, query, status);
+	const int rc = store_answer(folder, query, status);
 	(void)fs;
 	if (rc != 0)
 		reply_error(req, rc);
@@ -303,7 +303,7 @@ static void list_refreshed(struct fs *fs, fuse_req_t req, const struct settle *s
 	struct service_log log;
 	int rc = logs_of(fs, settle->node, &log);
 	if (rc == 0 && !log.compact)
-		rc = take_page(folder, &(struct service_read){0}, true);
+		rc = store_page(folder, &(struct service_read){0}, true);
 	if (rc != 0)
 		reply_error(req, rc);
 	else if (log.compact)

@@ -13,41 +13,41 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TELL_LOCAL_MS 60000U /* between two events */
-#define REVIEW_MS 250U       /* between two checks of all locks */
+#define REPORT_LOCAL_MS 60000U /* between two events */
+#define REVIEW_MS 250U         /* between two checks of all locks */
 
 /* A lock's log and key, as events name them. */
-struct words {
+struct label {
 	struct service_log log;
 	char key[SERVICE_KEY_NAME_MAX + 1];
 };
 
-static void name_lock(const struct lock *lock, struct words *words)
+static void label_lock(const struct lock *lock, struct label *label)
 {
-	if (service_log(lock->fs->service, lock->claim.log, &words->log) != 0)
-		memcpy(words->log.name, "?", sizeof "?");
-	service_key_name_print(lock->claim.key, words->key); /* or its beginning */
+	if (service_log(lock->fs->service, lock->claim.log, &label->log) != 0)
+		memcpy(label->log.name, "?", sizeof "?");
+	service_key_name_print(lock->claim.key, label->key); /* or its beginning */
 }
 
-static void tell_local(const struct lock *lock)
+static void report_local(const struct lock *lock)
 {
 	struct locks *const locks = lock->fs->locks;
 	const uint64_t now_ms = uv_now(lock->fs->poll.loop);
-	struct words words;
+	struct label label;
 	if (lock->claim.mode == SERVICE_LOCK_CREATION ||
-	    !observe_limit_allows(&locks->lock_local, now_ms, TELL_LOCAL_MS))
+	    !observe_limit_allows(&locks->lock_local, now_ms, REPORT_LOCAL_MS))
 		return;
-	name_lock(lock, &words);
-	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", words.log.name),
-	              OBSERVE_TEXT("key", words.key), OBSERVE_NUMBER("uid", lock->user.uid),
+	label_lock(lock, &label);
+	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", label.log.name),
+	              OBSERVE_TEXT("key", label.key), OBSERVE_NUMBER("uid", lock->user.uid),
 	              OBSERVE_TEXT("advice", "upgrade all members, then run 'clog cluster raise'"));
 }
 
-static void tell_lost(const struct lock *lock, int status)
+static void report_lost(const struct lock *lock, int status)
 {
-	struct words words;
-	name_lock(lock, &words);
-	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", words.log.name), OBSERVE_TEXT("key", words.key),
+	struct label label;
+	label_lock(lock, &label);
+	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", label.log.name), OBSERVE_TEXT("key", label.key),
 	              OBSERVE_NUMBER("uid", lock->user.uid), OBSERVE_NUMBER("pid", lock->claim.holder.pid),
 	              OBSERVE_TEXT("reason", status == -ENOLCK ? "the lock's lease expired" : strerror(-status)));
 }
@@ -66,7 +66,7 @@ static void refuse_followers(const struct lock *first)
 static void refuse(struct lock *lock, int status)
 {
 	if (status == -EPROTONOSUPPORT) {
-		tell_local(lock);
+		report_local(lock);
 		flock_queue_grant(lock);
 		flock_table_note_change(lock->fs, lock->name);
 		return;
@@ -77,7 +77,7 @@ static void refuse(struct lock *lock, int status)
 }
 
 /* The service does not have the lock any more. */
-static void take_failure(struct lock *lock, int status)
+static void claim_failed(struct lock *lock, int status)
 {
 	if (lock->state == LOCK_ASKED) {
 		refuse(lock, status);
@@ -91,7 +91,7 @@ static void take_failure(struct lock *lock, int status)
 		return;
 	}
 	flock_queue_move(lock, LOCK_LOST);
-	tell_lost(lock, status);
+	report_lost(lock, status);
 }
 
 static void grant(struct lock *lock)
@@ -116,13 +116,13 @@ static void changed(struct service_lock *claim, void *arg)
 		return; /* the next process asks again */
 	if (claim->state == SERVICE_LOCK_OVER) {
 		flock_claim_withdraw(lock, status == -ESHUTDOWN);
-		take_failure(lock, status);
+		claim_failed(lock, status);
 	} else if (claim->state == SERVICE_LOCK_HELD && lock->state == LOCK_ASKED) {
 		grant(lock);
 	} else {
 		flock_keep_update(lock);
 	}
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 void flock_claim_ask(struct lock *lock)
@@ -138,7 +138,7 @@ void flock_claim_ask(struct lock *lock)
 		lock->reach = LOCK_OFFERED;
 	/* Just after a restart the member may not know the log or the level yet: review() asks again. */
 	else if (lock->state == LOCK_ASKED || settle_done(lock->fs))
-		take_failure(lock, rc);
+		claim_failed(lock, rc);
 }
 
 void flock_claim_withdraw(struct lock *lock, bool stay)
@@ -178,7 +178,7 @@ static void review(struct lock *lock)
 	/* Not merely lost: that would let the user go on blocking the key in this mount. */
 	if (!lock->released && is_revoked(lock, &state)) {
 		if (lock->state == LOCK_HELD)
-			tell_lost(lock, -EACCES);
+			report_lost(lock, -EACCES);
 		flock_queue_end(lock, -EACCES);
 	} else if (lock->state == LOCK_HELD && lock->reach == LOCK_WANTED &&
 	           (lock->claim.grant != 0 || state.level >= SERVICE_LOCKS_LEVEL)) {
@@ -197,7 +197,7 @@ static void review_all(struct timer *timer)
 			review(lock);
 	}
 	timer_set(&fs->timers, timer, uv_now(fs->timers.loop) + REVIEW_MS, review_all);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 void flock_claim_watch(struct fs *fs)

@@ -132,5 +132,5 @@ void locks_resume(struct fs *fs)
 			flock_queue_end(lock, 0);
 	}
 	flock_claim_watch(fs);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }

@@ -83,7 +83,7 @@ static void late_change_ended(struct wait *wait)
 	wait_end(wait);
 	lock->late = 0;
 	flock_queue_unpin(lock);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 static const struct wait_type delay_wait = {.due = late_change_ended};
@@ -190,7 +190,7 @@ static void answer(struct fs *fs, struct lock_call *call)
 	free(call);
 }
 
-void flock_queue_settle(struct fs *fs)
+void flock_queue_run(struct fs *fs)
 {
 	struct locks *const locks = fs->locks;
 	while (!STAILQ_EMPTY(&locks->changes)) {

@@ -175,7 +175,7 @@ void locks_clear(struct fs *fs)
 		flock_claim_withdraw(lock, fs->leaving);
 		flock_table_remove(lock);
 	}
-	flock_queue_settle(fs); /* frees the names */
+	flock_queue_run(fs); /* frees the names */
 }
 
 void locks_destroy(struct fs *fs)

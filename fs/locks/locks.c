@@ -18,7 +18,7 @@ static void aborted(struct wait *wait)
 		lock->kept = NULL;
 	}
 	flock_queue_end(lock, -EINTR);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 /* Not EINTR: the kernel takes that for a signal, and would give the program an errno of its own. */
@@ -65,7 +65,7 @@ static void take(struct fs *fs, fuse_req_t req, const struct lock_plan *plan, co
 	const int rc = add(fs, plan, model, &lock);
 	if (rc != 0) {
 		model->answered(fs, req, model->handle, rc);
-		flock_queue_settle(fs);
+		flock_queue_run(fs);
 		return;
 	}
 	/* The kernel lets no waiter in between. */
@@ -76,7 +76,7 @@ static void take(struct fs *fs, fuse_req_t req, const struct lock_plan *plan, co
 	if (plan->reach != LOCK_LOCAL)
 		flock_claim_watch(fs);
 	wait_attach(&lock->call->wait, req);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 static void end_owned(struct fs *fs, uint64_t node, uint64_t owner, bool creation)
@@ -85,7 +85,7 @@ static void end_owned(struct fs *fs, uint64_t node, uint64_t owner, bool creatio
 	if (lock == NULL)
 		return;
 	flock_queue_end(lock, 0);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 /* ---- Keys ---- */
@@ -183,7 +183,7 @@ void locks_unfence(struct fs *fs, uint64_t token)
 	if (lock == NULL)
 		return;
 	flock_queue_unpin(lock);
-	flock_queue_settle(fs);
+	flock_queue_run(fs);
 }
 
 /* ---- Other files ---- */

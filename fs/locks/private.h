@@ -112,7 +112,7 @@ void flock_table_note_change(struct fs *fs, struct lock_name *name);
 /* Frees the name if it has no more use. */
 void flock_table_tidy(struct lock_name *name);
 
-/* ---- flock_queue.c: nothing here answers a request but flock_queue_settle ---- */
+/* ---- flock_queue.c: nothing here answers a request but flock_queue_run ---- */
 
 /* A pinned lock outlasts its end. The last unpin may free it. */
 void flock_queue_pin(struct lock *lock);
@@ -125,7 +125,7 @@ void flock_queue_move(struct lock *lock, enum lock_state state);
 /* Asserts the invariants of a lock that is neither being added nor being freed. */
 void flock_queue_check(const struct lock *lock);
 /* Follows every change: lets those go on that can, and answers the decided calls. Any lock may be gone afterwards. */
-void flock_queue_settle(struct fs *fs);
+void flock_queue_run(struct fs *fs);
 
 /* ---- flock_claim.c: locks in the cluster ---- */
 
