@@ -1,6 +1,6 @@
-/* calls: reads by key and changes of keys, on their way through the service.
+/* calls: sends reads and changes of keys to the service, and waits for the answers.
  *
- * Some drafts are committed only after their close(2) has returned (close.c). Reads on this mount wait for those, so a
+ * Some files are committed only after their close(2) has returned (close.c). Reads on this mount wait for those, so a
  * program always finds what it has written. */
 #include "fs/keys/private.h"
 
@@ -16,7 +16,7 @@ void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t u
 {
 	struct service_log known;
 	char name[SERVICE_KEY_NAME_MAX + 1];
-	service_key_name_print(key, name); /* or its beginning */
+	service_key_name_print(key, name); /* truncated if it is too long */
 	reason = reason != NULL ? reason : service_key_reason(error);
 	reason = reason != NULL ? reason : submit_reason(error);
 	const char *const folder = service_log(fs->service, log, &known) == 0 ? known.name : "?";
@@ -30,7 +30,7 @@ void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t u
 
 /* ---- Reads ---- */
 
-/* The outcome of a read, as its caller may know it. */
+/* Translates a read's status for the caller. One without the right to read must not learn whether the key exists. */
 static int outcome(const struct fs *fs, const struct key_query *query, int status)
 {
 	struct service_log log;
@@ -60,8 +60,8 @@ static void end_query(struct fs *fs, struct key_query *query, int status, bool h
 
 static void send_read(struct fs *fs, struct key_query *query);
 
-/* Whether there is a last known state to ask. After a start it may be older than what this mount has shown. An old
- * listing is still better than none. */
+/* Whether the member's last known state can answer the query. Just after a start it may be older than what this mount
+ * has already shown, so it then serves only listings: an old one is better than none. */
 static bool has_stale_answer(const struct fs *fs, const struct key_query *query)
 {
 	struct service_state state;
@@ -69,7 +69,8 @@ static bool has_stale_answer(const struct fs *fs, const struct key_query *query)
 	return query->accepts_stale && state.no_server == NULL && (state.settled || query->read.kind == SERVICE_KEYS);
 }
 
-/* The last known state tells which keys there were, but not that there is no such key: that takes the leader. */
+/* Ends a read, or repeats it once: from local state if no leader has answered, or at the leader if local state has
+ * failed. Only the leader can say that a key is absent, unless stale_keys is set. held: call service_read_end. */
 static void finish_read(struct fs *fs, struct key_query *query, int status, bool held)
 {
 	const bool stale = query->accepts_stale && !query->read.fresh;
@@ -103,7 +104,7 @@ static void send_read(struct fs *fs, struct key_query *query)
 		finish_read(fs, query, rc == SERVICE_DONE ? query->read.status : rc, rc == SERVICE_DONE);
 }
 
-/* A leader that is only slow is worth waiting for. */
+/* Whether the cluster has had no leader for a while. A leader that is only slow is worth waiting for. */
 static bool has_no_leader(const struct fs *fs)
 {
 	struct service_state state;
@@ -114,7 +115,7 @@ static bool has_no_leader(const struct fs *fs)
 static void go_on(struct fs *fs, struct key_query *query)
 {
 	struct service_refresh refresh;
-	/* This refresh waits for nothing, and counts the read as unconfirmed. */
+	/* Without a leader, read local state. The refresh returns at once, and counts the read as unconfirmed. */
 	if (query->accepts_stale && has_no_leader(fs) && has_stale_answer(fs, query)) {
 		const int rc = service_refresh(fs->service, &refresh, query->read.log, NULL, NULL);
 		assert(rc == SERVICE_DONE);
@@ -173,7 +174,7 @@ void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question,
 
 /* ---- Changes ---- */
 
-/* Each log begins at a place of its own, or logs of the same length would displace each other's records. */
+/* A record's slot in keys.own. Each log starts at another, or logs of equal length would evict each other's entries. */
 static struct key_own *own_place(const struct fs *fs, uint32_t log, uint64_t offset)
 {
 	return &fs->keys->own[(log * UINT64_C(61) + offset) % KEYS_OWN_COUNT];
@@ -197,7 +198,7 @@ static void note_own(const struct fs *fs, const struct service_key_change *chang
 		*own_place(fs, change->log, offset) = (struct key_own){offset + 1, change->log, late};
 }
 
-/* Whether the kernel has raised a commit's events on another node than the one that has the key's watchers. */
+/* Whether the key's inotify watchers have missed this commit, because the file was written through another node. */
 static bool is_unseen(const struct fs *fs, const struct key_change *change)
 {
 	const struct key_file *const file = (const struct key_file *)change->handle;
@@ -257,7 +258,7 @@ static void send_change(struct fs *fs, struct key_change *change)
 		finish_attempt(fs, change, rc == SERVICE_DONE ? change->change.status : rc);
 }
 
-/* The change has found the service's queue full a tick ago. */
+/* Sends a change again that has found the service's queue full, or fails it once its deadline has passed. */
 static void retry(struct wait *wait)
 {
 	struct key_change *const change = CONTAINER_OF(wait, struct key_change, wait);

@@ -1,15 +1,15 @@
-/* close: commits a draft as one record, at fsync(2) or at the close(2) that completes it (caller/writers.h).
+/* close: commits a written file as one record, at fsync(2) or at the close(2) that completes it (caller/writers.h).
  *
- * Where in doubt, the commit is *late*: it waits until the kernel releases the file. That is always the right moment,
+ * When in doubt, the commit is *late*: it waits until the kernel releases the file. That is always the right moment,
  * but the close has returned by then, and only status/errors and the event can report a failure. So a close that may be
- * the last one *tries* the commit, and fails if the cluster would refuse it now. late.h keeps the order. */
+ * the last one makes a dry run of the commit, and fails if the cluster would refuse it now. late.h keeps the order. */
 #include "fs/keys/private.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <sys/param.h>
 
-/* ---- Which close ---- */
+/* ---- Which close completes a file ---- */
 
 bool close_asks(const struct key_file *file, struct probe_question *question)
 {
@@ -28,10 +28,10 @@ static void check_killed(struct key_file *file, pid_t caller)
 	if (is_fatal && key_file_is_dirty(file))
 		key_file_fail(file, -EINTR, WRITERS_KILLED);
 	else if (!file->writers.has_written && caller_was_killed(caller))
-		key_file_clean(file); /* a shell's child that was to write it */
+		key_file_clean(file); /* a shell's child was killed before it could write */
 }
 
-/* Whether the draft ends now. */
+/* Decides whether this close, fsync or release completes the file's changes, so that they are to be committed. */
 static enum guess_end judge(struct key_file *file, pid_t caller, uint64_t table, enum draft_end end)
 {
 	const struct guess_close close = {.is_reopened = file->openings > 1,
@@ -47,7 +47,7 @@ static enum guess_end judge(struct key_file *file, pid_t caller, uint64_t table,
 	return verdict;
 }
 
-/* Drops a draft that ends before it is whole. */
+/* Returns false, and marks the file as failed, if one of its writers was killed. */
 static bool is_whole(struct key_file *file)
 {
 	if (file->handle.starters.interrupted)
@@ -55,7 +55,8 @@ static bool is_whole(struct key_file *file)
 	return !file->handle.starters.interrupted;
 }
 
-/* A close does not fail because a writer was killed: its parent knows, and timeout(1) would change its exit status. */
+/* The error that a close or fsync reports. After a writer was killed (EINTR) only fsync fails: its parent already
+ * knows, and a failing close would change the exit status of timeout(1). */
 static int error_at(const struct key_file *file, enum draft_end end)
 {
 	if (!key_file_has_failed(file))
@@ -76,7 +77,7 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	struct key_caller *const caller = names_caller(fs, file->writers.opener, false);
 	if (caller != NULL && caller->written == keys_hash_name(change->change.log, &change->name))
 		caller->is_unstored = status != 0;
-	/* The open has only created or truncated the key, and somebody has changed it since. That change comes last. */
+	/* The file was only created or truncated, and another writer's change has won. Treat that as the later one. */
 	if (status == -EEXIST && !key_file_is_exclusive(file) && change->change.value.size == 0 &&
 	    (change->change.version == SERVICE_VERSION_NONE || file->expected == SERVICE_VERSION_ANY)) {
 		reply_error(req, 0);
@@ -96,7 +97,7 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	reply_error(req, 0);
 }
 
-/* The file's commit, without its condition. NULL: the file has failed, and the request is answered. */
+/* Builds the file's commit; size_max limits a whole value. On error fails the file, answers req and returns NULL. */
 static struct key_change *prepare(struct fs *fs, fuse_req_t req, struct key_file *file, size_t size_max)
 {
 	assert(file->commit == NULL && !key_file_has_failed(file));
@@ -150,10 +151,11 @@ void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool lat
 	calls_change(fs, req, change);
 }
 
-/* ---- Trying ---- */
+/* ---- Dry runs of a commit ---- */
 
-/* A visible caller may be a shell that only redirects, and goes on after an outage. A foreign one may be a child, whose
- * failure makes its script leave out the rest. */
+/* Handles the outcome of a commit's dry run. A failure is final only if the opener is in another pid namespace: the
+ * closer may then be a child, whose script skips its remaining writes. A visible one may be a shell that only
+ * redirects, and goes on writing after an outage. */
 static void tried(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	struct key_file *const file = (struct key_file *)change->handle;
@@ -168,7 +170,7 @@ static void tried(struct fs *fs, fuse_req_t req, struct key_change *change, int 
 
 static void try_commit(struct fs *fs, fuse_req_t req, struct key_file *file)
 {
-	/* No refusal depends on the size of a value, unless it is empty. */
+	/* One byte suffices for a dry run: a refusal depends only on whether the value is empty. */
 	struct key_change *const change = prepare(fs, req, file, 1);
 	if (change == NULL)
 		return;
@@ -179,7 +181,8 @@ static void try_commit(struct fs *fs, fuse_req_t req, struct key_file *file)
 
 /* ---- Closing ---- */
 
-/* Every close fails, since the first may be that of a child, whose result nobody sees. */
+/* Closes a file that was open when clogd crashed. If changes were lost, every close fails until an fsync or the
+ * release, since the first may be a child's, whose result nobody sees. */
 static void close_lost(struct fs *fs, fuse_req_t req, struct key_file *file, enum draft_end end)
 {
 	const bool lost = file->life == KEY_LOST;
@@ -202,7 +205,7 @@ static void go_on_after_commit(struct fs *fs, fuse_req_t req, struct key_query *
 static void go_on(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end)
 {
 	struct key_file *const file = handle_of(fs, info);
-	/* The next commit needs the version that this one makes. */
+	/* Wait for the commit under way: the next one needs the version that it produces. */
 	if (file->commit != NULL) {
 		calls_wait(fs, req,
 		           &(struct key_query){.wait = {.closes = end == DRAFT_CLOSED},
@@ -243,12 +246,12 @@ void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info,
 	if (end == DRAFT_CLOSED && key_file_writes(file) && !key_file_has_failed(file))
 		check_killed(file, keys_pid(req));
 	if (end == DRAFT_RELEASED) {
-		keys_begin_due(fs); /* before the file's lock ends */
+		keys_begin_due(fs); /* send deferred removals while the file still has its lock */
 		if (key_file_is_dirty(file) || file->commit != NULL)
 			late_begin(fs, &file->handle.late, file->handle.opener.uid, file->node->state.log);
 	} else if (key_file_is_dirty(file) && !key_file_is_unlinked(file)) {
 		names_note_written(fs, req, file->node, file->blind, key_file_content(file)->size);
-		/* This comes after check_killed, since a close that waits may end unserved. */
+		/* Wait for earlier commits only after check_killed, since a waiting close may be aborted. */
 		keys_begin_due(fs);
 		if (late_holds_change(fs, req))
 			return;

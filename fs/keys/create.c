@@ -1,9 +1,8 @@
 /* create: opens names that a lookup has not found.
  *
- * A new key is a draft like any other, and nobody else sees it before its commit. O_EXCL must decide at the open all
- * the same, so it holds the name by a lock until then, and looks the key up once more when it has that. Two callers get
- * an empty value at once instead: a shell under `set -C`, which would not notice if its commit failed, and one that
- * opens only to read, as flock(1) does. */
+ * Nobody else sees a new key before its commit. But O_EXCL must decide at the open, so it locks the name until the
+ * commit, and looks the key up again once it has the lock. Two callers get an empty value at once instead: a shell
+ * under `set -C`, which would not notice if its commit failed, and one that opens only to read, as flock(1) does. */
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
@@ -11,7 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
-/* While these steps wait, only the wait uses the file's handle. So the file goes if the caller dies. */
+/* Answers the create. The kernel gets its reference only now, so that the file is freed if the caller dies earlier. */
 static void succeed(struct fs *fs, fuse_req_t req, struct key_file *file)
 {
 	handle_keep(&file->handle);
@@ -34,7 +33,7 @@ static void made(struct fs *fs, fuse_req_t req, struct key_change *change, int s
 	succeed(fs, req, file);
 }
 
-/* Without O_EXCL, the open takes the key that somebody else has created meanwhile. */
+/* Without O_EXCL, open the key instead if somebody else has created it meanwhile. */
 static void made_or_found(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	if (req != NULL && status == -EEXIST)
@@ -70,7 +69,7 @@ static void absence_checked(struct fs *fs, fuse_req_t req, struct key_query *que
 	succeed(fs, req, file);
 }
 
-/* Answers and returns false unless the caller has got the name. */
+/* Whether the O_EXCL open has got the lock on its name, and its caller still waits. If not, replies with the error. */
 static bool has_name(fuse_req_t req, int status)
 {
 	if (req == NULL || status != 0)
@@ -108,7 +107,7 @@ static void claim(struct fs *fs, fuse_req_t req, struct key_file *file, bool mak
 
 /* ---- Creating ---- */
 
-/* NULL: the request is answered. */
+/* Creates a node and opens it. On failure answers the request and returns NULL. */
 static struct key_file *new_file(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening,
                                  enum temporary_kind kind)
 {
@@ -125,7 +124,8 @@ static struct key_file *new_file(struct fs *fs, fuse_req_t req, const struct key
 	return NULL;
 }
 
-/* `set -C` opens only to write, with the mode that the umask leaves. rsync looks like a shell, but uses mkstemp(3). */
+/* Whether an O_EXCL create comes from a shell under `set -C`, which opens write-only with mode 0666 less the umask.
+ * rsync looks like a shell, but uses mkstemp(3). query->number is the mode. */
 static bool is_noclobber(fuse_req_t req, const struct key_query *query)
 {
 	return (query->file.flags & O_ACCMODE) == O_WRONLY &&

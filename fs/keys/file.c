@@ -6,7 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-#define NO_SUCH_VERSION (SERVICE_TAG_BASE - 1) /* neither an offset nor a tag */
+#define NO_SUCH_VERSION (SERVICE_TAG_BASE - 1) /* no key has it, so a commit that expects it fails */
 
 static const uint32_t way_moves[KEY_WAYS] = {
 	[KEY_REPLACES] = STATE(KEY_READS) | STATE(KEY_REPLACES_IF),
@@ -52,7 +52,7 @@ static void move_way(struct key_file *file, enum key_way way)
 	assert(is_consistent(file));
 }
 
-/* With `unlinked`, life is clean, dirty or failed. */
+/* If `unlinked` is set, `life` must be KEY_CLEAN, KEY_DIRTY or KEY_FAILED, and its unlinked variant is used. */
 static void move_life(struct key_file *file, enum key_life life, bool unlinked)
 {
 	static const enum key_life of_unlinked[] = {
@@ -62,7 +62,8 @@ static void move_life(struct key_file *file, enum key_life life, bool unlinked)
 		STATE_MOVE(life_moves, file->life, next);
 	if (life != KEY_FAILED && life != KEY_REFUSED)
 		file->error = 0;
-	file->handle.kept->dirty = key_file_is_dirty(file); /* for the process after a crash */
+	file->handle.kept->dirty = key_file_is_dirty(
+		file); /* after a crash, the next process sees that changes were lost */
 	assert(is_consistent(file));
 }
 
@@ -71,7 +72,7 @@ struct buffer *key_file_content(struct key_file *file)
 	return key_file_shares(file) ? &file->node->content : &file->content;
 }
 
-/* EINTR stands for a killed writer. A program would repeat its call for ever. */
+/* file->error is EINTR if a writer was killed. Report EIO instead, or a program would retry for ever. */
 int key_file_error(const struct key_file *file)
 {
 	return file->error == -EINTR ? -EIO : file->error;
@@ -128,7 +129,7 @@ void key_file_reopen(struct key_file *file)
 
 bool key_file_release(struct key_file *file)
 {
-	if (file->openings <= 1) { /* the toucher's file does not count them */
+	if (file->openings <= 1) { /* 0 for a file of the inotify helper */
 		file->openings = 0;
 		return true;
 	}
@@ -136,7 +137,7 @@ bool key_file_release(struct key_file *file)
 	return false;
 }
 
-/* ---- Its life ---- */
+/* ---- Whether it has something to commit ---- */
 
 void key_file_change(struct key_file *file)
 {
@@ -178,7 +179,7 @@ void key_file_set_unlinked(struct key_file *file, bool unlinked)
 		move_life(file, key_file_is_dirty(file) ? KEY_DIRTY : KEY_CLEAN, unlinked);
 }
 
-/* ---- Its way ---- */
+/* ---- What a commit stores ---- */
 
 void key_file_stop_writing(struct key_file *file)
 {
@@ -196,7 +197,7 @@ int key_file_resize(struct key_file *file, uint64_t size)
 		              rc == -ENOMEM ? QUOTA_REASON : "the value is too large (at most 1,044,480 bytes)");
 		return rc;
 	}
-	/* Cutting the value that it appends to makes it a write in place. */
+	/* Truncating below the stored part turns an append into a rewrite of the whole value. */
 	if (size < file->committed) {
 		if (file->handle.kept->key.is_outdated)
 			file->expected = NO_SUCH_VERSION;
@@ -210,7 +211,7 @@ int key_file_resize(struct key_file *file, uint64_t size)
 
 void key_file_rename(struct key_file *file, uint64_t expected)
 {
-	/* A new file replaces what has its new name. */
+	/* A file whose key was never stored replaces the value under its new name, even with O_APPEND. */
 	const bool appends = key_file_appends(file) && file->stamp.version != SERVICE_VERSION_NONE;
 	file->expected = expected;
 	move_way(file, way_of(key_file_writes(file), key_file_shares(file), appends, true, expected));
@@ -218,13 +219,13 @@ void key_file_rename(struct key_file *file, uint64_t expected)
 
 /* ---- From one process to the next ---- */
 
-/* The content follows it. A file that was refused has failed in the next process. */
+/* An open key as a hand-over saves it, followed by its content. KEY_REFUSED is loaded as KEY_FAILED. */
 struct saved {
 	struct key_stamp stamp;
 	uint64_t expected, committed, command;
 	int32_t opener, writer, error;
 	bool writes, appends, exclusive, blind, shares, written, unlinked;
-	bool is_overdue; /* 0.5.0 ignores it, and sets it only for a file without a node */
+	bool is_overdue; /* its commit awaits a retry. 0.5.0 ignores this, and sets it only without a node */
 };
 FORMAT(key_stamp, 24, AT(version, 0) && AT(time_ns, 8) && AT(size, 16));
 FORMAT(saved, 72, AT(stamp, 0) && AT(expected, 24) && AT(committed, 32) && AT(command, 40) && AT(opener, 48) &&

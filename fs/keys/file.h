@@ -1,7 +1,7 @@
 /* file: an open file in keys/, as a state machine. Only file.c changes its way, its life and its error.
  *
- * Its *way* says what a commit stores, and its *life* whether there is something to commit. A commit under way is
- * neither: meanwhile the file can be written, fail or be unlinked. Each move asserts these invariants:
+ * Its *way* says what a commit stores, and its *life* whether there is something to commit. A commit under way is no
+ * state of its own: meanwhile the file can be written, fail or be unlinked. Each move asserts these invariants:
  *
  * - It has an error exactly while it is refused or has failed.
  * - A file that only reads has nothing to commit.
@@ -19,7 +19,6 @@ struct key_change;
 struct key_node;
 struct opening;
 
-/* A version of a key. */
 struct key_stamp {
 	uint64_t version; /* SERVICE_VERSION_NONE: there is no record */
 	uint64_t time_ns;
@@ -28,12 +27,12 @@ struct key_stamp {
 
 enum key_way {
 	KEY_READS,
-	KEY_READS_SHARED, /* its node's content, which is that of a temporary file */
-	KEY_REPLACES,     /* it stores its whole content */
-	KEY_IN_PLACE,     /* likewise, if the key still has the version that the content started from */
-	KEY_APPENDS,      /* it adds what was written to the key's present value */
-	KEY_SHARES,       /* it writes a temporary file */
-	/* The same under a condition that the program has asked for: by O_EXCL, in the name, or by a rename. */
+	KEY_READS_SHARED, /* it reads a temporary file, whose content is in the node */
+	KEY_REPLACES,     /* a commit stores the whole content */
+	KEY_IN_PLACE,     /* a commit stores the whole content, unless another writer has changed the key */
+	KEY_APPENDS,      /* a commit appends the written bytes to the key's current value */
+	KEY_SHARES,       /* it writes a temporary file, whose content is in the node */
+	/* Variants whose commit has a condition that the program asked for: by O_EXCL, KEY@VERSION or a rename. */
 	KEY_REPLACES_IF,
 	KEY_APPENDS_IF,
 	KEY_SHARES_IF,
@@ -44,13 +43,13 @@ enum key_life {
 	KEY_CLEAN,
 	KEY_DIRTY,
 	KEY_PROMISED, /* dirty, and a close that may have been the last has succeeded */
-	KEY_REFUSED, /* dirty, and such a close has failed. Unless the program goes on, the release drops the changes */
-	KEY_FAILED,  /* a write was refused or a commit has failed: it commits nothing any more */
+	KEY_REFUSED,  /* dirty, and that close has failed. The release drops the changes unless writes follow */
+	KEY_FAILED,   /* a write was refused or a commit has failed, so the file commits nothing more */
 	/* Clean, dirty or failed after an unlink, when commits do nothing. */
 	KEY_UNLINKED_CLEAN,
 	KEY_UNLINKED_DIRTY,
 	KEY_UNLINKED_FAILED,
-	KEY_LOST, /* its changes went with a process that crashed, and no fsync has reported that yet */
+	KEY_LOST, /* clogd has crashed and lost the changes, and no fsync has reported that yet */
 	KEY_LIVES
 };
 
@@ -60,18 +59,18 @@ struct key_file {
 	enum key_life life;
 	int error;
 	bool blind;                /* its opener could not read keys. This never changes */
-	uint32_t openings;         /* that the kernel has not released: /dev/stdout opens a file again */
-	struct key_stamp stamp;    /* that it was opened at, or has made */
-	uint64_t expected;         /* the condition of its next commit */
-	uint64_t committed;        /* bytes at the beginning that an appending commit leaves out */
+	uint32_t openings;         /* opens that are not released yet; /dev/stdout reopens a file */
+	struct key_stamp stamp;    /* the key's version at the open, or after the file's last commit */
+	uint64_t expected;         /* the version that the key must have for the next commit */
+	uint64_t committed;        /* leading bytes that an appending commit skips as already stored */
 	struct key_change *commit; /* under way, or NULL */
-	struct key_node *node;     /* NULL after a crash, and for the toucher */
+	struct key_node *node;     /* NULL after a crash, and for the inotify helper's files */
 	struct buffer content;
 	struct quota_charge charge;
 	struct writers writers;
 	LIST_ENTRY(key_file) link;
-	TAILQ_ENTRY(key_file) in_overdue; /* see overdue.c */
-	struct timer retry;               /* set while the file is overdue */
+	TAILQ_ENTRY(key_file) in_overdue; /* among the closed files whose commit awaits a retry */
+	struct timer retry;               /* for that retry of a refused commit */
 	bool was_overdue;
 };
 
@@ -90,7 +89,7 @@ static inline bool key_file_shares(const struct key_file *file)
 	return STATE_IN(file->way, STATE(KEY_READS_SHARED) | STATE(KEY_SHARES) | STATE(KEY_SHARES_IF));
 }
 
-/* Whether the program has asked for its condition. */
+/* Whether the program has asked for a conditional commit: by O_EXCL, KEY@VERSION or a rename. */
 static inline bool key_file_is_exclusive(const struct key_file *file)
 {
 	return STATE_IN(file->way, STATE(KEY_REPLACES_IF) | STATE(KEY_APPENDS_IF) | STATE(KEY_SHARES_IF));
@@ -113,35 +112,35 @@ static inline bool key_file_is_unlinked(const struct key_file *file)
 }
 
 struct buffer *key_file_content(struct key_file *file);
-/* The error of its further calls, or 0. */
+/* Returns the error that further writes to the file fail with, or 0. */
 int key_file_error(const struct key_file *file);
 
-/* Makes a new handle the clean and empty file of an open, and adds it to the node. */
+/* Initializes a new handle as an open file without content or changes, and adds it to the node. */
 void key_file_open(struct key_file *file, const struct opening *opening);
-/* The kernel opens it once more; and releases one opening. Returns whether that was the last one. */
+/* Count a further open of the file, as by /dev/stdout, and a release. That returns whether it was the last one. */
 void key_file_reopen(struct key_file *file);
 bool key_file_release(struct key_file *file);
 
-/* ---- Its life ---- */
+/* ---- Whether it has something to commit ---- */
 
-/* It has something to commit. It must not have failed. */
+/* Marks the file as having changes to commit. It must not have failed. */
 void key_file_change(struct key_file *file);
-/* It has nothing to commit any more: a commit has taken its changes, or they are dropped. */
+/* Marks the file as unchanged, because a commit has taken its changes or they are discarded. */
 void key_file_clean(struct key_file *file);
-/* A close has tried its commit, with this outcome. Does nothing unless it is dirty and has its name. */
+/* Records the outcome of a dry run of the commit at a close(2). Does nothing if the file is clean or unlinked. */
 void key_file_note_trial(struct key_file *file, int status);
-/* Raises an event, unless it has failed before. reason may be NULL for that of the error. */
+/* Marks the file as failed and raises an event, unless it has already failed. reason may be NULL. */
 void key_file_fail(struct key_file *file, int error, const char *reason);
-/* An unlink that the cluster refuses is taken back. */
+/* Marks the file as unlinked; or undoes that, if the cluster has refused the unlink. */
 void key_file_set_unlinked(struct key_file *file, bool unlinked);
 
-/* ---- Its way ---- */
+/* ---- What a commit stores ---- */
 
-/* Its open has created the key, and only wants to read. */
+/* Makes the file read-only, for an open with O_CREAT that only reads. */
 void key_file_stop_writing(struct key_file *file);
-/* Sets the size of its content, which is a change. An error fails the file. */
+/* Resizes the content, and marks the file as changed. An error marks it as failed. */
 int key_file_resize(struct key_file *file, uint64_t size);
-/* It has got a new name, under this condition. */
+/* Notes a rename of the file. Its next commit then requires the key's version to be `expected`. */
 void key_file_rename(struct key_file *file, uint64_t expected);
 
 #endif

@@ -8,7 +8,7 @@
  * and ask the leader only once in TRUST_MS.
  *
  * glob(3) takes a listing that fails for an empty folder, and a server that reloads then drops its configuration. So
- * without a leader the member's last known keys are listed, and without any member the start of the last listing. */
+ * without a leader the mount lists the member's last known keys, and without any member the last listing's start. */
 #include "fs/keys/private.h"
 
 #include "base/observe/observe.h"
@@ -21,27 +21,27 @@
 #define TRUST_MS 1000U
 #define DOTS 2U
 
-/* What the next process gets, with the page after it. */
+/* The position of a listing of keys/. A hand-over saves it, followed by the current page of keys. */
 struct folder_state {
-	uint64_t first, end; /* the numbers of the page's entries; 0: there is no page */
-	uint32_t last;       /* the position of its last key */
+	uint64_t first, end; /* the range of entry numbers in the page; 0: there is no page */
+	uint32_t last;       /* the byte position of the page's last key */
 	bool more;           /* further pages follow */
-	bool told;           /* an event has said that keys are left out */
+	bool told;           /* an event has reported keys that have no valid file name */
 };
 FORMAT(folder_state, 24, AT(first, 0) && AT(end, 8) && AT(last, 16) && AT(more, 20) && AT(told, 21));
 
 struct key_folder {
 	struct handle handle;
 	struct folder_state state;
-	struct buffer page;         /* as the answer of SERVICE_KEYS */
-	uint32_t found;             /* the position of the key that a lookup has found last */
-	pid_t process;              /* that lists it */
+	struct buffer page;         /* the current page of keys, in the format of SERVICE_KEYS */
+	uint32_t found;             /* where in `page` the last lookup found its key */
+	pid_t process;              /* the process that is listing the folder */
 	uint64_t confirmed_ms;      /* when the leader was last asked */
-	uint64_t page_ms;           /* when the page was asked for, */
-	uint64_t change_count;      /* and this mount's changes by then */
-	bool asking;                /* list_from is reading a page, */
-	bool has_page;              /* and it has come at once */
-	struct quota_charge charge; /* for the page */
+	uint64_t page_ms;           /* when the page was requested */
+	uint64_t change_count;      /* keys.change_count when the page was requested */
+	bool asking;                /* list_from is inside its call that reads a page */
+	bool has_page;              /* that page has arrived before the call returned */
+	struct quota_charge charge; /* the page's memory */
 	LIST_ENTRY(key_folder) link;
 };
 
@@ -157,7 +157,7 @@ static void report_unnamed(struct key_folder *folder, const char *beginning)
 	folder->state.told = true;
 }
 
-/* Puts the page's entries from that number on into fs->listing. Returns the bytes used. */
+/* Writes the page's directory entries, from number `from` on, into fs->listing. Returns the bytes used. */
 static size_t list_page(struct key_folder *folder, fuse_req_t req, size_t room, uint64_t from)
 {
 	struct fs *const fs = folder->handle.fs;
@@ -184,7 +184,7 @@ static size_t list_page(struct key_folder *folder, fuse_req_t req, size_t room, 
 	return used;
 }
 
-/* The opener's temporary files follow the last key. */
+/* Appends the temporary files that the folder's opener may see to the last page of a listing. */
 static int add_temporary(struct key_folder *folder, struct buffer *page)
 {
 	struct fs *const fs = folder->handle.fs;
@@ -224,7 +224,7 @@ static int store_page(struct key_folder *folder, const struct service_read *read
 
 static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, uint64_t number);
 
-/* Remembers a first page, or falls back on that. */
+/* Makes the read's result the current page. Caches a listing's first page, and uses that cache in an outage. */
 static int store_answer(struct key_folder *folder, const struct key_query *query, int status)
 {
 	const struct service_read *const read = &query->read;
@@ -296,7 +296,7 @@ static void list_from(struct key_folder *folder, fuse_req_t req, size_t size, ui
 	reply_data(req, folder->handle.fs->listing, used);
 }
 
-/* A drop folder is listed without a leader, too, as all the rest of its log can be read. */
+/* Starts a listing. A log that is not compacted shows only temporary files, and needs no leader for that. */
 static void list_refreshed(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
 	struct key_folder *const folder = handle_of(fs, &settle->file);

@@ -16,7 +16,7 @@ static bool reloads(const struct key_file *file)
 	if (file->blind || key_file_shares(file) || key_file_has_failed(file) || key_file_is_unlinked(file) ||
 	    file->commit != NULL || file->node->state.condition != SERVICE_VERSION_ANY)
 		return false;
-	/* O_CREAT has found no key, and an earlier holder may have made one since. */
+	/* The open has only created the file, and an earlier holder of the lock may have stored the key since. */
 	const bool only_creates = (file->way == KEY_APPENDS || file->way == KEY_IN_PLACE) &&
 	                          !file->writers.has_written && file->content.size == 0 &&
 	                          file->stamp.version == SERVICE_VERSION_NONE;
@@ -40,7 +40,7 @@ static int reload(struct fs *fs, struct key_file *file, const struct service_rea
 static void value_read(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct key_file *const file = (struct key_file *)query->handle;
-	/* A file whose key was removed keeps its version, as a deleted file does. */
+	/* If the key was removed, the file retains its old content, as a deleted file does. */
 	int rc = status == -ENOENT || keys_is_blind(status) ? 0 : status;
 	if (status == 0 && reloads(file))
 		rc = reload(fs, file, &query->read);
@@ -78,7 +78,7 @@ static void take(struct fs *fs, fuse_req_t req, struct key_file *file, int opera
 	                                   .answered = taken});
 }
 
-/* ---- Giving up ---- */
+/* ---- Unlocking ---- */
 
 static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
@@ -95,7 +95,7 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, in
 void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation)
 {
 	struct key_file *const file = handle_of(fs, info);
-	/* A file that was only truncated may be about to get its value. */
+	/* Commit changes before an unlock or conversion; but not a mere truncation, whose value may still follow. */
 	const bool has_changes = file->commit != NULL || (key_file_is_dirty(file) && file->writers.has_written);
 	if (file->node != NULL && has_changes && locks_is_owner(&file->handle)) {
 		if (file->commit == NULL)

@@ -3,8 +3,8 @@
  * The source of a rename is a key, a temporary file, or a draft that its writer has not committed yet. A draft only
  * gets the new name, and is committed when it is complete.
  *
- * A removal that is held back (caller/movers.h) ends with the creation that follows. If none does, it takes effect when
- * its process has ended, or after HOLD_MS, unless the key has changed since. */
+ * The unlink of a program such as mv is deferred (caller/movers.h), and cancelled if it recreates the key. Otherwise it
+ * takes effect when its process has ended, or after HOLD_MS, unless the key has changed since. */
 #include "fs/keys/private.h"
 
 #include "fs/caller/movers.h"
@@ -13,7 +13,7 @@
 #include <linux/fuse.h>
 #include <string.h>
 
-#define HOLD_MS 1000U /* for which the removal of a key is held back at most; also the pause between two tries */
+#define HOLD_MS 1000U /* the longest time that a key's removal is deferred; also the pause between two tries */
 #define IRREVOCABLE "changing an existing key's file requires a compacted log"
 
 static void report(struct fs *fs, fuse_req_t req, const struct key_change *change, int status)
@@ -25,7 +25,7 @@ static void report(struct fs *fs, fuse_req_t req, const struct key_change *chang
 	reply_error(req, status == -EMEDIUMTYPE ? -EPERM : status);
 }
 
-/* Starts the change of an existing key, which reveals whether there is one. */
+/* Starts the removal or rename of a key. The result reveals whether it exists, so this needs the right to read. */
 static void change_key(struct fs *fs, fuse_req_t req, struct key_change *change)
 {
 	if (names_may_consume(fs, access_caller(req), change->change.log)) {
@@ -37,7 +37,7 @@ static void change_key(struct fs *fs, fuse_req_t req, struct key_change *change)
 	reply_error(req, -EACCES);
 }
 
-/* ---- Removals that are held back ---- */
+/* ---- Deferred removals ---- */
 
 static struct mover *find_removal(const struct fs *fs, fuse_req_t req, uint32_t log,
                                   const struct service_key_name *name)
@@ -51,7 +51,8 @@ static struct mover *find_removal(const struct fs *fs, fuse_req_t req, uint32_t 
 	return NULL;
 }
 
-/* The table of callers covers a removal that 0.4.0 has held back, and one that takes effect during the creation. */
+/* Returns the caller's entry if its last deferred unlink was of this name. Unlike find_removal, this also covers one
+ * that version 0.4.0 has deferred, and one that takes effect while the caller recreates the key. */
 static struct key_caller *find_remover(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
@@ -80,7 +81,7 @@ void move_opened(struct key_file *file, fuse_req_t req)
 		movers_remove(mover);
 }
 
-/* A repeated removal does no harm, since it names a version. */
+/* Whether to retry a removal. Even an unknown outcome is safe, since the removal applies only to one version. */
 static bool is_worth_repeating(int status)
 {
 	return service_unknown(status) || status == -EHOSTUNREACH || status == -EAGAIN || status == -ENOSPC ||
@@ -154,14 +155,15 @@ bool move_lookup_asks(const struct fs *fs, const struct fuse_in_header *head)
 	return may_be_hidden && caller_lacks_name((pid_t)head->pid);
 }
 
-/* The kernel does not say what a lookup is for, and most are for a creation, which needs ENOENT. */
+/* Programs such as rm get an error that `rm -f` does not ignore. All others get ENOENT: the kernel does not say what a
+ * lookup is for, and most precede a creation, which needs that. */
 int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	struct service_log known;
 	const bool conditional = name->version != SERVICE_VERSION_ANY;
 	if (service_log(fs->service, log, &known) != 0 || !known.compact || (!conditional && temporary_is_name(name)))
 		return -ENOENT;
-	caller_lacks_name(keys_pid(req)); /* renews it */
+	caller_lacks_name(keys_pid(req)); /* called only to renew the cached name of the program */
 	if (!caller_has_habit(keys_pid(req), PROGRAM_REMOVES))
 		return -ENOENT;
 	return conditional ? -EPERM : -EACCES;
@@ -174,7 +176,7 @@ static void drop_draft(struct key_file *draft)
 	locks_end_creation(&draft->handle);
 }
 
-/* The caller no longer finds what it has written under the name, and its draft is dropped. */
+/* Hides the name from the caller again, and discards the uncommitted changes of its open file of that name. */
 static void forget_written(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	struct key_file *const draft = names_draft(fs, req, log, name);
@@ -215,7 +217,7 @@ static void hold_back(struct fs *fs, fuse_req_t req, struct key_query *query, in
 {
 	const uint32_t log = query->read.log;
 	if (status != 0) {
-		/* A blind caller finds only the name that it has just written, and tar may write that twice. */
+		/* A caller that cannot read keys can only mean its own write. Succeed: tar may write a name twice. */
 		if (keys_is_blind(status))
 			forget_written(fs, req, log, &query->name);
 		reply_error(req, keys_is_blind(status) ? 0 : status);
@@ -235,7 +237,7 @@ static void hold_back(struct fs *fs, fuse_req_t req, struct key_query *query, in
 	reply_error(req, 0);
 }
 
-/* Whether the caller, who has found a name with a condition, has stored nothing under it. */
+/* Whether the caller's write to a name KEY@VERSION has stored nothing: it is uncommitted, or has failed. */
 static bool is_unstored(struct fs *fs, fuse_req_t req, const struct key_file *draft)
 {
 	const struct key_caller *const caller = names_caller(fs, keys_pid(req), false);
@@ -244,7 +246,8 @@ static bool is_unstored(struct fs *fs, fuse_req_t req, const struct key_file *dr
 	return caller != NULL && caller->is_unstored != 0;
 }
 
-/* Whether a new file was renamed over its present name. The key of that name has to go when the file leaves it. */
+/* Whether this uncommitted file was renamed over its present name, so that an old key may exist under it. Unlinking or
+ * renaming the file must then remove that key. */
 static bool covers_key(const struct key_file *draft)
 {
 	return draft != NULL && draft->stamp.version == SERVICE_VERSION_NONE && key_file_is_exclusive(draft) &&
@@ -280,7 +283,7 @@ void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 
 /* ---- Renaming ---- */
 
-/* Gives a node and its open files the new name. expected: the condition of their next commit. */
+/* Gives a node and its open files the new name. Their next commit requires the key's version to be `expected`. */
 static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const struct service_key_name *to,
                     uint64_t expected)
 {
@@ -301,7 +304,7 @@ static int retarget(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 	return 0;
 }
 
-/* Removes what had the new name in this mount: a temporary file, by its id, and the caller's draft. */
+/* Unlinks the local files that a rename replaces: the temporary file `id`, and those that the caller is writing. */
 static void displace(struct fs *fs, fuse_req_t req, const struct key_node *source, uint32_t log,
                      struct service_key_name to, uint64_t id)
 {
@@ -314,12 +317,12 @@ static void displace(struct fs *fs, fuse_req_t req, const struct key_node *sourc
 		drop_draft(draft);
 }
 
-/* The condition of a draft's next commit, once its key or temporary file is stored under the new name. */
+/* Returns the version that the next commit of the node's open files must expect, after a successful rename. */
 static uint64_t condition_after(const struct key_node *node, const struct service_key_change *change)
 {
 	if (change->action != SERVICE_KEY_RENAME)
 		return node->state.blind ? SERVICE_VERSION_ANY : change->offset;
-	/* One that has stopped holding must still fail, or the draft would replace a value that it has never seen. */
+	/* Preserve a condition that is already outdated, or the file would replace a value that it has never seen. */
 	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
 		if (key_file_writes(file) && !key_file_appends(file) && file->expected != SERVICE_VERSION_ANY &&
 		    file->expected != change->source)
@@ -333,7 +336,7 @@ static void renamed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 	struct key_node *const node = nodes_find(fs, change->node);
 	if (node != NULL)
 		node->is_sent = false;
-	/* It may be in the log now, and must not follow under its old name. */
+	/* After an unknown outcome it may be stored under the new name, so never append it under the old one. */
 	if (node != NULL && node->state.list == KEY_TEMPORARY && service_unknown(status))
 		node->state.spoiled = true;
 	if (status == 0)
@@ -355,7 +358,7 @@ static bool is_spoiled(const struct key_node *node)
 	return node->state.spoiled;
 }
 
-/* Renames a file that is only in this mount. */
+/* Renames a file that exists only in this mount. Stores it under the new name now, unless it is still being written. */
 static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const struct service_key_name *to,
                     uint64_t expected, uint64_t replaced)
 {
@@ -374,14 +377,14 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 		reply_error(req, -ENOMEM);
 		return;
 	}
-	/* The copy outlasts the file if the caller is killed and the file is removed. */
+	/* Charge the copy separately: it outlasts the file if the caller is killed and the file is removed. */
 	change->charge = (struct quota_charge){.uid = node->charge.uid, .use = QUOTA_TEMPORARY};
 	quota_set(&fs->quota, &change->charge, node->content.size);
 	change->change.version = expected;
 	change->name = *to;
 	change->node = node->state.id;
 	change->replaced = replaced;
-	assert(node->state.list == KEY_TEMPORARY); /* a draft that comes here is dirty, and so incomplete */
+	assert(node->state.list == KEY_TEMPORARY); /* any other node has a dirty file */
 	node->is_sent = true;
 	change->answered = renamed;
 	calls_change(fs, req, change);
@@ -394,12 +397,12 @@ static void uncovered(struct fs *fs, fuse_req_t req, struct key_change *change, 
 	if (req == NULL || (status != 0 && status != -ENOENT))
 		report(fs, req, change, status);
 	else if (!key_file_is_dirty(draft))
-		reply_error(req, -EIO); /* it was dropped meanwhile */
+		reply_error(req, -EIO); /* its changes were discarded meanwhile */
 	else
 		publish(fs, req, draft->node, &change->to, change->change.to_version, change->replaced);
 }
 
-/* Renames a key; or removes one that a draft covers, and renames the draft. */
+/* Renames a key; or, if the caller's uncommitted file was renamed over it, removes the key and renames that file. */
 static void rename_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
                        const struct service_key_name *to, uint64_t expected, uint64_t replaced)
 {
@@ -435,7 +438,7 @@ void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 		local = draft->node;
 	const bool blind = local != NULL && (draft != NULL ? draft->blind : local->state.blind);
 	struct key_node *const replaced = temporary_find(fs, req, log, to);
-	/* mv tries RENAME_NOREPLACE first, so that must work in a drop folder. */
+	/* mv tries RENAME_NOREPLACE first, so ignore that flag for a caller that cannot read keys. */
 	const uint64_t expected = to->version != SERVICE_VERSION_ANY || replaces || blind ? to->version
 	                                                                                  : SERVICE_VERSION_NONE;
 	if (from->version != SERVICE_VERSION_ANY || (replaced != NULL && replaced == local)) {

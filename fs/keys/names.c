@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#define INO_BITS 53 /* so that a double holds the st_ino */
+#define INO_BITS 53 /* so that a double holds an st_ino exactly */
 
 /* ---- Callers ---- */
 
@@ -123,7 +123,7 @@ void names_attr(const struct fs *fs, const struct key_node *node, struct key_fil
 	tree_attr_begin(fs, node->state.id, stamp->time_ns, attr);
 	attr->st_ino = names_ino(node->hash, node->visits.generation);
 	names_note_ino(node);
-	/* Otherwise an fstat(2) would cancel the IN_DELETE_SELF that the kernel raises at the last close. */
+	/* An open but removed key has no links, or fstat(2) would cancel the IN_DELETE_SELF at its last close. */
 	attr->st_nlink = LIST_EMPTY(&node->files) || stamp->version >= node->removed_end;
 	attr->st_size = (off_t)size;
 	attr->st_blocks = (blkcnt_t)((size + 511) / 512);
@@ -157,7 +157,7 @@ static void stat_read(struct fs *fs, fuse_req_t req, struct key_query *query, in
 		if (status == 0 || status == -ENOENT)
 			visits_follow(fs, node, &stamp);
 	}
-	visits_ask(fs, req, node); /* its generation may be another by now */
+	visits_ask(fs, req, node); /* again, since its inode number may have changed during the read */
 	names_reply_attr(fs, req, node, names_file(node, req));
 }
 
@@ -188,7 +188,6 @@ static void reply_node(struct fs *fs, fuse_req_t req, struct key_node *node, str
 	reply_entry(req, node->state.id, &attr);
 }
 
-/* source: how the lookup has learnt the version, if not from the leader. */
 enum source { FROM_LEADER, FROM_LISTING, FROM_MEMORY };
 
 static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name,
@@ -205,7 +204,8 @@ static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const str
 	reply_node(fs, req, node, NULL);
 }
 
-/* Answers for a name that is no key, or whose key the caller cannot see. Its writer finds it all the same. */
+/* Answers the lookup of a key that is absent, or `hidden` from the caller. A caller that is writing the name, or has
+ * just written a hidden one, still finds it. */
 static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, bool hidden)
 {
 	struct key_file *const draft = names_draft(fs, req, log, name);
@@ -252,7 +252,7 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 		reply_node(fs, req, temporary, NULL);
 		return;
 	}
-	/* A name with a condition is only ever created: if it could be found, mv would begin by removing the key. */
+	/* Hide KEY@VERSION, or mv would begin by removing the key. Also hide a key that the caller has unlinked. */
 	if (name->version != SERVICE_VERSION_ANY || move_hides(fs, req, log, name)) {
 		reply_absent(fs, req, log, name, name->version != SERVICE_VERSION_ANY);
 		return;

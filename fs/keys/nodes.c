@@ -1,6 +1,6 @@
 /* nodes: the table of keys' nodes, by id and by key, and the memory of their contents.
  *
- * Unlike other ids, these say nothing of their file but its log. None is given twice, so one that is not in the table
+ * Unlike the mount's other node ids, these encode only their log. No id is used twice, so one that is not in the table
  * is stale, and the kernel looks its name up again. */
 #include "fs/keys/private.h"
 
@@ -102,7 +102,6 @@ struct key_node *nodes_next(const struct fs *fs, uint32_t log, struct service_by
 	return node;
 }
 
-/* How many nodes of that node's log each list has. */
 static uint32_t *log_counts(struct keys *keys, const struct key_node *node)
 {
 	return keys->log_counts[node->state.log % SERVICE_LOG_SLOTS];
@@ -147,7 +146,7 @@ static void drop(struct fs *fs, struct key_node *node)
 	free(node);
 }
 
-/* Chooses the node of a full list that gives way to a new one. */
+/* Chooses the node to evict from a full list: the oldest, but a log that fills half the list spares small logs. */
 static struct key_node *displaced_by(struct keys *keys, const struct key_node *node, enum key_list list)
 {
 	struct key_node *oldest = TAILQ_FIRST(&keys->lists[list]);

@@ -1,14 +1,12 @@
 /* open: opens keys and temporary files.
  *
- * Every open but one that truncates an existing key reads the key, after asking the leader. That gives the value, tells
- * whether the caller is blind, and fails early where a condition does not hold or no majority can be reached: few
+ * Every open but one that truncates an existing key reads the key, after asking the leader. That gives the value, shows
+ * whether the caller can read keys, and fails early where a condition does not hold or no majority can be reached: few
  * programs look at what close(2) returns. */
 #include "fs/keys/private.h"
 
 #include <errno.h>
 #include <fcntl.h>
-
-/* ---- Opening ---- */
 
 bool open_writes(int flags)
 {
@@ -72,7 +70,7 @@ int open_check(const struct key_query *query, const struct opening *opening, int
 		return -ENOENT;
 	if (opening->blind && query->name.version != SERVICE_VERSION_ANY)
 		return status;
-	/* A producer cannot start from a value that it may not read. */
+	/* A caller who may not read the value must replace it whole, with O_TRUNC or O_EXCL. */
 	if (status == -EACCES && (flags & (O_TRUNC | O_EXCL)) == 0)
 		return status;
 	return service_key_judge(opening->expected, opening->stamp.version, opening->stamp.time_ns);
@@ -88,7 +86,7 @@ struct opening open_of(const struct key_query *query, int status, bool creates)
 	                        .blind = keys_is_blind(status)};
 }
 
-/* A writer that /proc hides might be killed halfway, unseen. */
+/* Refuses a writer that /proc hides: if it were killed halfway, the mount would store a partial value. */
 int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name)
 {
 	const bool hidden = caller_is_hidden(keys_pid(req));
@@ -133,8 +131,8 @@ static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
 		open_reply(fs, req, file, false);
 }
 
-/* Whether the key is a new lock file that a shell has opened by `9>`. The lookup has found it, so the kernel has
- * dropped the O_CREAT of flock(1). */
+/* Whether the key is an uncommitted lock file, as a shell opens with `9>`. flock(1) must be able to open it: its lookup
+ * has found the name, so the kernel has dropped its O_CREAT. */
 static bool is_new_lock_file(const struct fs *fs, const struct key_query *query)
 {
 	const struct service_bytes key = keys_key(&query->name);
@@ -158,7 +156,8 @@ static void opened(struct fs *fs, fuse_req_t req, struct key_query *query, int s
 		refuse(fs, req, opening.node, rc);
 }
 
-/* The draft that an open by /dev/stdout or /proc/PID/fd means, or NULL. Strangers come by a bind mount. */
+/* Returns the file being written that an open of /dev/stdout or /proc/PID/fd refers to, or NULL. Unrelated processes
+ * can also open a node without a lookup, through a bind mount, and must not get it. */
 static struct key_file *reopened_draft(struct fs *fs, fuse_req_t req, const struct key_node *node, int flags)
 {
 	struct key_file *file = LIST_FIRST(&node->files);
@@ -191,7 +190,7 @@ void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info 
 	nodes_name(node, &question.name);
 	const int rc = open_writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
 	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);
-	/* The leader was asked a moment ago. */
+	/* Truncating an existing key needs no read: the lookup has just confirmed its version with the leader. */
 	const bool replaces = (info->flags & O_TRUNC) && node->visits.confirmed && LIST_EMPTY(&node->files) &&
 	                      node->state.stamp.version != SERVICE_VERSION_NONE &&
 	                      question.name.version == SERVICE_VERSION_ANY;

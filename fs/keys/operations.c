@@ -1,4 +1,4 @@
-/* operations: those of keys/ and its files, for their rows in fs/node.c. fs/file.h lists the checks that come first. */
+/* operations: the file_ops of keys/ and of its files. fs/file.h lists the checks that come first. */
 #include "fs/keys/private.h"
 
 #include "fs/caller/inquiry.h"
@@ -14,7 +14,7 @@
 #define VERSION_XATTR "user.clog.offset"
 #define TAG_XATTR "user.clog.tag"
 
-/* ---- Checks: each answers the request where it returns false or NULL ---- */
+/* ---- Checks: each replies with the error if it returns false or NULL ---- */
 
 static bool passes(fuse_req_t req, int rc)
 {
@@ -122,7 +122,7 @@ static struct key_file *file_meant(const struct fs *fs, fuse_req_t req, const st
 	return file != NULL && file->node == node ? file : names_file(node, req);
 }
 
-/* The draft that a change of attributes is for, or NULL. */
+/* Returns the writable open file that a truncate or touch applies to, or NULL. */
 static struct key_file *draft_meant(const struct fs *fs, fuse_req_t req, const struct key_node *node,
                                     const struct fuse_file_info *info)
 {
@@ -153,12 +153,12 @@ static void on_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 		names_reply_attr(fs, req, node, file_meant(fs, req, node, info));
 	else if (!(set & FUSE_SET_ATTR_SIZE))
 		write_touch(fs, req, node, draft_meant(fs, req, node, info));
-	else if (passes(req, raw_is_resent(fs) ? -ETIMEDOUT : 0)) /* the last process may have truncated it */
+	else if (passes(req, raw_is_resent(fs) ? -ETIMEDOUT : 0)) /* a crashed clogd may have done it */
 		write_truncate(fs, req, node, draft_meant(fs, req, node, info), (uint64_t)attr->st_size);
 }
 
-/* Gives the version and the tag that the caller sees of a node, or SERVICE_VERSION_NONE. A producer sees neither. A
- * writer sees no tag, because a commit does not report its record's time. */
+/* Gives the version and the tag that the caller sees of a node, or SERVICE_VERSION_NONE. Both need the right to read. A
+ * writer sees no tag, which includes the record's time, because a commit does not report that. */
 static bool version_of(const struct fs *fs, fuse_req_t req, uint64_t id, uint64_t *version, uint64_t *tag)
 {
 	const struct key_node *const node = node_of(fs, req, id);
@@ -205,7 +205,7 @@ static void on_list_xattr(struct fs *fs, fuse_req_t req, uint64_t id, size_t siz
 
 /* ---- Open keys ---- */
 
-/* A temporary file is only for its creator, who need not be able to read keys. */
+/* Only its creator or root may open a temporary file. *change makes that need the right to write, not to read. */
 static int before_open(struct fs *fs, fuse_req_t req, uint64_t id, bool *change)
 {
 	const struct key_node *const node = nodes_find(fs, id);
@@ -219,7 +219,7 @@ static int before_open(struct fs *fs, fuse_req_t req, uint64_t id, bool *change)
 	return temporary_is_visible(node, fuse_req_ctx(req)->uid) ? 0 : -EACCES;
 }
 
-/* What a blind writer or a temporary file shows was the opener's own. */
+/* Temporary files, and those whose opener cannot read keys, show only local writes: check the right to write. */
 static int before_use(const struct handle *handle, bool *change)
 {
 	const struct key_file *const file = (const struct key_file *)handle;
@@ -240,7 +240,7 @@ static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 	struct key_file *const file = handle_of(fs, info);
 	(void)id;
 	if (!key_file_release(file)) {
-		handle_keep(&file->handle); /* for its other openings */
+		handle_keep(&file->handle); /* the file is still open, as through /dev/stdout */
 		reply_error(req, 0);
 		return;
 	}
@@ -248,8 +248,8 @@ static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct 
 	close_key(fs, req, info, DRAFT_RELEASED);
 }
 
-/* A write changes only the draft, and a cut one spoils it. A commit has its own check of rights. A caller that cannot
- * read keys is blind, and sees no more than it has written. */
+/* Why these checks are skipped: a write changes only the file's copy in memory, and one that was cut short fails the
+ * file. A commit checks rights itself. A caller that cannot read keys sees only its own writes. */
 const struct file_ops ops_key = {.looked_up = keys_count_lookup,
                                  .skips = FILE_SKIPS_ONCE_AT_WRITE | FILE_SKIPS_CUT_AT_WRITE |
                                           FILE_SKIPS_OPENER_AT_END | FILE_SKIPS_READER_AT_OPEN |

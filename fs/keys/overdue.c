@@ -1,10 +1,10 @@
-/* overdue: jobs whose late commit was refused although their close had succeeded.
+/* overdue: retries the commit of a job that was refused after its close(2) had succeeded.
  *
- * Such a close has only tried the commit, so another writer may fill the queue in between. The program has been told
- * that its job is stored, and will not send it again. So the mount keeps the file, and commits it once there is room.
- * Nothing waits for it meanwhile, or the consumers that make that room could not acknowledge.
+ * Such a close has made only a dry run of the commit, so another writer may fill the queue in between. The program has
+ * been told that its job is stored, and will not send it again. So the mount keeps the file, and commits it once there
+ * is room. Nothing waits for it meanwhile, or the consumers that make that room could not acknowledge.
  *
- * The key of a compacted log is not kept: it could replace a later value. */
+ * A commit to a compacted log is not retried: it could replace a later value. */
 #include "fs/keys/private.h"
 
 #include <stdio.h>
@@ -31,7 +31,7 @@ static void retry(struct key_file *file, bool is_last)
 		return;
 	overdue_forget(file);
 	if (is_last)
-		key_file_change(file); /* ends the promise */
+		key_file_change(file); /* leaves KEY_PROMISED, so that a further refusal is final */
 	close_commit(file->handle.fs, NULL, file, true);
 	handle_destroy(&file->handle);
 }
@@ -70,7 +70,8 @@ bool overdue_takes(struct key_file *file, const struct key_change *change, int s
 	return true;
 }
 
-/* log may be NULL for any. A commit that is refused at once puts its file at the end of the list again. */
+/* Retries the refused commits of one log, or of all if `log` is NULL. Stops at the original end of the list, since a
+ * commit that is refused at once is appended to it again. */
 static void retry_all(struct fs *fs, const uint32_t *log, bool is_last)
 {
 	struct key_file *const last = TAILQ_LAST(&fs->keys->overdue, key_files);

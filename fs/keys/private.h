@@ -11,41 +11,41 @@
 
 #include <errno.h>
 
-/* Nodes in each of the two lists of idle ones. The oldest is dropped: the kernel looks its name up again, and its
- * watchers get no more events. */
+/* The limit for each of the two lists of nodes that are not open. Past it the oldest node is freed: the kernel looks
+ * its name up again, and its inotify watchers get no more events. */
 #define KEYS_IDLE_MAX 65536U
-/* A log that fills half of such a list displaces no nodes of a log that has at most so many in it. */
+/* A log that fills half of a list of unopened nodes evicts no nodes of a log that has at most this many there. */
 #define KEYS_IDLE_FEW 1024U
-#define KEYS_TEMPORARY_MAX 2048U          /* files of a mount, divided by quota_is_fair; past that -ENFILE */
-#define KEYS_TEMPORARY_MS (3600U * 1000U) /* after its last use, until one is appended */
-#define KEYS_CALLER_MS 10000U             /* how long a key_caller holds */
+#define KEYS_TEMPORARY_MAX 2048U          /* in a mount, shared fairly among users; past that -ENFILE */
+#define KEYS_TEMPORARY_MS (3600U * 1000U) /* until an unused temporary file is appended as a record */
+#define KEYS_CALLER_MS 10000U             /* how long a struct key_caller stays valid */
 #define KEYS_BUCKETS 32768U
 #define KEYS_CALLERS 256U
 #define KEYS_OWN_COUNT 1024U
-#define KEYS_LAST_PAGES 64U /* logs whose last listing is remembered */
+#define KEYS_LAST_PAGES 64U /* logs whose last listing is cached for outages */
 
 enum key_list {
-	KEY_LISTED, /* idle, and only looked up by programs that were listing the folder */
-	KEY_NAMED,  /* idle, and so more likely to be watched */
+	KEY_LISTED, /* not open, and only looked up by programs that were listing the folder */
+	KEY_NAMED,  /* not open, but was opened or looked up by name, so more likely to be watched */
 	KEY_OPEN,
-	KEY_TEMPORARY, /* open or not */
+	KEY_TEMPORARY, /* a temporary file, open or not */
 	KEY_LIST_COUNT
 };
 
-/* What the next process gets of a node, besides its key and content. */
+/* The part of a key's node that a hand-over saves, besides its key and content. */
 struct key_node_state {
 	uint64_t id;
-	uint64_t lookups;   /* that the kernel has not forgotten */
-	uint64_t condition; /* in its name */
-	uint64_t used_ms;   /* of a temporary file, by the loop's clock */
-	uint64_t creator;   /* of a temporary file (access_pack): other users do not see it */
+	uint64_t lookups;   /* references that the kernel holds */
+	uint64_t condition; /* the VERSION in a name KEY@VERSION, or SERVICE_VERSION_ANY */
+	uint64_t used_ms;   /* when a temporary file was last used, by the loop's clock */
+	uint64_t creator;   /* a temporary file's user (access_pack); only that user and root see it */
 	struct key_stamp stamp;
 	uint32_t log;
 	uint32_t list;  /* enum key_list */
-	bool blind;     /* its creator was */
-	bool of_editor; /* a temporary file that is a swap or backup file */
-	bool spoiled;   /* a temporary file that is incomplete */
-	bool announced; /* watchers were told that the key exists */
+	bool blind;     /* a temporary file whose creator could not read keys */
+	bool of_editor; /* a temporary file that is an editor's swap or backup file */
+	bool spoiled;   /* a temporary file that must not be stored, as after a failed write */
+	bool announced; /* inotify watchers know that the key exists */
 };
 
 struct key_node {
@@ -54,32 +54,32 @@ struct key_node {
 	uint64_t hash; /* of its log and key */
 	char *key;
 	uint32_t key_size;
-	uid_t owner;           /* that a user was last shown, or 0 */
-	bool is_sent;          /* a temporary file that is being appended */
-	uint64_t removed_end;  /* watchers were told that the key's versions below this one are gone */
-	struct buffer content; /* of a temporary file, and afterwards for as long as that is open */
+	uid_t owner;           /* the st_uid that the kernel last got, or 0 */
+	bool is_sent;          /* a temporary file whose record is on its way to the cluster */
+	uint64_t removed_end;  /* inotify watchers know that the key's versions below this one are gone */
+	struct buffer content; /* of a temporary file; stays after its rename or unlink while it is open */
 	struct quota_charge charge;
 	LIST_HEAD(, key_file) files;
 	LIST_ENTRY(key_node) by_id, by_key;
 	TAILQ_ENTRY(key_node) link;
 };
 
-/* What a process has done in the last KEYS_CALLER_MS. Names are given by keys_hash_name. */
+/* A process's recent writes and removals in keys/. Names are stored as their keys_hash_name. */
 struct key_caller {
-	uint64_t until_ms; /* of the loop's clock */
-	uint64_t written;  /* a name that lookups do not find. It finds it, to set its mode or times after the close, */
-	uint64_t size;     /* with this size */
-	uint64_t deleted;  /* the last name whose removal was held back (move_hides) */
+	uint64_t until_ms; /* when this entry expires, by the loop's clock */
+	uint64_t written;  /* a name it wrote that lookups hide, but which it may still stat or chmod */
+	uint64_t size;     /* the file size to show for `written` */
+	uint64_t deleted;  /* the last name whose unlink was deferred (move_hides) */
 	pid_t process;
-	bool has_read;       /* only 0.4.0 sets it: see caller/movers.h */
+	bool has_read;       /* unused; part of the saved layout, since 0.4.0 sets it */
 	uint8_t is_unstored; /* the last commit of the name in `written` has failed */
 };
 
 struct keys {
 	struct fs *fs;
-	struct timer expiry; /* of the next temporary file */
+	struct timer expiry; /* fires when the next temporary file expires */
 	LIST_HEAD(, key_node) by_id[KEYS_BUCKETS], by_key[KEYS_BUCKETS];
-	TAILQ_HEAD(key_nodes, key_node) lists[KEY_LIST_COUNT]; /* oldest first */
+	TAILQ_HEAD(key_nodes, key_node) lists[KEY_LIST_COUNT]; /* by enum key_list, oldest first */
 	uint32_t counts[KEY_LIST_COUNT];
 	uint32_t log_counts[SERVICE_LOG_SLOTS][KEY_LIST_COUNT];
 	LIST_HEAD(, key_folder) folders;
@@ -87,17 +87,17 @@ struct keys {
 		struct buffer keys;
 		uint32_t log;
 		bool more;
-	} last_pages[KEYS_LAST_PAGES]; /* the first page of a log's last listing, by its id */
+	} last_pages[KEYS_LAST_PAGES]; /* the first page of each log's last listing, indexed by log id */
 	struct visits *visits;
-	TAILQ_HEAD(key_files, key_file) overdue;     /* oldest first */
-	TAILQ_HEAD(key_changes, key_change) changes; /* under way, oldest first */
-	uint64_t change_count;                       /* that have ended */
-	struct key_caller callers[KEYS_CALLERS];     /* by the process's id */
+	TAILQ_HEAD(key_files, key_file) overdue;     /* closed files whose commit awaits a retry, oldest first */
+	TAILQ_HEAD(key_changes, key_change) changes; /* sent and not yet answered, oldest first */
+	uint64_t change_count;                       /* changes that have ended so far */
+	struct key_caller callers[KEYS_CALLERS];     /* indexed by pid */
 	struct key_own {
-		uint64_t end; /* its offset plus one */
+		uint64_t end; /* the record's offset plus one; 0: unused */
 		uint32_t log;
 		bool late;
-	} own[KEYS_OWN_COUNT]; /* records for keys_is_local, by their offsets */
+	} own[KEYS_OWN_COUNT]; /* the records that this mount has recently written, indexed by offset */
 };
 
 static inline struct service_bytes keys_key(const struct service_key_name *name)
@@ -112,71 +112,71 @@ static inline pid_t keys_pid(fuse_req_t req)
 
 /* ---- nodes.c ---- */
 
-/* Inode numbers show this hash and a hand-over saves it, so it has no key and must never change. */
+/* Inode numbers show this hash and a hand-over saves it, so it uses no secret and must never change. */
 uint64_t keys_hash(uint32_t log, struct service_bytes key);
-/* The same with the name's condition. */
+/* Like keys_hash, but also covers the condition in a name KEY@VERSION. */
 uint64_t keys_hash_name(uint32_t log, const struct service_key_name *name);
-/* NULL if it was dropped, or lost in a crash. */
+/* Returns NULL if the node was evicted or freed, or lost in a crash. */
 struct key_node *nodes_find(const struct fs *fs, uint64_t id);
-/* Goes through the nodes of a key, whatever their conditions: `after` is NULL at first, and the result at the end. */
+/* Iterates over a key's nodes, those of KEY@VERSION included. `after` is NULL at first; returns NULL at the end. */
 struct key_node *nodes_next(const struct fs *fs, uint32_t log, struct service_bytes key, const struct key_node *after);
-/* Makes an idle node, which the kernel does not know yet. NULL: no memory. */
+/* Creates a node that is not open, and that the kernel does not know yet. NULL: no memory. */
 struct key_node *nodes_add(struct fs *fs, uint32_t log, const struct service_key_name *name);
 void nodes_name(const struct key_node *node, struct service_key_name *name);
-/* -ENOMEM. */
 int nodes_rename(struct fs *fs, struct key_node *node, const struct service_key_name *name);
-/* Puts it at the end of a list. */
+/* Moves the node to the end of a list. If that is full, evicts an old node. */
 void nodes_move(struct fs *fs, struct key_node *node, enum key_list list);
-/* Puts it in the list that its open files call for, unless it is temporary. Frees it if nobody knows it. */
+/* Moves a node to the list that fits its open files, or frees it if nothing refers to it. Skips temporary files. */
 void nodes_tidy(struct fs *fs, struct key_node *node);
-/* Sets the size of a content, adding zeros, and charges its memory. -EMSGSIZE, -ENOMEM. */
+/* Resizes a buffer, padding with zeros, and charges its memory to the user's quota. -EMSGSIZE, -ENOMEM. */
 int nodes_resize(struct fs *fs, struct buffer *content, struct quota_charge *charge, uint64_t size);
 int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
-/* Fills an empty content with what the previous process had, whatever its user's share. */
+/* Fills an empty buffer with bytes from the previous process, even if that exceeds the user's quota. */
 int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
 void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge);
-/* Passes the table that the last process has left under a mark of keep.h to load(), if there is one. */
+/* Passes load() the bytes that the previous process has saved under that tag (mount/keep.h), if there are any. */
 int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, const char *bytes, size_t size));
 
 /* ---- calls.c ---- */
 
-/* A request that waits for a read by key, or for a change of this mount's. */
+/* A kernel request that waits for the read of a key or a listing, or for one of this mount's changes. */
 struct key_query {
 	struct wait wait;
-	struct service_read read; /* its key is the name's, unless it is set */
-	/* req is not NULL. status is the read's, but -EMEDIUMTYPE or -EACCES for a caller that is blind. */
+	struct service_read read; /* if read.key is not set, the key in `name` is read */
+	/* Must answer req, which is not NULL. status is the read's; or -EMEDIUMTYPE if the log is not compacted, or
+	 * -EACCES if the caller may not read keys. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct key_query *query, int status);
-	struct handle *handle; /* kept as long as this; may be NULL */
+	struct handle *handle; /* an open file that this holds a reference to, or NULL */
 	struct service_key_name name;
 	struct fuse_file_info file;
-	uint64_t node;
-	uint64_t number; /* for answered() */
-	size_t size;     /* likewise */
-	bool may_consume;
-	bool copies;        /* the wait gets a copy of the request at hand, so that answered() can replay it */
-	bool accepts_stale; /* without a leader, the last known state will do. read.fresh is then false in the answer */
+	uint64_t node;      /* a node's id, for answered() */
+	uint64_t number;    /* any argument for answered() */
+	size_t size;        /* of a listing's reply, for answered() */
+	bool may_consume;   /* the caller has the right to read keys */
+	bool copies;        /* copy the current kernel request, so that answered() can replay it */
+	bool accepts_stale; /* without a leader, use the last known state, and clear read.fresh */
 	/* Private. */
-	bool reads;
-	bool repeated; /* it is read a second time, the other way */
+	bool reads;    /* false: it only waits for a change */
+	bool repeated; /* this is the second try, with read.fresh inverted */
 	char key[];
 };
 
-/* A change on its way. It is freed after answered(). */
+/* A write, removal or rename of a key, until the service has answered. It is freed after answered(). */
 struct key_change {
 	struct wait wait;
-	struct service_key_change change; /* its keys are set from the names */
-	/* Answers the request, which may be NULL. */
+	struct service_key_change change; /* calls_change sets its keys from `name` and `to` */
+	/* Called with the outcome. Must answer req, unless that is NULL. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct key_change *change, int status);
-	struct handle *handle; /* kept as long as this; may be NULL */
+	struct handle *handle; /* an open file that this holds a reference to, or NULL */
 	struct service_key_name name, to;
-	uint64_t node;              /* for answered() */
-	uint64_t replaced;          /* likewise */
-	bool late;                  /* its caller's close(2) has returned, so reads on this mount wait for it */
-	bool is_promised;           /* its file was KEY_PROMISED */
-	struct late order;          /* of a late change that has no handle */
-	struct quota_charge charge; /* for the value, unless the handle's content stands for it */
+	uint64_t node;              /* the id of the changed node, for answered() */
+	uint64_t replaced;          /* the id of the temporary file that a rename replaces, or 0 */
+	bool late;                  /* its system call has already returned, so reads on this mount wait for it */
+	bool is_promised;           /* a close(2) has already reported success for this content */
+	struct late order;          /* holds back later requests (fs/late.h), if `late` without a handle */
+	struct quota_charge charge; /* the value's memory, unless the open file is charged for it */
 	/* Private. */
-	struct wait_queue waiting; /* key_queries that go on after the change */
+	struct wait_queue waiting; /* key_queries that continue after this change */
 	TAILQ_ENTRY(key_change) link;
 	char value[];
 };
@@ -191,56 +191,56 @@ static inline bool keys_is_outage(int status)
 	return status == -EHOSTUNREACH || status == -ETIMEDOUT;
 }
 
-/* Whether a change was refused for a reason that may go away. */
+/* Whether a change was refused for a temporary reason, so that a retry may succeed. */
 static inline bool keys_may_pass(int status)
 {
 	return status == -EHOSTUNREACH || status == -ENOSPC || status == -EDQUOT || status == -ENOMEM;
 }
 
-/* Reads, with a copy of the question. answered() is called now or later, unless the caller dies. */
+/* Starts the read in `question`, which it copies. answered() is called now or later, unless the requester dies. */
 void calls_ask(struct fs *fs, fuse_req_t req, const struct key_query *question);
-/* The same, but waits for a change instead, unless that is NULL. */
+/* Like calls_ask, but reads nothing: calls answered() once `change` has ended, or at once if that is NULL. */
 void calls_wait(struct fs *fs, fuse_req_t req, const struct key_query *question, struct key_change *change);
-/* Makes a change with a copy of the value, to fill in and start. NULL: no memory. */
+/* Allocates a change with a copy of the value, to fill in and pass to calls_change. NULL: no memory. */
 struct key_change *calls_prepare(enum service_key_action action, uint32_t log, const void *value, size_t size);
-/* answered() is called now or later. */
+/* Sends the change to the service, and takes ownership of it. answered() is called now or later. */
 void calls_change(struct fs *fs, fuse_req_t req, struct key_change *change);
-/* -ENOLCK if the mount has lost a lock on the key, and so cannot change it; else 0. */
+/* Returns -ENOLCK if the cluster has taken back this mount's lock on the key, which forbids changes; else 0. */
 int calls_check_lock(struct fs *fs, uint32_t log, struct service_bytes key);
-/* Raises the event key_failed. reason may be NULL for that of the error. */
+/* Reports a failure in the event key_failed and in status/errors. If reason is NULL, the error's own text is used. */
 void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error,
                   const char *reason);
 
 /* ---- names.c ---- */
 
-/* What is known of the caller's process. With `update` the entry is made or renewed, and never NULL. */
+/* Returns the entry of the calling thread's process, or NULL. With `update` it creates or renews the entry. */
 struct key_caller *names_caller(struct fs *fs, pid_t caller, bool update);
-/* The caller has written a node. Notes that if lookups would not find its name. */
+/* If lookups would hide the name that the caller has just written, lets its process find it for a while. */
 void names_note_written(struct fs *fs, fuse_req_t req, const struct key_node *node, bool blind, size_t size);
-/* The caller's draft of a name, or one that an ancestor of it has opened; else NULL. */
+/* Returns the file that the caller or one of its ancestors has open for writing under that name, or NULL. */
 struct key_file *names_draft(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
-/* The open file of a node that the caller's process has opened, or a draft that it has inherited; else NULL. */
+/* Returns the node's open file that the caller's process has opened, or has inherited for writing; else NULL. */
 struct key_file *names_own_file(const struct key_node *node, fuse_req_t req);
-/* An open file that stands for the node; NULL if it is idle. It is a guess only if the node's files are mixed. */
+/* Returns the open file whose size and version the node shows, or NULL. If its files differ, prefers the caller's. */
 struct key_file *names_file(const struct key_node *node, fuse_req_t req);
-/* Whether the caller may read a log's keys. No event tells of a refusal. */
+/* Whether the principal may read the log's keys. A refusal raises no event. */
 bool names_may_consume(const struct fs *fs, struct auth_principal principal, uint32_t log);
-/* The version in the answer to a read of one key that ended with 0 or -ENOENT. */
+/* Returns the version, time and size from the read of one key. After an error the version is "none". */
 struct key_stamp names_stamp(const struct service_read *read, int status);
-/* The st_ino of a key with that keys_hash, in a generation (visits.h). */
+/* Returns the st_ino for a key's keys_hash and its node's generation (visits.h). */
 uint64_t names_ino(uint64_t hash, uint32_t generation);
-/* The kernel is given the node's st_ino. A rename changes that number, but /proc shows the old one until the kernel has
- * taken further attributes. So each draft keeps the last two: the newer may still be on its way. */
+/* Notes that the kernel gets the node's st_ino. A rename changes that number, but /proc shows the old one until the
+ * kernel has processed the new attributes. So each file that is open for writing remembers the last two. */
 void names_note_ino(const struct key_node *node);
 void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 /* Gives the attributes of a node, as seen through an open file, which may be NULL. */
 void names_attr(const struct fs *fs, const struct key_node *node, struct key_file *file, struct stat *attr);
-/* The same as the caller is to see them (tree_own). */
+/* Like names_attr, but with the owner that this caller is to see (tree_own). */
 void names_own_attr(const struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file,
                     struct stat *attr);
-/* Answers a question for them. */
+/* Answers the request with the node's attributes as they are known now. */
 void names_reply_attr(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
-/* The same, but an idle node is first brought up to date, unless a lookup has just done that. */
+/* Answers stat(2). A node that is not open is first refreshed from the leader, unless a lookup has just done that. */
 void names_stat(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
 
 /* ---- folder.c ---- */
@@ -250,16 +250,16 @@ void folder_keys_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size,
                       const struct fuse_file_info *info);
 enum key_listing {
 	KEY_UNLISTED, /* the caller is not listing the folder */
-	KEY_EXPIRED,  /* it is, and its next lookup asks the leader */
+	KEY_EXPIRED,  /* the caller is listing, but this lookup must ask the leader again */
 	KEY_RECENT,   /* the leader was asked a moment ago, so the member's own state will do */
-	KEY_FOUND,    /* and the listing has the key: *stamp is set */
+	KEY_FOUND,    /* like KEY_RECENT, and the listing has the key: *stamp is set */
 };
 enum key_listing folder_keys_find(struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key,
                                   struct key_stamp *stamp);
 
 /* ---- open.c ---- */
 
-/* An open whose key has been read. */
+/* The arguments of an open or a create, once the key has been read. */
 struct opening {
 	struct key_node *node;
 	int flags;
@@ -267,22 +267,21 @@ struct opening {
 	const void *value; /* stamp.size bytes */
 	uint64_t expected;
 	bool creates; /* the request is a create, not an open */
-	bool blind;
+	bool blind;   /* the opener cannot read keys */
 };
 
-/* Whether an open with these flags may change the key. */
 bool open_writes(int flags);
 void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info *info);
-/* Whether the caller could commit the key: 0, or the refusal. */
+/* Returns 0, or an error if the caller could not commit the key: /proc hides it, or the key's lock was lost. */
 int open_check_writer(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
-/* Reads the key for an open with the question's flags. */
+/* Reads as much of the key as an open with question->file.flags needs, and then calls question->answered. */
 void open_ask(struct fs *fs, fuse_req_t req, uint32_t log, struct key_query *question);
 struct opening open_of(const struct key_query *query, int status, bool creates);
-/* Whether the key's state allows the open: 0, or the refusal. */
+/* Returns 0 if the result of the key's read allows the open, or else the error. */
 int open_check(const struct key_query *query, const struct opening *opening, int status);
-/* Makes the open file. NULL: the request is answered, and the node may be freed. */
+/* Creates the open file. On failure answers the request and returns NULL; the node may then be freed. */
 struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening *opening);
-/* Answers an open or a create with the file. The kernel takes over one use of its handle. */
+/* Answers an open or a create with the file. The kernel takes over one reference to its handle. */
 void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creates);
 
 /* ---- create.c ---- */
@@ -293,49 +292,47 @@ void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct servic
 /* ---- write.c ---- */
 
 void write_key(struct fs *fs, const struct write *write);
-/* These go through a draft, which may be NULL, and answer with the attributes. */
+/* Serve truncate(2) and touch, and reply with the attributes. `file` is the caller's writable open file, or NULL. */
 void write_truncate(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file, uint64_t size);
 void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file);
 
 /* ---- lock.c ---- */
 
-/* Answers flock(2). */
 void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, int operation);
 
 /* ---- close.c ---- */
 
-/* Whether a close needs a probe of its caller. Completes the question. */
+/* Whether the closing process must first be probed in /proc. Fills in the inode numbers to search for. */
 bool close_asks(const struct key_file *file, struct probe_question *question);
-/* Commits a draft that is complete, and answers the request. */
+/* Serves a close, fsync or release: commits the file's changes if they are complete, and answers the request. */
 void close_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, enum draft_end end);
-/* Commits a draft that has changes and no commit under way. req may be NULL. late: as in struct key_change. */
+/* Commits a file that has changes and no commit under way. req may be NULL. late: its close(2) has returned. */
 void close_commit(struct fs *fs, fuse_req_t req, struct key_file *file, bool late);
 
 /* ---- overdue.c ---- */
 
-/* Takes over a file whose late commit was refused, if it can be tried again. Returns whether it has. */
+/* Schedules a retry, if possible, of a commit that was refused after close(2) had succeeded. Returns whether it did. */
 bool overdue_takes(struct key_file *file, const struct key_change *change, int status);
-/* Takes over one use of a dirty file that the kernel has released. */
+/* Schedules another commit of a closed file that has changes. Takes over one reference to its handle. */
 void overdue_add(struct key_file *file);
 bool overdue_has(const struct key_file *file);
-/* Before the file is freed. */
 void overdue_forget(struct key_file *file);
-/* Commits all of them, for the last time. */
+/* Retries all refused commits now, for the last time. */
 void overdue_drain(struct fs *fs);
-/* Commits those of the log now, ahead of a newer job. */
+/* Retries the log's refused commits now, so that a newer file does not overtake them. */
 void overdue_hurry(struct fs *fs, uint32_t log);
 
 /* ---- move.c ---- */
 
 struct fuse_in_header;
 
-/* Whether the caller has removed the name, though others may still find it. Its O_EXCL then replaces the key. */
+/* Whether the caller has unlinked the name, but the removal is deferred. Its O_EXCL then replaces the key. */
 bool move_hides(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
-/* The caller has opened the file. A draft takes the place of the removal of its name. */
+/* Notes an open. One for writing cancels the caller's deferred removal of the same name. */
 void move_opened(struct key_file *file, fuse_req_t req);
-/* Whether the call below needs a probe of the caller of that lookup. */
+/* Whether move_absence will need the caller of this lookup to be probed in /proc. */
 bool move_lookup_asks(const struct fs *fs, const struct fuse_in_header *head);
-/* The error of a lookup that cannot show the caller a key, because it is blind or the name has a condition. */
+/* Returns the error for a lookup whose caller cannot read keys, or whose name has a condition (KEY@VERSION). */
 int move_absence(const struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 void move_unlink(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *from,
@@ -346,27 +343,27 @@ void move_rename(struct fs *fs, fuse_req_t req, uint32_t log, const struct servi
 enum temporary_kind {
 	TEMPORARY_NO,
 	TEMPORARY_YES,
-	TEMPORARY_EDITORS, /* a swap or backup file */
-	TEMPORARY_PROBE, /* vim tests whether it may move the old file away, which would remove the key for a moment */
+	TEMPORARY_EDITORS, /* an editor's swap or backup file */
+	TEMPORARY_PROBE,   /* vim's test file. If it can be created, vim renames the key away while saving */
 };
-/* What a file is that the caller creates with these flags and this mode. */
+/* Decides whether a new file is temporary, and so stays in memory. blind: the caller cannot read keys. */
 enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name *name, int flags, mode_t mode,
                                     bool blind);
-/* Whether the name alone makes a blind caller's file a temporary one. */
+/* Whether the name (*.tmp, *.part) makes a file temporary if its creator cannot read keys. */
 bool temporary_is_name(const struct service_key_name *name);
 /* Makes a new node a temporary file. -ENFILE. */
 int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
                     enum temporary_kind kind);
-/* Removes it: those who have it open keep its content. */
+/* Unlinks a temporary file. Its open files keep the content. The node may be freed. */
 void temporary_remove(struct fs *fs, struct key_node *node);
 bool temporary_is_visible(const struct key_node *node, uid_t uid);
-/* The caller's temporary file of a name, or NULL. */
+/* Returns the temporary file of that name that the caller can see, or NULL. */
 struct key_node *temporary_find(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name);
 /* Whether an open file of the node has writes that are neither synced nor closed. */
 bool temporary_is_incomplete(const struct key_node *node);
-/* Has the abandoned temporary files appended, from the next tick on and for as long as there are any. */
+/* Starts the timer that appends abandoned temporary files to their logs. It runs while any temporary file exists. */
 void temporary_review(struct fs *fs);
-/* Appends all that are complete. */
+/* Appends all temporary files without unfinished writes to their logs, before the mount ends. */
 void temporary_drain(struct fs *fs);
 
 #endif

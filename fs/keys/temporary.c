@@ -1,12 +1,12 @@
 /* temporary: files that a program writes in order to rename or remove them.
  *
- * In a drop folder a record cannot be renamed, so such a file stays in this mount's memory until its rename appends it.
- * One that is never renamed is appended under its own name: after KEYS_TEMPORARY_MS, or when the mount ends. In a
- * compacted log these files are ordinary keys.
+ * In a log that is not compacted, a record cannot be renamed, so such a file stays in this mount's memory until its
+ * rename appends it. One that is never renamed is appended under its own name: after KEYS_TEMPORARY_MS, or when the
+ * mount ends. In a compacted log these files are ordinary keys.
  *
  * There only vim's swap and backup files are temporary, which saves their records. If they are left behind they become
- * keys after EDITORS_MS, as those of an editor with another name do at once. A blind caller's swap file is never
- * appended, since it would become a job. */
+ * keys after EDITORS_MS, as those of an editor with another name do at once. The swap file of a caller that cannot read
+ * keys is never appended, since it would become a job. */
 #include "fs/keys/private.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include <sys/param.h>
 
 #define EDITORS_MS 10000U
-#define VIM_PROBE 4913U /* its first name; if that exists, it adds the step */
+#define VIM_PROBE 4913U /* the name of vim's test file; vim adds the step while that name exists */
 #define VIM_PROBE_STEP 123U
 
 static bool begins(const char *name, const char *prefix)
@@ -59,7 +59,7 @@ enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name 
 		return TEMPORARY_PROBE;
 	if (!blind)
 		return is_vims && (is_swap_name(key) || ends(key, "~")) ? TEMPORARY_EDITORS : TEMPORARY_NO;
-	/* mkstemp(3) and its equals in other languages. cp, tar and shells open for writing only. */
+	/* mkstemp(3) and its equivalents in other languages open like this. cp, tar and shells open write-only. */
 	const bool unique = (flags & (O_ACCMODE | O_EXCL)) == (O_RDWR | O_EXCL) && (mode & 077) == 0;
 	if (unique && is_swap_name(key))
 		return TEMPORARY_EDITORS;
@@ -125,7 +125,7 @@ static void appended(struct fs *fs, fuse_req_t req, struct key_change *change, i
 	node->is_sent = false;
 	if (status != 0)
 		report(fs, node, status, NULL);
-	/* After a refusal that may pass, it gets another turn. */
+	/* After a temporary refusal, restart the file's expiry, so that it is tried again. */
 	if (keys_may_pass(status))
 		node->state.used_ms = uv_now(fs->poll.loop);
 	else
@@ -150,7 +150,7 @@ static void append_or_drop(struct fs *fs, struct key_node *node)
 		return;
 	nodes_name(node, &change->name);
 	if (node->state.of_editor)
-		change->change.version = SERVICE_VERSION_NONE; /* its O_EXCL */
+		change->change.version = SERVICE_VERSION_NONE; /* the editor opened it with O_EXCL */
 	change->node = node->state.id;
 	change->late = true;
 	change->answered = appended;

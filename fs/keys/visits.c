@@ -4,21 +4,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define VISITS_COUNT 8192U  /* that are remembered. Without its visit a request counts as direct */
-#define RETRIES_COUNT 8192U /* threads that retry an open. Past that an open may mix a node's files */
-#define WAYS 8U             /* places that each of these may take, so that a neighbour does not displace it */
-#define CALL_MS 1000U       /* that the requests of one system call are taken to span */
-#define STAT_MS 10000U      /* between a stat(2) and the open that gets its generation */
-#define RETRY_MS 30000U     /* until a retry is over that has come to no open, as when the key is gone */
-#define GENERATIONS 64U     /* that are used again. Further ones follow the version */
+#define VISITS_COUNT 8192U  /* remembered lookups. A request without one is taken to come by /proc or a bind mount */
+#define RETRIES_COUNT 8192U /* threads that retry an open. Past that, different versions may share a node */
+#define WAYS 8U             /* slots that an entry may use in either table, so that collisions seldom evict it */
+#define CALL_MS 1000U       /* the assumed longest time between the requests of one system call */
+#define STAT_MS 10000U      /* an open this soon after a stat(2) gets the same inode number */
+#define RETRY_MS 30000U     /* until a retry expires that has led to no open, as when the key is gone */
+#define GENERATIONS 64U     /* reusable inode numbers per key. Further ones derive from the version */
 
 struct visit {
 	uint64_t hash; /* of the key */
 	uint64_t node;
 	uint64_t since_ms;
 	int32_t thread;
-	uint32_t shown;  /* the generation in the attributes that the thread has asked for, plus one; 0: it has not */
-	uint32_t wanted; /* likewise, of its visit before this one */
+	uint32_t shown;  /* 1 + the node's generation that the thread's stat(2) has seen, or 0 */
+	uint32_t wanted; /* `shown` from the thread's previous lookup of this key */
 };
 FORMAT(visit, 40, AT(hash, 0) && AT(node, 8) && AT(since_ms, 16) && AT(thread, 24) && AT(shown, 28) && AT(wanted, 32));
 
@@ -55,7 +55,7 @@ static struct visit *way_of(const struct fs *fs, fuse_req_t req, uint64_t hash, 
 	return &fs->keys->visits->visits[(hash + (uint64_t)keys_pid(req) * WAYS + way) % VISITS_COUNT];
 }
 
-/* The caller's last visit of a key, unless an open has ended it; else NULL. */
+/* Returns the calling thread's last lookup of the key, or NULL if it has none or an open has followed. */
 static struct visit *visit_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
 {
 	for (unsigned way = 0; way < WAYS; way++) {
@@ -66,7 +66,7 @@ static struct visit *visit_of(const struct fs *fs, fuse_req_t req, uint64_t hash
 	return NULL;
 }
 
-/* Where its next visit goes: in place of that, or else of the oldest. */
+/* Returns the slot for the thread's next lookup of the key: that of its last one, or else the oldest. */
 static struct visit *place_of(const struct fs *fs, fuse_req_t req, uint64_t hash)
 {
 	struct visit *const last = visit_of(fs, req, hash), *oldest = way_of(fs, req, hash, 0);
@@ -78,7 +78,7 @@ static struct visit *place_of(const struct fs *fs, fuse_req_t req, uint64_t hash
 
 /* ---- Retries ---- */
 
-/* The caller's retry, or else a free place; NULL if there is neither. */
+/* Returns the slot of the calling thread's retry, or else a free slot; NULL if there is neither. */
 static struct retry *retry_of(const struct fs *fs, fuse_req_t req)
 {
 	struct retry *vacant = NULL;
@@ -113,7 +113,8 @@ static bool awaits_changes(const struct key_file *file)
 	return !key_file_writes(file) && !locks_is_user(&file->handle);
 }
 
-/* A generation that no reader of another version has: if possible, that of this version's readers. */
+/* Chooses the generation, which determines st_ino, for a version of a key. It differs from that of all readers of other
+ * versions, and if possible matches that of this version's open files. */
 static uint32_t generation_for(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t version)
 {
 	uint64_t same = 0, other = 0;
@@ -129,13 +130,13 @@ static uint32_t generation_for(const struct fs *fs, uint32_t log, struct service
 	return choice != 0 ? (uint32_t)__builtin_ctzll(choice) : GENERATIONS + (uint32_t)(version % INT32_MAX);
 }
 
-/* The generation that the caller's stat(2) has just shown, plus one; or 0. */
+/* Returns 1 + the generation (which determines st_ino) that the caller's recent stat(2) has seen, or 0. */
 static uint32_t wanted_by(const struct fs *fs, fuse_req_t req, uint64_t hash)
 {
 	const struct visit *const visit = visit_of(fs, req, hash);
 	if (visit == NULL || now_of(fs) - visit->since_ms >= STAT_MS)
 		return 0;
-	/* The kernel repeats a lookup that gives another node. */
+	/* The kernel repeats a lookup that returns another node, so carry the earlier value over. */
 	return visit->shown != 0 ? visit->shown : visit->wanted;
 }
 
@@ -148,7 +149,7 @@ void visits_follow(struct fs *fs, struct key_node *node, const struct key_stamp 
 	node->state.stamp = *stamp;
 }
 
-/* Whether another reader of that version can join the node's files. A lock may bring its file to a later one. */
+/* Whether a reader of that version can share the node's files. Not one that uses flock(2), which may reload it. */
 static bool takes_reader(const struct key_node *node, uint64_t version)
 {
 	for (const struct key_file *file = LIST_FIRST(&node->files); file != NULL; file = LIST_NEXT(file, link))
@@ -157,13 +158,13 @@ static bool takes_reader(const struct key_node *node, uint64_t version)
 	return true;
 }
 
-/* Whether no open is still to come to the node by a path or by a bind mount, as far as is known. */
+/* Whether no open of the node is expected: no lookup awaits its open, and no bind mount is known to use it. */
 static bool is_unvisited(const struct key_node *node)
 {
 	return node->visits.visitor_until_ms == 0 && node->visits.crowded_until_ms == 0 && !node->visits.bound;
 }
 
-/* The oldest node that fits, which is the one with watchers if any has some. */
+/* Returns an existing node that the lookup can share, or NULL. Prefers the oldest, which has any inotify watchers. */
 static struct key_node *shared_node(const struct fs *fs, fuse_req_t req, uint32_t log,
                                     const struct service_key_name *name, uint64_t version, uint32_t generation)
 {
@@ -253,7 +254,7 @@ bool visits_is_direct(struct fs *fs, fuse_req_t req, const struct key_node *node
 		return is_unvisited(node);
 	if (visit == NULL || visit->node != node->state.id)
 		return true;
-	return visits_is_retry(fs, req) && !node->visits.reserved; /* the visit was an earlier call's */
+	return visits_is_retry(fs, req) && !node->visits.reserved; /* that lookup belonged to an earlier system call */
 }
 
 static bool fits(const struct fs *fs, fuse_req_t req, const struct key_node *node, bool writes, uint64_t version)
@@ -277,7 +278,7 @@ bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool wri
 	if (keys_pid(req) == 0 || visits_is_retry(fs, req) || visits_is_direct(fs, req, node) ||
 	    fits(fs, req, node, writes, version))
 		return true;
-	visit_of(fs, req, node->hash)->shown = 0; /* that was the check of its mode, and no stat(2) */
+	visit_of(fs, req, node->hash)->shown = 0; /* that was the open's permission check, not a stat(2) */
 	visits_retry(fs, req);
 	if (node->visits.visitor == keys_pid(req))
 		node->visits.visitor_until_ms = 0;

@@ -9,7 +9,7 @@ static bool is_plain(const struct key_node *node)
 	return node->state.condition == SERVICE_VERSION_ANY && node->state.list != KEY_TEMPORARY;
 }
 
-/* Whether it was seen with a version below that offset, of whose removal watchers were not told. */
+/* Whether the node's last known version is below `end`, and inotify watchers do not know of its removal. */
 static bool was_seen(const struct key_node *node, uint64_t end)
 {
 	return node->state.stamp.version >= node->removed_end && node->state.stamp.version < end;

@@ -1,4 +1,4 @@
-/* write: writes to drafts, truncates keys, and renews those that expire. */
+/* write: serves writes and truncation, and touch, which renews a key that expires. */
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
@@ -11,7 +11,7 @@ void write_key(struct fs *fs, const struct write *write)
 {
 	struct key_file *const file = handle_of(fs, &write->file);
 	struct buffer *const content = key_file_content(file);
-	/* The kernel's idea of the end is that of the node, which may be another file's. */
+	/* Ignore the kernel's position for an append: it is the node's size, which may be another open file's. */
 	const bool at_end = key_file_appends(file) || (write->file.flags & O_APPEND);
 	const uint64_t position = at_end ? content->size : (uint64_t)write->position;
 	const uint64_t end = position + write->size;
@@ -108,7 +108,7 @@ static void renewed(struct fs *fs, fuse_req_t req, struct key_change *change, in
 		names_reply_attr(fs, req, node, names_file(node, req));
 }
 
-/* Appends the current value again. A draft that still has that value moves on with it, or its next write would fail. */
+/* Stores the value again to restart its expiry. `file`, if any, gets the new version, or its next commit would fail. */
 static void renew(struct fs *fs, fuse_req_t req, struct key_node *node, struct key_file *file)
 {
 	struct key_change *const change = calls_prepare(SERVICE_KEY_APPEND, node->state.log, NULL, 0);
@@ -128,7 +128,7 @@ void write_touch(struct fs *fs, fuse_req_t req, struct key_node *node, struct ke
 {
 	struct service_log log;
 	const bool expires = service_log(fs->service, node->state.log, &log) == 0 && log.compact && log.expire_keys;
-	/* A draft's own record will do. */
+	/* No renewal is needed if the file's own commit will write a record, or if it is unlinked. */
 	const bool commits = file != NULL &&
 	                     (key_file_is_dirty(file) || file->commit != NULL || key_file_is_unlinked(file));
 	if (!expires || commits || node->state.list == KEY_TEMPORARY || node->state.condition != SERVICE_VERSION_ANY)
