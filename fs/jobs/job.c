@@ -72,7 +72,7 @@ int job_ask(struct job *job, struct service_read read, int (*on_read)(struct job
 	return JOB_BUSY;
 }
 
-/* ---- The copy ---- */
+/* ---- The cached bytes ---- */
 
 void job_drop_copy(struct job *job)
 {
@@ -95,7 +95,7 @@ static bool evict_copy(void *arg)
 
 /* ---- Openings ---- */
 
-/* Ends the job's part in the mount and the service. A read of the service may keep its memory. */
+/* Releases the file's records and its node. The struct lives on while a read from the service is under way. */
 static void stop(struct job *job)
 {
 	job->source->end(job);
@@ -123,7 +123,7 @@ static void finish_opening(struct handle *handle)
 	struct job_opening *opening = (struct job_opening *)handle;
 	struct job *job = opening->job;
 	CHAIN_LEAVE(opening, next, place);
-	/* When the mount ends, all handles are dropped in any order, and what they have kept must stay. */
+	/* When the mount ends, handles are freed in any order, and the state for the next process must not change. */
 	if (job == NULL || job->openings != NULL || handle->fs->closing)
 		return;
 	job_kept(job)->flags |= JOB_OVER;
@@ -150,7 +150,7 @@ static int enter(struct job *job)
 	return job_link_enter(job);
 }
 
-/* Returns NULL when the request is answered. */
+/* Creates the state of a newly opened take or pending file. On failure, answers the request and returns NULL. */
 static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flags)
 {
 	const bool is_take = node_kind(node) == NODE_TAKE_JOB;
@@ -176,9 +176,9 @@ static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flag
 	return job;
 }
 
-/* Whether an open of a node that is in use comes by /proc, as for /dev/stdin. A worker may also come by the node's
- * name, if it has resolved the link itself. After ESTALE the kernel tries once more, and a lookup gives that worker
- * another node. */
+/* Whether an open of a node that is in use comes through /proc, as for /dev/stdin, and so shares its records. A new
+ * worker may also come by the node's name, if it has resolved the link itself. So a read-write open first gets ESTALE:
+ * the kernel retries once, and only an open by name then gets another node. */
 static bool reopens(struct job *job, fuse_req_t req, uint64_t node, int flags)
 {
 	const pid_t caller = fuse_req_ctx(req)->pid + 1;
@@ -213,12 +213,11 @@ void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 		return;
 	}
 	join(opening, job);
-	/* Only a file that goes through the page cache can be mapped shared. Its reads do not tell how far a program
-	 * has come. */
+	/* Only a read-only reopen of take is cached, for shared mmap(2): cached reads hide a program's progress. */
 	file->direct_io = !joins || node_kind(node) != NODE_TAKE_JOB || (file->flags & O_ACCMODE) != O_RDONLY;
 	file->noflush = joins || node_kind(node) != NODE_TAKE_JOB || !job_callers_open(job);
 	if (!joins && node_kind(node) == NODE_PENDING_JOB)
-		job->source->prepare(job, false); /* asks for the reader */
+		job->source->prepare(job, false); /* starts to acquire the reader */
 	handle_open(req, file, &opening->handle);
 }
 

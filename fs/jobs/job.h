@@ -1,17 +1,17 @@
-/* job: a reader's take and pending. A job is what one opening of them has: some records, shown as a regular file, which
- * are acknowledged when `ok` is written to it.
+/* job: a reader's take and pending. A `struct job` is one open take or pending file. It shows one record (take) or all
+ * unhandled ones (pending) as a regular file, and writing `ok` to it acknowledges them.
  *
- * The kernel does not say by which open file it asks for attributes, so each job needs a node of its own. take and
+ * A request for attributes does not say which open file it is for, so each open file needs a node of its own. take and
  * pending are links that name a free one, such as .take.0003; its number has a slot above the reader's id. Unlike a new
  * node from each lookup, these stay in the kernel's cache, and workers do not queue up at the folder. Opening the node
- * again, as /dev/stdin does, joins its job.
+ * again, as /dev/stdin does, shares the same records.
  *
- *     job_link.c     which node an opening gets
+ *     job_link.c     which node an open gets
  *     job.c          a job's life and its openings
- *     job_wait.c     the requests that wait for a job
+ *     job_wait.c     reads, writes and stats, which may wait
  *     job_words.c    what a write means
- *     job_size.c     the size that the kernel goes by after a write
- *     job_callers.c  what the processes around a job are doing
+ *     job_size.c     the file size that the kernel assumes after a write
+ *     job_callers.c  what the worker's processes are doing
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold
  *
@@ -32,34 +32,33 @@
 
 #define JOB_NAME_SIZE sizeof ".pending.0000"
 
-/* Gives the target of a link. With `offer` it names a free node; without, it only has the right length. -ENFILE,
+/* Gives the target of the link take or pending: a free node with `offer`, else only the right length. -ENFILE,
  * -ENOMEM. */
 int job_link(struct fs *fs, uint64_t link, bool offer, char name[static JOB_NAME_SIZE]);
-/* Gives the node of such a name in a reader's folder: another free one if that is in use. -ENOENT, and as job_link. */
+/* Looks up a name such as .take.0003, and gives a free node instead if that is in use. -ENOENT, -ENFILE, -ENOMEM. */
 int job_find(struct fs *fs, uint64_t folder, const char *name, uint64_t *node);
 
-/* Whether opening the node joins a job. */
+/* Whether the node is already open, so that a further open would share its records. */
 bool job_is_open(const struct fs *fs, uint64_t node);
 void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
               const struct fuse_file_info *file);
 void job_write(struct fs *fs, const struct write *write);
 void job_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
-/* A process has closed one of its descriptors. */
 void job_flush(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
-/* These wait for the job's records, as a read does, unless the caller only looks at another process's file. */
+/* These wait for the file's records, as a read does, unless the caller only inspects another process's file. */
 void job_attr(struct fs *fs, fuse_req_t req, uint64_t node);
 void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
 void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 
-/* For inquiry.c: whether job_flush, or one of the last three needs a probe of its caller. job_look_asks
- * completes the question. */
+/* Whether the caller must be probed in /proc before job_flush (job_close_asks), or before a stat or xattr request
+ * (job_look_asks, which also fills in the question). */
 bool job_close_asks(const struct fs *fs, uint64_t node, pid_t caller);
 bool job_look_asks(const struct fs *fs, uint64_t node, struct probe_question *question);
 
-/* Goes on with the jobs of the process before this one. Before any request is served. */
+/* Resumes the take and pending files that were open in the previous process. Call it before serving requests. */
 void job_resume(struct fs *fs);
-/* Once the mount drains: wakes the programs that poll for a record. */
+/* Wakes the programs that poll(2) for a record, once the mount has begun to stop. */
 void job_drain(struct fs *fs);
 
 #endif

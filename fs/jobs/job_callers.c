@@ -1,6 +1,6 @@
 /* The kernel says which thread makes a request, but not by which descriptor, and it reports an open file's end only
- * when the last process has closed it. This file asks fs/caller/ for the rest. Without an answer a request waits and a
- * record stays with its file. It never acknowledges. */
+ * when the last process has closed it. This file asks fs/caller/ for the rest. When in doubt, a request waits and a
+ * record stays with its file. This file never acknowledges a record. */
 #include "fs/jobs/job_source.h"
 
 #include "base/observe/observe.h"
@@ -10,8 +10,8 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#define KNOWN_MS 1000U   /* that a process is trusted not to have become a shell */
-#define STARVED_MS 1000U /* of starving before an event says so; also the longest pause between two looks */
+#define KNOWN_MS 1000U   /* how long the finding that a process is no shell stays cached */
+#define STARVED_MS 1000U /* until a stuck worker is reported; also the longest pause between two checks */
 
 static pid_t opener_of(const struct job *job)
 {
@@ -23,7 +23,7 @@ static uint64_t now_of(const struct job *job)
 	return uv_now(job->handle.fs->poll.loop);
 }
 
-/* ---- Onlookers (guess_only_looks) ---- */
+/* ---- Callers that only inspect the file, such as ls (guess_only_looks) ---- */
 
 static bool may_echo(const struct job *job, pid_t caller)
 {
@@ -136,7 +136,8 @@ static void note_status(struct job *job, int status)
 		job_kept(job)->flags |= JOB_FAILED;
 }
 
-/* The process has closed the file while it has children, which it may leave behind. */
+/* The process has closed the file while it has children, which may outlive it. Remembers the opener, or its child that
+ * leads to this process, as the handler whose exit status counts. */
 static void note_parent(struct job *job, pid_t process)
 {
 	struct keep_job *kept = job_kept(job);
@@ -178,7 +179,8 @@ static bool has_ended(pid_t pid)
 	return !caller_is_running(pid) || caller_is_exiting(pid);
 }
 
-/* A close by the opener alone proves nothing: it may have had several descriptors. */
+/* Whether the opener is done with this file: it has closed a descriptor, and has also exited or opened another take. A
+ * close alone proves nothing, since it may have had several descriptors. */
 static bool opener_has_moved_on(const struct job *job)
 {
 	uint32_t slot = 0;
@@ -192,7 +194,7 @@ static bool opener_has_moved_on(const struct job *job)
 	return false;
 }
 
-/* Whether the last process that read or wrote is one of those left behind, and so at work on the job. */
+/* Whether the last process to read or write is a child that the handler has left behind, and is still running. */
 static bool is_in_use(const struct job *job)
 {
 	if (job->callers.user == 0 || has_ended(job->callers.user))
@@ -267,7 +269,8 @@ bool job_callers_is_starved(const struct job *job)
 	return job->callers.starved && !(job_kept(job)->flags & JOB_READ);
 }
 
-/* Sets `starved`. Returns whether the process has starved another record for a whole timeout, and still does. */
+/* Sets `starved` if the thread that got this record's size is now blocked in another take. Returns whether the same
+ * process has already lost another record that way, and has still not read it. */
 static bool find_starvation(struct job *job)
 {
 	bool chronic = false;
@@ -315,7 +318,7 @@ static bool check_pool(struct job *job, uint64_t now_ms)
 	if (due)
 		job_take_give_up(job, SERVICE_TAKE_UNSEEN);
 	else if (timeout_ms != 0)
-		job_take_extend(job); /* the service's own timeout would count an attempt */
+		job_take_extend(job); /* if the service timed it out, that would count as a failed attempt */
 	return !due;
 }
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OFFER_MS 10000u /* that a slot is reserved for a process that has read the link and not opened it yet */
+#define OFFER_MS 10000u /* how long a slot stays reserved between a process's readlink and its open */
 #define DIGITS 4
 
 struct job_slot {
@@ -31,8 +31,7 @@ static int make_room(struct fs *fs, uint32_t slot)
 	return 0;
 }
 
-/* Reserves the lowest free slot, so that few nodes are in use; if all are reserved, the one that has been so for
- * longest. */
+/* Reserves the lowest free slot, so that few nodes are in use. At the limit, reuses the oldest reservation. */
 static int reserve(struct fs *fs, uint32_t *slot)
 {
 	const uint64_t now_ms = uv_now(fs->poll.loop);

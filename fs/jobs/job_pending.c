@@ -1,6 +1,6 @@
-/* The file is made of extents: runs of records that no worker has acknowledged, as pieces of the log's stream. They are
- * found again after a restart, from the committed place on. So they are aligned at the file's end, and what was
- * acknowledged before a restart cannot be read after it. */
+/* job_pending: a reader's pending file. It consists of extents: runs of unacknowledged records, as byte ranges of the
+ * log's stream. After a restart they are found again from the reader's committed offset. So they are aligned with the
+ * file's end, and records that were acknowledged before a restart cannot be read after it. */
 #include "fs/jobs/job_source.h"
 
 #include "fs/files/readers.h"
@@ -11,30 +11,30 @@
 #include <sys/param.h>
 
 #define FETCH_SIZE_MIN (64u << 10) /* for programs that read byte by byte */
-#define LINE_SIZE_GUESS 256u       /* bytes to fetch for each line that is counted */
+#define LINE_SIZE_GUESS 256u       /* bytes to fetch for each of the N lines of an `ok N` */
 
 struct extent {
-	uint64_t begin, end; /* in the stream */
+	uint64_t begin, end; /* byte positions in the log's stream */
 };
 
 struct pending_job {
 	struct job job;
 	struct service_hold hold;
-	bool asked;       /* the service has the hold */
-	int status;       /* why it has given up the reader for good */
-	uint64_t busy_ms; /* when the reader's timeout was started last; 0: it does not run */
+	bool asked;       /* service_hold was called, and service_release is still due */
+	int status;       /* the error with which this file has lost the reader for good, or 0 */
+	uint64_t busy_ms; /* when the reader's timeout was last restarted; 0: it is not running */
 
 	struct extent *extents;
 	size_t count;
-	uint64_t size;     /* of all together */
-	bool begun, found; /* the search for them */
-	uint64_t next;     /* the offset from which it goes on; */
-	uint64_t run_end;  /* or, if not 0, at which the last extent ends */
+	uint64_t size;     /* bytes in all extents */
+	bool begun, found; /* the search for the extents has started; has finished */
+	uint64_t next;     /* the record at which the search continues */
+	uint64_t run_end;  /* the offset after the newest extent while its end is looked up, or 0 */
 
-	size_t room; /* of job.bytes */
-	uint64_t located,
-		below; /* the last position that ok was asked for, plus 1, and the offset of the record there */
-	uint32_t below_taken; /* bytes of that record before the position */
+	size_t room;          /* the capacity of job.bytes */
+	uint64_t located;     /* 1 + the stream position that was last mapped to a record, or 0 */
+	uint64_t below;       /* the offset of the record at that position */
+	uint32_t below_taken; /* bytes of record `below` before that position */
 };
 
 static void end(struct job *any)
@@ -50,7 +50,7 @@ static void set_busy(struct pending_job *job, bool busy)
 {
 	const struct fs *fs = job->job.handle.fs;
 	if (!job->asked || !job->hold.held)
-		return; /* a reader that was lost must not be asked for again */
+		return; /* service_hold_busy would ask for a lost reader again */
 	job->busy_ms = busy ? uv_now(fs->poll.loop) : 0;
 	service_hold_busy(fs->service, &job->hold, busy);
 }
@@ -70,7 +70,7 @@ static void forget(struct pending_job *job)
 	job->count = job->size = job->run_end = 0;
 }
 
-/* Asks for the reader. Returns 0 while the job has it, under the grant that its records belong to. */
+/* Acquires the reader. Returns 0 while this file holds it; -ECANCELED if it has lost it since showing its records. */
 static int hold_reader(struct pending_job *job);
 
 static void changed(struct service_hold *hold, void *arg)
@@ -122,9 +122,9 @@ static int position_read(struct job *any)
 	struct pending_job *job = (struct pending_job *)any;
 	const struct service_read *read = &any->read;
 	if (!job->begun || read->offset != (job->run_end != 0 ? job->run_end - 1 : job->next))
-		return 0; /* the search has begun anew */
+		return 0; /* a stale answer: the search has restarted */
 	if (read->status == -ESTALE)
-		forget(job); /* a trim has overtaken it */
+		forget(job); /* a trim has removed the record, so restart the search */
 	if (read->status != 0)
 		return read->status == -ESTALE ? 0 : read->status;
 	if (job->run_end != 0) {
@@ -147,7 +147,7 @@ static int position_read(struct job *any)
 	return 0;
 }
 
-/* Takes a step of the search. */
+/* Takes one step in finding the byte ranges of the unacknowledged records. Sets `found` at the end. */
 static int search(struct pending_job *job)
 {
 	struct fs *fs = job->job.handle.fs;
@@ -181,11 +181,11 @@ static int prepare(struct job *any, bool at_once)
 {
 	struct pending_job *job = (struct pending_job *)any;
 	(void)at_once;
-	/* The bytes stay readable whatever becomes of the reader. */
+	/* The bytes stay readable even if the file loses the reader. */
 	if (job->found && (job_kept(any)->flags & JOB_SHOWN))
 		return 0;
 	int rc = hold_reader(job);
-	/* A paused reader gives an empty file, for which `ok` acknowledges nothing. So timers' jobs do not pile up. */
+	/* A paused reader gives an empty file, whose `ok` does nothing. If it blocked, cron jobs would pile up. */
 	struct keep_job *kept = job_kept(any);
 	if (rc == 0 && job->hold.paused && !(kept->flags & JOB_SHOWN) && kept->end > job->hold.offset) {
 		kept->end = job->hold.offset;
@@ -196,8 +196,8 @@ static int prepare(struct job *any, bool at_once)
 	return rc;
 }
 
-/* Gives the rest of the extent from a position before the file's end. -ESTALE: it was acknowledged or trimmed before a
- * restart. */
+/* Maps a file position to the log's stream: gives the range from there to the end of its extent. -ESTALE: that part was
+ * acknowledged or trimmed before a restart. */
 static int find(const struct pending_job *job, uint64_t position, struct extent *rest)
 {
 	uint64_t start = job_kept(&job->job)->size - job->size;
@@ -227,7 +227,6 @@ static int bytes_read(struct job *job)
 	return 0;
 }
 
-/* Begins the copy anew, at the position. */
 static void move_copy(struct pending_job *job, uint64_t position, size_t size)
 {
 	job_drop_copy(&job->job);
@@ -288,8 +287,8 @@ static int working(struct job *any)
 	struct pending_job *job = (struct pending_job *)any;
 	if (job_kept(any)->flags & JOB_DONE)
 		return 0;
-	/* Programs that use the reader as a lock take success as proof that they hold it, also after this process was
-	 * paused. */
+	/* Programs that use the reader as a lock take success as proof that they hold it. So check the lease against
+	 * the current time, in case clogd was suspended. */
 	uv_update_time(any->handle.fs->poll.loop);
 	if (job->asked)
 		service_hold_check(any->handle.fs->service, &job->hold);
@@ -327,9 +326,8 @@ static int ok(struct job *any, uint64_t position)
 
 /* ---- Counting lines ----
  *
- * A line ends wherever a loop may see an end: at a newline, at a lone carriage return (as in Python's text mode and
- * Node's readline), and at the end of a record. So the count may fall behind a loop, which repeats records, but never
- * gets ahead. */
+ * A line ends wherever a program may see an end: at a newline, at a lone carriage return (as in Python's text mode and
+ * Node's readline), and at the end of a record. The count may lag, which repeats records, but never gets ahead. */
 
 static void pass_lines(struct job_tally *tally, const char *text, size_t size)
 {
@@ -349,7 +347,7 @@ static int lines_read(struct job *any)
 	if (any->read.status != 0)
 		return any->read.status;
 	if (find(job, tally->position, &rest) != 0 || job->located != rest.begin + 1 || any->read.offset != job->below)
-		return 0; /* it was read for a writer that has died */
+		return 0; /* a stale answer, for an earlier `ok N` whose writer has died */
 	const uint64_t from = tally->position, extent_end = from + (rest.end - rest.begin);
 	uint32_t taken = job->below_taken, at = 0;
 	while (tally->lines > 0 && tally->position < extent_end && service_read_next(&any->read, &at, &record, &data)) {

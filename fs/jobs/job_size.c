@@ -1,9 +1,9 @@
-/* job_size: raises the kernel's idea of a job's size before a write is served.
+/* job_size: raises the size that the kernel assumes for a take or pending file, before a write is served.
  *
- * The write may move the position past that size, where sendfile(2) would find the end. A byte that is stored far out
- * raises the size until the next fstat(2). But storing waits for the lock of the byte's page, which a reader holds
- * while it waits for the loop. So a thread does it, and in a random page: a thread that waited there during a hand-over
- * or a SIGKILL would never end. It is not one of libuv's pool, which a hung disk can occupy. */
+ * The write may move the position past that size, where sendfile(2) would find the end. Storing a byte in the page
+ * cache at a huge position raises the size until the next fstat(2). But storing waits for the lock of the byte's page,
+ * which a reader holds while it waits for the loop. So a thread does it, and in a random page: a thread that waited
+ * there during a hand-over or a SIGKILL would never end. A hung disk could block a thread of libuv's pool. */
 #include "fs/jobs/job_source.h"
 
 #include <pthread.h>
@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define WRITE_SIZE_MAX 65536U /* bytes that are copied: far more than any word has */
+#define WRITE_SIZE_MAX 65536U /* of a write that is copied to wait: far more than any valid reply has */
 
 struct raising {
 	struct wait wait;

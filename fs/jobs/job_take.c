@@ -5,16 +5,16 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* A copy that was evicted comes back in pieces, or many handlers with small reads would evict each other's at every
- * read. */
+/* Once a record is evicted from memory, it is read again in pieces of at least this size. Reading it whole would make
+ * many handlers with small reads evict each other's records at every read. */
 #define PIECE_SIZE_MIN (32u << 10)
 
 struct take_job {
 	struct job job;
 	struct service_take take;
-	bool asked;        /* the service has the take */
-	bool fetched;      /* its record was read once */
-	size_t piece_size; /* bytes to copy of the read that is under way */
+	bool asked;        /* service_take was called, and service_take_end is still due */
+	bool fetched;      /* the record has been read from the log at least once */
+	size_t piece_size; /* how many bytes of the record to cache from the read under way */
 };
 
 static bool is_shown(const struct take_job *job)
@@ -22,7 +22,7 @@ static bool is_shown(const struct take_job *job)
 	return job_kept(&job->job)->flags & JOB_SHOWN;
 }
 
-/* No attempt has failed if the record could not be read, or the mount ends under its handler. */
+/* How to end an unanswered take. No attempt has failed if the record was unreadable, or if the mount is ending. */
 static enum service_take_end outcome(const struct take_job *job)
 {
 	const struct fs *fs = job->job.handle.fs;
@@ -83,13 +83,13 @@ static int record_read(struct job *job)
 	struct keep_job *kept = job_kept(job);
 	if (!is_shown(taking) &&
 	    (!taking->asked || taking->take.state != SERVICE_TAKE_IN_HAND || read->offset != taking->take.offset))
-		return 0; /* it was given back meanwhile */
+		return 0; /* the record was handed back during the read */
 	if (read->status == -ESTALE && !is_shown(taking)) {
-		end(job); /* a trim took it, so another one is due */
+		end(job); /* a trim has removed the record, so ask for another */
 		return 0;
 	}
 	if (read->status != 0) {
-		kept->flags |= JOB_SHOWN; /* a record that cannot be read must not come again at full speed */
+		kept->flags |= JOB_SHOWN; /* counts as an attempt, so it is not redelivered in a tight loop */
 		return read->status;
 	}
 	const int rc = copy_piece(job);
@@ -106,7 +106,7 @@ static void changed(struct service_take *take, void *arg)
 	job_changed(job);
 }
 
-/* Asks for a record: the one that is shown, or else any. */
+/* Asks the service for a record: the one that the program has already seen, or else any. */
 static int ask(struct take_job *job, bool at_once)
 {
 	struct handle *handle = &job->job.handle;
@@ -140,14 +140,14 @@ static int ask(struct take_job *job, bool at_once)
 	return JOB_IDLE;
 }
 
-/* Returns 0 once there is a record in hand. */
+/* Returns 0 once the service has assigned a record to this file; otherwise JOB_BUSY, JOB_IDLE or an error. */
 static int find_record(struct take_job *job, bool at_once)
 {
 	const struct service_take *take = &job->take;
 	if (job->asked && take->state == SERVICE_TAKE_OVER) {
 		const int status = take->status;
 		end(&job->job);
-		/* A record that went to another worker before this one saw it is no loss. */
+		/* Just ask again if the record went to another worker before this one saw it. */
 		if (status == -ENODATA ? at_once : status != -ECANCELED)
 			return status == -ENODATA ? -EAGAIN : status;
 	}
@@ -166,7 +166,7 @@ static int prepare(struct job *any, bool at_once)
 	/* A handler must not begin with a record that was handed back, nor get one after it has declined. */
 	if (is_shown(job) ? (kept->flags & (JOB_LOST | JOB_READ)) == JOB_LOST : kept->flags & JOB_DECLINED)
 		return -ECANCELED;
-	/* After a restart. The bytes stay readable whatever comes of it. */
+	/* Reclaim the record after a restart. Its bytes stay readable even if that fails. */
 	if (is_shown(job) && !(kept->flags & (JOB_DONE | JOB_LOST)))
 		ask(job, false);
 	for (;;) {
@@ -188,7 +188,7 @@ static int fill(struct job *job, uint64_t position, size_t size)
 	return fetch((struct take_job *)job, position, MAX(size, PIECE_SIZE_MIN), copy_piece);
 }
 
-/* Passes the word of the write on, once. Returns JOB_BUSY until the take is over, or is in hand after `working`. */
+/* Sends the worker's reply (job->word) to the service, once. Returns JOB_BUSY until the reply has taken effect. */
 static int send_word(struct job *any)
 {
 	struct take_job *job = (struct take_job *)any;
@@ -255,7 +255,7 @@ void job_take_give_up(struct job *any, enum service_take_end how)
 	job_changed(any);
 }
 
-/* A worker that a signal has taken out of its wait must not be given a record. */
+/* Cancels the request for a record when nobody waits for it any more, for example after a signal. */
 static void rest(struct job *any)
 {
 	const struct take_job *job = (const struct take_job *)any;

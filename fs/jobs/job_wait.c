@@ -15,13 +15,14 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* The size of a node that is not open. sendfile(2) and splice(2) go by the last size that the kernel has heard of,
- * without asking: it must be no less than any job's, or they would find an early end. */
+/* The sizes shown for a take or pending node that is not open. sendfile(2) and splice(2) trust the last size that the
+ * kernel has seen, so it must be at least any real size, or they would stop early. */
 #define IDLE_TAKE_SIZE SERVICE_RECORD_SIZE_MAX
 #define IDLE_PENDING_SIZE JOB_FAR_SIZE
-#define SEVERAL                                                                                                        \
-	UINT64_MAX /* as keep_file.value, which is otherwise 1 more than the pid that has asked for the size, or 0 */
-#define XATTR_NAME_POSITION (sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in)) /* in its request */
+/* In keep_file.value: several threads have asked for the size. Otherwise it is 1 + the one that has, or 0. */
+#define SEVERAL UINT64_MAX
+#define XATTR_NAME_POSITION                                                                                            \
+	(sizeof(struct fuse_in_header) + sizeof(struct fuse_getxattr_in)) /* in a getxattr request */
 #define XATTR_OFFSET "user.clog.offset"
 #define XATTR_ATTEMPT "user.clog.attempt"
 
@@ -33,10 +34,10 @@ struct job_wait {
 	struct wait wait;
 	struct job *job;
 	enum purpose purpose;
-	struct job_opening *opening; /* whose position a read or a write moves */
-	uint64_t position;           /* in the job's bytes: to read from, or to acknowledge up to */
-	uint64_t file_position;      /* of a write, likewise */
-	size_t size;                 /* of a read or a write; the room for an extended attribute */
+	struct job_opening *opening; /* the opening whose position moves; NULL for a page cache read */
+	uint64_t position;           /* in the records' bytes: to read from, or to acknowledge up to */
+	uint64_t file_position;      /* where a write took place in the records' bytes */
+	size_t size;                 /* of a read or a write, or of the buffer for an extended attribute */
 	bool nonblocking;
 };
 
@@ -52,9 +53,9 @@ static bool is_write(const struct job_wait *wait)
 
 /* ---- Positions ----
  *
- * A write moves the file's position as a read does. A handler that writes `working` must not miss as many bytes of its
- * input. So positions are shifted, for as long as they stay between the end of the last write and the end of the reads
- * since. */
+ * A write moves the file's position as a read does. A handler that writes `working` must not skip that many bytes of
+ * its input. So written bytes are subtracted from positions, until the program seeks outside the range that it has read
+ * since its last write. */
 
 static uint64_t unshift(struct job_opening *opening, off_t position)
 {
@@ -121,13 +122,13 @@ static void note_sizer(struct job *job, pid_t caller)
 {
 	struct keep_file *kept = job->handle.kept;
 	const uint64_t value = (uint64_t)caller + 1;
-	/* A shell that waits by `[ -f /dev/stdin ]` does not read for the handler that it starts next. */
+	/* Ignore a shell that waits with `[ -f /dev/stdin ]`: that must not count as a read by its next handler. */
 	if (caller != (pid_t)kept->pid || !(kept->job.flags & JOB_OPENER_CLOSED) || kept->job.size == 0)
 		kept->value = kept->value == 0 || kept->value == value ? value : SEVERAL;
 	job_callers_sized(job, caller);
 }
 
-/* Answers a request that needs the job's records. Else returns an error, JOB_BUSY or JOB_IDLE. */
+/* Answers a read, stat or xattr request and returns 0. Or leaves it, and returns an error, JOB_BUSY or JOB_IDLE. */
 static int answer(struct job_wait *wait)
 {
 	struct job *job = wait->job;
@@ -146,7 +147,7 @@ static int answer(struct job_wait *wait)
 	}
 	const size_t room = wait->size;
 	if (wait->purpose == LIST || wait->purpose == ATTRIBUTE) {
-		rc = job->bytes == NULL ? job->source->fill(job, 0, 1) : 0; /* the attributes come with any copy */
+		rc = job->bytes == NULL ? job->source->fill(job, 0, 1) : 0; /* any read brings the attributes */
 		if (rc != 0)
 			return rc;
 		const char *const name = wait->wait.copy + XATTR_NAME_POSITION;
@@ -164,7 +165,7 @@ static int answer(struct job_wait *wait)
 	return 0;
 }
 
-/* A bare `ok` that acknowledges nothing, after one that acknowledged many, comes from a loop that has read ahead. */
+/* Records how far `ok` has reached. A bare `ok` for no record after one for many reveals read-ahead, so warn then. */
 static void note_ok(const struct job_wait *wait)
 {
 	const struct handle *handle = &wait->job->handle;
@@ -198,8 +199,7 @@ static int answer_write(struct job_wait *wait)
 		return rc;
 	shift_by_write(wait->opening, wait->file_position, wait->size);
 	reply_written(wait_end(&wait->wait), wait->size);
-	/* Only now: a program that hears no success, also after a crash of this process, may write the same `ok N`
-	 * again. */
+	/* Record progress only after the reply: a program that sees none, as after a crash, may repeat its `ok N`. */
 	if (wait->purpose != WORKING && job->source->count != NULL)
 		note_ok(wait);
 	end(wait);
@@ -210,7 +210,7 @@ static void refuse(struct job_wait *wait, int error)
 {
 	const struct handle *handle = &wait->job->handle;
 	const size_t room = wait->size;
-	/* Few programs expect fstat(2) or listxattr(2) to fail with EAGAIN: their read will. */
+	/* Few programs expect fstat(2) or listxattr(2) to fail with EAGAIN, so leave that error to their read. */
 	if (wait->purpose == ATTR && error == -EAGAIN)
 		reply_size(handle->fs, end(wait), handle->kept->node, 0);
 	else if (wait->purpose == LIST && error == -EAGAIN)
@@ -219,7 +219,7 @@ static void refuse(struct job_wait *wait, int error)
 		reply_error(end(wait), error);
 }
 
-/* Why the job gives out no records now, or 0. */
+/* Returns the error that keeps the file from delivering records, or 0. Releases them if access was revoked. */
 static int obstacle(struct job *job)
 {
 	const struct fs *fs = job->handle.fs;
@@ -259,8 +259,7 @@ void job_changed(struct job *job)
 	if (job->handle.fs->closing)
 		return;
 	const int error = obstacle(job);
-	/* After a restart a job must claim its records before their lease runs out, and whether or not a request
-	 * waits. */
+	/* After a restart, reclaim the records before their lease runs out, even if no request waits. */
 	if (error == 0 && (job_kept(job)->flags & JOB_SHOWN || job->source == &job_pending_source))
 		job->source->prepare(job, false);
 	for (struct job_wait *wait = owner_of(TAILQ_FIRST(&job->waits)), *next; wait != NULL; wait = next) {
@@ -289,7 +288,7 @@ static void aborted(struct wait *wait)
 {
 	struct job *job = owner_of(wait)->job;
 	end(owner_of(wait));
-	if (!job->handle.fs->closing) /* else the next process goes on waiting */
+	if (!job->handle.fs->closing) /* in a hand-over the next process goes on waiting */
 		rest_if_idle(job);
 }
 
@@ -324,8 +323,9 @@ void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t p
 	const struct keep_job *kept = job_kept(opening->job);
 	const struct keep_shift *shift = &opening->handle.kept->shift;
 	const bool paged = file->lock_owner == 0;
-	/* A read for the page cache cannot be interrupted, holds up every close in the mount while it waits, and knows
-	 * of no shift. After EINVAL, programs that try sendfile(2) or splice(2) use read(2). */
+	/* Refuse a page cache read or splice before the records are there: it cannot be interrupted, and would block
+	 * every close in the mount. Also refuse a page cache read after a write has shifted the position. After EINVAL,
+	 * programs that try sendfile(2) or splice(2) use read(2). */
 	if ((!(kept->flags & JOB_SHOWN) && (paged || splicing_is_call(fs, req, file) == GUESS_YES)) ||
 	    (paged && shift->size > 0 && shift->end - shift->size < kept->size)) {
 		reply_error(req, -EINVAL);
@@ -345,7 +345,7 @@ static struct job *job_of(const struct fs *fs, uint64_t node)
 	return job != NULL && job->handle.kept->node == node ? job : NULL;
 }
 
-/* The same, but NULL if the request would make an onlooker wait for the job's records. */
+/* Returns the node's open file; but NULL if it has no records yet and the caller only inspects it, as ls does. */
 static struct job *job_for(const struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct job *job = job_of(fs, node);

@@ -1,5 +1,5 @@
-/* What a write to take or pending means. The first answer for a record stands: a script that says `ok` after its
- * handler has said `retry` must not acknowledge. */
+/* job_words: parses the replies that a worker writes to take or pending. The first reply for a record is final: a
+ * script that writes `ok` after its handler has written `retry` must not acknowledge. */
 #include "fs/jobs/job_source.h"
 
 #include "base/error/error.h"
@@ -10,7 +10,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-/* The bytes of a write that are not read yet. */
+/* The part of a write that is not parsed yet. */
 struct rest {
 	const char *at, *end;
 };
@@ -27,7 +27,7 @@ static bool is_blank(struct rest rest)
 	return rest.at == rest.end;
 }
 
-/* Passes the next word if it is this one. */
+/* Skips white space, and then `word` if that comes next. Returns whether it did. */
 static bool pass_word(struct rest *rest, const char *word)
 {
 	const size_t size = strlen(word);
@@ -40,7 +40,6 @@ static bool pass_word(struct rest *rest, const char *word)
 	return true;
 }
 
-/* Whether the text is `ok N`. Gives N. */
 static bool says_lines(struct rest rest, uint64_t *lines)
 {
 	if (!pass_word(&rest, "ok"))
@@ -72,8 +71,8 @@ int job_words_refuse(struct job *job, int error, const char *reason)
 	return error;
 }
 
-/* Gives how far the handler has come, or why it cannot acknowledge. The file's position counts, since a shell reads
- * ahead and seeks back. If that is still 0, the handler has used another opening, pread(2) or mmap(2). */
+/* Sets *position to how far the handler has read, or returns why it cannot acknowledge. The file position counts, since
+ * a shell reads ahead and seeks back. If it is 0, as after pread(2), mmap(2) or a reopen, the furthest read counts. */
 static int find_progress(const struct job *job, const struct write *write, uint64_t *position)
 {
 	const struct keep_job *kept = job_kept(job);
@@ -83,13 +82,14 @@ static int find_progress(const struct job *job, const struct write *write, uint6
 		return -EBADF;
 	if (*position == 0 || (write->file.flags & O_APPEND))
 		*position = kept->furthest;
-	/* wc -c only asks for the size. But so does a shell's echo before it writes, which proves nothing. */
+	/* A stat by another thread counts as handling, as for wc -c. The writer's own does not: echo makes one. */
 	const bool sized = sizer != 0 && sizer != writer && (is_take || kept->size == 0);
 	const bool handled = (kept->flags & (JOB_READ | JOB_HANDLED)) || sized;
 	return handled || ((kept->flags & JOB_SHOWN) && *position > 0) ? 0 : -ENODATA;
 }
 
-/* A handler that has put its record off must not have it acknowledged by the script around it. */
+/* Refuses `release`, `retry` and `fail` on pending. `release TIME` also blocks a later `ok`, so that the script around
+ * a handler cannot acknowledge a record that the handler meant to postpone. */
 static int refuse_decline(struct job *job, const struct write *write)
 {
 	struct service_word word;
@@ -136,7 +136,7 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 {
 	const struct rest text = {write->data, write->data + write->size};
 	const uint32_t flags = job_kept(job)->flags;
-	/* bash writes each line of a reason by itself, so any text may follow. */
+	/* Once the record is handed back, accept any text: bash writes each line of a reason separately. */
 	const bool handed_back = job->source->decline != NULL && (flags & JOB_DECLINED) &&
 	                         ((flags & JOB_DONE) || !(flags & JOB_SHOWN));
 	struct clog_error err;
