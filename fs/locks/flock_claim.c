@@ -1,7 +1,7 @@
-/* flock_claim: takes a key's lock in the cluster, once nothing in this mount is in its way.
+/* flock_claim: takes a key's lock in the cluster, once no lock in this mount conflicts with it.
  *
- * Each lock has a claim of its own, and none is passed on within the mount. So the next local waiter queues at the
- * leader behind those of other members, and its request travels together with the unlock. */
+ * Each lock asks the cluster by itself, and is never passed from one local owner to the next. So the next local waiter
+ * queues at the leader behind those of other members, and its request travels together with the unlock. */
 #include "fs/locks/private.h"
 
 #include "base/observe/observe.h"
@@ -13,10 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REPORT_LOCAL_MS 60000U /* between two events */
+#define REPORT_LOCAL_MS 60000U /* minimum time between two lock_local events */
 #define REVIEW_MS 250U         /* between two checks of all locks */
 
-/* A lock's log and key, as events name them. */
 struct label {
 	struct service_log log;
 	char key[SERVICE_KEY_NAME_MAX + 1];
@@ -26,7 +25,7 @@ static void label_lock(const struct lock *lock, struct label *label)
 {
 	if (service_log(lock->fs->service, lock->claim.log, &label->log) != 0)
 		memcpy(label->log.name, "?", sizeof "?");
-	service_key_name_print(lock->claim.key, label->key); /* or its beginning */
+	service_key_name_print(lock->claim.key, label->key); /* truncated if it is too long */
 }
 
 static void report_local(const struct lock *lock)
@@ -52,7 +51,7 @@ static void report_lost(const struct lock *lock, int status)
 	              OBSERVE_TEXT("reason", status == -ENOLCK ? "the lock's lease expired" : strerror(-status)));
 }
 
-/* Without a leader, those behind the lock would only wait for the same answer, one after another. */
+/* `first` found no leader. Refuses the non-blocking requests behind it, which would each wait for the same error. */
 static void refuse_followers(const struct lock *first)
 {
 	for (struct lock *lock = TAILQ_FIRST(&first->name->queue), *next; lock != NULL; lock = next) {
@@ -62,7 +61,7 @@ static void refuse_followers(const struct lock *first)
 	}
 }
 
-/* The cluster has not given an ASKED lock. */
+/* The cluster has refused a requested lock. If it does not support locks, the lock covers only this mount. */
 static void refuse(struct lock *lock, int status)
 {
 	if (status == -EPROTONOSUPPORT) {
@@ -76,7 +75,7 @@ static void refuse(struct lock *lock, int status)
 	flock_queue_end(lock, status == -EBUSY ? -EWOULDBLOCK : status == -EOVERFLOW ? -ENOLCK : status);
 }
 
-/* The service does not have the lock any more. */
+/* Handles a lock that the service has refused or dropped. */
 static void claim_failed(struct lock *lock, int status)
 {
 	if (lock->state == LOCK_ASKED) {
@@ -87,7 +86,7 @@ static void claim_failed(struct lock *lock, int status)
 		return; /* the next process may still resume it */
 	lock->reach = LOCK_LOCAL;
 	if (lock->kept->lock.grant == 0) {
-		flock_keep_update(lock); /* it was taken below the level, and stays as it was */
+		flock_keep_update(lock); /* the cluster never granted it, so it stays held in this mount */
 		return;
 	}
 	flock_queue_move(lock, LOCK_LOST);
@@ -96,7 +95,7 @@ static void claim_failed(struct lock *lock, int status)
 
 static void grant(struct lock *lock)
 {
-	/* Two processes may have asked by the same open file. */
+	/* Two processes may have asked through the same open file. */
 	struct lock *const own = flock_table_owned(lock->fs, 0, lock->owner, lock->claim.mode == SERVICE_LOCK_CREATION);
 	flock_table_note_change(lock->fs, lock->name);
 	if (own != NULL && own->name == lock->name)
@@ -136,7 +135,7 @@ void flock_claim_ask(struct lock *lock)
 	const int rc = lock->fs->draining ? -ESHUTDOWN : service_lock(lock->fs->service, claim, changed, lock);
 	if (rc == 0)
 		lock->reach = LOCK_OFFERED;
-	/* Just after a restart the member may not know the log or the level yet: review() asks again. */
+	/* Just after a restart the member may not know the log or the cluster's level yet: review() asks again. */
 	else if (lock->state == LOCK_ASKED || settle_done(lock->fs))
 		claim_failed(lock, rc);
 }
@@ -159,7 +158,7 @@ int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t 
 	return gate_check(&caller, GATE_LOCK, known.name) != 0 ? -EACCES : 0;
 }
 
-/* A hand-over must not end a lock, so the rules and the user's name have to be known. */
+/* Whether the user has lost the right to lock. False while rules or user names are unknown, as after a hand-over. */
 static bool is_revoked(const struct lock *lock, const struct service_state *state)
 {
 	const struct fs *const fs = lock->fs;
@@ -175,7 +174,7 @@ static void review(struct lock *lock)
 {
 	struct service_state state;
 	service_state(lock->fs->service, &state);
-	/* Not merely lost: that would let the user go on blocking the key in this mount. */
+	/* End a revoked lock. Merely marking it as lost would let the user go on blocking the key in this mount. */
 	if (!lock->released && is_revoked(lock, &state)) {
 		if (lock->state == LOCK_HELD)
 			report_lost(lock, -EACCES);

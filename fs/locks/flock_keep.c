@@ -1,7 +1,8 @@
-/* flock_keep: takes locks to the next process.
+/* flock_keep: saves locks for the next clogd process, and loads them.
  *
- * Each lock is a keep_file marked KEEP_LOCK, and its key fills further ones. They are written as the lock changes, so
- * it survives a crash. A waiter does not: the next process gets its request again, from this one or the kernel. */
+ * Each lock is a keep_file marked KEEP_LOCK, and its key fills further ones. They are updated whenever the lock
+ * changes, so it survives a crash. A waiting request does not: the next process gets its request again, from this one
+ * or the kernel. */
 #include "fs/locks/private.h"
 
 #include <errno.h>
@@ -105,7 +106,7 @@ static int load(struct fs *fs, struct keep_file *file)
 	lock->claim.token = kept->token;
 	lock->claim.grant = kept->grant;
 	lock->claim.since_ns = kept->since_ns;
-	/* A crash has taken the draft that a creation was for. */
+	/* Also end an O_EXCL lock after a crash, which has lost the uncommitted file that the lock was for. */
 	lock->released = kept->state == KEEP_LOCK_OVER ||
 	                 (plan.mode == SERVICE_LOCK_CREATION && fs->keep.head->ended == 0);
 	return 0;
@@ -125,7 +126,7 @@ void locks_resume(struct fs *fs)
 {
 	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_all);
-		/* Also one that ends now: the leader may have granted it, and would keep it for its lease. */
+		/* Claim even a lock that ends now: the leader may have granted it, and would hold it for its lease. */
 		if (lock->reach == LOCK_WANTED && (lock->released ? lock->claim.token : lock->claim.grant) != 0)
 			flock_claim_ask(lock);
 		if (lock->released)

@@ -1,7 +1,7 @@
 /* flock_queue: decides who gets a name next in this mount.
  *
  * A key's requests go strictly in order, so that shared locks cannot starve an exclusive one. On other files a request
- * only has to get past the holders, as in the kernel, which served those locks in earlier versions.
+ * waits only for the holders, as in the kernel, which served those locks in earlier versions.
  *
  * An answer runs the caller's code, which may take and end locks. So all decisions come first, and then the answers. */
 #include "fs/locks/private.h"
@@ -18,10 +18,10 @@ static const uint32_t moves[LOCK_STATES] = {
 	[LOCK_HELD] = STATE(LOCK_LOST),
 };
 
-/* The modes that a request may find in its way, as sets. */
+/* The modes of the locks ahead of a request, as bit sets. */
 struct obstacles {
 	uint32_t lasting;
-	uint32_t passing; /* they are about to end, or to be decided: even a request that does not wait awaits that */
+	uint32_t passing; /* of locks that will soon end or be decided: even a non-blocking request waits */
 };
 
 void flock_queue_check(const struct lock *lock)
@@ -132,12 +132,12 @@ static bool conflicts(uint32_t modes, const struct lock *lock)
 	return false;
 }
 
-/* Lets a QUEUED lock go on, refuses it, or leaves it. Returns false if other locks may have ended. */
+/* Admits a QUEUED lock, refuses it, or leaves it waiting. Returns false if other locks may have ended. */
 static bool try_lock(struct lock *lock, struct obstacles *obstacles)
 {
 	const struct fs *const fs = lock->fs;
 	const bool waits = lock->call->waits, refused = conflicts(obstacles->lasting, lock);
-	/* Another process has locked the same open file meanwhile. */
+	/* While this request waited, another process may have locked through the same open file. */
 	struct lock *const own = flock_table_owned(fs, lock->name->node, lock->owner,
 	                                           lock->claim.mode == SERVICE_LOCK_CREATION);
 	if (own != NULL) {
@@ -150,7 +150,7 @@ static bool try_lock(struct lock *lock, struct obstacles *obstacles)
 		flock_queue_end(lock, waits ? -ESHUTDOWN : -EWOULDBLOCK);
 		return true;
 	}
-	/* During a hand-over, the next process answers those that wait. */
+	/* During a hand-over, blocking requests stay queued: the next process answers them. */
 	if (refused || conflicts(obstacles->passing, lock) || (waits && fs->leaving)) {
 		if (lock->name->node == 0)
 			note(obstacles, lock);
@@ -171,14 +171,14 @@ static bool try_lock(struct lock *lock, struct obstacles *obstacles)
 static void advance(struct lock_name *name)
 {
 	struct obstacles obstacles = {0};
-	/* One lasting lock of flock(2) stands for all the rest, which may be thousands. */
+	/* Stop at the first flock(2) lock that stays: it blocks as much as all the rest, which may be thousands. */
 	for (const struct lock *lock = TAILQ_FIRST(&name->admitted);
 	     lock != NULL && (obstacles.lasting & ~STATE(SERVICE_LOCK_CREATION)) == 0; lock = TAILQ_NEXT(lock, in_name))
 		note(&obstacles, lock);
 	for (struct lock *lock = TAILQ_FIRST(&name->queue), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_name);
 		if (!try_lock(lock, &obstacles))
-			return; /* the name has changed, and gets another turn */
+			return; /* the name is marked as changed, so its queue is checked again */
 	}
 }
 

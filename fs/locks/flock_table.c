@@ -57,7 +57,7 @@ static struct lock_name *name_for(struct fs *fs, const struct lock_plan *plan)
 	return name;
 }
 
-/* A lock is charged as that part of a quota's pool. */
+/* Counts the lock against its user's quota. Each lock costs the pool's size divided by the limit on locks. */
 static int charge(struct lock *lock, bool limited)
 {
 	const bool local = lock->reach == LOCK_LOCAL;
@@ -175,7 +175,7 @@ void locks_clear(struct fs *fs)
 		flock_claim_withdraw(lock, fs->leaving);
 		flock_table_remove(lock);
 	}
-	flock_queue_run(fs); /* frees the names */
+	flock_queue_run(fs); /* frees the names, which have no locks left */
 }
 
 void locks_destroy(struct fs *fs)

@@ -1,4 +1,4 @@
-/* locks: takes the requests for locks, and ends locks with their owners. */
+/* locks: serves requests for locks, and ends locks with their owners. */
 #include "fs/locks/private.h"
 
 #include "base/clock/clock.h"
@@ -11,7 +11,7 @@ static void aborted(struct wait *wait)
 {
 	struct fs *const fs = wait->fs;
 	struct lock *const lock = CONTAINER_OF(wait, struct lock_call, wait)->lock;
-	/* After a hand-over an unlock may not get out any more, so the next process ends the claim. */
+	/* In a hand-over an unlock may not reach the leader any more, so leave it to the next process. */
 	if (fs->closing && fs->leaving) {
 		flock_keep_update(lock);
 		flock_claim_withdraw(lock, true);
@@ -21,11 +21,11 @@ static void aborted(struct wait *wait)
 	flock_queue_run(fs);
 }
 
-/* Not EINTR: the kernel takes that for a signal, and would give the program an errno of its own. */
+/* A timeout is not EINTR: the kernel takes that for a signal, and would give the program an errno of its own. */
 static const struct wait_type lock_wait = {.ending = WAIT_IS_OPEN_ENDED, .timeout_error = -ENOLCK, .aborted = aborted};
 static const struct wait_type try_wait = {.timeout_error = -ENOLCK, .aborted = aborted};
 
-/* Adds a lock and its call. -ENOLCK, -ENOMEM. */
+/* Adds a queued lock, and a copy of `model` as its unanswered request. -ENOLCK, -ENOMEM. */
 static int add(struct fs *fs, const struct lock_plan *plan, const struct lock_call *model, struct lock **added)
 {
 	struct lock *lock;
@@ -68,7 +68,7 @@ static void take(struct fs *fs, fuse_req_t req, const struct lock_plan *plan, co
 		flock_queue_run(fs);
 		return;
 	}
-	/* The kernel lets no waiter in between. */
+	/* As in the kernel, no waiter gets a file's lock while its holder converts between shared and exclusive. */
 	if (converts && plan->node != 0) {
 		TAILQ_REMOVE(&lock->name->queue, lock, in_name);
 		TAILQ_INSERT_HEAD(&lock->name->queue, lock, in_name);

@@ -1,9 +1,9 @@
-/* locks: flock(2) for all files of the mount, and the names that O_EXCL holds in keys/.
+/* locks: flock(2) for all files of the mount, and the locks by which an O_EXCL open reserves a name in keys/.
  *
  * A lock on a key belongs to its name. It is first taken in this mount, and then in the cluster (service/locks.h). If
- * the cluster has no locks, or the log is not compacted, the first step is all. A lock that the cluster takes back is
- * *lost*: it still excludes others in this mount, and keeps the mount from changing that key, until its owner ends it.
- * A lock on any other file belongs to its node, and covers this mount.
+ * the cluster has no locks, or the log is not compacted, only the first step applies. A lock that the cluster takes
+ * back is *lost*: it still excludes others in this mount, and keeps the mount from changing that key, until its owner
+ * ends it. A lock on any other file belongs to its node, and covers this mount.
  *
  *     locks.c        takes the requests, and ends locks with their owners
  *     flock_table.c  finds locks by name and by owner, and bounds their number
@@ -13,62 +13,61 @@
  *
  * May use: caller/, core/, mount/.
  *
- * FUSE hands over all flock(2) calls or none, so the mount serves them for every file. The kept answer to the
- * kernel's first request names flock only once a program has used it: 0.4.0 compares that answer, and can continue
- * the mount until then. */
+ * FUSE forwards all flock(2) calls or none, so the mount serves them for every file. The saved reply to FUSE_INIT lists
+ * flock only once a program has used it: 0.4.0 compares that reply, and can continue the mount until then. */
 #ifndef CLOG_FS_LOCKS_LOCKS_H
 #define CLOG_FS_LOCKS_LOCKS_H
 
 #include "fs/private.h"
 #include "service/locks.h"
 
-/* Locks that are held or awaited in a mount; past a user's share (quota.h) -ENOLCK. */
+/* Limits on the locks that are held or awaited in a mount. A user who exceeds a fair share (quota.h) gets -ENOLCK. */
 #define LOCKS_KEYS_MAX SERVICE_LOCKS_MAX /* on the keys of compacted logs */
-#define LOCKS_LOCAL_MAX (64U << 10)      /* all others */
+#define LOCKS_LOCAL_MAX (64U << 10)      /* on other files, and other locks that cover only this mount */
 
-/* ---- For keys/. Whatever ends a lock may call answered() for other owners ---- */
+/* ---- For keys/. A call that ends a lock may run the answered() callbacks of other owners ---- */
 
 struct locks_request {
-	struct handle *owner; /* it has at most one lock of flock(2), and one creation. Kept until answered() returns */
+	struct handle *owner; /* the open file: one flock(2) and one O_EXCL lock at most. Outlives answered() */
 	uint32_t log;
 	struct service_bytes key; /* copied */
 	enum service_lock_mode mode;
-	bool waits; /* only for the request at hand, which must be a flock(2) */
-	bool local; /* it covers only this mount, as for a temporary file */
-	/* Answers the request. A conflict is -EWOULDBLOCK. req is NULL if the wait was aborted (core/wait.h), and the
-	 * lock is then not taken. */
+	bool waits; /* block on a conflict. Only if the request being served is a flock(2) */
+	bool local; /* the lock covers only this mount, as for a temporary file */
+	/* Must reply to the kernel's request. status is -EWOULDBLOCK on a conflict. req is NULL if the wait was aborted
+	 * (core/wait.h), and the lock is then not taken. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
 };
 
-/* Takes a lock, or converts the owner's as flock(2) does. answered() is called now or later. -EACCES if the
- * owner's opener may not lock keys; -ENOLCK if the owner has lost this very lock, or at a limit. */
+/* Takes a lock, or converts the owner's as flock(2) does. answered() is called now or later: with -EACCES if the file's
+ * opener may not lock keys, and with -ENOLCK at a limit or if the cluster has taken this very lock from the owner. */
 void locks_take(struct fs *fs, fuse_req_t req, const struct locks_request *request);
-/* End the owner's lock of flock(2), and its creation, if it has one. The end of a handle ends both. */
+/* Release the open file's flock(2) lock or its O_EXCL lock, if it has one. Destroying the handle releases both. */
 void locks_unlock(struct handle *owner);
 void locks_end_creation(struct handle *owner);
-/* The kernel has released the owner, which lives on until its commit is answered. Meanwhile a request that conflicts
- * only with such owners waits for them, even if it would not wait otherwise. */
+/* Notes that the file's last descriptor is closed, though its locks last until its commit is answered. Meanwhile even a
+ * non-blocking request waits for these locks, if no others conflict with it. */
 void locks_note_released(struct handle *owner);
-/* Whether the owner has a lock of flock(2), held or lost. */
+/* Whether the open file has got a flock(2) lock, even if the cluster has since taken it back. */
 bool locks_is_owner(const struct handle *owner);
-/* Whether it has such a lock, or waits for one. */
+/* Whether the open file has a flock(2) lock, or waits for one. */
 bool locks_is_user(const struct handle *owner);
-/* Gives the token that a change of the key has to carry, or 0 if this mount holds no lock of flock(2) on it in the
- * cluster. -ENOLCK: it has lost one. The lock is pinned until locks_unfence: if its owner ends it, it stays like that
- * of a released owner, and fences no further change. */
+/* Gives the fencing token for a change of the key, or 0 if this mount holds no cluster-wide flock(2) lock on it.
+ * -ENOLCK: the cluster has taken such a lock back. The lock is pinned until locks_unfence: if its owner unlocks, it
+ * still makes others wait, but gives its token to no further change. */
 int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t *token);
-/* The change has ended. Does nothing for the token 0. */
+/* Unpins the lock once the change that locks_fence gave this token to has ended. Does nothing for the token 0. */
 void locks_unfence(struct fs *fs, uint64_t token);
 
 /* ---- For operations.c and handle.c ---- */
 
-/* Serves flock(2) for a file that is no key; and ends its lock when the kernel releases it. */
+/* Serve flock(2) for a file outside keys/, and end its lock when the kernel releases the file. */
 void locks_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, int operation);
 void locks_release(struct fs *fs, uint64_t node, const struct fuse_file_info *file);
 /* Ends the locks of the handle that had this number. */
 void locks_end_handle(struct fs *fs, uint64_t number);
 
-/* ---- For the file locks ---- */
+/* ---- For a log's `locks` file ---- */
 
 /* Adds this mount's locks on the log's keys to the rows of SERVICE_FIND_LOCKS. With `from_leader` the command has the
  * leader's rows, and gets only those that the leader does not know. Lost locks and temporary files are left out. */
@@ -76,12 +75,11 @@ void locks_list(const struct fs *fs, struct service_command *command, bool from_
 
 /* ---- For mount/ ---- */
 
-/* Makes fs->locks. -ENOMEM. */
 int locks_create(struct fs *fs);
-/* Forgets all locks once nobody waits, before handle_destroy_all. A mount that is left keeps them in the cluster. */
+/* Frees all locks once nobody waits, before handle_destroy_all. In a hand-over they stay held in the cluster. */
 void locks_clear(struct fs *fs);
 void locks_destroy(struct fs *fs);
-/* Takes up the locks of the previous process; and, once the mount is certain to go on, resumes them in the cluster. */
+/* Load the previous process's locks; and claim them in the cluster again, once the mount is certain to continue. */
 int locks_load(struct fs *fs);
 void locks_resume(struct fs *fs);
 

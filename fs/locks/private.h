@@ -16,54 +16,54 @@ enum lock_state {
 
 enum lock_reach {
 	LOCK_LOCAL,   /* it covers only this mount */
-	LOCK_WANTED,  /* it is meant for the cluster, and the service does not have it */
-	LOCK_OFFERED, /* the service has it */
+	LOCK_WANTED,  /* it should cover the cluster, but is not registered with the service */
+	LOCK_OFFERED, /* it is registered with the service (service_lock) */
 };
 
 TAILQ_HEAD(lock_list, lock);
 
-/* What is locked: a key, or the node of another file. It exists while it has locks, or has changed. */
+/* The target of locks: a key, or the node of another file. It is freed once it has no locks and is not `changed`. */
 struct lock_name {
 	LIST_ENTRY(lock_name) link;
 	STAILQ_ENTRY(lock_name) change;
-	struct lock_list queue;    /* the QUEUED ones, in the order of arrival */
-	struct lock_list admitted; /* all others, of which no two conflict. A creation comes first */
-	bool changed;              /* it is in locks.changes */
-	uint64_t node;             /* 0: it is a key */
+	struct lock_list queue;    /* locks that wait for others in this mount, in the order of arrival */
+	struct lock_list admitted; /* all other locks; no two conflict. An O_EXCL lock comes first */
+	bool changed;              /* the name is in locks.changes, so its queue will be checked */
+	uint64_t node;             /* 0 for a key */
 	uint32_t log;
 	uint32_t key_size;
 	char key[];
 };
 
-/* A request that has no answer yet. */
+/* A request for a lock, until it is answered. */
 struct lock_call {
 	struct wait wait;
 	STAILQ_ENTRY(lock_call) link;
-	struct lock *lock;     /* NULL once it is decided */
-	struct handle *handle; /* NULL: not of a key */
+	struct lock *lock;     /* NULL once the request is granted or refused */
+	struct handle *handle; /* the open key; NULL for other files */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
 	bool waits;
-	fuse_req_t req; /* once it is decided */
+	fuse_req_t req; /* taken from `wait` when the request is granted or refused */
 	int status;
 };
 
 struct lock {
-	struct service_lock claim; /* has its mode, whatever its reach */
+	struct service_lock claim; /* the request to the cluster; holds the mode of a local lock, too */
 	struct fs *fs;
 	struct lock_name *name;
 	TAILQ_ENTRY(lock) in_name, in_all;
 	LIST_ENTRY(lock) in_owner, in_pinned;
-	uint64_t owner; /* of a key: the number of a handle. Otherwise the kernel's number for the open file */
+	uint64_t owner; /* for a key, its open file's handle number; otherwise the kernel's lock owner */
 	struct auth_principal user;
 	enum lock_state state;
 	enum lock_reach reach;
-	bool unlisted;          /* the file locks does not show it */
-	bool released;          /* it is about to end */
-	bool ended;             /* it has no owner any more, and stays only for its pins */
-	uint32_t pins;          /* changes under way that carry its token, and one for the next field */
-	uint64_t late;          /* the number of the late change that its end waits for */
-	struct wait delay;      /* for that change */
-	struct lock_call *call; /* exactly while it is QUEUED or ASKED */
+	bool unlisted;          /* the log's `locks` file does not show it */
+	bool released;          /* it is about to end, so even non-blocking requests wait for it */
+	bool ended;             /* it is unlocked, and stays only until `pins` is 0 */
+	uint32_t pins;          /* unfinished key changes that carry its token, plus one for `delay` */
+	uint64_t late;          /* the newest late commit (fs/late.h) that its end waits for, or 0 */
+	struct wait delay;      /* waits for the commits up to number `late` */
+	struct lock_call *call; /* its request; set exactly while the lock is QUEUED or ASKED */
 	struct keep_file *kept;
 	struct quota *pool;
 	struct quota_charge charge;
@@ -74,19 +74,18 @@ struct locks {
 	LIST_HEAD(, lock) owners[LOCKS_BUCKETS];
 	LIST_HEAD(, lock) pinned;
 	struct lock_list all;              /* in the order of arrival */
-	STAILQ_HEAD(, lock_name) changes;  /* names whose queues have to be looked at */
-	STAILQ_HEAD(, lock_call) answers;  /* calls that are decided */
-	struct quota local_pool, key_pool; /* of LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
+	STAILQ_HEAD(, lock_name) changes;  /* names whose queues must be checked again */
+	STAILQ_HEAD(, lock_call) answers;  /* requests that are granted or refused, and await their reply */
+	struct quota local_pool, key_pool; /* enforce LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
 	struct fs *fs;
-	struct timer review;               /* runs while there are locks in the cluster */
-	struct observe_limit lock_local;   /* of the event of that name */
+	struct timer review;             /* periodic check; runs while there are cluster-wide locks */
+	struct observe_limit lock_local; /* rate limit of the event lock_local */
 };
 
 /* ---- flock_table.c ---- */
 
-/* Describes a new lock. */
 struct lock_plan {
-	uint64_t node; /* 0: of a key */
+	uint64_t node; /* 0 for a key */
 	uint32_t log;
 	struct service_bytes key;
 	uint64_t owner;
@@ -98,52 +97,51 @@ struct lock_plan {
 };
 
 struct lock_name *flock_table_name(const struct fs *fs, uint64_t node, uint32_t log, struct service_bytes key);
-/* Gives the owner's next lock after one, or its first. */
+/* Iterates over the owner's locks, awaited ones included. `after` is NULL at first. */
 struct lock *flock_table_next(const struct fs *fs, uint64_t node, uint64_t owner, const struct lock *after);
-/* Gives the owner's creation, or its lock of flock(2), if that is held or lost. */
+/* Returns the owner's O_EXCL lock (`creation`) or flock(2) lock, or NULL. Ignores a lock that is still awaited. */
 struct lock *flock_table_owned(const struct fs *fs, uint64_t node, uint64_t owner, bool creation);
-/* Adds a QUEUED lock at the end of its name's queue. With `limited`, -ENOLCK past its user's share. -ENOMEM. */
+/* Adds a QUEUED lock at the end of its name's queue. -ENOMEM; with `limited`, -ENOLCK past the user's quota. */
 int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, struct lock **added);
-/* Moves a lock out of its name's queue, as its state ceases to be QUEUED. */
+/* Moves a lock from its name's queue to the `admitted` list, when it stops being QUEUED. */
 void flock_table_admit(struct lock *lock);
-/* Frees a lock, and leaves its name changed. */
+/* Frees a lock, and marks its name's queue to be checked again. */
 void flock_table_remove(struct lock *lock);
 void flock_table_note_change(struct fs *fs, struct lock_name *name);
-/* Frees the name if it has no more use. */
 void flock_table_tidy(struct lock_name *name);
 
-/* ---- flock_queue.c: nothing here answers a request but flock_queue_run ---- */
+/* ---- flock_queue.c: only flock_queue_run replies to requests ---- */
 
-/* A pinned lock outlasts its end. The last unpin may free it. */
+/* A pinned lock stays in place after its owner has unlocked it. The last unpin then frees it. */
 void flock_queue_pin(struct lock *lock);
 void flock_queue_unpin(struct lock *lock);
-/* Ends a lock, which stays while it is pinned or earlier late changes go on. If it has a call, that gets the status. */
+/* Ends a lock; its unanswered request, if any, gets `status`. The lock stays while it is pinned, or while commits that
+ * began after their close(2) are under way (fs/late.h). */
 void flock_queue_end(struct lock *lock, int status);
-/* The lock is held, and its call succeeds. */
+/* Makes the lock HELD, and queues the successful reply to its request. */
 void flock_queue_grant(struct lock *lock);
 void flock_queue_move(struct lock *lock, enum lock_state state);
 /* Asserts the invariants of a lock that is neither being added nor being freed. */
 void flock_queue_check(const struct lock *lock);
-/* Follows every change: lets those go on that can, and answers the decided calls. Any lock may be gone afterwards. */
+/* Call this after every change: advances the queues, and sends the queued replies. It may free any lock. */
 void flock_queue_run(struct fs *fs);
 
 /* ---- flock_claim.c: locks in the cluster ---- */
 
-/* Asks the cluster for a lock that is ASKED, or held and WANTED. May grant it, end it or lose it at once. */
+/* Asks the cluster for a WANTED lock, which is ASKED or HELD. The lock may be granted, freed or lost at once. */
 void flock_claim_ask(struct lock *lock);
-/* Takes it back from the service, if that has it. */
+/* Unregisters the lock from the service, if it is registered. With `stay` the next process can resume it. */
 void flock_claim_withdraw(struct lock *lock, bool stay);
-/* From now on checks all locks at intervals: asks for a held one that the cluster can now take, and ends one whose user
- * has lost the right. */
+/* Starts a periodic check that registers held locks with the cluster, and ends those whose user has lost the right. */
 void flock_claim_watch(struct fs *fs);
 /* Returns 0 if the user may lock the log's keys; or -EACCES, or -EIDRM. */
 int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t log);
 
 /* ---- flock_keep.c ---- */
 
-/* Gives a new lock its place in the keep. -ENFILE. */
+/* Adds a new lock to the state that the next process gets after a hand-over or crash. -ENFILE. */
 int flock_keep_add(struct lock *lock);
-/* After a change of its state, its reach or its grant. */
+/* Saves the lock for the next process again, after its state, reach or grant has changed. */
 void flock_keep_update(const struct lock *lock);
 void flock_keep_remove(const struct lock *lock);
 
