@@ -57,6 +57,12 @@ SLIPS = {
     "key_is_committed_from_its_last_sync": Slip(
         "fs/keys/close.c", "key_file_appends(file) ? file->content.size : 0", "file->content.size",
         "cmd/clogd", "is_consistent(file)", ("keys/mount_keys.py", "all_uses_and_the_events_of_failures")),
+    "closed_key_keeps_its_temporary_content": Slip(
+        "fs/keys/nodes.c", "nodes_empty(fs, &node->content, &node->charge);\n\t\tnodes_move", "nodes_move",
+        "cmd/clogd", "node->content.size == 0", ("keys/mount_keys.py", "all_uses_and_the_events_of_failures")),
+    "lock_is_unknown_to_be_in_the_cluster": Slip(
+        "fs/locks/flock_claim.c", "lock->reach = LOCK_OFFERED;", "(void)0;",
+        "cmd/clogd", "lock->reach == LOCK_OFFERED", ("locks/mount_locks.py", "a_creation_and_a_flock")),
     "spoiled_list_is_applied": Slip(
         "fs/files/draft.c", "kept->dirty && !draft->spoiled ? GUESS_ENDS", "kept->dirty ? GUESS_ENDS",
         "cmd/clogd", "!draft->spoiled && !draft->lost", ("mount/callers.py", "a_killed_writer_leaves_the_old_list")),
