@@ -87,11 +87,11 @@ static uint64_t count_new(const struct copy *copy)
 {
 	uint64_t records = 0;
 	for (size_t i = 0; i < SERVICE_LOG_SLOTS; i++) {
-		const struct service_log *const log = &copy->sources[i].log, *const kept =
-										     &copy->fetch.backup.state.logs[i];
-		if (log->name[0] != '\0' && log->next_offset > kept->next_offset)
-			records += log->next_offset - MAX(kept->next_offset, log->first_offset);
-		if (backup_kept_is_behind(&copy->sources[i], kept))
+		const struct service_log *const log = &copy->sources[i].log;
+		const struct service_log *const dest = &copy->fetch.backup.state.logs[i];
+		if (log->name[0] != '\0' && log->next_offset > dest->next_offset)
+			records += log->next_offset - MAX(dest->next_offset, log->first_offset);
+		if (backup_kept_is_behind(&copy->sources[i], dest))
 			records += log->kept_count;
 	}
 	return records;

@@ -98,7 +98,7 @@ static bool take_value(const char *option, const char *name, const char **value)
 }
 
 /* Records a mount option that needs special handling instead of becoming a flag. Returns false for any other. */
-static bool keep(struct translation *to, const char *option)
+static bool take_special(struct translation *to, const char *option)
 {
 	const bool limits_reads = strcmp(option, MAX_READ) == 0;
 	to->limits_reads = to->limits_reads || limits_reads;
@@ -152,7 +152,7 @@ int fstab_translate(int *argc, char ***argv, struct clog_error *err)
 				err, -EINVAL,
 				"%s: remounting is not supported; unmount it, then mount it with the new options",
 				to.folder);
-		if (is_ignored(option) || keep(&to, option))
+		if (is_ignored(option) || take_special(&to, option))
 			continue;
 		words[count++] = flags + used;
 		used += write_flag(flags + used, flags_size - used, option);

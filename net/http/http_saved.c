@@ -115,7 +115,7 @@ static bool take_number(const json_t *value, uint64_t *number)
 	return true;
 }
 
-static int settle_key(json_t *object, const char *key, json_t *value, struct clog_error *err)
+static int normalize_key(json_t *object, const char *key, json_t *value, struct clog_error *err)
 {
 	char small[KEY_SIZE];
 	uint64_t number;
@@ -130,27 +130,27 @@ static int settle_key(json_t *object, const char *key, json_t *value, struct clo
 	const bool counts = is_number(small) && take_number(value, &number);
 	if (!other && !counts)
 		return 0;
-	json_t *const settled = counts ? json_integer((json_int_t)number) : json_incref(value);
+	json_t *const normal = counts ? json_integer((json_int_t)number) : json_incref(value);
 	if (other)
 		json_object_del(object, key);
-	return json_object_set_new(object, small, settled) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
+	return json_object_set_new(object, small, normal) == 0 ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 
 /* Recursively lower-cases keys and converts loosely written integers. The nesting depth has been limited already. */
-static int settle(json_t *json, struct clog_error *err)
+static int normalize(json_t *json, struct clog_error *err)
 {
 	const char *key;
 	json_t *value;
 	void *next;
 	size_t i;
 	int rc = 0;
-	json_array_foreach(json, i, value) if (rc == 0 && !json_is_string(value)) rc = settle(value, err);
+	json_array_foreach(json, i, value) if (rc == 0 && !json_is_string(value)) rc = normalize(value, err);
 	json_object_foreach_safe(json, next, key, value)
 	{
 		if (rc == 0 && !json_is_string(value))
-			rc = settle(value, err);
+			rc = normalize(value, err);
 		if (rc == 0)
-			rc = settle_key(json, key, value, err);
+			rc = normalize_key(json, key, value, err);
 	}
 	return rc;
 }
@@ -166,7 +166,7 @@ int http_saved_parse(const char *text, size_t size, size_t flags, json_t **json,
 		return clog_error_set(err, -EINVAL, "invalid JSON at byte %d%s%s: %.200s", error.position,
 		                      cause != NULL ? ": " : "", cause != NULL ? cause : "", error.text);
 	}
-	const int rc = settle(*json, err);
+	const int rc = normalize(*json, err);
 	if (rc != 0) {
 		json_decref(*json);
 		*json = NULL;

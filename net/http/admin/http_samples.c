@@ -98,8 +98,8 @@ void http_samples_take(struct http_samples *samples, struct service *service, co
 
 const struct http_sample *http_samples_at(const struct http_samples *samples, size_t index)
 {
-	const uint64_t kept = MIN(samples->taken, HTTP_SAMPLES_MAX);
-	return index < kept ? &samples->ring[(samples->taken - kept + index) % HTTP_SAMPLES_MAX] : NULL;
+	const uint64_t count = MIN(samples->taken, HTTP_SAMPLES_MAX);
+	return index < count ? &samples->ring[(samples->taken - count + index) % HTTP_SAMPLES_MAX] : NULL;
 }
 
 static int compare_slots(const void *left, const void *right)

@@ -45,7 +45,7 @@ static bool lists(const struct http_request *request)
 	return !http_route_has(request->target.route, "{key}");
 }
 
-static char *keep(struct service_bytes *bytes, char *room)
+static char *copy_to(struct service_bytes *bytes, char *room)
 {
 	if (bytes->data != NULL)
 		bytes->data = memcpy(room, bytes->data, bytes->size);
@@ -94,7 +94,7 @@ int http_keys_take(struct http_request *request, const struct http_lines *lines,
 	request->keys = calloc(1, sizeof *request->keys + target->key.size + target->prefix.size + target->to.size);
 	if (request->keys == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
-	keep(&target->to, keep(&target->prefix, keep(&target->key, request->keys->bytes)));
+	copy_to(&target->to, copy_to(&target->prefix, copy_to(&target->key, request->keys->bytes)));
 	return request->method == HTTP_PUT ? take_attributes(request, lines, err) : 0;
 }
 
