@@ -14,6 +14,8 @@ void http_history_look(struct http *http);
 struct http_admin *http_admin_create(struct http_request *request, enum service_command_kind kind);
 /* Checks the rights for the request's command and runs it. Takes over `text`, the default JSON answer on success. */
 void http_admin_start(struct http_request *request, char *text);
+/* Runs the request's read-only command, without an audit event. Answers with an error if it cannot start. */
+void http_admin_ask(struct http_request *request, service_command_cb answered);
 void http_admin_destroy(struct http_admin *admin);
 /* Fills in up to `capacity` cluster settings whose keys start with `key`, and returns their count. If this member does
  * not have the settings yet, sends an error and returns -EAGAIN. */

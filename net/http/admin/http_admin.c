@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <jansson.h>
 #include <openssl/crypto.h>
 
 #define SECOND_NS 1000000000u
@@ -133,12 +132,30 @@ static void tell_level(struct http_request *request, uint64_t level)
 	http_answer_text(request, 200, "application/json", level != 0 ? http_digits(level, digits) : "null");
 }
 
+/* Answers with the text that http_admin_start was given. */
+static void tell_text(struct http_request *request)
+{
+	const char *const text = request->admin->answer;
+	const enum service_command_kind kind = request->admin->command.kind;
+	const bool creates = (request->method == HTTP_POST && kind != SERVICE_SKIP) || kind == SERVICE_CREATE_READER;
+	const int code = creates ? 201 : 200;
+
+	if (text == NULL) {
+		http_answer_break(request);
+	} else if (strncmp(text, "{}", 2) != 0) {
+		http_answer_text(request, code, "application/json", text);
+	} else {
+		struct json_out json = begin_answer(request); /* an empty object may get a note */
+		tell(request, code, &json, text + 2);
+	}
+}
+
 static void answer(struct http_request *request, int status)
 {
-	char *text = request->admin->answer;
+	const struct service_command *const command = &request->admin->command;
+
 	if (status == -ENOSPC) {
-		http_answer_advice(request, 507, NULL, status,
-		                   service_full_sentence(request->http->service, &request->admin->command),
+		http_answer_advice(request, 507, NULL, status, service_full_sentence(request->http->service, command),
 		                   "free up space, then try again");
 		return;
 	}
@@ -146,42 +163,21 @@ static void answer(struct http_request *request, int status)
 		refuse(request, status);
 		return;
 	}
-	const char *const warning = service_change_warning(request->http->service, &request->admin->command);
+	const char *const warning = service_change_warning(request->http->service, command);
 	if (warning != NULL && request->warning == NULL)
 		request->warning = strdup(warning);
-	if (request->admin->command.kind == SERVICE_CREATE_LOG) {
-		http_logs_created(request, request->admin->command.id);
-		return;
-	}
-	if (request->admin->command.kind == SERVICE_TRIM) {
+	if (command->kind == SERVICE_CREATE_LOG)
+		http_logs_created(request, command->id);
+	else if (command->kind == SERVICE_TRIM)
 		tell_trimmed(request);
-		return;
-	}
-	if (request->admin->command.kind == SERVICE_WAKE) {
-		tell_woken(request, request->admin->command.woken_count);
-		return;
-	}
-	if (request->admin->command.kind == SERVICE_RAISE) {
-		tell_level(request, request->admin->command.cluster_level);
-		return;
-	}
-	if (request->admin->command.kind == SERVICE_RETAIN || request->admin->command.kind == SERVICE_DELIVERY) {
-		tell_settings(request, &request->admin->command);
-		return;
-	}
-	if (text == NULL) {
-		http_answer_break(request);
-		return;
-	}
-	const enum service_command_kind kind = request->admin->command.kind;
-	const bool creates = (request->method == HTTP_POST && kind != SERVICE_SKIP) || kind == SERVICE_CREATE_READER;
-	const int code = creates ? 201 : 200;
-	if (strncmp(text, "{}", 2) != 0) {
-		http_answer_text(request, code, "application/json", text);
-		return;
-	}
-	struct json_out json = begin_answer(request); /* an empty object may get a note */
-	tell(request, code, &json, text + 2);
+	else if (command->kind == SERVICE_WAKE)
+		tell_woken(request, command->woken_count);
+	else if (command->kind == SERVICE_RAISE)
+		tell_level(request, command->cluster_level);
+	else if (command->kind == SERVICE_RETAIN || command->kind == SERVICE_DELIVERY)
+		tell_settings(request, command);
+	else
+		tell_text(request);
 }
 
 static void done(struct service_command *command, void *arg)
@@ -206,11 +202,12 @@ void http_admin_start(struct http_request *request, char *text)
 	refuse(request, rc);
 }
 
-static void start(struct http_request *request, json_t *json)
+void http_admin_ask(struct http_request *request, service_command_cb answered)
 {
-	char *text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
-	json_decref(json);
-	http_admin_start(request, text);
+	const int rc = service_command(request->http->service, &request->admin->command, answered, request);
+	request->pending = rc == SERVICE_PENDING;
+	if (rc < 0)
+		http_answer_error(request, rc, NULL);
 }
 
 /* ---- Settings ---- */
@@ -287,7 +284,7 @@ void http_admin_acl(struct http_request *request)
 	admin->command.set.force = request->target.force;
 	admin->command.set.value = put ? request->body : NULL;
 	admin->command.set.size = put ? request->body_size : 0;
-	start(request, json_object());
+	http_admin_start(request, strdup("{}"));
 }
 
 /* ---- The log's bounds ---- */

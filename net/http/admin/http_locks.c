@@ -31,8 +31,5 @@ void http_locks_list(struct http_request *request)
 	if (admin == NULL)
 		return;
 	admin->command.locks = service_shared_rows()->locks;
-	const int rc = service_command(request->http->service, &admin->command, on_found, request);
-	request->pending = rc == SERVICE_PENDING;
-	if (rc < 0)
-		http_answer_error(request, rc, NULL);
+	http_admin_ask(request, on_found);
 }

@@ -175,8 +175,6 @@ static int create(struct http_request *request, uint32_t reader)
 	supersede(http, token);
 	*consumer = (struct http_consumer){.http = http,
 	                                   .request = request,
-	                                   .next = http->consumers,
-	                                   .place = &http->consumers,
 	                                   .hold = {.reader = reader, .token = token},
 	                                   .since_ms = uv_now(http->loop),
 	                                   .stay = known};
@@ -187,9 +185,8 @@ static int create(struct http_request *request, uint32_t reader)
 		free(consumer);
 		return rc;
 	}
-	if (consumer->next != NULL)
-		consumer->next->place = &consumer->next;
-	http->consumers = request->consumer = consumer;
+	CHAIN_JOIN(http->consumers, consumer, next, place);
+	request->consumer = consumer;
 	service_watch_log(http->service, &consumer->watch, request->log, advance, consumer);
 	return 0;
 }

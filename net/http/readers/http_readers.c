@@ -25,15 +25,6 @@ static struct service_command *prepare(struct http_request *request, enum servic
 	return &admin->command;
 }
 
-/* Runs the request's read-only command, or answers with an error if it cannot start. */
-static void ask(struct http_request *request, service_command_cb done)
-{
-	const int rc = service_command(request->http->service, &request->admin->command, done, request);
-	request->pending = rc == SERVICE_PENDING;
-	if (rc < 0)
-		http_answer_error(request, rc, NULL);
-}
-
 /* ---- Describing ---- */
 
 static void print_reader(struct json_out *json, struct http_request *request, const struct service_reader *reader)
@@ -120,7 +111,7 @@ static void holders_found(struct service_command *command, void *arg)
 void http_readers_holders(struct http_request *request)
 {
 	prepare(request, SERVICE_FIND_HOLDERS)->holders = service_shared_rows()->holders;
-	ask(request, holders_found);
+	http_admin_ask(request, holders_found);
 }
 
 static void jobs_found(struct service_command *command, void *arg)
@@ -146,7 +137,7 @@ static void find_jobs(struct http_request *request, enum service_command_kind ki
 	struct service_command *command = prepare(request, kind);
 	command->failing = service_shared_rows()->failing;
 	command->failing_from = request->target.from;
-	ask(request, jobs_found);
+	http_admin_ask(request, jobs_found);
 }
 
 void http_readers_failing(struct http_request *request)
@@ -290,5 +281,5 @@ void http_readers_find(struct http_request *request)
 	if (admin == NULL)
 		return;
 	admin->command.survey = request->target.route->view == HTTP_VIEW_ACTIVITY;
-	ask(request, refreshed);
+	http_admin_ask(request, refreshed);
 }
