@@ -25,6 +25,7 @@
 /* What is said after "clog token". */
 struct words {
 	const char *command, *name, *grant, *out;
+	char key[SERVICE_KEY_SIZE]; /* the cluster setting that stores the token `name` */
 	uint64_t ttl_s; /* 0: for ever */
 	bool json;
 };
@@ -63,6 +64,8 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	const int count = argc - optind;
 	words->command = count > 0 ? argv[optind] : "";
 	words->name = count > 1 ? argv[optind + 1] : NULL;
+	if (words->name != NULL)
+		snprintf(words->key, sizeof words->key, AUTH_TOKEN_KEY "%s", words->name);
 	const bool lists = strcmp(words->command, "list") == 0;
 	const bool creates = strcmp(words->command, "create") == 0;
 	if (!(lists && count == 1) && !(creates && count == 2) &&
@@ -76,11 +79,6 @@ static int take_words(struct words *words, int argc, char *argv[], struct clog_e
 	if (!creates && (words->grant != NULL || words->out != NULL || words->ttl_s != 0))
 		return clog_refuse(err, "--grant, --ttl and --out work only with 'clog token create'");
 	return CLOG_OK;
-}
-
-static void set_key(char key[SERVICE_KEY_SIZE], const char *name)
-{
-	snprintf(key, SERVICE_KEY_SIZE, "%s%s", AUTH_TOKEN_KEY, name);
 }
 
 static int check_name(const char *name, struct clog_error *err)
@@ -120,9 +118,7 @@ static int write_out(const char *path, int file, const char *text, struct clog_e
 static int refuse_taken(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
 {
 	const struct words *const words = arg;
-	char key[SERVICE_KEY_SIZE];
-	set_key(key, words->name);
-	if (settings_find(settings, count, key) == NULL)
+	if (settings_find(settings, count, words->key) == NULL)
 		return CLOG_OK;
 	clog_error_set(err, -EEXIST, "the token '%s' already exists; to replace it, first run 'clog token revoke %s'",
 	               words->name, words->name);
@@ -132,17 +128,15 @@ static int refuse_taken(void *arg, const struct service_setting *settings, size_
 static int register_token(const struct target *target, struct words *words, const char *value, struct clog_error *err)
 {
 	struct remote remote;
-	char key[SERVICE_KEY_SIZE];
 	int status = remote_open(&remote, target, 1, err);
 	if (status != CLOG_OK)
 		return status;
-	set_key(key, words->name);
 	status = settings_read(&remote, refuse_taken, words, err);
 	if (status == CLOG_OK)
-		status = settings_write(&remote, key, value, strlen(value), err);
+		status = settings_write(&remote, words->key, value, strlen(value), err);
 	/* An older server only says that the token is malformed. */
 	if (status != CLOG_OK && err->code == -EINVAL &&
-	    auth_setting_level(&(struct auth_setting){key, value, strlen(value)}) > 0)
+	    auth_setting_level(&(struct auth_setting){words->key, value, strlen(value)}) > 0)
 		clog_error_set(err, -EPROTONOSUPPORT,
 		               "the server is too old to support the 'read' right; upgrade clogd");
 	remote_close(&remote);
@@ -160,14 +154,12 @@ static int make(struct words *words, char text[AUTH_TOKEN_SIZE], char value[AUTH
 	return status == 0 ? CLOG_OK : status == -EINVAL ? CLOG_USAGE : CLOG_FAILED;
 }
 
-static bool take_back(const struct target *target, const char *name)
+static bool take_back(const struct target *target, const char *key)
 {
 	struct clog_error ignored = {0};
 	struct remote remote;
-	char key[SERVICE_KEY_SIZE];
 	if (remote_open(&remote, target, 1, &ignored) != CLOG_OK)
 		return false;
-	set_key(key, name);
 	const int status = settings_write(&remote, key, NULL, 0, &ignored);
 	remote_close(&remote);
 	return status == CLOG_OK;
@@ -194,7 +186,7 @@ static int create(const struct target *target, struct words *words, struct clog_
 		report_change("created the token '%s' and wrote it to %s", words->name, words->out);
 	if (file >= 0 || (output_print(NULL, "%s\n", text) == CLOG_OK && output_flush(NULL) == CLOG_OK))
 		return CLOG_OK;
-	if (take_back(target, words->name))
+	if (take_back(target, words->key))
 		clog_error_set(err, -EIO, "cannot write the token to stdout, so it was revoked");
 	else
 		clog_error_set(err, -EIO,
@@ -263,9 +255,7 @@ static int print_tokens(void *arg, const struct service_setting *settings, size_
 static int refuse_missing(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)
 {
 	const struct words *const words = arg;
-	char key[SERVICE_KEY_SIZE];
-	set_key(key, words->name);
-	if (settings_find(settings, count, key) != NULL)
+	if (settings_find(settings, count, words->key) != NULL)
 		return CLOG_OK;
 	clog_error_set(err, -ENOENT, "no such token '%s'", words->name);
 	return CLOG_FAILED;
@@ -280,11 +270,9 @@ static int list_or_revoke(const struct target *target, struct words *words, stru
 	if (words->name == NULL) {
 		status = settings_read(&remote, print_tokens, words, err);
 	} else {
-		char key[SERVICE_KEY_SIZE];
-		set_key(key, words->name);
 		status = settings_read(&remote, refuse_missing, words, err);
 		if (status == CLOG_OK)
-			status = settings_write(&remote, key, NULL, 0, err);
+			status = settings_write(&remote, words->key, NULL, 0, err);
 		if (status == CLOG_OK)
 			report_change("revoked the token '%s'", words->name);
 	}
