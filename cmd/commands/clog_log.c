@@ -1,6 +1,5 @@
 /* Lists, creates and removes logs, trims one, and sets its retention; and the same for whole topics. */
 #include "base/error/error.h"
-#include "client/client.h"
 #include "cmd/commands/compaction.h"
 #include "cmd/commands/log_list.h"
 #include "cmd/commands/topic_text.h"
@@ -16,7 +15,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>

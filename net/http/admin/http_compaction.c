@@ -2,7 +2,6 @@
  * tick, as that command requires, and watches the log in order to answer as soon as compaction has finished. */
 #include "net/http/admin/admin.h"
 
-#include "net/http/protocol/http_status.h"
 #include "net/http/protocol/protocol.h"
 
 #include <errno.h>

@@ -6,7 +6,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
-#include <string.h>
 
 #define ZLIB_CONST
 #include <zlib.h>

@@ -14,7 +14,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define TAKE_MARK (UINT64_C(1) << 63) /* ORed with the attempt in a receipt's grant, to mark a job's receipt */
 
