@@ -11,14 +11,16 @@ static void aborted(struct wait *wait)
 {
 	struct fs *const fs = wait->fs;
 	struct lock *const lock = CONTAINER_OF(wait, struct lock_call, wait)->lock;
+	const bool is_handed_over = fs->closing && fs->leaving;
 	/* In a hand-over an unlock may not reach the leader any more, so leave it to the next process. */
-	if (fs->closing && fs->leaving) {
+	if (is_handed_over) {
 		flock_keep_update(lock);
 		flock_claim_withdraw(lock, true);
 		lock->kept = NULL;
 	}
 	flock_queue_end(lock, -EINTR);
-	flock_queue_run(fs);
+	if (!is_handed_over) /* else locks_clear runs the queues, once for all waiters */
+		flock_queue_run(fs);
 }
 
 /* A timeout is not EINTR: the kernel takes that for a signal, and would give the program an errno of its own. */
