@@ -274,6 +274,18 @@ class Waiting(JobsTest):
             self.assertEqual((worker.wait(20), worker.stdout.read(3), self.place()), (0, b"a\n2", turn + 1), shell)
         self.assert_told(self.member, "event=handler_left_child", by_setting(len(handlers), unseen=0))
 
+    def test_nor_does_it_if_the_worker_moves_on_after_a_hand_over(self):
+        self.append(b"a\n")
+        worker = self.script(["bash"], f"""exec 2> /dev/null
+            {{ read x; sh -c "{LINGER}; kill -9 \\$\\$"; }} <> {TAKE}; echo $x; kill -STOP $$""")
+        self.assertEqual(worker.stdout.readline(), b"a\n")
+        self.member.hand_over()
+        self.assertEqual(self.failing(), {})
+        worker.kill()
+        if UNSEEN:
+            worker.stdin.close()  # its child keeps the job until then
+        self.assertEqual(list(until(self.failing)), [0])
+
     def test_nor_does_the_child_of_a_handler_that_python_starts(self):
         self.append(b"a", b"b")
         held, hold = os.pipe()
