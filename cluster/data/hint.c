@@ -19,7 +19,18 @@ struct hint {
 	char path[PATH_MAX], new_path[PATH_MAX];
 };
 
-static void write_file(uv_work_t *work)
+static void overwrite_file(uv_work_t *work)
+{
+	const struct hint *const hint = work->data;
+	struct log_disk *const disk = hint->options.disk;
+	const int handle = disk->open(disk, hint->path, O_RDWR | O_CREAT);
+	if (handle < 0)
+		return;
+	disk->write(disk, handle, hint->bytes, hint->size, 0);
+	disk->close(disk, handle);
+}
+
+static void replace_file(uv_work_t *work)
 {
 	const struct hint *const hint = work->data;
 	struct log_disk *const disk = hint->options.disk;
@@ -50,8 +61,9 @@ static void on_look(uv_timer_t *timer)
 	if (hint->bytes != NULL)
 		return;
 	hint->bytes = hint->options.save(hint->options.arg, &hint->size);
-	if (hint->bytes != NULL)
-		uv_queue_work(timer->loop, &hint->work, write_file, on_written); /* cannot fail with these arguments */
+	if (hint->bytes != NULL) /* uv_queue_work cannot fail with these arguments */
+		uv_queue_work(timer->loop, &hint->work, hint->options.in_place ? overwrite_file : replace_file,
+		              on_written);
 }
 
 static void load(const struct hint *hint)
@@ -80,7 +92,8 @@ int hint_create(struct hint **hint, struct uv_loop_s *loop, const struct hint_op
 	snprintf(made->path, PATH_MAX, "%s/%s", options->data, options->name);
 	made->options = *options;
 	made->timer.data = made->work.data = made;
-	load(made);
+	if (options->load != NULL)
+		load(made);
 	uv_timer_init(loop, &made->timer);
 	uv_timer_start(&made->timer, on_look, options->look_ms, options->look_ms);
 	*hint = made;

@@ -1,8 +1,9 @@
-/* hint: a file in the data folder that only saves work, like a cache. libuv's pool replaces it periodically, and
- * nothing depends on that succeeding. Its reader must validate the contents. */
+/* hint: a file in the data folder that the member can do without, like a cache. libuv's pool writes it periodically,
+ * and nothing depends on that succeeding. Its reader must validate the contents. */
 #ifndef CLOG_CLUSTER_DATA_HINT_H
 #define CLOG_CLUSTER_DATA_HINT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -15,7 +16,8 @@ struct hint_options {
 	const char *data, *name; /* the data folder and the file's name; copied */
 	size_t size_max;         /* a larger file is not read */
 	uint32_t look_ms;
-	/* Receives the file's contents, borrowed for the call. The size is 0 if the file cannot be read. */
+	bool in_place; /* overwrite the file without a sync, instead of replacing it; its size must not change */
+	/* Receives the file's contents, borrowed for the call. The size is 0 if the file cannot be read. May be NULL. */
 	void (*load)(void *arg, const void *data, size_t size);
 	/* Returns new contents from malloc, which the hint frees, or NULL if the file is up to date. */
 	void *(*save)(void *arg, size_t *size);
