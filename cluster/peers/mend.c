@@ -96,7 +96,7 @@ static void abandon(struct cluster *cluster, uint64_t entry)
 
 static void forget(struct mend *mend)
 {
-	free(mend->data);
+	buffer_finish(&mend->frames);
 	*mend = (struct mend){.turn = mend->turn,
 	                      .suspect = mend->suspect,
 	                      .tries = mend->tries,
@@ -247,28 +247,10 @@ static void give(struct cluster *cluster, const struct message *message)
 
 /* ---- The one that asked ---- */
 
-static int keep(struct mend *mend, const struct message *message)
-{
-	size_t size = mend->size + message->size;
-	if (size > MEND_SIZE_MAX)
-		return -EMSGSIZE;
-	if (size > mend->capacity) {
-		size_t capacity = 2 * size < MEND_SIZE_MAX ? 2 * size : MEND_SIZE_MAX;
-		unsigned char *data = realloc(mend->data, capacity);
-		if (data == NULL)
-			return -ENOMEM;
-		mend->data = data;
-		mend->capacity = capacity;
-	}
-	memcpy(mend->data + mend->size, message->data, message->size);
-	mend->size = size;
-	return 0;
-}
-
 static void start_repair(struct cluster *cluster)
 {
 	struct mend *mend = &cluster->peers.mend;
-	if (mend->size == 0 || mend->next_entry <= mend->last_entry || mend->out)
+	if (mend->frames.size == 0 || mend->next_entry <= mend->last_entry || mend->out)
 		return;
 	const struct log_damage *damage;
 	struct log_job *job = NULL;
@@ -277,8 +259,8 @@ static void start_repair(struct cluster *cluster)
 	int rc = -EINVAL;
 	for (size_t i = 0; i < count; i++)
 		if (damage[i].first_entry == mend->first_entry && damage[i].last_entry >= mend->last_entry)
-			rc = log_mend_front_begin(cluster->log, &damage[i], mend->last_entry, mend->data, mend->size,
-			                          &job, &err);
+			rc = log_mend_front_begin(cluster->log, &damage[i], mend->last_entry, mend->frames.data,
+			                          mend->frames.size, &job, &err);
 	if (rc != 0)
 		observe_event(OBSERVE_WARNING, "mend_refused", OBSERVE_TEXT("error", err.text));
 	if (rc != 0 || job == NULL) {
@@ -314,7 +296,9 @@ static void take(struct cluster *cluster, const struct message *message)
 	if (mend->next_entry == 0 || mend->out || message->fetch.first_entry != mend->next_entry ||
 	    message->fetch.count == 0 || message->fetch.count > mend->last_entry - mend->next_entry + 1)
 		return;
-	int rc = keep(mend, message);
+	const int rc = mend->frames.size + message->size > MEND_SIZE_MAX
+	                       ? -EMSGSIZE
+	                       : buffer_add(&mend->frames, message->data, message->size);
 	if (rc != 0) {
 		observe_event(OBSERVE_WARNING, "mend_refused",
 		              OBSERVE_TEXT("error", rc == -ENOMEM ? "out of memory"

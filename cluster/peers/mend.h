@@ -23,8 +23,7 @@ struct mend_base {
 struct mend {
 	uint64_t first_entry, last_entry; /* that are being fetched; 0: none are */
 	uint64_t next_entry;              /* that comes next */
-	unsigned char *data;
-	size_t size, capacity;
+	struct buffer frames;
 	uint64_t asked_ms;
 	size_t turn;      /* whose turn it is to be asked */
 	uint64_t suspect; /* an entry that could not be read: its segment is to be looked through; 0: none */

@@ -14,16 +14,10 @@
 struct outgoing {
 	struct outgoing *next;
 	struct message message;
-	unsigned char *data; /* its own copy, or NULL */
+	unsigned char data[]; /* a copy of the message's data */
 };
 
 /* ---- Peers ---- */
-
-static void free_outgoing(struct outgoing *outgoing)
-{
-	free(outgoing->data);
-	free(outgoing);
-}
 
 static void take_first(struct peer *peer)
 {
@@ -35,7 +29,7 @@ static void take_first(struct peer *peer)
 	peer->outgoing_size -= outgoing->message.size;
 	if (outgoing->message.type == MESSAGE_INSTALL)
 		peer->flow.waits = false;
-	free_outgoing(outgoing);
+	free(outgoing);
 }
 
 static void clear(struct peer *peer)
@@ -66,7 +60,7 @@ static bool make_room(struct cluster *cluster)
 	if (least == PEERS_MAX)
 		return false;
 	clear(&cluster->peers.all[least]);
-	free(cluster->peers.all[least].bytes);
+	buffer_finish(&cluster->peers.all[least].frames);
 	cluster->peers.all[least] = cluster->peers.all[--cluster->peers.count];
 	place(&cluster->peers.all[least]);
 	return true;
@@ -139,7 +133,7 @@ void peers_finish(struct cluster *cluster)
 {
 	for (size_t i = 0; i < cluster->peers.count; i++) {
 		clear(&cluster->peers.all[i]);
-		free(cluster->peers.all[i].bytes);
+		buffer_finish(&cluster->peers.all[i].frames);
 	}
 	cluster->peers.count = 0;
 	mend_finish(cluster);
@@ -300,7 +294,6 @@ static bool send_first(struct cluster *cluster, struct peer *peer)
 		return send_frames(cluster, peer);
 	if (message->type == MESSAGE_INSTALL)
 		return send_base(cluster, peer);
-	message->data = peer->first->data;
 	peer_send_now(cluster, peer->id, peer_address(cluster, peer->id), message);
 	take_first(peer);
 	return true;
@@ -339,18 +332,11 @@ void peer_send(struct cluster *cluster, uint64_t id, const struct message *messa
 	if (peer == NULL || peer->outgoing_count >= OUTGOING_MAX ||
 	    peer->outgoing_size + message->size > OUTGOING_SIZE_MAX)
 		return;
-	struct outgoing *outgoing = calloc(1, sizeof *outgoing);
+	struct outgoing *outgoing = malloc(sizeof *outgoing + message->size);
 	if (outgoing == NULL)
 		return;
-	outgoing->message = *message;
-	if (message->size > 0) {
-		outgoing->data = malloc(message->size);
-		if (outgoing->data == NULL) {
-			free(outgoing);
-			return;
-		}
-		memcpy(outgoing->data, message->data, message->size);
-	}
+	*outgoing = (struct outgoing){.message = *message};
+	outgoing->message.data = message->size > 0 ? memcpy(outgoing->data, message->data, message->size) : NULL;
 	/* What comes after a base must not overtake it. */
 	if (message->type == MESSAGE_INSTALL)
 		flow_wait(peer);

@@ -94,8 +94,7 @@ struct peer {
 	struct outgoing *first, **last; /* what waits to be sent, in order */
 	size_t outgoing_count, outgoing_size;
 	struct log_read *load;  /* the read that the first of these waits for */
-	unsigned char *bytes;   /* for frames that go together */
-	size_t bytes_size;
+	struct buffer frames;   /* for frames that go together */
 	struct flow flow;
 	struct message_result answers[PEER_ANSWERS_MAX]; /* a ring: the last ones to its commands */
 	unsigned answer_count;

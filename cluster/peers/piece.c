@@ -6,20 +6,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
-
-static bool reserve_bytes(struct peer *peer, size_t size)
-{
-	if (size <= peer->bytes_size)
-		return true;
-	size += size / 2; /* it grows frame by frame, and each time may be copied */
-	unsigned char *bytes = realloc(peer->bytes, size);
-	if (bytes == NULL)
-		return false;
-	peer->bytes = bytes;
-	peer->bytes_size = size;
-	return true;
-}
 
 /* Frames that are in memory, from the entry on. A single one is not copied. */
 static void gather_pending(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count,
@@ -36,13 +22,14 @@ static void gather_pending(struct cluster *cluster, struct peer *peer, uint64_t 
 		if (piece->count == 0) {
 			piece->data = bytes;
 		} else {
-			bool gathered = piece->data == peer->bytes;
-			if (!reserve_bytes(peer, piece->size + size))
+			if (piece->count == 1) {
+				peer->frames.size = 0;
+				if (buffer_add(&peer->frames, piece->data, piece->size) != 0)
+					return;
+			}
+			if (buffer_add(&peer->frames, bytes, size) != 0)
 				return;
-			if (!gathered)
-				memcpy(peer->bytes, piece->data, piece->size);
-			piece->data = peer->bytes;
-			memcpy(peer->bytes + piece->size, bytes, size);
+			piece->data = peer->frames.data;
 		}
 		piece->size += size;
 		piece->count++;
@@ -63,17 +50,6 @@ static void take_frames(const struct log_read *read, uint32_t count, struct piec
 		piece->count++;
 		piece->term = header.term;
 	}
-}
-
-static struct log_read *load_create(uint64_t entry, uint32_t size)
-{
-	struct log_read *load = calloc(1, sizeof *load);
-	if (load == NULL)
-		return NULL;
-	load->kind = LOG_READ_FRAMES;
-	load->entry = entry;
-	load->size = size;
-	return load;
 }
 
 int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, struct piece *piece)
@@ -102,8 +78,11 @@ int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint3
 	gather_pending(cluster, peer, entry, count, piece);
 	if (piece->count > 0)
 		return 0;
-	struct log_read *load = load_create(entry, size);
-	int rc = load == NULL ? -ENOMEM : log_read_begin(cluster->log, load);
+	struct log_read *load = malloc(sizeof *load);
+	if (load == NULL)
+		return -ENOMEM;
+	*load = (struct log_read){.kind = LOG_READ_FRAMES, .entry = entry, .size = size};
+	const int rc = log_read_begin(cluster->log, load);
 	if (rc != 0) {
 		free(load);
 		return rc;

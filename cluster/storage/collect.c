@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* ---- Spans ---- */
 
@@ -47,17 +48,11 @@ int collect_spans(struct spans *spans, const struct machine *machine, const stru
 }
 
 /* Adds the stretches of a span that the archive lacks. */
-static int add_lacking(const struct cluster *cluster, struct log_span span, struct spans *lacking, size_t *capacity)
+static int add_lacking(const struct cluster *cluster, struct log_span span, struct buffer *lacking)
 {
 	for (const uint64_t end = span.next_offset; log_archive_lacks(cluster->log, &span); span.next_offset = end) {
-		if (lacking->count == *capacity) {
-			*capacity = 2 * *capacity + 16;
-			struct log_span *all = realloc(lacking->all, *capacity * sizeof *all);
-			if (all == NULL)
-				return -ENOMEM;
-			lacking->all = all;
-		}
-		lacking->all[lacking->count++] = span;
+		if (buffer_add(lacking, &span, sizeof span) != 0)
+			return -ENOMEM;
 		span.offset = span.next_offset;
 	}
 	return 0;
@@ -65,20 +60,20 @@ static int add_lacking(const struct cluster *cluster, struct log_span span, stru
 
 int collect_lacking(const struct cluster *cluster, const struct spans *spans, struct spans *lacking)
 {
-	size_t capacity = 0;
-	*lacking = (struct spans){.entry = spans->entry};
+	struct buffer found = {0};
+	*lacking = (struct spans){0};
 	for (size_t i = 0; i < spans->count; i++) {
 		struct log_span span = spans->all[i];
 		uint64_t position;
 		const uint64_t own = catalog_floor(&cluster->logs.served, span.log, &position);
 		const uint64_t other = catalog_floor(&cluster->storage.refill.floors, span.log, &position);
-		span.offset = own > span.offset ? own : span.offset;
-		span.offset = other > span.offset ? other : span.offset;
-		if (add_lacking(cluster, span, lacking, &capacity) != 0) {
-			collect_free(lacking);
+		span.offset = MAX(span.offset, MAX(own, other));
+		if (add_lacking(cluster, span, &found) != 0) {
+			buffer_finish(&found);
 			return -ENOMEM;
 		}
 	}
+	*lacking = (struct spans){found.data, found.size / sizeof *lacking->all, spans->entry};
 	return 0;
 }
 

@@ -67,7 +67,7 @@ uint64_t several_hash(struct several *several, size_t i)
 	                            cluster->requests.command_count,
 	                            cluster->requests.count,
 	                            cluster->peers.held.message.type,
-	                            cluster->peers.mend.size,
+	                            cluster->peers.mend.frames.size,
 	                            cluster->peers.mend.next_entry,
 	                            cluster->members.removed,
 	                            cluster->members.spare,

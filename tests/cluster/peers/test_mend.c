@@ -279,13 +279,13 @@ static void too_much_damage_at_once_is_given_up(void **state)
 	static const unsigned char data[1000];
 	/* More is to come. */
 	mend->last_entry += 5;
-	mend->size = MEND_SIZE_MAX - 999;
+	mend->frames.size = MEND_SIZE_MAX - 999;
 	const struct message message = {.type = MESSAGE_FETCH_RESULT,
 	                                .fetch = {.first_entry = mend->next_entry, .count = 1},
 	                                .data = data,
 	                                .size = sizeof data};
 	several_forge(&several, 0, 2, &message);
-	assert_int_equal(mend->size, 0);
+	assert_int_equal(mend->frames.size, 0);
 	assert_int_equal(mend->next_entry, 0);
 	lost = 0;
 	await_mended(2);
