@@ -33,20 +33,14 @@ static int check_cells(struct log *log, struct log_disk *disk, const char *data,
 static int check_machine(struct log *log, const char *data, struct clog_error *err)
 {
 	struct machine machine;
-	struct log_span span;
 	bool damaged;
 	machine_init(&machine);
 	int rc = origin_machine(log, &machine, &damaged, err);
 	if (rc == 0 && machine.entry > 0 && machine.members.count == 0)
 		rc = clog_error_set(err, -EBADMSG, "%s/log: corrupt: the list of cluster members is missing", data);
-	const bool known = rc == 0;
-	if (known)
+	if (rc == 0) {
 		rc = log_check_end(log, err);
-	for (uint64_t id = 0; known && id <= UINT32_MAX && log_archive_first(log, (uint32_t)id, &span);
-	     id = span.log + 1ull) {
-		uint64_t position;
-		const uint64_t offset = catalog_floor(&machine.logs, span.log, &position);
-		log_archive_trim(log, span.log, offset, position);
+		origin_trim_archive(log, &machine.logs);
 	}
 	machine_finish(&machine);
 	return rc;

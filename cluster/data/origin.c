@@ -119,6 +119,28 @@ int origin_append(struct log *log, const struct log_header *header, const void *
 	return rc;
 }
 
+void origin_trim_archive(struct log *log, const struct catalog *table)
+{
+	struct log_span span;
+	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(log, (uint32_t)id, &span); id = span.log + 1ull) {
+		uint64_t position;
+		const uint64_t offset = catalog_floor(table, span.log, &position);
+		log_archive_trim(log, span.log, offset, position);
+	}
+}
+
+bool origin_lacks(struct log *log, struct log_span span)
+{
+	if (!log_archive_lacks(log, &span))
+		return false;
+	struct log_read read = {.kind = LOG_READ_STAT, .viewed = true, .log = span.log, .offset = span.offset};
+	const int rc = log_read_begin(log, &read);
+	if (rc == 0)
+		log_read_end(log, &read);
+	log_read_finish(&read);
+	return rc == -ENOENT;
+}
+
 struct service_log *origin_logs(const struct catalog *table)
 {
 	struct service_log *const logs = calloc(table->count + 1, sizeof *logs);

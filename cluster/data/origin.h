@@ -27,6 +27,10 @@ bool origin_checkpoint(struct log *log, uint64_t last, struct machine *machine);
 /* Appends an entry with one item, as log_append does. The entry's time is never earlier than the previous entry's. */
 int origin_append(struct log *log, const struct log_header *header, const void *data, size_t size,
                   struct clog_error *err);
+/* Trims every log in the archive to its first offset in the catalog, and drops the logs that were removed. */
+void origin_trim_archive(struct log *log, const struct catalog *table);
+/* Whether the first record of the span that the archive lacks is not in the segments either. */
+bool origin_lacks(struct log *log, struct log_span span);
 /* Returns a copy of the catalog's logs, sorted by id, which the caller frees. NULL if out of memory. */
 struct service_log *origin_logs(const struct catalog *table);
 

@@ -202,18 +202,9 @@ void cluster_recovery_close(struct cluster_recovery *recovery)
 	free(recovery);
 }
 
-/* Whether records of a log are missing: at the first offset that the archive lacks, the segments must continue. */
-static bool lacks_records(struct log *log, const struct service_log *kept)
+static bool lacks_records(struct log *log, const struct service_log *of)
 {
-	struct log_span span = {.log = kept->id, .offset = kept->first_offset, .next_offset = kept->next_offset};
-	if (!log_archive_lacks(log, &span))
-		return false;
-	struct log_read read = {.kind = LOG_READ_STAT, .viewed = true, .log = kept->id, .offset = span.offset};
-	const int rc = log_read_begin(log, &read);
-	if (rc == 0)
-		log_read_end(log, &read);
-	log_read_finish(&read);
-	return rc == -ENOENT;
+	return origin_lacks(log, (struct log_span){of->id, of->first_offset, of->next_offset});
 }
 
 int cluster_recovery_check(struct cluster_recovery *recovery, struct clog_error *err)

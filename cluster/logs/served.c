@@ -2,6 +2,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "cluster/data/origin.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -124,21 +125,6 @@ void served_trim_only(struct cluster *cluster, uint64_t offset)
 		log_archive_trim(cluster->log, SERVICE_DEFAULT_LOG, first_offset, stream_begin);
 }
 
-static void trim_archive(struct cluster *cluster, const struct catalog *table, uint32_t id)
-{
-	uint64_t position;
-	const uint64_t offset = catalog_floor(table, id, &position);
-	log_archive_trim(cluster->log, id, offset, position);
-}
-
-static void trim_all_archives(struct cluster *cluster, const struct catalog *table)
-{
-	struct log_span span;
-	for (uint64_t id = 0; id <= UINT32_MAX && log_archive_first(cluster->log, (uint32_t)id, &span);
-	     id = span.log + 1ull)
-		trim_archive(cluster, table, span.log);
-}
-
 void served_trim(struct cluster *cluster, const struct catalog *table)
 {
 	uint64_t position;
@@ -150,7 +136,7 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 		catalog_trim(row, offset, position);
 		kept_show(&cluster->logs.served, row);
 	}
-	trim_all_archives(cluster, table);
+	origin_trim_archive(cluster->log, table);
 }
 
 int served_load(struct cluster *cluster)
@@ -190,12 +176,14 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	cluster->logs.served.readers.newly_skipped = 0;
 	if (cluster->logs.served.slips_dropped) {
 		cluster->logs.served.slips_dropped = false;
-		trim_all_archives(cluster, &cluster->logs.served);
+		origin_trim_archive(cluster->log, &cluster->logs.served);
 		reclaim_soon(cluster, CHECK_MS);
 	}
 	if (!control_row(control->type).wakes_log)
 		return;
-	trim_archive(cluster, &cluster->logs.served, control->log);
+	uint64_t position;
+	const uint64_t offset = catalog_floor(&cluster->logs.served, control->log, &position);
+	log_archive_trim(cluster->log, control->log, offset, position);
 	service_mark_log(&cluster->service, control->log);
 	if (control->type == CONTROL_CREATE_LOG || control->type == CONTROL_REMOVE_LOG)
 		service_mark_list(&cluster->service);

@@ -6,6 +6,7 @@
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
+#include "cluster/data/origin.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -186,15 +187,7 @@ bool refill_write(struct cluster *cluster)
 /* Whether some of the records that a trim would drop are deleted already. */
 static bool is_carried_out(struct cluster *cluster, const struct service_log *log, uint64_t offset)
 {
-	struct log_span span = {log->id, log->first_offset, offset < log->next_offset ? offset : log->next_offset};
-	if (!log_archive_lacks(cluster->log, &span))
-		return false;
-	struct log_read read = {.kind = LOG_READ_RANGE, .viewed = true, .log = log->id, .offset = span.offset};
-	const int rc = log_read_begin(cluster->log, &read);
-	if (rc == 0)
-		log_read_end(cluster->log, &read);
-	log_read_finish(&read);
-	return rc == -ENOENT;
+	return origin_lacks(cluster->log, (struct log_span){log->id, log->first_offset, MIN(offset, log->next_offset)});
 }
 
 /* A cluster with one log has no table: a member that asks what is trimmed gets one of that log. */
