@@ -130,20 +130,15 @@ bool clock_is_off(const struct cluster *cluster, const struct peer *peer, uint64
 }
 
 /* What the voters' clocks show now, of those that are there and tell; the count. */
-static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_MEMBERS_MAX], size_t *voters)
+static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_MEMBERS_MAX])
 {
 	const struct machine_members *members = &cluster->machine.members;
 	size_t count = 0;
-	*voters = 0;
 	for (size_t i = 0; i < members->count; i++) {
-		uint64_t id = members->members[i].id;
-		if (members->members[i].role != SERVICE_VOTER)
-			continue;
-		++*voters;
-		for (size_t k = 0; k < cluster->peers.count; k++)
-			if (cluster->peers.all[k].id == id && cluster->peers.all[k].clock_ns != 0 &&
-			    peer_heard(cluster, id))
-				times_ns[count++] = cluster->peers.all[k].clock_ns + cluster_now(cluster) * 1000000u;
+		const struct service_member *member = &members->members[i];
+		const struct peer *peer = peer_known(cluster, member->id);
+		if (member->role == SERVICE_VOTER && peer_heard(cluster, member->id) && peer->clock_ns != 0)
+			times_ns[count++] = peer->clock_ns + cluster_now(cluster) * 1000000u;
 	}
 	return count;
 }
@@ -152,7 +147,7 @@ static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_ME
 static uint64_t majority_elsewhere(const struct cluster *cluster, uint64_t now_ns)
 {
 	uint64_t times_ns[SERVICE_MEMBERS_MAX];
-	size_t voters, count = others(cluster, times_ns, &voters);
+	const size_t voters = machine_voters(&cluster->machine.members), count = others(cluster, times_ns);
 	for (size_t i = 0; i < count; i++) {
 		size_t agree = 0;
 		for (size_t k = 0; k < count; k++)

@@ -6,17 +6,11 @@
 
 static bool has_majority(const struct cluster *cluster)
 {
-	size_t voters = 0, yes = 0;
-	for (size_t i = 0; i < cluster->machine.members.count; i++) {
-		const struct service_member *member = &cluster->machine.members.members[i];
-		if (member->role != SERVICE_VOTER)
-			continue;
-		voters++;
-		yes += member->id == cluster->identity.id;
-		for (size_t k = 0; k < cluster->echo.heard_count; k++)
-			yes += cluster->echo.heard[k] == member->id;
-	}
-	return yes > voters / 2;
+	const struct machine_members *members = &cluster->machine.members;
+	size_t yes = machine_is_voter(members, cluster->identity.id);
+	for (size_t i = 0; i < cluster->echo.heard_count; i++)
+		yes += machine_is_voter(members, cluster->echo.heard[i]);
+	return yes > machine_voters(members) / 2;
 }
 
 static void ask_all(struct cluster *cluster)

@@ -1,5 +1,6 @@
 #include "cluster/machine/readers.h"
 
+#include "base/search/search.h"
 #include "cluster/machine/catalog.h"
 #include "cluster/machine/control.h"
 #include "cluster/machine/marks.h"
@@ -39,18 +40,14 @@ struct readers_row *readers_row(const struct readers *readers, uint32_t id)
 	return row != NULL && row->reader.id == id ? row : NULL;
 }
 
+static bool comes_before(const struct service_reader *reader, uint32_t log, const char *name, bool after)
+{
+	return reader->log < log || (reader->log == log && strcmp(reader->name, name) < (after ? 1 : 0));
+}
+
 static uint32_t search(const struct readers *readers, uint32_t log, const char *name, bool after)
 {
-	uint32_t low = 0, high = readers->count;
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-		const struct service_reader *reader = &readers->rows[middle]->reader;
-		if (reader->log < log || (reader->log == log && strcmp(reader->name, name) < (after ? 1 : 0)))
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return SEARCH_FIRST(i, 0, readers->count, !comes_before(&readers->rows[i]->reader, log, name, after));
 }
 
 struct readers_row *readers_of_log(const struct readers *readers, uint32_t i, uint32_t log)

@@ -4,9 +4,7 @@
 
 static bool agrees_on_time(const struct cluster *cluster, const struct peer *peer)
 {
-	const uint64_t own_ns = cluster->host->time_ns(cluster->host);
-	const uint64_t other_ns = peer->clock_ns + cluster_now(cluster) * 1000000u;
-	return peer->clock_ns != 0 && (own_ns > other_ns ? own_ns - other_ns : other_ns - own_ns) <= CLOCK_FAR_NS;
+	return peer->clock_ns != 0 && !clock_is_off(cluster, peer, cluster->host->time_ns(cluster->host));
 }
 
 /* Whether the member would serve Kafka's clients as the leader, and stay the leader. */

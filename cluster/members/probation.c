@@ -23,13 +23,7 @@ static void tell(const struct cluster *cluster, const char *reason)
 static bool votes_alone(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
-	bool self = false;
-	for (size_t i = 0; i < members->count; i++) {
-		if (members->members[i].role == SERVICE_VOTER && members->members[i].id != cluster->identity.id)
-			return false;
-		self = self || members->members[i].role == SERVICE_VOTER;
-	}
-	return self;
+	return machine_voters(members) == 1 && machine_is_voter(members, cluster->identity.id);
 }
 
 static int begin_at_start(struct cluster *cluster, const char *reason, struct clog_error *err)

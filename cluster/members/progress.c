@@ -3,17 +3,14 @@
 #include "base/observe/observe.h"
 
 #include <string.h>
-
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
+#include <sys/param.h>
 
 /* ---- Disks ---- */
 
 static uint64_t own_disk_ms(const struct cluster *cluster)
 {
-	return larger(cluster->writer.took_ms, writer_waited_ms(cluster));
+	const uint64_t waited_ms = writer_waited_ms(cluster);
+	return MAX(cluster->writer.took_ms, waited_ms);
 }
 
 /* The time in which a majority of the voters writes, by what they have said; UINT64_MAX if no majority is heard. */
@@ -50,7 +47,7 @@ static uint64_t patience_ms(const struct cluster *cluster, unsigned elections, u
 {
 	const uint64_t slow_ms = disk_ms < cluster->deadline_ms / PROGRESS_SLOWER ? PROGRESS_SLOWER * disk_ms
 	                                                                          : cluster->deadline_ms;
-	return larger((uint64_t)elections * cluster->election_ms, slow_ms);
+	return MAX((uint64_t)elections * cluster->election_ms, slow_ms);
 }
 
 bool progress_defers_election(const struct cluster *cluster)
@@ -132,7 +129,7 @@ void progress_heard(struct cluster *cluster, const struct message *message)
 		return;
 	follow_leader(cluster);
 	if (message->from == progress->leader && message->term == progress->term)
-		progress->target = larger(progress->target, alive ? message->alive.match : message->append.commit);
+		progress->target = MAX(progress->target, alive ? message->alive.match : message->append.commit);
 }
 
 /* Whether what the leader had at some moment was applied soon after. */
@@ -157,7 +154,7 @@ void progress_measure(struct cluster *cluster)
 	const uint64_t now_ms = cluster_now(cluster), took_ms = cluster->writer.took_ms;
 	const uint64_t waited_ms = writer_waited_ms(cluster), majority_ms = majority_disk_ms(cluster);
 	const uint64_t disk_ms = majority_ms == UINT64_MAX || cluster_alone(cluster) ? took_ms
-	                                                                             : larger(took_ms, majority_ms);
+	                                                                             : MAX(took_ms, majority_ms);
 	struct log_archive_stat archive;
 	follow_leader(cluster);
 	if (cluster_leads(cluster))
