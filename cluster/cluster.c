@@ -4,7 +4,6 @@
 #include "cluster/data/birth.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 /* ---- What the core decides ---- */
 

@@ -9,8 +9,6 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #define TRIES 3 /* a running member may delete a file that has just been listed */
 

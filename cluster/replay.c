@@ -50,17 +50,16 @@ static bool take_checkpoint(struct cluster *cluster, uint64_t entry)
 	return true;
 }
 
-static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_entry, struct clog_error *err)
+static int load_state(struct cluster *cluster, uint64_t entry, struct clog_error *err)
 {
+	uint64_t state_entry;
 	void *data;
 	size_t size;
 	struct log_tail base;
 	log_base(cluster->log, &base);
-	int rc = log_state(cluster->log, entry, state_entry, &data, &size);
-	if (rc == -ENOENT && base.entry == 0) {
-		*state_entry = 0;
+	int rc = log_state(cluster->log, entry, &state_entry, &data, &size);
+	if (rc == -ENOENT && base.entry == 0)
 		return 0;
-	}
 	if (rc == -ENOENT && take_checkpoint(cluster, entry))
 		return 0;
 	if (rc != 0)
@@ -69,14 +68,14 @@ static int load_state(struct cluster *cluster, uint64_t entry, uint64_t *state_e
 		                      cluster->data, (unsigned long long)entry);
 	rc = machine_decode(&cluster->machine, data, size);
 	free(data);
-	if (rc == 0 && cluster->machine.entry != *state_entry)
+	if (rc == 0 && cluster->machine.entry != state_entry)
 		rc = -EBADMSG;
 	if (rc == 0)
 		force_note(cluster);
 	return rc == 0 ? 0
 	               : clog_error_set(err, rc,
 	                                "%s/log: cannot decode the snapshot of the cluster's metadata at entry %llu",
-	                                cluster->data, (unsigned long long)*state_entry);
+	                                cluster->data, (unsigned long long)state_entry);
 }
 
 /* Keeps an entry's change in its step, if it has one; NULL: the entry is lost. -ENOMEM. */
@@ -189,11 +188,10 @@ static int extend(struct cluster *cluster, uint64_t entry, struct clog_error *er
 
 int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_error *err)
 {
-	uint64_t at;
 	machine_finish(&cluster->machine);
 	cluster->machine_broken = false;
 	cluster->hidden_level.entry = 0;
-	int rc = load_state(cluster, entry, &at, err);
+	int rc = load_state(cluster, entry, err);
 	if (rc == 0)
 		rc = extend(cluster, entry, err);
 	/* Its settings must not be taken for those in force: an empty access list lets everybody in. */

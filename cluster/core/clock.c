@@ -3,8 +3,6 @@
 #include "base/observe/observe.h"
 #include "cluster/state.h"
 
-#include <errno.h>
-
 #define DOUBT_MS 60000u /* a clock that the log has spoken against is not held against it again before */
 
 static uint64_t steady_ms(const struct cluster *cluster)

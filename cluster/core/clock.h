@@ -23,7 +23,6 @@
 #include <stdint.h>
 
 struct cluster;
-struct peer;
 struct log_tail;
 struct peer;
 

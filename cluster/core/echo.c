@@ -2,8 +2,6 @@
  * for all that was asked before it began. */
 #include "cluster/state.h"
 
-#include <errno.h>
-
 static bool has_majority(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;

@@ -76,10 +76,10 @@ int seek_op(struct cluster *cluster, struct service_read *asked)
 	struct service_log log;
 	if (!served_log(cluster, asked->log, &log))
 		return served_absence(cluster, asked->log);
-	struct log_span span = {asked->log, log.first_offset, log.next_offset, log.stream_begin, log.stream_end};
 	struct seek *seek = malloc(sizeof *seek);
 	if (seek == NULL)
 		return -ENOMEM;
-	*seek = (struct seek){cluster, asked, .low = span.offset, .position = span.position, .high = span.next_offset};
+	*seek = (struct seek){cluster, asked, .low = log.first_offset, .position = log.stream_begin,
+	                      .high = log.next_offset};
 	return go_on(seek);
 }

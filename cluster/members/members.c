@@ -390,7 +390,7 @@ int member_change(struct cluster *cluster, uint64_t id, enum message_change chan
 }
 
 /* A standby that has caught up becomes a voter, while voters are wanted. */
-static void promote(struct cluster *cluster)
+void members_look(struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	uint64_t entry;
@@ -437,12 +437,6 @@ void members_tell_spares(struct cluster *cluster)
 		                                .size = configuration_encode(members->members, members->count, data)};
 		peer_send(cluster, members->members[i].id, &message);
 	}
-}
-
-void members_look(struct cluster *cluster)
-{
-	if (cluster_leads(cluster))
-		promote(cluster);
 }
 
 /* Those that a committed configuration has left out are told: nobody talks to them any more. */

@@ -2,8 +2,6 @@
 
 #include "base/observe/observe.h"
 
-#include <errno.h>
-
 #define STARTS_MAX (UINT32_MAX / 2) /* a start that another member knows of cannot be greater: it is half of a number */
 
 bool probation_on(const struct cluster *cluster)

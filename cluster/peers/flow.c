@@ -8,7 +8,6 @@
 #include "cluster/state.h"
 
 #include <errno.h>
-#include <string.h>
 
 /* Forgets what was sent. A read that is out finds that it is not wanted any more. */
 static void stop(struct flow *flow)

@@ -173,7 +173,7 @@ void mend_look(struct cluster *cluster)
 		mend->tries = mend->vain = 0;
 		forget_base(mend);
 	}
-	if (cluster_alone(cluster) || count == 0 || mend->out || cluster->failure != 0 ||
+	if (cluster_alone(cluster) || count == 0 || mend->job != NULL || cluster->failure != 0 ||
 	    slow_awaits_records(cluster, mend->asked_ms, FETCH_MS))
 		return;
 	/* A stretch that nobody has must not keep the others from being repaired. */
@@ -250,7 +250,7 @@ static void give(struct cluster *cluster, const struct message *message)
 static void start_repair(struct cluster *cluster)
 {
 	struct mend *mend = &cluster->peers.mend;
-	if (mend->frames.size == 0 || mend->next_entry <= mend->last_entry || mend->out)
+	if (mend->frames.size == 0 || mend->next_entry <= mend->last_entry || mend->job != NULL)
 		return;
 	const struct log_damage *damage;
 	struct log_job *job = NULL;
@@ -268,7 +268,6 @@ static void start_repair(struct cluster *cluster)
 		mend->asked_ms = cluster_now(cluster);
 		return;
 	}
-	mend->out = true;
 	mend->job = job;
 	disk_run_chore(cluster, job);
 }
@@ -293,7 +292,7 @@ void mend_start(struct cluster *cluster)
 static void take(struct cluster *cluster, const struct message *message)
 {
 	struct mend *mend = &cluster->peers.mend;
-	if (mend->next_entry == 0 || mend->out || message->fetch.first_entry != mend->next_entry ||
+	if (mend->next_entry == 0 || mend->job != NULL || message->fetch.first_entry != mend->next_entry ||
 	    message->fetch.count == 0 || message->fetch.count > mend->last_entry - mend->next_entry + 1)
 		return;
 	const int rc = mend->frames.size + message->size > MEND_SIZE_MAX
@@ -366,7 +365,7 @@ void mend_receive(struct cluster *cluster, const struct message *message)
 bool mend_done(struct cluster *cluster, const struct log_job *job)
 {
 	struct mend *mend = &cluster->peers.mend;
-	if (!mend->out || mend->job != job)
+	if (mend->job != job)
 		return false;
 	/* The job has read the page cache, which may hide other damage on the disk. */
 	if (mend->suspect == 0)

@@ -30,7 +30,6 @@ struct mend {
 	unsigned tries;   /* questions that brought nothing; */
 	unsigned vain;    /* and those of them while all other members were there */
 	uint64_t needed;  /* the entry of mend_needed, until the next look; 0: none */
-	bool out;         /* the job is */
 	const struct log_job *job;
 	struct mend_base base;
 };

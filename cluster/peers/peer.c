@@ -112,12 +112,6 @@ const struct message_result *peer_kept_answer(const struct cluster *cluster, uin
 	return NULL;
 }
 
-void peers_pump(struct cluster *cluster)
-{
-	for (size_t i = 0; i < cluster->peers.count; i++)
-		peer_pump(cluster, &cluster->peers.all[i]);
-}
-
 void peer_mark_lost(struct peer *peer, bool lost)
 {
 	peer->lost = lost;
@@ -253,24 +247,6 @@ static void send_loaded(struct cluster *cluster, struct peer *peer)
 	}
 }
 
-void peer_load_done(void *arg, struct log_read *read)
-{
-	struct cluster *cluster = arg;
-	for (size_t i = 0; i < cluster->peers.count; i++) {
-		struct peer *peer = &cluster->peers.all[i];
-		bool own = peer->load == read;
-		if (!own && peer->flow.load != read)
-			continue;
-		if (own)
-			send_loaded(cluster, peer);
-		else
-			flow_loaded(cluster, peer);
-		if (cluster->failure == 0)
-			peer_pump(cluster, peer);
-		return;
-	}
-}
-
 /* Sends the first message. Returns false when it must wait. */
 static bool send_first(struct cluster *cluster, struct peer *peer)
 {
@@ -299,7 +275,7 @@ static bool send_first(struct cluster *cluster, struct peer *peer)
 	return true;
 }
 
-void peer_pump(struct cluster *cluster, struct peer *peer)
+static void peer_pump(struct cluster *cluster, struct peer *peer)
 {
 	if (!writer_vote_saved(cluster))
 		return;
@@ -307,6 +283,30 @@ void peer_pump(struct cluster *cluster, struct peer *peer)
 		if (!send_first(cluster, peer))
 			break;
 	flow_pump(cluster, peer);
+}
+
+void peers_pump(struct cluster *cluster)
+{
+	for (size_t i = 0; i < cluster->peers.count; i++)
+		peer_pump(cluster, &cluster->peers.all[i]);
+}
+
+void peer_load_done(void *arg, struct log_read *read)
+{
+	struct cluster *cluster = arg;
+	for (size_t i = 0; i < cluster->peers.count; i++) {
+		struct peer *peer = &cluster->peers.all[i];
+		bool own = peer->load == read;
+		if (!own && peer->flow.load != read)
+			continue;
+		if (own)
+			send_loaded(cluster, peer);
+		else
+			flow_loaded(cluster, peer);
+		if (cluster->failure == 0)
+			peer_pump(cluster, peer);
+		return;
+	}
 }
 
 /* Raft's own messages keep their order, and so do those of one type. */

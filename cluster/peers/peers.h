@@ -163,7 +163,6 @@ void peer_send_to(struct cluster *cluster, const char *address, const struct mes
 /* The core's ops->send. */
 void peer_send_core(void *arg, uint64_t id, const struct message *message);
 /* Goes on with what waits. */
-void peer_pump(struct cluster *cluster, struct peer *peer);
 void peers_pump(struct cluster *cluster);
 void peer_mark_lost(struct peer *peer, bool lost);
 /* The callback of a read that a peer waits for (disk_send). */

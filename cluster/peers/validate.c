@@ -4,8 +4,6 @@
  * A lie that might be true is not found out: whoever has a member's certificate may say that it leads a newer term. */
 #include "cluster/state.h"
 
-#include <errno.h>
-
 /* Terms and entries grow by one each: no right sender comes near, and sums of them do not overflow. */
 #define NUMBER_MAX ((uint64_t)1 << 62)
 /* A term is at most this far ahead of this member's, so that a single message cannot use up all terms. */

@@ -232,7 +232,8 @@ static size_t encode_floors(struct cluster *cluster)
 	return size;
 }
 
-void refill_serve(struct cluster *cluster)
+/* Answers the member that asked for records, once they have been read. */
+static void serve(struct cluster *cluster)
 {
 	struct refill *refill = &cluster->storage.refill;
 	const struct log_pack *pack = refill->serving.pack;
@@ -279,8 +280,8 @@ static void take_question(struct cluster *cluster, const struct message *message
 	refill->asker = message->from;
 	refill->asker_number = message->round;
 	const size_t room = ANSWER_ROOM - catalog_encode(&cluster->logs.served, cluster->machine_code);
-	collect_start(cluster, &refill->serving, &wanted, MIN(room, reclaim_pack_size(cluster)), refill_serve);
-	refill_serve(cluster);
+	collect_start(cluster, &refill->serving, &wanted, MIN(room, reclaim_pack_size(cluster)), serve);
+	serve(cluster);
 }
 
 void refill_receive(struct cluster *cluster, const struct message *message)

@@ -53,7 +53,6 @@
 
 #include "base/observe/limit.h"
 #include "cluster/machine/catalog.h"
-#include "cluster/machine/control.h"
 #include "cluster/message.h"
 
 struct cluster;
@@ -246,8 +245,6 @@ void refill_release(struct cluster *cluster);
 /* Decodes the table of a MESSAGE_REFILL_RESULT, for the caller to finish. Returns where it ends; 0 if it is invalid. */
 size_t refill_decode_table(const struct message *message, struct catalog *table);
 void refill_receive(struct cluster *cluster, const struct message *message);
-/* Answers the other member, if its records are read. */
-void refill_serve(struct cluster *cluster);
 void refill_finish(struct cluster *cluster);
 
 #endif

@@ -251,9 +251,9 @@ static void a_mend_whose_write_fails_is_tried_again(void **state)
 	assert_int_equal(read_status(2, 7), -EIO);
 	several_settle(&several);
 	several.stalled[2] = true;
-	for (unsigned i = 0; i < 300 && !member->cluster->peers.mend.out; i++)
+	for (unsigned i = 0; i < 300 && member->cluster->peers.mend.job == NULL; i++)
 		several_pass(&several, 10);
-	assert_true(member->cluster->peers.mend.out);
+	assert_non_null(member->cluster->peers.mend.job);
 	faulty_disk_fail(member->faulty, FAULTY_WRITE, 1, -EIO, FAULTY_ONCE);
 	assert_true(host_run_chore(&member->host));
 	assert_true(faulty_disk_fired(member->faulty));
