@@ -89,7 +89,7 @@ static void repeat(struct cluster *cluster)
 		.wanted = (condition), .tick = (work)                                                                  \
 	}
 
-static const struct timer {
+static const struct periodic_work {
 	bool (*wanted)(const struct cluster *cluster);
 	void (*tick)(struct cluster *cluster);
 } timers[] = {
