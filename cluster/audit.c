@@ -1,11 +1,9 @@
-/* Checking a data folder from outside: every file, and what a start would refuse. Nothing is written. */
+/* Checks a data folder without running a member: every file, and whatever would prevent a start. Writes nothing. */
 #include "cluster/data/origin.h"
 #include "cluster/state.h"
 
 #include <errno.h>
 #include <string.h>
-
-/* ---- The cells ---- */
 
 static int check_cells(struct log *log, struct log_disk *disk, const char *data, struct clog_error *err)
 {
@@ -19,17 +17,15 @@ static int check_cells(struct log *log, struct log_disk *disk, const char *data,
 	if (rc != 0)
 		return rc;
 	rc = vote_peek(&vote, disk, data, err);
-	/* A new member has none yet, and one that cannot be read is made again. */
+	/* A new member has no vote file yet, and a start recreates an unreadable one. */
 	if ((rc == -ENOENT && tail.entry <= 1) || rc == LOG_CELL_UNREADABLE)
 		return 0;
-	/* Read-only, a log lacks the entries past its mark. */
+	/* A log that is opened read-only hides the entries past its durable mark, so it may seem empty. */
 	vote.has_log = vote.has_log && stat.segments == 0;
 	return rc == 0 ? open_check_log(log, &vote, data, err) : rc;
 }
 
-/* ---- The machine ---- */
-
-/* Also drops the dead records from the archive: damage to them does not count. */
+/* Checks that the state machine can be rebuilt, and trims the archive so that trimmed records do not count. */
 static int check_machine(struct log *log, const char *data, struct clog_error *err)
 {
 	struct machine machine;
@@ -45,8 +41,6 @@ static int check_machine(struct log *log, const char *data, struct clog_error *e
 	machine_finish(&machine);
 	return rc;
 }
-
-/* ---- All ---- */
 
 static void count(struct cluster_findings *findings, const struct log_scrub *scrub, enum log_scrub_stage stage)
 {
@@ -84,7 +78,7 @@ int cluster_audit(struct log *log, struct log_disk *disk, const char *data, stru
 		rc = log_job_end(log, job, err);
 		if (rc != 0)
 			return rc;
-		/* A backup keeps its state in a way of its own. */
+		/* A backup (data is NULL) stores its snapshot differently, so ignore findings about those. */
 		if (data != NULL || stage != LOG_SCRUB_STATES)
 			count(findings, &scrub, stage);
 	}

@@ -8,10 +8,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-/* Niceness alone does not let a thread that wakes take the processor. From Linux 6.12 on, a shorter slice does. */
+/* A long time slice lets other threads preempt the low-priority one (Linux 6.12 on); niceness alone does not. */
 #define SLICE_NS 100000000U
 
-/* The kernel's struct sched_attr, which the C library does not have everywhere. */
+/* The kernel's struct sched_attr, which not every C library declares. */
 struct schedule {
 	uint32_t size, policy;
 	uint64_t flags;
@@ -20,7 +20,7 @@ struct schedule {
 	uint64_t slice_ns, deadline_ns, period_ns;
 };
 
-/* The caller that holds the lock has the thread. */
+/* The process's one low-priority thread. Only the caller that holds `lock` may give it work. */
 static struct {
 	pthread_mutex_t lock;
 	bool started;

@@ -1,12 +1,12 @@
-/* Runs work so that it yields the processor to all that appends wait for. */
+/* Runs work at a low priority, so that it does not delay the threads that appends wait for. */
 #ifndef CLOG_CLUSTER_GENTLY_H
 #define CLOG_CLUSTER_GENTLY_H
 
-/* Not the lowest priority: the work may hold the allocator's lock, so it must get its turn on a busy machine, too. */
+/* Not the lowest priority: background work may hold malloc's lock, so it must also get to run on a busy machine. */
 #define GENTLY_NICENESS 15
 
-/* Calls run(arg), and returns when that has. An unprivileged thread cannot get its priority back, so one thread of
- * the process does all such work. Where the system refuses any of this, it runs as other work does. */
+/* Calls run(arg) at a low priority, and waits for it. An unprivileged thread cannot regain its priority, so one thread
+ * does all such work. If that thread cannot be started or deprioritised, the work runs at normal priority. */
 void gently_run(void (*run)(void *arg), void *arg);
 
 #endif

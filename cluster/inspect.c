@@ -1,5 +1,5 @@
-/* Whether a member would open and connect: the rules of open.c, loop.c and listen.c, applied without writing
- * anything. */
+/* Checks whether a member could open its data folder and connect, by the rules of open.c, loop.c and listen.c, without
+ * writing anything. */
 #include "cluster/inspect.h"
 
 #include "cluster/data/origin.h"
@@ -10,7 +10,7 @@
 #include <limits.h>
 #include <stdio.h>
 
-#define TRIES 3 /* a running member may delete a file that has just been listed */
+#define TRIES 3 /* attempts to read the log: a running member may delete a file that has just been listed */
 
 static int read_machine(struct cluster *cluster, struct clog_error *err)
 {
@@ -39,7 +39,7 @@ static int inspect_log(struct cluster *cluster, struct clog_error *err)
 	int rc = read_machine(cluster, err);
 	for (int i = 1; i < TRIES && rc != 0; i++)
 		rc = read_machine(cluster, err);
-	/* A first start that was interrupted goes on from where it was. */
+	/* A missing log is fine if the first start was interrupted: the next start creates it. */
 	if (rc == -ENOENT && !cluster->vote.has_log)
 		return 0;
 	if (rc == 0 && voted != 0 && cluster->machine.entry > 1)

@@ -9,7 +9,7 @@ static int read_op(struct service *service, struct service_read *asked)
 	const struct catalog_row *row = catalog_row(&cluster->logs.served, asked->log);
 	if (!cluster->started)
 		return -ESHUTDOWN;
-	/* A spare's log is old, and grows no more. */
+	/* A spare receives no entries, so its log is out of date. */
 	if (cluster->members.spare)
 		return -EHOSTUNREACH;
 	if (row != NULL && row->is_companion)

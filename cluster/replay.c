@@ -1,4 +1,4 @@
-/* Making the machine anew: of the newest state that the log has kept, and the entries after it. */
+/* Rebuilds the state machine from the newest snapshot in the log and the entries after it. */
 #include "cluster/data/origin.h"
 #include "cluster/state.h"
 
@@ -37,8 +37,8 @@ bool entries_checkpoint(struct cluster *cluster, uint64_t commit, struct log_tai
 	return end->entry >= commit;
 }
 
-/* Takes the machine past what cannot be read, but not past an entry, nor past what is applied: later entries have
- * steps. */
+/* Skips unreadable entries by loading the checkpoint, or another member's snapshot, into the state machine. It must not
+ * lie past `entry`, nor past the applied entry, since later entries still have to be applied one by one. */
 static bool take_checkpoint(struct cluster *cluster, uint64_t entry)
 {
 	const uint64_t last = entry < cluster->applied.entry ? entry : cluster->applied.entry;
@@ -78,7 +78,7 @@ static int load_state(struct cluster *cluster, uint64_t entry, struct clog_error
 	                                cluster->data, (unsigned long long)state_entry);
 }
 
-/* Keeps an entry's change in its step, if it has one; NULL: the entry is lost. -ENOMEM. */
+/* Saves an unapplied entry's change to the catalog in its step, for applying later. NULL: damage hides it. -ENOMEM. */
 static int note_change(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
 {
 	if (entry <= cluster->applied.entry ||
@@ -98,8 +98,8 @@ static int note_change(struct cluster *cluster, uint64_t entry, const struct cat
 	return 0;
 }
 
-/* Damage has been told of, and is no reason to keep the rest from being read: what is behind it is taken for what it is
- * until it is mended. change: what the entry means to the table of logs, or NULL where that is lost, too. */
+/* Advances the state machine past an entry that it cannot apply, and marks it as incomplete until a repair, so that
+ * later entries stay readable. `change` is the entry's effect on the catalog, or NULL if that is lost too. */
 static int pass_over(struct cluster *cluster, uint64_t entry, const struct catalog_change *change)
 {
 	cluster->machine_broken = true;
@@ -126,7 +126,7 @@ static void note_hidden_level(struct cluster *cluster, uint64_t entry)
 	}
 }
 
-/* A configuration, say, leaves the table of logs as it is. */
+/* Skips a damaged entry during a replay up to `last`, and salvages its effect on the catalog where the index has it. */
 static int pass_over_damaged(struct cluster *cluster, uint64_t entry, uint64_t last)
 {
 	mend_suspect(cluster, entry);
@@ -140,7 +140,7 @@ static int pass_over_damaged(struct cluster *cluster, uint64_t entry, uint64_t l
 	const bool known = count >= 0 && change.header.type != LOG_CONTROL;
 	if (count < 0 || change.header.extended)
 		note_hidden_level(cluster, entry);
-	/* A barrier's note is no part of the machine. */
+	/* A barrier has no effect on the state machine, so skipping it loses nothing. */
 	const bool harmless = known && change.header.type == LOG_BARRIER;
 	if (harmless)
 		cluster->machine.entry = entry;
@@ -154,10 +154,10 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame)
 {
 	struct catalog_change change;
 	catalog_change_of(frame, &change);
-	/* Records without runs prove that there is still only one log. */
+	/* A frame of records in the old format proves that the cluster still has only one log. */
 	if (change.header.type == LOG_RECORDS && !change.header.extended)
 		cluster->hidden_level.entry = 0;
-	if (change.header.type == LOG_CONFIGURATION) /* the machine keeps only two */
+	if (change.header.type == LOG_CONFIGURATION) /* the state machine keeps only two of them */
 		departed_note(cluster, &cluster->machine.before);
 	const int rc = machine_apply(&cluster->machine, frame);
 	if (rc != 0)
@@ -167,7 +167,7 @@ int entries_take(struct cluster *cluster, const struct log_frame *frame)
 	return note_change(cluster, change.header.entry, &change);
 }
 
-/* Takes the machine on to an entry. */
+/* Replays entries from the log into the state machine, up to and including `entry`. */
 static int extend(struct cluster *cluster, uint64_t entry, struct clog_error *err)
 {
 	while (cluster->machine.entry < entry) {
@@ -194,24 +194,24 @@ int entries_load_machine(struct cluster *cluster, uint64_t entry, struct clog_er
 	int rc = load_state(cluster, entry, err);
 	if (rc == 0)
 		rc = extend(cluster, entry, err);
-	/* Its settings must not be taken for those in force: an empty access list lets everybody in. */
+	/* After a failure the machine's settings must not be trusted: an empty access list would let everybody in. */
 	cluster->machine_broken = cluster->machine_broken || rc != 0;
 	return rc;
 }
 
-/* Gives the log the states that it lost: full segments without one could not be trimmed. Leaves the machine at some
- * entry. */
+/* Recomputes the snapshots that full segments have lost, since a segment without one cannot be trimmed. Leaves the
+ * state machine at an arbitrary entry. */
 static int fill_states(struct cluster *cluster, struct clog_error *err)
 {
 	uint64_t entry = log_stateless(cluster->log);
 	int rc = 0;
 	while (rc == 0 && entry != 0) {
 		rc = entries_load_machine(cluster, entry, err);
-		/* No state lies before it: it is one of several segments that are being deleted together, or the
-		 * state at the base is lost. */
+		/* No earlier snapshot exists to replay from: this segment is being deleted together with others, or the
+		 * snapshot at the log's base is lost. */
 		if (rc == -ENOENT)
 			return 0;
-		/* What damage keeps from being known is found out when it is mended. */
+		/* Damage has left the machine incomplete, so the snapshot must wait for the repair. */
 		if (rc != 0 || cluster->machine_broken)
 			return rc;
 		size_t size = machine_encode(&cluster->machine, cluster->machine_code);
@@ -233,10 +233,10 @@ int entries_replay(struct cluster *cluster, struct clog_error *err)
 		rc = entries_load_machine(cluster, cluster->applied.entry, err);
 	if (rc != 0)
 		return rc;
-	/* What a trim has hidden is hidden again. */
+	/* Hide the trimmed records again: the log on disk may still have them. */
 	if (cluster->machine.first_offset > 0 && !MUTANT(TRIM_FORGOTTEN))
 		served_trim_only(cluster, cluster->machine.first_offset);
-	/* A replay that could not read some entries may know less than the table that is served. */
+	/* After a replay that skipped damaged entries, keep the catalog that users see: it may be more complete. */
 	if (!cluster->machine.logs.lost || !catalog_active(&cluster->logs.served))
 		rc = served_load(cluster);
 	return rc == 0 ? extend(cluster, tail.entry, err)

@@ -1,13 +1,13 @@
-/* Everything that the member does because time has passed.
+/* All work that the member does because time has passed.
  *
- * Periodic work is a row of `timers`. While any row wants it, the member ticks every CHECK_MS: it runs all rows in
- * their order, and then takes a turn (cluster_advance). Otherwise it sleeps, as an idle cluster of one does. So a row's
- * work must be harmless at any time, and its condition must hold whenever the work has a deadline to watch. */
+ * Periodic work is a row of `timers`. While any row's condition holds, the member ticks every CHECK_MS: it runs all
+ * rows in order, and then cluster_advance. Otherwise it sleeps, as an idle cluster of one does. So a row's work must be
+ * harmless at any time, and its condition must hold whenever the work has a deadline to watch. */
 #include "cluster/state.h"
 
 /* ---- Conditions ---- */
 
-/* For work that can wait until another row wants a tick. */
+/* The condition for periodic work that needs no tick of its own, and only runs when other work causes one. */
 static bool never(const struct cluster *cluster)
 {
 	return false;
@@ -33,7 +33,7 @@ static bool is_joining(const struct cluster *cluster)
 	return cluster->members.join_at != 0;
 }
 
-/* The disk has work that may hang, or the member is behind. */
+/* Whether progress must be watched: disk work that could hang is running, or the member is behind the leader. */
 static bool may_stall(const struct cluster *cluster)
 {
 	return cluster->writer.since_ms != 0 || cluster->chores.out || cluster->reads_out > 0 ||
@@ -52,7 +52,7 @@ static bool awaits_reclaim(const struct cluster *cluster)
 
 /* ---- Work ---- */
 
-/* For work that every turn does. */
+/* The empty work of a row that only needs the wake-up, because cluster_advance does the work after every tick. */
 static void in_the_turn(struct cluster *cluster)
 {
 }
@@ -72,7 +72,7 @@ static void report_progress(struct cluster *cluster)
 	progress_look(cluster, cluster->due.repeats);
 }
 
-/* Sends again the messages that may have been lost. */
+/* Resends the messages that may have been lost, once per election timeout. */
 static void repeat(struct cluster *cluster)
 {
 	if (!cluster->due.repeats)
@@ -83,7 +83,7 @@ static void repeat(struct cluster *cluster)
 	members_tell_spares(cluster);
 }
 
-/* A row that lacks either half does not compile. */
+/* Makes a row of `timers`. As a macro it rejects a row that lacks its condition or its work. */
 #define TIMER(condition, work)                                                                                         \
 	{                                                                                                              \
 		.wanted = (condition), .tick = (work)                                                                  \
@@ -137,13 +137,13 @@ void timers_tick(struct cluster *cluster, uint64_t now_ms)
 		timers[i].tick(cluster);
 }
 
-/* 0 stands for no time. */
+/* Returns the earlier of two times, and ignores other_ms if it is 0. */
 static uint64_t earlier(uint64_t at_ms, uint64_t other_ms)
 {
 	return other_ms != 0 && other_ms < at_ms ? other_ms : at_ms;
 }
 
-/* The first time at which something is due that cannot wait for a tick. The turn that follows does it. */
+/* Returns the earliest deadline that is too precise to wait for the periodic tick. */
 static uint64_t first_due_ms(const struct cluster *cluster, uint64_t now_ms)
 {
 	const struct peers *peers = &cluster->peers;
@@ -151,7 +151,7 @@ static uint64_t first_due_ms(const struct cluster *cluster, uint64_t now_ms)
 	at_ms = earlier(at_ms, peers->announce.due_ms);
 	at_ms = earlier(at_ms, peers->spacing.due_ms);
 	at_ms = earlier(at_ms, peers->refresh.due_ms);
-	/* These two only end a pause, and are not cleared afterwards. */
+	/* The deadlines of pacing and scrubbing are not cleared when they pass, so ignore those in the past. */
 	at_ms = earlier(at_ms, peers->pace.due_ms > now_ms ? peers->pace.due_ms : 0);
 	return earlier(at_ms, cluster->scrub.due_ms > now_ms ? cluster->scrub.due_ms : 0);
 }

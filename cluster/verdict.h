@@ -5,11 +5,11 @@
 #define CLOG_CLUSTER_VERDICT_H
 
 enum cluster_verdict {
-	VERDICT_WAIT = 2,   /* Nothing is decided yet, as during a read; the caller tries again. 1 is SERVICE_DONE. */
+	VERDICT_WAIT = 2,   /* Try again later, for example after a disk read. The value 1 is SERVICE_DONE. */
 	VERDICT_NOT_LEADER, /* This member does not lead, or is handing over. Nothing was proposed. */
 	VERDICT_IGNORE,     /* The leader gives no answer, so the sender asks again, perhaps the next leader. */
-	VERDICT_ANSWERED,   /* The request has got its answer already. */
-	VERDICT_IMPOSSIBLE, /* No leader makes such an entry. It is not in the log. */
+	VERDICT_ANSWERED,   /* The request has been answered already. */
+	VERDICT_IMPOSSIBLE, /* No correct leader would send this entry, so it was not appended. */
 };
 
 #endif

@@ -1,16 +1,16 @@
-/* Changes of single settings (service/change.h).
+/* Commands that change some settings and leave the others unchanged (service/change.h).
  *
- * The member that is asked fills in the kept settings as it knows them, and sends a whole control. Beside it, in the
- * request's sequence, go the bits of the kept settings. A leader of 0.3.0 or before ignores these, and stores the
- * control as it is. A newer one fills the settings in again, and answers with the bits of those that were lifted.
+ * The receiving member fills in the unchanged settings as it knows them, and sends a complete control. The request's
+ * `sequence` has the bits of the unchanged settings. A leader of 0.3.0 or before ignores these, and stores the control
+ * as it is. A newer one fills the settings in again, and answers with the bits of the limits that the change removed.
  *
- * Turning `compact` off lifts limits only if both run 0.5.0 or later. An older member does not say whether it asks for
- * a Kafka client, whose retention must stay. */
+ * Turning `compact` off removes retention limits only if both run 0.5.0 or later. An older member does not say whether
+ * it asks for a Kafka client, whose retention must stay. */
 #include "cluster/state.h"
 
 #include <errno.h>
 
-#define KNOWS_CHANGES ((uint64_t)1 << 63) /* beside the bits, in a request's sequence and in a result's value */
+#define KNOWS_CHANGES ((uint64_t)1 << 63) /* in a request's sequence or a result's value: the rest are settings' bits */
 
 /* ---- The member that is asked ---- */
 
@@ -39,7 +39,7 @@ void change_finish(struct cluster *cluster, struct service_command *command)
 		command->lifted = 0;
 	if (command->status != 0 || !is_change(command))
 		return;
-	/* This member's own finding stays: a new leader finds nothing to lift if the first try has had effect. */
+	/* Add to this member's own list of removed limits: if the first try took effect, a new leader reports none. */
 	if ((command->value & KNOWS_CHANGES) != 0)
 		command->lifted |= (unsigned)command->value;
 	else if (command->kind == SERVICE_COMPACT)
@@ -60,7 +60,7 @@ bool change_concerns(const struct control *control)
 	       control->type == CONTROL_DELIVERY;
 }
 
-/* These complete the control, and return the bits of what it lifts, or -EINVAL. */
+/* The merge functions fill in a control's unchanged settings, and return the bits of removed limits or -EINVAL. */
 
 static int merge_retention(const struct machine *machine, struct control *control, unsigned kept)
 {
@@ -96,7 +96,7 @@ static int merge_reader(const struct catalog *table, struct control *control, un
 	return service_delay_is_overtaken(control->delivery.delay_ns, reader->keep, retain_ns) ? -EINVAL : lifted;
 }
 
-/* The limits go first, so that no entry leaves the values exposed. */
+/* Turns compaction off. It first removes the retention limits, which would otherwise start to delete current values. */
 static int end_compaction(struct cluster *cluster, const struct message *message, struct control *control,
                           struct request *promise)
 {
@@ -123,7 +123,7 @@ int change_take(struct cluster *cluster, const struct message *message, struct c
 	const int lifted = retains ? merge_retention(&cluster->machine, control, kept)
 	                           : merge_reader(&cluster->machine.logs, control, kept);
 	int rc = 0;
-	/* Lifting a cap that cannot be there is no reason to give up the way back. */
+	/* Below SERVICE_CAP_LEVEL there is no cap to remove. Avoid a raise, which would prevent a downgrade. */
 	if (control->cap == SERVICE_CAP_NONE && catalog_level(&cluster->machine.logs) < SERVICE_CAP_LEVEL) {
 		control->cap = 0;
 		control->type = control->log == SERVICE_DEFAULT_LOG ? CONTROL_RETAIN : CONTROL_RETAIN_LOG;

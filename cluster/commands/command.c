@@ -1,5 +1,5 @@
-/* Commands about logs and readers. The leader judges them by the machine's table, which includes uncommitted entries.
- * So it answers even a refusal only after it has applied its whole log. */
+/* Commands about logs and readers. The leader checks them against the state machine's catalog, which includes
+ * uncommitted entries. So it sends even a refusal only after it has applied its whole log. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -16,7 +16,7 @@
 
 static struct control setting_control(const struct service_command *command)
 {
-	if (command->set.level != 0) /* request.c asks for the setting afterwards */
+	if (command->set.level != 0) /* raise the level first; ask.c then sends the setting itself */
 		return CONTROL(RAISE, .level = command->set.level);
 	return CONTROL(SETTING, .key = command->set.key, .key_size = strlen(command->set.key),
 	               .value = command->set.value, .value_size = command->set.size);
@@ -36,7 +36,7 @@ struct control command_control(const struct service_command *command)
 {
 	const struct service_command_row *row = service_command_row(command->kind);
 	const uint32_t log = command->log, reader = command->reader;
-	/* The default log has controls of its own, because the leader may be of a version that knows no other. */
+	/* The default log has its own control types, because the leader may be too old to know of other logs. */
 	const bool first = log == SERVICE_DEFAULT_LOG;
 	switch (command->kind) {
 	case SERVICE_TRIM:
@@ -93,7 +93,7 @@ struct control command_control(const struct service_command *command)
 	}
 }
 
-/* Turns the leader's verdict into the caller's answer. */
+/* Translates the leader's status into the caller's, above all if the leader is too old to know the command. */
 static void take_verdict(const struct cluster *cluster, struct service_command *command)
 {
 	const uint32_t level = catalog_level(&cluster->logs.served);
@@ -102,18 +102,18 @@ static void take_verdict(const struct cluster *cluster, struct service_command *
 	                     (row->level > 1 || service_command_level(command) > 1);
 	const bool switches = row->flag != NULL || command->kind == SERVICE_COMPRESS;
 	if (unknown && command->kind == SERVICE_FIND_HOLDERS) {
-		/* A leader that is so old has no takes, and this member knows of a hold. */
+		/* Such an old leader has no work queues, and this member already knows who holds the reader. */
 		command->status = 0;
 		command->holder_count = lease_holder(cluster, command->reader, command->holders);
 	} else if (unknown && switches && !command->on && level < row->level) {
-		command->status = 0; /* the flag cannot be on */
+		command->status = 0; /* at this level the flag is off anyway */
 	} else if (unknown) {
 		command->status = -EPROTONOSUPPORT;
 		command->old_member = cluster->leader;
 	} else if (command->status == REFUSAL_BAD_ARGUMENT) {
 		command->status = -EINVAL;
 	}
-	/* An old member is no obstacle if there is nothing to do. */
+	/* A raise to a level that the cluster already has succeeds, even if an old member refused it. */
 	if (command->kind == SERVICE_RAISE &&
 	    (command->status == 0 || (command->status == -EPROTONOSUPPORT && level >= command->level))) {
 		command->status = 0;
@@ -131,7 +131,7 @@ void command_finish(const struct cluster *cluster, struct service_command *comma
 	take_verdict(cluster, command);
 	if (command->kind == SERVICE_REDRIVE && command->status == 0)
 		redrive_finish(cluster, command);
-	/* The leader reports only the default log's end. The rest comes from the table here, which is now current. */
+	/* The leader reports only the default log's end. Other answers come from the local catalog, now up to date. */
 	if (command->status != 0 || !(finds || (ends && command->log != SERVICE_DEFAULT_LOG)))
 		return;
 	const struct catalog_row *row = finds ? catalog_named(table, command->name, strlen(command->name))
@@ -159,7 +159,7 @@ bool command_concerns(const struct cluster *cluster, const struct control *contr
 	                                        (control->type == CONTROL_TRIM || control->type == CONTROL_RETAIN));
 }
 
-/* Each of these returns 0, a refusal, or an error of proposing. */
+/* The functions that decide a command return 0, a refusal, or an error from proposing its entry. */
 
 static int remove_log(struct cluster *cluster, const struct control *control, struct service_log log)
 {
@@ -167,7 +167,7 @@ static int remove_log(struct cluster *cluster, const struct control *control, st
 		return -EPERM;
 	if (readers_set_aside_to(&cluster->machine.logs.readers, log.id))
 		return -EBUSY;
-	if (log.first_offset < log.next_offset) /* last: nobody should trim a log that stays anyway */
+	if (log.first_offset < log.next_offset) /* checked last, so that nobody trims the log in vain */
 		return -ENOTEMPTY;
 	int rc = pass_drop_copies(cluster, catalog_row(&cluster->machine.logs, log.id));
 	if (rc == 0)
@@ -195,7 +195,7 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	control->reader = readers_free_id(&table->readers, 0, 0);
 	if (control->reader == 0)
 		return -EMLINK;
-	/* Any consumer may create a reader, and must not use up the room of trims. */
+	/* Any consumer may create a reader, so that must not use up the disk space reserved for trims. */
 	int rc = MUTANT(READERS_WAIT) && room_is_short(cluster)
 	                 ? -ENOSPC
 	                 : room_admit(cluster, CONTROL_SIZE + (uint32_t)control->key_size);
@@ -208,8 +208,8 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	return propose_control(cluster, control);
 }
 
-/* A CONTROL_MOVE_READER forgets what workers have done. Forward, a place is set instead, which keeps the marks and
- * slips above it in every version. Workers also keep their grant, and so the later records that they have in hand. */
+/* Moves a reader. CONTROL_MOVE_READER erases the progress of its workers, so a forward move sets the offset instead. In
+ * every version that preserves acknowledgements and waiting jobs above it, and the records that workers still have. */
 static int move_reader(struct cluster *cluster, const struct control *control, const struct readers_row *row)
 {
 	const bool forward = control->offset > row->reader.offset, works = row->holder == READERS_WORKERS;
@@ -219,7 +219,7 @@ static int move_reader(struct cluster *cluster, const struct control *control, c
 	const bool keeps = forward && (works || marks_count(row) > 0 || row->agenda != 0) && !MUTANT(MOVE_FORGETS);
 	if (control->on && !forward)
 		return 0;
-	/* Any consumer may move a reader, and must not use up the room of trims. */
+	/* Any consumer may move a reader, so that must not use up the disk space reserved for trims. */
 	const int rc = room_admit(cluster, CONTROL_SIZE + sizeof place);
 	return rc == 0 ? propose_control(cluster, keeps ? &set : control) : rc;
 }
@@ -245,7 +245,7 @@ static int skip(struct cluster *cluster, const struct control *control, const st
 	return rc;
 }
 
-/* Turning a flag on raises the cluster to its level. `compact` also gives the log its companion. */
+/* Turning a flag on raises the cluster to the flag's level. `compact` also creates a hidden log for live values. */
 static int set_log_flag(struct cluster *cluster, const struct control *control, uint64_t *value)
 {
 	const struct catalog *const table = &cluster->machine.logs;
@@ -268,7 +268,7 @@ static int set_reader_flag(struct cluster *cluster, const struct control *contro
                            uint64_t *value)
 {
 	const unsigned level = readers_flags_level(1U << control->flag);
-	/* Kafka's fetches name no group, so they would go on. */
+	/* A Kafka group's reader cannot be paused: fetches name no group, so they would continue. */
 	if (control->on && control->flag == service_command_row(SERVICE_PAUSE_READER)->bit &&
 	    row->holder == READERS_GROUP)
 		return -EBUSY;
@@ -308,7 +308,7 @@ static int set_delivery(struct cluster *cluster, const struct control *control, 
 	if (delivery->attempts != 0 && catalog_shown(table, delivery->dead_letter) == NULL)
 		return -ENOENT;
 	const unsigned level = service_delivery_level(delivery);
-	/* The defaults are no reason to give up the way back. */
+	/* Setting the defaults must not raise the cluster's level, which would prevent a downgrade. */
 	if (table->level < SERVICE_QUEUE_LEVEL && level < SERVICE_QUEUE_LEVEL)
 		return 0;
 	const int rc = table->level >= level ? room_admit(cluster, CONTROL_SIZE + CONTROL_DELIVERY_SIZE_MAX)
@@ -326,12 +326,12 @@ static int trim_by_hand(struct cluster *cluster, struct control *control, const 
 		return -EPERM;
 	if (control->offset > log->first_offset)
 		return border_trim(cluster, control, log, false);
-	control->type = CONTROL_TRIM_LOG; /* only kept records go */
+	control->type = CONTROL_TRIM_LOG; /* drops only the older records that compaction has spared */
 	return propose_control(cluster, control);
 }
 
-/* The level to reach before a command is judged. A command that is then refused must not have ended the way back. So
- * this is all that it needs, and only where nothing else can refuse it. */
+/* The level to which the cluster is raised before a command is decided. A raise prevents downgrades, so this is 1
+ * unless the command needs more and nothing else can refuse it. */
 static uint32_t level_first(const struct cluster *cluster, const struct control *control)
 {
 	const struct catalog *table = &cluster->machine.logs;
@@ -364,7 +364,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 	const struct catalog_row *row = catalog_shown(&cluster->machine.logs, control->log);
 	if (rc != 0)
 		return rc;
-	/* The member that was asked has seen the log: a removal may be this one, asked again. */
+	/* The sender has seen the log, so it was removed since: perhaps by an earlier try of this very removal. */
 	if (row == NULL)
 		return control->type == CONTROL_REMOVE_LOG ? 0 : -EIDRM;
 	switch (control->type) {
@@ -399,7 +399,7 @@ static int decide(struct cluster *cluster, struct control *control, uint64_t *va
 int command_take(struct cluster *cluster, const struct message *message, struct control *control,
                  struct request *promise)
 {
-	/* One of an earlier term may have waited in a queue, and would undo what came after it. */
+	/* Ignore a request from an earlier term: it may have been delayed, and would undo later changes. */
 	if (message->term != core_term(cluster->core))
 		return VERDICT_IGNORE;
 	if (control->type == CONTROL_MOVE_READER)

@@ -15,7 +15,7 @@ int creation_take(struct cluster *cluster, struct control *control, uint64_t *va
 	}
 	if (room_is_short(cluster))
 		return -ENOSPC;
-	if (table->count > SERVICE_LOGS_MAX) /* before it raises the level */
+	if (table->count > SERVICE_LOGS_MAX) /* checked first, so that the level is not raised in vain */
 		return -EMLINK;
 	int rc = propose_level(cluster, service_name_level(control->key, control->key_size), value);
 	if (rc != 0)
@@ -28,7 +28,7 @@ int creation_take(struct cluster *cluster, struct control *control, uint64_t *va
 	return rc;
 }
 
-/* The leader fills in the kept configs, so two changes of different ones do not undo each other. */
+/* The leader fills in the unchanged configs, so concurrent changes of different configs do not undo each other. */
 int creation_configure(struct cluster *cluster, const struct control *control, uint64_t *value)
 {
 	const struct catalog *table = &cluster->machine.logs;

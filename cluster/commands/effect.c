@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-/* Whether a leader may refuse it after it has taken effect. */
+/* Whether the command was sent, and is of a kind that a leader may refuse on a retry although it has taken effect. */
 static bool is_watched(const struct service_command *command)
 {
 	const enum service_command_kind kind = command->kind;
@@ -44,7 +44,7 @@ void effect_finish(const struct cluster *cluster, struct service_command *comman
 {
 	const struct service_transit *transit = &command->transit;
 	const int status = command->status;
-	/* After -EIDRM the subject has gone, together with whatever was done to it. */
+	/* -EIDRM needs no correction: the log or reader is gone, along with any effect of the first try. */
 	if (!transit->repeated || !is_watched(command) || status == 0 || status == -EIDRM || status == -ECONNABORTED)
 		return;
 	if (transit->created != 0) {

@@ -9,8 +9,8 @@ static bool has_too_many_marks(const struct readers_row *row)
 	return marks_count(row) >= SERVICE_MARKS_MAX;
 }
 
-/* Of all logs, since an older backup has one limit for them. A reader with too many is refused by itself, and so does
- * not prevent the backup of another log alone. */
+/* Whether the readers of all logs together have more marks (acknowledged ranges and failures) than an older backup
+ * allows. A reader that exceeds its own limit is not counted, so that it does not block the backup of other logs. */
 static bool have_too_many_marks(const struct readers *readers)
 {
 	size_t count = 0;
@@ -31,7 +31,7 @@ static bool log_has_too_many_marks(const struct readers *readers, uint32_t log)
 	return has_marks && have_too_many_marks(readers);
 }
 
-/* An older backup needs a mark for each failed job. The logs share the room for these in the order of their ids. */
+/* How many more marks this log may use in an older backup, which needs one per failed job. Lower log ids go first. */
 static uint32_t count_spare_marks(const struct readers *readers, uint32_t log)
 {
 	size_t count = 0;
@@ -43,7 +43,7 @@ static uint32_t count_spare_marks(const struct readers *readers, uint32_t log)
 	return count < MARKS_SHARED_MAX ? MARKS_SHARED_MAX - (uint32_t)count : 0;
 }
 
-/* Slots give an order that holds while readers come and go between the pages. */
+/* Pages through the readers in slot order, which is stable even if readers are added or removed between pages. */
 void paging_answer(const struct catalog *table, struct service_command *command)
 {
 	const struct readers *const readers = &table->readers;

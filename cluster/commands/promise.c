@@ -1,4 +1,4 @@
-/* The leader's side of ask.c: it carries out what members ask, and answers once the entry is applied. */
+/* The leader's side of ask.c: carries out the members' requests, and answers each once its entry is applied. */
 #include "cluster/state.h"
 
 #include "cluster/queue/crews.h"
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A command that waits for a lookup, or a change of members that waits for its turn. Its data follows it. */
+/* A request that waits for a disk read, or for an earlier change of membership. Its data follows the struct. */
 struct parked {
 	struct parked *next;
 	uint64_t origin, since_ms;
@@ -25,13 +25,13 @@ static void deliver(struct cluster *cluster, uint64_t origin, const struct messa
 
 static void answer(struct cluster *cluster, uint64_t origin, const struct message_result *result)
 {
-	assert(result->status <= 0); /* a verdict is no answer */
+	assert(result->status <= 0); /* the positive VERDICT_* codes never leave the leader */
 	peer_keep_answer(cluster, origin, result);
 	deliver(cluster, origin, result);
 }
 
-/* Whether a change of the settings can be proposed. A copy that was delayed in a queue could undo a later change, so
- * the leader takes only those of its own term, which arrive in order. */
+/* Returns 0 if a change of a setting may be proposed. A delayed duplicate could undo a later change, so the leader
+ * accepts only requests of its own term, which arrive in order. */
 static int admit_setting(struct cluster *cluster, const struct message *message, const struct control *control)
 {
 	int rc = settings_fit(cluster->machine.settings, control);
@@ -46,7 +46,7 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 {
 	struct control control;
 	struct log_tail tail;
-	/* A recovery is appended while the member is stopped, and never asked for. */
+	/* Only `clog recover` appends a CONTROL_RECOVER, to a stopped member; no request may ask for one. */
 	if (control_decode(message->data, message->size, &control) != 0 || control.type == CONTROL_RECOVER)
 		return -EINVAL;
 	if (control.type == CONTROL_FAILING || control.type == CONTROL_WAITING) {
@@ -82,7 +82,7 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 	return rc;
 }
 
-/* Whether the leader has taken this request already, and waits for its entry. */
+/* Whether the leader has already accepted this request, and waits for its entry to be applied. */
 static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t number)
 {
 	for (const struct request *request = cluster->requests.promised; request != NULL; request = request->next)
@@ -91,7 +91,7 @@ static bool is_promised(const struct cluster *cluster, uint64_t origin, uint64_t
 	return false;
 }
 
-/* The place of a request in a list of parked ones, or else the list's end. */
+/* Returns the link that points to a request in a list of waiting ones, or else the NULL link at the list's end. */
 static struct parked **find_parked(struct parked **at, uint64_t origin, uint64_t number)
 {
 	while (*at != NULL && ((*at)->origin != origin || (*at)->message.request.number != number))
@@ -99,7 +99,7 @@ static struct parked **find_parked(struct parked **at, uint64_t origin, uint64_t
 	return at;
 }
 
-/* Adds a copy of a request to a list. Without room it drops the request, and the sender repeats it or times out. */
+/* Queues a copy of a request, once. Without room for it, it is dropped; its sender retries or times out. */
 static void park(struct cluster *cluster, struct parked **list, uint64_t origin, const struct message *message)
 {
 	struct parked **at = find_parked(list, origin, message->request.number);
@@ -115,7 +115,7 @@ static void park(struct cluster *cluster, struct parked **list, uint64_t origin,
 	cluster->requests.count++;
 }
 
-/* Promises, refuses or ignores a request, by the outcome of carrying it out. */
+/* Acts on the outcome `rc` of a request: queues its answer until the entry is applied, refuses it, or ignores it. */
 static void conclude(struct cluster *cluster, const struct request *promised, int rc)
 {
 	if (rc == VERDICT_NOT_LEADER || rc == VERDICT_IGNORE || rc == VERDICT_ANSWERED)
@@ -128,12 +128,12 @@ static void conclude(struct cluster *cluster, const struct request *promised, in
 		request_promise(cluster, promised);
 }
 
-/* A change waits for the one before it, and a transfer for a member that is catching up. They are refused after half a
- * deadline, so that the sender learns the reason before it gives up. */
+/* Tries a change of membership or leadership. VERDICT_WAIT while an earlier change is uncommitted or the new leader
+ * catches up. After half a deadline it refuses instead, so that the sender learns the reason before it times out. */
 static int try_change(struct cluster *cluster, const struct message *message, uint64_t since_ms, uint64_t *entry)
 {
 	const bool transfer = message->request.change == CHANGE_TRANSFER;
-	/* The sender repeats every change but a transfer. */
+	/* If this leader is not ready, a transfer waits here. Other changes are resent by their sender. */
 	int rc = transfer ? VERDICT_WAIT : VERDICT_NOT_LEADER;
 	if (cluster_ready(cluster))
 		rc = member_change(cluster, message->request.member, message->request.change, entry);
@@ -179,7 +179,7 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 		break;
 	case MESSAGE_JOIN:
 		rc = member_join(cluster, message, &promised.entry);
-		rc = rc == VERDICT_WAIT ? -EBUSY : rc; /* a member that joins keeps asking */
+		rc = rc == VERDICT_WAIT ? -EBUSY : rc; /* a joining member retries by itself */
 		break;
 	default:
 		list = &cluster->requests.changes;
@@ -194,9 +194,9 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 
 void promise_receive(struct cluster *cluster, const struct message *message)
 {
-	/* A question that has crossed its answer, or whose answer was lost, gets the same one. */
+	/* A repeated request gets the same answer as before: that answer was lost, or is still on its way. */
 	const struct message_result *known = peer_kept_answer(cluster, message->from, message->request.number);
-	/* A transfer may come before a new leader is ready, and would not come again. */
+	/* Accept changes of membership even before this leader is ready, since a transfer is never resent. */
 	const bool takes = message->type == MESSAGE_CHANGE ? cluster_leads(cluster) : cluster_ready(cluster);
 	if (known != NULL)
 		request_send_result(cluster, message->from, known, NULL, 0);
@@ -211,7 +211,7 @@ void promise_keep(struct cluster *cluster)
 	bool leads_on = cluster_leads(cluster) && !core_transferring(cluster->core);
 	for (struct request **at = &cluster->requests.promised; *at != NULL;) {
 		struct request *request = *at;
-		/* The hand-over has timed out, though the other member may yet stand for election. */
+		/* The transfer of leadership has timed out, though its target may yet stand for election. */
 		if (request->entry == UINT64_MAX && leads_on) {
 			request->entry = 0;
 			request->status = -ETIMEDOUT;
@@ -235,8 +235,8 @@ void promise_keep(struct cluster *cluster)
 			.value = request->value == REQUEST_AT_THE_END ? log.next_offset : request->value,
 			.entry = request->value == REQUEST_AT_THE_END ? cluster->applied.entry : request->entry};
 		cluster->requests.count--;
-		/* Questions for the end are many, and harmless to repeat: they must not push out the commands'
-		 * answers. */
+		/* Do not cache answers about the log's end: they are frequent and safe to repeat, and would evict the
+		 * answers to commands. */
 		if (request->value == REQUEST_AT_THE_END)
 			deliver(cluster, request->origin, &result);
 		else
@@ -245,7 +245,7 @@ void promise_keep(struct cluster *cluster)
 	}
 }
 
-/* Empties a list of parked requests, and takes each of them again if asked to. */
+/* Empties a list of waiting requests. With `again`, it retries each one that has not been answered. */
 static void unpark(struct cluster *cluster, struct parked **list, bool again)
 {
 	struct parked *next = *list;
@@ -268,7 +268,7 @@ void promise_resume(struct cluster *cluster)
 
 void promise_resign(struct cluster *cluster)
 {
-	/* A hand-over of leadership has succeeded. */
+	/* Losing the leadership means that a pending transfer (entry UINT64_MAX) has succeeded. */
 	for (struct request *request = cluster->requests.promised; request != NULL; request = request->next)
 		if (request->entry == UINT64_MAX)
 			request->entry = 0;

@@ -9,23 +9,23 @@
 
 #define MS_NS 1000000u
 
-/* What this member has found out about a reader. */
+/* Cached facts about one reader's activity, for listings and metrics. */
 struct survey_note {
-	uint32_t reader;          /* 0: the note is blank */
-	struct crew crew;         /* as the leader last told */
-	uint64_t offset, time_ns; /* of the record that was the oldest at read_ms; time 0: it was not read */
+	uint32_t reader;          /* the reader's id; 0: unused */
+	struct crew crew;         /* the counts of workers and their jobs that the leader last reported */
+	uint64_t offset, time_ns; /* the reader's oldest unhandled record at read_ms; time_ns 0: not known */
 	uint64_t read_ms;
-	struct probe *probe; /* the read that is under way, or NULL */
+	struct probe *probe; /* the running read of that record's time, or NULL */
 };
 
-/* A read of a record's time. */
+/* A read of the timestamp of a reader's oldest unhandled record. */
 struct probe {
 	struct service_read read;
 	struct cluster *cluster;
 	uint32_t reader;
 };
 
-/* NULL without memory. */
+/* Returns the cached facts about a reader, which are blank if its slot held another reader's. NULL without memory. */
 static struct survey_note *note_of(struct cluster *cluster, uint32_t reader)
 {
 	if (cluster->survey_notes == NULL)
@@ -76,7 +76,7 @@ static void probed(struct service_read *read, void *arg)
 	cluster->host->wake_soon(cluster->host);
 }
 
-/* Reads a record's time into the note: at once from the page cache, or else in the background. */
+/* Reads a record's timestamp into `note`: at once from the page cache, or else in the background. */
 static void read_time(struct cluster *cluster, struct survey_note *note, uint32_t log, uint64_t offset)
 {
 	struct probe *probe = note->probe == NULL ? malloc(sizeof *probe) : NULL;
@@ -91,7 +91,7 @@ static void read_time(struct cluster *cluster, struct survey_note *note, uint32_
 		end_probe(probe, rc < 0 ? rc : probe->read.status);
 }
 
-/* Goes on through the log's readers, as far as the disk and the turn's reads allow. True at the end. */
+/* Reads the time of each reader's oldest record, pausing if a read blocks or *reads is at its limit. True if done. */
 static bool read_times(struct cluster *cluster, struct service_command *command, unsigned *reads)
 {
 	const struct readers *readers = &cluster->logs.served.readers;
@@ -120,7 +120,7 @@ static bool read_times(struct cluster *cluster, struct service_command *command,
 	return true;
 }
 
-/* A busy reader moves on while a survey visits the others, so the survey's own read counts even then. */
+/* The age in ms of a reader's oldest unhandled record, less its delay. With `surveyed`, a recent read is enough. */
 static int64_t age_of(struct cluster *cluster, const struct readers_row *row, struct survey_note *note, bool surveyed)
 {
 	uint64_t offset;
@@ -173,7 +173,7 @@ bool survey_result(struct cluster *cluster, const struct message *message)
 		command = command->transit.next;
 	if (command == NULL)
 		return false;
-	/* A leader of an older version refuses the question. */
+	/* An older leader refuses the request for its counts of workers. */
 	const bool told = message->result.status == 0 && message->size % CREWS_ROW_SIZE == 0;
 	note_all_crews(cluster, command->log, told ? (struct crew){.age_ms = SERVICE_NOT_KNOWN} : CREW_NOT_KNOWN);
 	for (size_t at = 0; told && at < message->size;) {
@@ -213,7 +213,7 @@ void survey_advance(struct cluster *cluster)
 			continue;
 		if (survey->until_ms == 0)
 			begin(cluster, command);
-		/* The last look before the command's deadline ends it, too: the readers themselves are known. */
+		/* Also stop just before the command's deadline: a list without activity is better than a timeout. */
 		const uint64_t now_ms = cluster_now(cluster);
 		const bool late = now_ms >= survey->until_ms ||
 		                  now_ms + (uint64_t)2 * CHECK_MS >= command->transit.deadline_ms || cluster->stopping;

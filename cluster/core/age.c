@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Makes room by the mark that is missed least: whose neighbours lie closest together for their age. */
+/* Frees a slot by dropping the least useful sample: the one whose neighbours are closest in time, for their age. */
 static void thin(struct age *age, uint64_t now_ms)
 {
 	const struct age_mark *marks = age->marks;
@@ -22,7 +22,7 @@ static void thin(struct age *age, uint64_t now_ms)
 
 void age_note(struct age *age, uint64_t next_offset, uint64_t now_ms)
 {
-	/* An older mark says more. */
+	/* If the log has not grown, the earlier sample already gives a better bound on the age. */
 	if (next_offset == 0 || (age->count > 0 && age->marks[age->count - 1].next_offset >= next_offset))
 		return;
 	if (age->count == AGE_MARKS)

@@ -3,7 +3,7 @@
 #include "base/observe/observe.h"
 #include "cluster/state.h"
 
-#define DOUBT_MS 60000u /* a clock that the log has spoken against is not held against it again before */
+#define DOUBT_MS 60000u /* how long to wait before checking a rejected wall clock against the log again */
 
 static uint64_t steady_ms(const struct cluster *cluster)
 {
@@ -39,7 +39,7 @@ bool clock_steady(const struct cluster *cluster)
 	return cluster_now(cluster) - cluster->clock.steady_ms >= steady_ms(cluster);
 }
 
-/* Gives the time of a record, by its entry. Returns as lookup does. */
+/* Looks up the timestamp of the record at an offset. Returns 0, VERDICT_WAIT or the read's error. */
 static int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *time_ns)
 {
 	struct lookup_answer found;
@@ -48,9 +48,9 @@ static int clock_of_record(struct cluster *cluster, uint64_t offset, uint64_t *t
 	return rc;
 }
 
-/* Whether all that bears a later time can have been appended since the last record that does not. In a log that has
- * none of these, whether it took no longer than a clock needs to be steady: it was founded by a wrong one just now.
- * False also while the search waits for the disk: then `searches` is set. */
+/* Whether a wall clock that is behind the log is plausible: the records dated after now_ns span no more time than has
+ * passed since the last record before them. If no such record exists, they may span at most steady_ms. Also false while
+ * the binary search waits for the disk, which sets clock.searches. */
 static bool log_allows(struct cluster *cluster, uint64_t now_ns, const struct log_tail *tail)
 {
 	uint64_t low, stream, since_ns = now_ns - steady_ms(cluster) * 1000000u, later_ns = tail->time_ns, time_ns;
@@ -127,7 +127,7 @@ bool clock_is_off(const struct cluster *cluster, const struct peer *peer, uint64
 	return peer->clock_ns != 0 && apart(peer->clock_ns + cluster_now(cluster) * 1000000u, time_ns) > CLOCK_FAR_NS;
 }
 
-/* What the voters' clocks show now, of those that are there and tell; the count. */
+/* Estimates the current wall-clock time of each other voter that is reachable and reports it. Returns their count. */
 static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_MEMBERS_MAX])
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -141,7 +141,7 @@ static size_t others(const struct cluster *cluster, uint64_t times_ns[SERVICE_ME
 	return count;
 }
 
-/* The time that a majority of the voters agrees on, if this member's is far from it; 0: it is not, or none does. */
+/* Returns the time on which a majority of the voters agrees, if now_ns is far from it; otherwise 0. */
 static uint64_t majority_elsewhere(const struct cluster *cluster, uint64_t now_ns)
 {
 	uint64_t times_ns[SERVICE_MEMBERS_MAX];

@@ -1,21 +1,21 @@
-/* What a member makes of the time of day, which may be wrong, and may leap.
+/* How a member uses the wall clock, which may be wrong and may jump.
  *
- * **The time of an entry** (log_header.time_ns) is that of its leader's clock. From one entry to the next it never goes
- * back: where the clock does, times stand still. But for one case: a clock was ahead by more than an hour
- * (CLOCK_HOLD_NS), and is right again. Then times follow it, or they would stand still for as long as it was ahead. So
- * a log is a row of runs, nearly always a single one, in each of which times never go back; who looks for a time goes
- * by the last entry that is earlier. Nothing refuses an entry for its time.
+ * **An entry's timestamp** (log_header.time_ns) comes from the leader's clock. If that clock goes back, entries repeat
+ * the last timestamp until it has caught up. The exception is a clock that was more than an hour ahead (CLOCK_HOLD_NS)
+ * and has been corrected: timestamps then follow it back, or they would be frozen for just as long. So a log is a
+ * series of stretches, nearly always one, within which timestamps never decrease. A search by time uses the last entry
+ * that is earlier. No entry is ever refused for its timestamp.
  *
- * A clock that is far behind the last entry may just as well be the one that is wrong: dead batteries give years that
- * are long over. It is followed when the log allows for it, that is, when all that bears a later time can have been
- * appended since the last record that does not; or once it has been steady for long. Until then times stand still.
+ * A clock that is far behind the last entry may itself be wrong, as after a dead battery. Timestamps follow it only if
+ * the later-dated records could all have been appended since the last record before them, or once the clock has run
+ * without a jump for a long time. Until then they stay frozen.
  *
- * **Age** is told by the clock that never goes back (age.h). The time of day counts for what was there before a start
- * alone, and not before it has been steady for long.
+ * **Ages** come from the monotonic clock (age.h). The wall clock is used only for records from before the member's
+ * start, and only after it has run without a jump for a long time.
  *
- * **Others' clocks**: members tell each other the time. Whose clock is far from that of a majority, which agree, says
- * so, does not stand for election, and hands leadership over. Where no majority agrees nobody knows better, and all may
- * lead; and so may one with a wrong clock when the others do not come to a leader. */
+ * **Members report their clocks** to each other. If a majority agrees on a time, a member whose clock is far from it
+ * logs a warning, does not stand for election, and hands over leadership. Without such a majority every member may
+ * lead. A member with a wrong clock also stands if the others fail to elect a leader. */
 #ifndef CLOG_CLUSTER_CORE_CLOCK_H
 #define CLOG_CLUSTER_CORE_CLOCK_H
 
@@ -26,48 +26,48 @@ struct cluster;
 struct log_tail;
 struct peer;
 
-/* Clocks that differ by more than this are not both right, and one that moves by more has leapt. Far more than a
- * message is under way, and than clocks are apart that are set over the network. */
+/* Two clocks that differ by more than this disagree, and a larger step of one clock is a jump. It is far above the
+ * delay of a message and the error of NTP. */
 #define CLOCK_FAR_NS (60 * UINT64_C(1000000000))
-/* Times stand still for at most so long. */
+/* The longest time for which entries repeat their timestamp after the wall clock went back. */
 #define CLOCK_HOLD_NS (3600 * UINT64_C(1000000000))
-/* 2023-06-10: what clog runs on is younger. A clock that shows less was never set. */
+/* 2023-06-10, before any system that runs clog was released. A clock that shows an earlier time was never set. */
 #define CLOCK_SET_NS (1686355200 * UINT64_C(1000000000))
-/* For so long a clock must have been far from the others' before that counts: a process that was stopped hears old
- * messages first. */
+/* How long a clock must disagree with the other members' before it counts as wrong. A process that was suspended
+ * receives old messages first. */
 #define CLOCK_FAR_AFTER_MS 2000u
-/* Elections' times without any leader, after which one with a wrong clock stands, too. */
+/* Election timeouts without a leader, after which a member with a wrong clock stands for election anyway. */
 #define CLOCK_YIELDS 10u
 
 struct clock {
-	uint64_t now_ms, time_ns; /* both clocks when they were last looked at */
-	uint64_t steady_ms;       /* since then they have gone on alike */
-	uint64_t doubted_ms;      /* when the log last spoke against the clock; 0: it has not since the last leap */
-	bool searches;            /* the last search of the log for that has met a record that is being looked up */
-	uint64_t far_ms;          /* since when it is far from the others'; 0: it is not */
-	bool far;                 /* it has been for long enough */
-	int64_t ahead_s;          /* of the others', while it is far */
-	uint64_t led_ms;          /* when there last was another leader */
-	uint64_t hand_over_ms;    /* when to try that again */
+	uint64_t now_ms, time_ns; /* the monotonic clock and the wall clock at the last check */
+	uint64_t steady_ms;       /* since when the wall clock has run without a jump */
+	uint64_t doubted_ms;   /* when the log's timestamps last contradicted the clock; 0: not since its last jump */
+	bool searches;         /* the check of the clock against the log's timestamps waits for a disk read */
+	uint64_t far_ms;       /* since when the wall clock disagrees with the majority's; 0: it agrees */
+	bool far;              /* the disagreement has lasted CLOCK_FAR_AFTER_MS */
+	int64_t ahead_s;       /* how far the wall clock is ahead of the majority's; 0 unless `far` is set */
+	uint64_t led_ms;       /* when another member was last seen to lead */
+	uint64_t hand_over_ms; /* when a leader with a wrong clock next tries to hand over */
 };
 
-/* Looks whether the clock has leapt; the first time, begins. */
+/* Samples both clocks, and reports a jump of the wall clock since the previous call. */
 void clock_look(struct cluster *cluster);
-/* Whether it has been steady for as long as the time of day needs to count (CLUSTER_CLOCK_STEADY_MS). */
+/* Whether the wall clock has run without a jump for CLUSTER_CLOCK_STEADY_MS. */
 bool clock_steady(const struct cluster *cluster);
-/* Whether it is also set, and not far from the others'. */
+/* Whether the wall clock has not jumped lately, shows a plausible date, and does not disagree with the majority's. */
 bool clock_is_trusted(const struct cluster *cluster);
-/* The time for the entry after tail. While clock_waits, times stand still. */
+/* Returns the timestamp for the entry after `tail`. While clock_waits is true, that is the tail's own. */
 uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail);
-/* Whether the clock is far behind, and the log is being searched to tell which of the two is right: records wait for
- * that. */
+/* Whether new records must wait, because the wall clock is far behind the last entry and a search of the log has yet to
+ * show which of the two is right. */
 bool clock_waits(struct cluster *cluster);
 
-/* Compares. A leader whose clock is far from the others' hands over. */
+/* Compares the wall clock with the other voters'. A leader whose clock is wrong hands over. */
 void clock_compare(struct cluster *cluster);
-/* Whether this member leaves it to others to stand for election. */
+/* Whether this member should not stand for election, because its wall clock is wrong. */
 bool clock_yields(const struct cluster *cluster);
-/* Whether another member has told a time of day that is far from that one. */
+/* Whether the wall clock that the peer has reported is more than CLOCK_FAR_NS from time_ns. */
 bool clock_is_off(const struct cluster *cluster, const struct peer *peer, uint64_t time_ns);
 
 #endif

@@ -1,4 +1,4 @@
-/* Gives the host the work that may block, besides writes (writer.c): reads, and the log's chores. */
+/* Passes reads and the log's background jobs to the host's other threads. writer.c does that for writes. */
 #include "cluster/state.h"
 
 #include "log/space.h"
@@ -37,7 +37,7 @@ bool disk_read(struct cluster *cluster, struct log_read *read, void (*done)(void
 
 void disk_read_failed(struct cluster *cluster, const struct log_read *read, int status)
 {
-	/* A read of the archive that fails knows no entry. */
+	/* A failed read of a segment names the damaged entry. The archive is repaired by offset instead. */
 	if ((status == -EBADMSG || status == -EIO) && read->record.entry != 0)
 		mend_suspect(cluster, read->record.entry);
 	else if (read->viewed)

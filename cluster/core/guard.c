@@ -1,11 +1,11 @@
-/* Conditions on keys (service_target.by_key).
+/* Checks appends that are conditional on a key not having changed (service_target.by_key).
  *
- * The leader has no index to judge them by, since it must count entries that are not committed. It has a fixed table
- * instead: a key's slot has the end of the last record that was written to it. Keys that share a slot cause a needless
- * refusal at worst, and the caller then looks again.
+ * The leader cannot use the index of keys, since uncommitted entries count too. It uses a fixed hash table instead, in
+ * which a key's slot has the end of the last record with that key. A collision at worst causes a needless refusal,
+ * after which the caller reads the key again.
  *
- * Each log has a *floor*: the table knows nothing of its records below that. A log's keys are noted only from its first
- * condition on, and the floor rises whenever a record has come in another way, or another log takes its slot. So
+ * Each log has a *floor*, below which the table knows nothing of its records. A log's keys are tracked only from its
+ * first conditional append on. The floor rises when a record bypasses the table, or another log takes over a slot. So
  * nothing is replicated, and logs without conditions cost nothing. */
 #include "cluster/state.h"
 
@@ -15,7 +15,7 @@
 
 #ifndef CLOG_SIMULATED
 #define GUARD_SLOTS 65536U
-#else /* In a simulation (mutant.h) keys share slots. */
+#else /* Few slots, so that keys collide in simulations (mutant.h). */
 #define GUARD_SLOTS 8U
 #endif
 
@@ -36,13 +36,13 @@ static struct service_bytes next_key(struct log_bytes *notes)
 	return service_attributes_key((struct service_bytes){attributes.data, attributes.size}, &null);
 }
 
-/* A row of zeros is in no epoch. */
+/* Whether the table currently tracks this log's keys. Rows store the epoch plus 1, so a zeroed row never matches. */
 static bool is_noted(const struct cluster *cluster, const struct catalog_row *row)
 {
 	return row != NULL && row->guard.epoch == cluster->guard.epoch + 1;
 }
 
-/* The log ends at this offset. */
+/* Restarts the tracking of a log's keys at next_offset, its end, unless the table has seen all records up to there. */
 static void catch_up(const struct cluster *cluster, struct catalog_row *row, uint64_t next_offset)
 {
 	if (!is_noted(cluster, row) || row->guard.end != next_offset)
@@ -60,7 +60,7 @@ bool guard_objects_to_key(struct cluster *cluster, uint32_t log, struct service_
 	catch_up(cluster, row, row->log.next_offset);
 	const struct guard_slot *const slot = key.data != NULL ? slot_of(cluster, log, key) : NULL;
 	const uint64_t end = MAX(row->guard.floor, slot != NULL && slot->log == log ? slot->end : 0);
-	/* A slot may be left from records that never became an entry. */
+	/* A slot may point past the log's end, if its record never became an entry. */
 	return MIN(end, row->log.next_offset) > expected;
 }
 

@@ -18,7 +18,7 @@ static const struct lookup_kept *find(const struct cluster *cluster, const struc
 	return NULL;
 }
 
-/* Keeps the answer of the read, which has ended with that status. */
+/* Caches the result of a read that has ended with `status`, in place of the oldest one, and frees the read. */
 static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *read,
                                       const struct lookup_question *question, int status)
 {
@@ -52,7 +52,7 @@ static void read_done(void *arg, struct log_read *read)
 	struct lookups *lookups = &cluster->lookups;
 	lookups->out = false;
 	const int status = log_read_end(cluster->log, read);
-	/* A record whose segment has gone meanwhile may be in the archive. */
+	/* Do not cache -ESTALE: the segment was just deleted, but the archive may have the record. */
 	if (lookups->outdated || status == -ESTALE)
 		log_read_finish(read);
 	else
@@ -61,7 +61,7 @@ static void read_done(void *arg, struct log_read *read)
 	cluster->host->wake_soon(cluster->host);
 }
 
-/* NULL when the answer has to be waited for. */
+/* Reads the answer to a question and caches it. Returns NULL if the caller has to wait for a read on another thread. */
 static const struct lookup_kept *ask(struct cluster *cluster, const struct lookup_question *question)
 {
 	struct lookups *lookups = &cluster->lookups;
@@ -116,7 +116,7 @@ int lookup_small(struct cluster *cluster, uint32_t log, uint64_t first, uint64_t
 		*answer = (struct lookup_answer){answer->record, 0, (void *)data, answer->record.size};
 		return 0;
 	}
-	/* The group was read before the record came, or it ends early, or a neighbour is damaged. */
+	/* The batch read misses the record if it is older or was cut short, or if a neighbour is damaged. */
 	return lookup_record(cluster, LOG_READ_RECORD, log, offset, answer);
 }
 

@@ -108,7 +108,7 @@ int propose_records(struct cluster *cluster, struct log_frame *frame)
 
 /* ---- Levels ---- */
 
-/* A member that is not known to understand a level, or 0. One that is away may have gone back to an older version. */
+/* Returns a member that may not support the level, or 0. An unreachable one may have been downgraded, so it counts. */
 static uint64_t old_member(struct cluster *cluster, uint32_t level)
 {
 	const struct machine_members *members = &cluster->machine.members;

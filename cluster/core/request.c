@@ -74,7 +74,7 @@ bool request_idle(const struct cluster *cluster)
 	return cluster->requests.commands == NULL;
 }
 
-/* ---- The requests that the leader has taken ---- */
+/* ---- The requests that the leader has accepted ---- */
 
 bool request_keep(struct cluster *cluster, struct request **list, const struct request *given)
 {

@@ -19,67 +19,67 @@
 
 struct cluster;
 
-/* service_transit.state. A command has a number from SENT or PROPOSED on, and an entry from DECIDED on. */
+/* service_transit.state. A command gets its number at SENT or PROPOSED, and its entry at DECIDED. */
 enum command_state {
 	COMMAND_UNSENT,   /* no leader has been asked */
-	COMMAND_SENT,     /* it waits for the leader's result */
-	COMMAND_OVERDUE,  /* it is to be sent again; only if its row says that it is repeatable */
-	COMMAND_LOCAL,    /* it is never sent, and waits for this member to decide it as leader (readers/groups.h) */
-	COMMAND_PROPOSED, /* this member has decided it, and waits for the commit */
-	COMMAND_DECIDED,  /* it has its result, and waits until this member has applied that entry, and for a survey */
-	COMMAND_ANSWERED, /* it belongs to its caller again */
+	COMMAND_SENT,     /* the command waits for the leader's result */
+	COMMAND_OVERDUE,  /* the command must be sent again; only for kinds that are safe to repeat */
+	COMMAND_LOCAL,    /* the command is not forwarded: this member will decide it as leader (readers/groups.h) */
+	COMMAND_PROPOSED, /* this member has proposed the command's entry, and waits for the commit */
+	COMMAND_DECIDED,  /* the result is in; waits until its entry is applied here and any activity is collected */
+	COMMAND_ANSWERED, /* the callback is called, and the caller owns the command again */
 	COMMAND_STATES
 };
 
-#define REQUEST_AT_THE_END UINT64_MAX /* a promised value: the log's end at the time of the answer */
+#define REQUEST_AT_THE_END UINT64_MAX /* as request.value: answer with the log's end at the time of the answer */
 
-/* A request that the leader has taken, for a member or (origin 0) for its own users. */
+/* A request that the leader has accepted and not yet answered. `origin` is the member that sent it; 0 is the leader. */
 struct request {
 	struct request *next;
 	uint64_t origin, number;
 	int status;
 	uint64_t value;
-	uint64_t entry; /* it is answered once this one is applied; 0: by an echo, a transfer */
+	uint64_t entry; /* answer once this entry is applied; UINT64_MAX: once a transfer of leadership has ended */
 };
 
 struct requests {
-	struct service_command *commands; /* of this member's users */
+	struct service_command *commands; /* the pending commands of this member's users */
 	uint32_t command_count;
-	struct request *promised; /* taken as leader */
-	struct parked *parked;    /* and those that wait for a lookup */
-	struct parked *changes;   /* and changes of members that wait for their turn */
-	uint32_t count;           /* of all three, and of those that wait for an echo */
-	uint64_t number;          /* of the last request */
+	struct request *promised; /* as leader: accepted requests that wait until their entries are applied */
+	struct parked *parked;    /* as leader: requests that wait for a disk read */
+	struct parked *changes;   /* as leader: changes of membership that wait for an earlier one */
+	uint32_t count;           /* requests in promised, parked and changes, plus those that wait for a read index */
+	uint64_t number;          /* the last number given to a request of this member */
 };
 
 /* ---- This member's commands ---- */
 
-/* Whether a command is a group coordinator's, which only its own member decides. */
+/* Whether a command comes from the Kafka group coordinator, and so is never forwarded to another member. */
 bool request_is_local(const struct service_command *command);
-/* Queues a command without checking it. The caller has set its callback. */
+/* Queues a command for the leader, without validating it. The caller has set its callback. */
 void request_add(struct cluster *cluster, struct service_command *command, uint32_t deadline_ms);
-/* Makes every move, and numbers a command that is sent or proposed for the first time. */
+/* Changes a command's state, and checks that the change is allowed. Numbers it when it is first sent or proposed. */
 void request_move(struct cluster *cluster, struct service_command *command, enum command_state next);
-/* Returns the command under way that has this number, or NULL. */
+/* Returns the pending command with this request number, or NULL. */
 struct service_command *request_find(const struct cluster *cluster, uint64_t number);
-/* Whether a caller would see the entry's effect here. A member that gets no log cannot wait for that. */
+/* Whether the entry is applied here. Always true at a spare or removed member, which receives no entries. */
 bool request_has_reached(const struct cluster *cluster, uint64_t entry);
 /* Returns a new number for a request to another member. */
 uint64_t request_number(struct cluster *cluster);
 bool request_idle(const struct cluster *cluster);
 
-/* ---- The requests that the leader has taken ---- */
+/* ---- The requests that the leader has accepted ---- */
 
-/* Copies a request to the front of a list. False when there is no room: its sender asks again. */
+/* Copies a request to the front of a list. False at REQUESTS_MAX or without memory; the sender will ask again. */
 bool request_keep(struct cluster *cluster, struct request **list, const struct request *given);
 /* Frees the first request of a list. */
 void request_drop(struct cluster *cluster, struct request **list);
-/* Keeps a copy of the request, and has it answered once its entry is applied. */
+/* As leader: stores a copy of the request, to be answered once its entry is applied. */
 void request_promise(struct cluster *cluster, const struct request *promised);
 /* Sends a result to another member. The data is copied. */
 void request_send_result(struct cluster *cluster, uint64_t member, const struct message_result *result,
                          const void *data, size_t size);
-/* Answers a listing at once with the message's result and data. Origin 0 is this member. */
+/* Sends a listing's result and rows, which are in `message`, to the member `origin`; 0 is this member. */
 void request_reply(struct cluster *cluster, uint64_t origin, const struct message *message);
 
 #endif

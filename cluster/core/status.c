@@ -83,7 +83,7 @@ void cluster_set_probation(struct cluster *cluster, bool on, uint64_t generation
 void cluster_set_start(struct cluster *cluster, uint64_t start)
 {
 	cluster->start = start;
-	/* An answer that was on its way to an earlier life answers nothing in this one. */
+	/* Request numbers differ between runs, so a late answer to an earlier run matches no request of this one. */
 	cluster->requests.number = start << 32;
 }
 
@@ -94,7 +94,7 @@ void cluster_fail(struct cluster *cluster, int status, const char *sentence)
 	if (cluster->failure != 0)
 		return;
 	cluster->failure = status;
-	/* The host comes first: the callbacks of the answers must find the member failed. */
+	/* Tell the host first, so that the callbacks of the failed requests already see the member as failed. */
 	cluster->host->fail(cluster->host, status, sentence);
 	cluster->hooks->failed(cluster);
 }

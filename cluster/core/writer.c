@@ -32,7 +32,7 @@ static void give(struct cluster *cluster, struct log_job *job)
 	cluster->host->run_write(cluster->host, job);
 }
 
-/* True if the vote has to be saved before anything else is written. */
+/* Starts saving the Raft term and vote if the copy on disk is outdated or damaged. Returns true if it is. */
 static bool save_vote(struct cluster *cluster)
 {
 	struct writer *writer = &cluster->writer;
@@ -60,7 +60,7 @@ void writer_repair_vote(struct cluster *cluster)
 void writer_start(struct cluster *cluster, bool idle)
 {
 	struct log_job *job;
-	/* A message that waits for the log to be idle goes before more entries. */
+	/* A held message, which needs the log to be idle, goes before further writes. */
 	if (writer_busy(cluster) || save_vote(cluster) || cluster->peers.held.message.type != 0)
 		return;
 	const int rc = log_write_begin(cluster->log, idle, &job);
@@ -77,7 +77,7 @@ void writer_start(struct cluster *cluster, bool idle)
 
 void writer_run(struct cluster *cluster, struct log_job *job)
 {
-	/* A log with entries of a later term than the vote's would not open. */
+	/* Save the vote first: a log with entries of a later term than the saved one would not open. */
 	if (cluster->failure == 0 && !save_vote(cluster))
 		give(cluster, job);
 	else if (writer_busy(cluster))
@@ -111,7 +111,7 @@ static void vote_done(struct cluster *cluster, struct log_job *job)
 		writer_run(cluster, next);
 	if (cluster->failure != 0)
 		return;
-	/* The election's time begins now that the others can hear of the vote. */
+	/* Restart the election timeout after a slow save, since the vote can only now be sent to the others. */
 	if (!cluster_leads(cluster) && writer->took_ms >= cluster->heartbeat_ms)
 		core_defer(cluster->core, cluster_now(cluster));
 	peers_pump(cluster);
@@ -128,7 +128,7 @@ static void log_done(struct cluster *cluster, struct log_job *job)
 	}
 	if (log_waits(cluster->log, NULL) == 0)
 		end_wait(cluster);
-	/* Before the first answer that speaks of entries here: a member that has none later has lost them. */
+	/* Record that the log has entries before acknowledging any, so that a later start notices their loss. */
 	cluster->vote.has_log = cluster->vote.has_log || log_durable(cluster->log) > 0;
 	observe_add(OBSERVE_ROUNDS, 1);
 	cluster->hooks->written(cluster);
@@ -136,7 +136,7 @@ static void log_done(struct cluster *cluster, struct log_job *job)
 		return;
 	rc = core_installing(cluster->core) ? core_installed(cluster->core, now_ms)
 	                                    : core_persisted(cluster->core, now_ms, log_durable(cluster->log));
-	/* A round that made nothing durable was the mark's own. */
+	/* Schedule an update of the durable mark, unless this write made no entry durable and so was that update. */
 	if (cluster_check(cluster, rc, "fatal Raft error") == 0 && log_durable(cluster->log) > durable)
 		cluster->due.idle_at = now_ms + CLUSTER_IDLE_MS;
 }

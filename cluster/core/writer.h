@@ -1,7 +1,7 @@
-/* The member's side of the thread that writes: one job at a time, and how long the disk takes for it.
+/* Feeds the thread that writes the log, one job at a time, and measures how long the disk takes.
  *
- * Term and vote are saved there too, so that a disk that hangs does not stop the event loop. They go before any other
- * job, and until they are durable the member sends nothing that depends on them (writer_vote_saved). */
+ * That thread also saves the Raft term and vote, so that a hung disk does not block the event loop. They go before any
+ * other job, and until they are durable the member sends nothing that depends on them (writer_vote_saved). */
 #ifndef CLOG_CLUSTER_CORE_WRITER_H
 #define CLOG_CLUSTER_CORE_WRITER_H
 
@@ -10,30 +10,30 @@
 struct cluster;
 
 struct writer {
-	struct log_job *job;  /* with the host; NULL: none is */
-	struct log_job *next; /* a cut or an install that waits for the vote */
+	struct log_job *job;  /* the write that is running; NULL: none */
+	struct log_job *next; /* a truncation or snapshot install that waits until the vote is saved */
 	bool job_saves_vote;
-	bool vote_damaged; /* on the disk: it is saved again */
-	struct vote saving, saved; /* what that job writes, and what is durable */
-	uint64_t since_ms;         /* since when something waits for the disk; 0: nothing does */
-	uint64_t took_ms;          /* how long the last wait was */
+	bool vote_damaged;         /* the vote file is damaged, and must be written again */
+	struct vote saving, saved; /* the vote that `job` is writing, and the vote that is on disk */
+	uint64_t since_ms;         /* since when a write has been waiting for the disk; 0: none is */
+	uint64_t took_ms;          /* how long the last completed write waited for the disk */
 };
 
-/* Whether a job is out. */
+/* Whether the writer thread is running a job. */
 bool writer_busy(const struct cluster *cluster);
-/* Whether term, vote, start and the note that the log has entries are durable as they are in memory. */
+/* Whether the vote file is up to date with the term, the vote, this run's number and the has_log flag. */
 bool writer_vote_saved(const struct cluster *cluster);
-/* For how long something has been waiting for the disk; 0: nothing does. */
+/* How long the current write has been waiting for the disk; 0 if none is. */
 uint64_t writer_waited_ms(const struct cluster *cluster);
 
-/* The vote is damaged on disk: saves it again at the next turn. */
+/* Schedules a rewrite of the vote file, which was found to be damaged. */
 void writer_repair_vote(struct cluster *cluster);
-/* Begins to save cluster->vote if it has changed, and otherwise to write what was appended. With idle, also to bring
- * the durable mark up to date. Does nothing while a job is out. */
+/* Starts saving cluster->vote if it has changed, or else writing the appended entries. With `idle`, also updates the
+ * log's durable mark (how far it is known to be synced). Does nothing while a write is running. */
 void writer_start(struct cluster *cluster, bool idle);
-/* Runs a job that cuts the log or installs a base, once the vote is durable. No job may be out. */
+/* Runs a job that truncates the log or installs a snapshot, once the vote is saved. No write may be running. */
 void writer_run(struct cluster *cluster, struct log_job *job);
-/* The host has brought the job back. */
+/* Handles the result of a job that the writer thread has finished. */
 void writer_done(struct cluster *cluster, struct log_job *job);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-/* A failure is left for the reader to meet and report. */
+/* Ends a read-ahead. Errors are ignored: the real read of that block will meet and report them. */
 static void done(void *arg, struct log_read *read)
 {
 	struct cluster *const cluster = arg;
@@ -20,7 +20,7 @@ bool ahead_brings(const struct cluster *cluster, const struct log_read *read)
 	return false;
 }
 
-/* Sees to the block that begins at an offset. Returns its end, or 0 if there is no use in going on. */
+/* Starts decompressing the block at an offset, unless it is cached or under way. Returns its end, or 0 to stop. */
 static uint64_t fetch(struct cluster *cluster, uint32_t log, uint64_t offset)
 {
 	struct ahead_read *idle = NULL;
@@ -31,7 +31,7 @@ static uint64_t fetch(struct cluster *cluster, uint32_t log, uint64_t offset)
 	struct log_read *const read = &idle->read;
 	*read = (struct log_read){.kind = LOG_READ_STAT, .viewed = true, .log = log, .offset = offset};
 	const bool begun = log_read_begin(cluster->log, read) == 0;
-	read->status = -EAGAIN; /* unless it runs, it shows nothing about damage */
+	read->status = -EAGAIN; /* so that log_read_end does not take a read that never ran for a good one */
 	idle->out = begun && read->compressed_end != 0 && !ahead_brings(cluster, read) &&
 	            !disk_read(cluster, read, done);
 	if (idle->out)

@@ -1,5 +1,5 @@
-/* Decompresses the blocks that a reader in order is about to need, while it handles the one before them. They wait for
- * it in the log's cache. */
+/* Read-ahead: decompresses the blocks that a sequential reader will need next, while it handles the current one. They
+ * go into the log's cache. */
 #ifndef CLOG_CLUSTER_LOGS_AHEAD_H
 #define CLOG_CLUSTER_LOGS_AHEAD_H
 
@@ -7,16 +7,16 @@
 
 struct cluster;
 
-#define AHEAD_READS_MAX 2U /* for all readers together */
+#define AHEAD_READS_MAX 2U /* blocks that are read ahead at once, for all readers together */
 
 struct ahead_read {
-	struct log_read read; /* first: the host brings back its address */
+	struct log_read read; /* must be first: its callback casts it to this struct */
 	bool out;
 };
 
-/* A range or a piece of the stream has been read. If that was from a compressed block, reads the next ones. */
+/* Call after a sequential read. If that came from a compressed block, starts to read the following blocks. */
 void ahead_follow(struct cluster *cluster, const struct log_read *read);
-/* Whether the block of a read that has begun is on its way already. reads_resume is called when it has come. */
+/* Whether the block that `read` needs is already being read ahead. reads_resume is called when that has finished. */
 bool ahead_brings(const struct cluster *cluster, const struct log_read *read);
 
 #endif

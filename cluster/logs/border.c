@@ -1,9 +1,9 @@
-/* Where a trim or a pass may make a log begin. fs/files/parts.c shows the same parts. */
+/* Chooses where a log begins after a trim or compaction, so that the files in parts/ (fs/files/parts.c) stay whole. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
 
-#define PARTS_PER_TRIM 256u /* so that the search has a bound; the next trim goes on */
+#define PARTS_PER_TRIM 256u /* bounds the search for a part's beginning; the next trim continues it */
 
 int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log)
 {
@@ -13,7 +13,7 @@ int border_find_position(struct cluster *cluster, struct control *control, const
 		control->position = control->offset == log->first_offset ? log->stream_begin : log->stream_end;
 		return 0;
 	}
-	/* The record is on its way to disk: the command is asked again. */
+	/* The record is not applied yet, so ignore the command; its sender will repeat it. */
 	if (!served_log(cluster, control->log, &served) || control->offset > served.next_offset)
 		return VERDICT_IGNORE;
 	control->position = served.stream_end;
@@ -24,8 +24,8 @@ int border_find_position(struct cluster *cluster, struct control *control, const
 	return rc;
 }
 
-/* Moves a trim back to where its record's part begins. That record itself may reach into the next part, and begin
- * it. */
+/* Moves a trim back to the last record that begins a part by size: the one that contains a multiple of
+ * SERVICE_PART_SIZE. That may be the trim's own record. Without one, the offset becomes 0. */
 static int round_to_part(struct cluster *cluster, struct control *control, const struct service_log *log)
 {
 	struct service_log served = {0};
@@ -48,8 +48,8 @@ static int round_to_part(struct cluster *cluster, struct control *control, const
 	return 0;
 }
 
-/* Moves the trim to the beginning of the next part, if that is below the offset end. Returns 1 if it did, else as
- * lookup_record. */
+/* Moves the trim forward to the first record that is span_ns younger, which begins the next part, if that is below the
+ * offset `end`. Returns 1 if it did, otherwise as lookup_record. */
 static int pass_part(struct cluster *cluster, struct control *trim, uint64_t span_ns, uint64_t end)
 {
 	struct lookup_answer first, probe;
@@ -76,7 +76,7 @@ static int pass_part(struct cluster *cluster, struct control *trim, uint64_t spa
 	return 1;
 }
 
-/* Moves a trim from the beginning of a part on to the last part that begins by age at or below the limit. */
+/* Moves a trim forward over parts that ended by age, to the last part that begins at or below the offset `limit`. */
 static int advance(struct cluster *cluster, struct control *trim, const struct service_log *log, uint64_t limit)
 {
 	const uint64_t span_ns = service_part_span_ns(log);
@@ -109,15 +109,15 @@ int border_trim(struct cluster *cluster, struct control *control, const struct s
 		return 0;
 	control->type = CONTROL_TRIM_LOG;
 	int rc = found ? 0 : border_find_position(cluster, control, log);
-	if (rc == 0 && control->position < log->stream_end) /* else no byte is left to send twice */
+	if (rc == 0 && control->position < log->stream_end) /* a trim of all bytes needs no rounding */
 		rc = border_round(cluster, control, log);
-	/* If no whole part can go, the kept records before the first one still do. */
+	/* Even if no whole part can be trimmed, older records that compaction has spared still can. */
 	return rc == 0 && control->offset > service_log_start(log) ? propose_control(cluster, control) : rc;
 }
 
 bool border_is_beyond_cap(const struct service_log *log)
 {
-	/* Where that is certain in advance, writers need not meet the cap first. */
+	/* If the settings make it certain that the cap will be hit, act at three quarters, before writers fail. */
 	const bool certain = log->retain_ns == 0 && log->cap <= SERVICE_PART_SIZE + log->retain_bytes + log->kept_size;
 	return log->cap != 0 && service_log_size(log) >= log->cap - (certain ? log->cap / 4 : 0);
 }

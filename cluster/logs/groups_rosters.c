@@ -5,12 +5,12 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define NOTE_OVERHEAD 136u      /* bytes of a note's frame besides name and data, at most */
-#define RENEW_SIZE (256u << 10) /* bytes of rosters that are written again in one round */
+#define NOTE_OVERHEAD 136u      /* the most bytes in a roster's frame, besides its name and data */
+#define RENEW_SIZE (256u << 10) /* bytes of rosters that the leader rewrites at a time */
 
 /* ---- Rebuilding the table ---- */
 
-/* NULL if the entry is gone or unreadable. */
+/* Reads an entry's frame. Returns NULL if it is trimmed or unreadable; the latter also sets rosters.damaged. */
 static struct log_frame *read_entry(struct cluster *cluster, uint64_t entry)
 {
 	struct log_frame *frame;
@@ -19,7 +19,7 @@ static struct log_frame *read_entry(struct cluster *cluster, uint64_t entry)
 	return rc == 0 ? frame : NULL;
 }
 
-/* The entry of the last note, if that is of the log's last term; else 0. */
+/* Searches backwards for the last entry with a note about group rosters. 0 if the log's last term has none in reach. */
 static uint64_t find_last(struct cluster *cluster, const struct log_tail *tail)
 {
 	uint64_t size = 0, largest = 0;
@@ -43,7 +43,7 @@ static uint64_t find_last(struct cluster *cluster, const struct log_tail *tail)
 	return 0;
 }
 
-/* Lists the notes that make the table, the last one first, as far as they can be read. Returns their count. */
+/* Lists the entries of the readable roster notes in the chain that ends at `entry`, last first. Returns the count. */
 static size_t list_notes(struct cluster *cluster, uint64_t entry, uint64_t **entries)
 {
 	size_t count = 0;
@@ -86,8 +86,8 @@ static void rebuild(struct cluster *cluster)
 	free(entries);
 }
 
-/* The only voter leads again without a new term, so no term reveals that an older version has run meanwhile. But each
- * start raises its vote's generation, and this version then writes a mark. */
+/* Whether a sole voter has restarted since the last roster note. It keeps its term, so only the vote's generation,
+ * which rises with each start, can reveal that an older version ran meanwhile and left the rosters outdated. */
 static bool lacks_life(const struct cluster *cluster)
 {
 	const struct rosters *table = &cluster->logs.rosters.table;
@@ -112,7 +112,7 @@ void groups_rosters_open(struct cluster *cluster)
 		return;
 	rebuild(cluster);
 	log_keep_after(cluster->log, groups_rosters_kept(cluster));
-	rosters->sealed = rosters->changed; /* it is not known which segments have the notes */
+	rosters->sealed = rosters->changed; /* rewrite all rosters: their segments are not known */
 	if (lacks_life(cluster) && machine_is_voter(&cluster->machine.members, cluster->identity.id))
 		rosters_clear(&rosters->table);
 }
@@ -148,7 +148,7 @@ void groups_rosters_take(struct cluster *cluster, const struct log_frame *frame)
 void groups_rosters_seal(struct cluster *cluster)
 {
 	struct groups_rosters *rosters = &cluster->logs.rosters;
-	/* With small segments, writing the rosters again must not be what makes them due again. */
+	/* Wait for enough new entries, or with small segments the rewriting of rosters would trigger itself. */
 	if (rosters->grown < 2 * (rosters->table.size + (size_t)rosters->table.count * NOTE_OVERHEAD))
 		return;
 	rosters->sealed = cluster->machine.entry;
@@ -159,7 +159,7 @@ uint64_t groups_rosters_kept(struct cluster *cluster)
 {
 	struct groups_rosters *rosters = &cluster->logs.rosters;
 	const uint64_t applied = cluster->applied.entry;
-	/* A note that replaces another one may yet be cut. */
+	/* Release old entries only once the notes that replace them are applied: those might still be truncated. */
 	if (applied >= rosters->next_applied) {
 		const uint64_t needed = rosters->table.count > 0 ? rosters->table.rows[0]->entry - 1
 		                                                 : MAX(applied, rosters->changed);
@@ -182,7 +182,7 @@ bool groups_rosters_op(struct service *service, uint32_t index, struct service_r
 
 /* ---- The leader ---- */
 
-/* The next note, as a mark. It keeps all rosters but one, which may be NULL. */
+/* Prepares the next roster note, as yet empty. It keeps all rosters valid but `replaced`, which may be NULL. */
 static struct rosters_note next_note(const struct cluster *cluster, const struct rosters_row *replaced)
 {
 	const struct rosters *table = &cluster->logs.rosters.table;
@@ -208,7 +208,7 @@ size_t groups_rosters_mark(const struct cluster *cluster, unsigned char bytes[RO
 	return cluster->logs.rosters.table.count > 0 || lacks_life(cluster) ? rosters_encode(&note, bytes) : 0;
 }
 
-/* Any consumer may cause such a note, and must not use up the room of trims. */
+/* Proposes a roster. Any consumer can cause that, so it must not use up the disk space reserved for trims. */
 static int propose(struct cluster *cluster, const struct service_roster *roster, const struct rosters_row *replaced)
 {
 	struct rosters_note note = next_note(cluster, replaced);
@@ -226,7 +226,7 @@ static int propose(struct cluster *cluster, const struct service_roster *roster,
 	return rc;
 }
 
-/* Where there is no room to remove one roster, all go. That takes one small note until there is room again. */
+/* Removes a roster. On a full disk it drops all rosters instead, so that no further removal needs the reserve. */
 static int remove_roster(struct cluster *cluster, const struct rosters_row *row)
 {
 	unsigned char bytes[ROSTERS_NOTE_SIZE];
@@ -269,7 +269,7 @@ int groups_rosters_renew(struct cluster *cluster)
 	const struct rosters *table = &rosters->table;
 	if (table->entry == 0 || !cluster_ready(cluster))
 		return 0;
-	/* A few at a time, so that appends do not wait behind all of them. */
+	/* Rewrite only a few rosters at a time, so that appends do not wait behind all of them. */
 	size_t left = cluster->stopping || table->entry > cluster->applied.entry ? 0 : RENEW_SIZE;
 	int rc = 0;
 	while (rc == 0 && left > 0 && table->count > 0 && table->rows[0]->entry <= rosters->sealed) {

@@ -1,10 +1,10 @@
-/* A member's rosters (machine/rosters.h). Its table stands at the log's end, as the machine does. The log is the only
- * place on disk that has them, so three rules keep their notes there, and easy to find:
+/* Stores the rosters of Kafka's consumer groups (machine/rosters.h) as *notes* in the Raft log. Like the state machine,
+ * the table includes uncommitted entries. No snapshot has the rosters, so three rules keep them in the log:
  *
  * - A member deletes no segment with the note of a current roster, unless its disk is full.
- * - A leader writes the rosters again once their segment is sealed. So they hold back at most that one.
- * - While there are rosters, a leader writes a mark after so many other entries or bytes. A start searches backwards
- *   for the last note, and follows the chain from there. */
+ * - A leader rewrites the rosters once their segment is sealed, so they keep at most that one segment alive.
+ * - While rosters exist, a leader regularly writes a *mark*: a note without a roster. At startup a member searches
+ *   backwards for the last note, and follows the chain from there. */
 #ifndef CLOG_CLUSTER_LOGS_GROUPS_ROSTERS_H
 #define CLOG_CLUSTER_LOGS_GROUPS_ROSTERS_H
 
@@ -13,50 +13,52 @@
 struct cluster;
 
 #ifndef CLOG_SIMULATED
-#define GROUPS_MARK_ENTRIES 1024u
-#define GROUPS_SEARCH_ENTRIES 4096u /* the search allows for what one turn of a leader proposes */
-#else                               /* In a simulation (mutant.h) searches end, too. */
+#define GROUPS_MARK_ENTRIES 1024u   /* entries after the last roster note, at which the leader writes another */
+#define GROUPS_SEARCH_ENTRIES 4096u /* entries searched for the last note; allows for those of one turn of a leader */
+#else                               /* Smaller limits, so that simulations (mutant.h) reach them. */
 #define GROUPS_MARK_ENTRIES 16u
 #define GROUPS_SEARCH_ENTRIES 96u
 #endif
 #define GROUPS_MARK_SIZE (1u << 20)
-#define GROUPS_SEARCH_SIZE (8u << 20) /* bytes, besides those of the largest frame */
+#define GROUPS_SEARCH_SIZE (8u << 20) /* bytes searched for the last roster note, not counting the largest frame */
 
 struct groups_rosters {
 	struct rosters table;
-	bool wanted;           /* this member may coordinate groups, so it searches its log */
-	bool damaged;          /* the search could not read an entry */
+	bool wanted;           /* this member may coordinate Kafka groups, so it loads the rosters from its log */
+	bool damaged;          /* an entry was unreadable when the table was loaded */
 	uint64_t changed;      /* the last entry that the table depends on */
-	uint64_t unmarked;     /* bytes of entries since the last note */
-	uint64_t sealed;       /* the rosters up to this entry are to be written again */
+	uint64_t unmarked;     /* bytes of entries since the last note about rosters */
+	uint64_t sealed;       /* rosters stored up to this entry are in sealed segments, and must be rewritten */
 	uint64_t grown;        /* bytes of entries since `sealed` was set */
-	uint64_t kept;         /* entries after this one stay in the log; and */
-	uint64_t next_kept;    /* after this one, */
-	uint64_t next_applied; /* once this entry is applied */
+	uint64_t kept;         /* the entries after this one must stay in the log */
+	uint64_t next_kept;    /* the value that `kept` gets once next_applied is applied */
+	uint64_t next_applied; /* the last entry that had changed the table when next_kept was computed */
 };
 
-/* wanted: cluster_options.groups. */
+/* `wanted` says whether this member may coordinate Kafka's consumer groups (cluster_options.groups). */
 void groups_rosters_init(struct cluster *cluster, bool wanted);
 void groups_rosters_finish(struct cluster *cluster);
-/* The member has opened its log, and made its machine. Blocks. */
+/* Loads the groups' rosters from the log, after the state machine has been rebuilt. Blocks. */
 void groups_rosters_open(struct cluster *cluster);
-/* Entries were cut from this one on, or replaced by a base (0). May block. */
+/* Reloads the rosters after the log was truncated from `first` on, or replaced by a snapshot (0). May block. */
 void groups_rosters_cut(struct cluster *cluster, uint64_t first);
-/* Damage was repaired. May block. */
+/* Reloads the rosters after a repair, if damage had hidden some. May block. */
 void groups_rosters_mended(struct cluster *cluster);
-/* A frame was appended; and a segment is full. */
+/* Updates the table of rosters with a frame that was just appended. */
 void groups_rosters_take(struct cluster *cluster, const struct log_frame *frame);
+/* Call when a segment is sealed: the leader will rewrite the rosters that are stored up to here. */
 void groups_rosters_seal(struct cluster *cluster);
-/* The entry after which the log must keep all, for the rosters and for what is not applied. */
+/* Returns the entry after which the log must delete nothing, because it has current rosters or is not applied. */
 uint64_t groups_rosters_kept(struct cluster *cluster);
 bool groups_rosters_op(struct service *service, uint32_t index, struct service_roster *roster);
 
-/* As leader: whether a barrier is due; and the mark that any barrier carries. Returns its size, which may be 0. */
+/* As leader: whether a barrier entry with a roster note is due, so that a search at startup will find the rosters. */
 bool groups_rosters_need_mark(const struct cluster *cluster);
+/* As leader: encodes the note, without a roster, that each barrier entry carries. Returns its size, or 0. */
 size_t groups_rosters_mark(const struct cluster *cluster, unsigned char bytes[ROSTERS_NOTE_SIZE]);
-/* As leader: carries out a SERVICE_ROSTERS, and sets the results of its rows. As propose_entry. */
+/* As leader: stores the rosters of a SERVICE_ROSTERS, and sets the status of each. Returns as propose_entry. */
 int groups_rosters_store(struct cluster *cluster, struct service_command *command);
-/* As leader: writes the marks and the rosters that are due. As propose_entry. */
+/* As leader: rewrites the rosters of sealed segments, and writes a note if one is due. Returns as propose_entry. */
 int groups_rosters_renew(struct cluster *cluster);
 
 #endif

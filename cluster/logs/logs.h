@@ -1,9 +1,9 @@
 /* The logs that a member serves. machine/catalog.h has their replicated table.
- *   served.c           that table as far as it is applied, which users see
+ *   served.c           that table as of the last applied entry, which users see
  *   reads.c            reads by offset       seek.c   finding a time
  *   ahead.c            decompresses blocks before they are read (ahead.h)
  *   timeline.c         the index of producers' times (timeline.h)
- *   border.c           where a trim or a pass may make a log begin
+ *   border.c           where a log may begin after a trim or compaction
  *   letters.c          the entry of a dead letter, and a dead-letter log's tracker (letters.h)
  *   groups_rosters.c   stores the rosters of consumer groups in the Raft log (groups_rosters.h) */
 #ifndef CLOG_CLUSTER_LOGS_LOGS_H
@@ -19,27 +19,27 @@
 struct step;
 
 struct logs {
-	struct catalog served;
+	struct catalog served; /* the logs and readers as of the last applied entry */
 	struct groups_rosters rosters;
 	struct timeline timeline;
 	struct ahead_read ahead[AHEAD_READS_MAX];
 	struct record_read *free_reads;
 	unsigned free_count;
-	unsigned disk_reads;                            /* of the service, with the host */
-	struct record_read *queued_reads, *last_queued; /* wait to become one of those */
-	struct record_read *waiting_reads; /* for what is committed of the log that the member had when it started: */
-	struct log_tail opened;            /* that log's end; lower once that is cut off */
-	uint64_t told_offset;              /* the next offset that who waits for more knows of */
-	uint64_t told_first;               /* the default log's first offset, likewise */
-	uint64_t told_settings, told_logs;
-	bool told_known, told_settled;
+	unsigned disk_reads;                            /* users' reads that are running on other threads */
+	struct record_read *queued_reads, *last_queued; /* users' reads that wait for a free thread */
+	struct record_read *waiting_reads; /* reads that wait to learn whether their record is committed or trimmed */
+	struct log_tail opened;            /* the log's end at startup, lowered by later truncations */
+	uint64_t told_offset;              /* the applied end of the Raft log when watchers were last woken */
+	uint64_t told_first;               /* the default log's first offset when watchers were last woken */
+	uint64_t told_settings, told_logs; /* the entries that had last changed settings and logs at that wake-up */
+	bool told_known, told_settled;     /* force_known and reads_settled at that wake-up */
 };
 
 /* ---- served.c ---- */
 
-/* Gives a log as users see it. False when there is none. */
+/* Fills in a log's state as of the last applied entry. False if no log has this id. */
 bool served_log(const struct cluster *cluster, uint32_t id, struct service_log *log);
-/* Why there is none: -EIDRM; -EHOSTUNREACH for an id that this member has not come to; -EUCLEAN. */
+/* The errno for an unknown log id: -EIDRM if removed, -EHOSTUNREACH if it may be too new, -EUCLEAN after damage. */
 int served_absence(const struct cluster *cluster, uint32_t id);
 /* 0 if a process at this member can use the reader; else -ESHUTDOWN, -EHOSTUNREACH or -EIDRM. */
 int served_reader_status(const struct cluster *cluster, uint32_t reader);
@@ -47,64 +47,65 @@ bool served_at_op(struct service *service, uint32_t slot, struct service_log *lo
 const struct service_log *served_named_op(struct service *service, const char *name);
 const struct service_reader *served_reader_op(struct service *service, uint32_t id);
 const struct service_reader *served_reader_from_op(struct service *service, uint32_t log, const char *name, bool after);
-/* Whether records have to be found through views: the cluster has many logs, though that may not be applied here
+/* Whether reads must go through a log's view: the cluster has many logs, even if this member has not applied that entry
  * yet. */
 bool served_by_views(const struct cluster *cluster);
-/* The machine stands at what is applied: its table is served. -ENOMEM. */
+/* Copies the state machine's catalog, which must be at the applied entry, to the one that users see. -ENOMEM. */
 int served_load(struct cluster *cluster);
-/* The entry that a start applies up to: commit, or a later one of this log that the previous process had applied
- * (cluster_host.applied). Blocks. */
+/* Returns the entry up to which startup may apply the log: `commit`, or a later one that the previous process had
+ * already applied (cluster_host.applied). Blocks. */
 uint64_t served_resume(struct cluster *cluster, uint64_t commit, const struct log_tail *tail);
-/* An entry is applied. -ENOMEM. */
+/* Applies a committed entry to the catalog that users see. -ENOMEM. */
 int served_apply(struct cluster *cluster, struct step *step);
-/* Trims the only log of a cluster at level 1, as far as it is applied. May block. */
+/* Trims the only log of a cluster at level 1 to `offset`, but not past the applied records. May block. */
 void served_trim_only(struct cluster *cluster, uint64_t offset);
-/* Drops, also from the archive, what is dead by a table of committed entries: this member's, or one that is further
- * on. */
+/* Drops the records that are trimmed according to `table`, also from the archive. That is a catalog of committed
+ * entries: this member's own, or a newer one from another member. */
 void served_trim(struct cluster *cluster, const struct catalog *table);
 
 /* ---- reads.c ---- */
 
-/* As service_read and service_read_end, by offset or time. */
+/* Implement service_read and service_read_end for reads by offset or time. */
 int reads_begin(struct cluster *cluster, struct service_read *asked);
 void reads_end(struct cluster *cluster, struct service_read *asked);
-/* As service_read, by offset or time, for a read that is all zeros but for its question. It also reads companions. */
+/* Starts a read of the member's own, as service_read; it may read hidden logs. Zero all but the read's arguments. */
 int reads_own(struct cluster *cluster, struct service_read *read, service_read_cb cb, void *arg);
-/* Tries again the reads that wait for their turn at the disk, or for a block that is read ahead. */
+/* Retries the reads that wait for a free thread, or for a block that is being read ahead. */
 void reads_resume(struct cluster *cluster);
-/* The member starts with the log that it has; or what was at its end was cut off. */
+/* Records the log's end at startup. Reads below it wait until it is known which entries are committed. */
 void reads_open(struct cluster *cluster);
+/* Lowers the log's end as recorded at startup, after a truncation. */
 void reads_cut(struct cluster *cluster);
-/* Whether it is known what is committed of that log. */
+/* Whether all entries that the log had at startup have been applied or truncated. */
 bool reads_settled(const struct cluster *cluster);
-/* Answers those that waited for it, as far as that is known now, or their time is up. */
+/* Answers the reads that waited to learn whether their record is committed, once that is known or they time out. */
 void reads_answer(struct cluster *cluster);
-/* Answers all that wait: the member stops. */
+/* Fails all waiting reads with -ESHUTDOWN, because the member is stopping. */
 void reads_stop(struct cluster *cluster);
-/* Tells those who wait for more, if there is. */
+/* Wakes the service's watchers if records, logs or settings have changed since the last call. */
 void reads_tell_more(struct cluster *cluster);
-/* Frees what reads keep for reuse. */
+/* Frees the pool of reusable reads, and any reads that still wait. */
 void reads_finish(struct cluster *cluster);
 
 /* ---- seek.c ---- */
 
-/* A read of SERVICE_SEEK, as service_read. */
+/* Finds a log's first record at or after a time (SERVICE_SEEK). Returns as service_read. */
 int seek_op(struct cluster *cluster, struct service_read *asked);
 
 /* ---- border.c ---- */
 
-/* Finds where the record at the control's offset begins in its stream, so that no other member has to. VERDICT_IGNORE
- * if it is not on disk yet, VERDICT_WAIT while it is read, -EIO. */
+/* Sets control->position to the byte position of the record at control->offset, so that no other member has to look it
+ * up. VERDICT_IGNORE if the record is not applied yet, VERDICT_WAIT while it is read, or -EIO. */
 int border_find_position(struct cluster *cluster, struct control *control, const struct service_log *log);
-/* Under whole_parts, moves a trim with its position back to where its part begins, unless it empties the log.
- * VERDICT_WAIT, -EIO. */
+/* If the log has whole_parts set, moves a trim's offset and position back to the beginning of their part, unless the
+ * trim empties the log. VERDICT_WAIT, -EIO. */
 int border_round(struct cluster *cluster, struct control *trim, const struct service_log *log);
-/* Whether the log's cap would stop its writers before a whole part can go. */
+/* Whether the log's size cap would block its writers before a whole part can be trimmed. */
 bool border_is_beyond_cap(const struct service_log *log);
-/* Warns that a part is cut in spite of whole_parts. */
+/* Logs a warning that a trim splits a part although the log has whole_parts set. */
 void border_report_cut(const struct service_log *log, uint64_t offset);
-/* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. found: the control has the
- * position. -EIO where that cannot be read; else as propose_entry. May block. */
+/* Proposes to trim a log to the control's offset, or as near to it as whole parts allow. `found` says that the control
+ * already has its position. -EIO if that cannot be read; otherwise as propose_entry. May block. */
 int border_trim(struct cluster *cluster, struct control *control, const struct service_log *log, bool found);
 
 #endif

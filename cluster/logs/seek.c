@@ -1,6 +1,6 @@
-/* Finding a log's first record at or after a time. By bisection.
+/* Finds a log's first record at or after a time, by binary search.
  *
- * Where a clock has leapt ahead and back, or a record cannot be read, the search ends too early, never too late. */
+ * If timestamps have jumped forward and back, or a record is unreadable, the result is too early, never too late. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 struct seek {
 	struct cluster *cluster;
 	struct service_read *asked, probe;
-	uint64_t low, position; /* all below is older */
+	uint64_t low, position; /* all records below `low` are too old; `position` is where that record begins */
 	uint64_t high;
 };
 
@@ -28,7 +28,7 @@ static void take(struct seek *seek, int status)
 
 static void probed(struct service_read *probe, void *arg);
 
-/* DONE, and then it is freed, or PENDING. */
+/* Continues the search. Returns SERVICE_PENDING while a read runs, or SERVICE_DONE after freeing `seek`. */
 static int go_on(struct seek *seek)
 {
 	struct service *service = &seek->cluster->service;

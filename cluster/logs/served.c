@@ -1,4 +1,4 @@
-/* The logs that this member serves: the table as of the last applied entry. */
+/* The logs that this member serves: the catalog as of the last applied entry. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -15,7 +15,7 @@ bool served_by_views(const struct cluster *cluster)
 	return catalog_active(&cluster->logs.served) || log_archive_first(cluster->log, 0, &span);
 }
 
-/* The only log. It begins in the archive at a member that has not got as far as the entry that raised the level. */
+/* Describes the default log before there is a catalog. A member that lags may have its oldest records archived. */
 static void plain_log(const struct cluster *cluster, struct service_log *log)
 {
 	struct log_span span;
@@ -32,11 +32,11 @@ static void plain_log(const struct cluster *cluster, struct service_log *log)
 	}
 }
 
-/* A table that has lost the entry which allowed many logs takes all earlier records for the default log's. The next
- * record of that log corrects its end, and gives it a time. Until then only the records before the damage count.
+/* If damage hides the entry that created the catalog, all earlier records seem to be the default log's. So this limits
+ * that log to the records before the damage, until its next record corrects its end and gives it a time.
  *
- * If all later entries are lost too, there is no table. A member that decides on appends then continues the only log
- * after all those records, so there its end is right. */
+ * If all later entries are lost too, there is no catalog. A leader or sole member then appends to the default log after
+ * all those records, so there the end needs no limit. */
 static void limit_to_known(const struct cluster *cluster, struct service_log *log)
 {
 	const struct hidden_level *hidden = &cluster->hidden_level;
@@ -65,7 +65,7 @@ int served_absence(const struct cluster *cluster, uint32_t id)
 {
 	if (cluster->logs.served.lost)
 		return -EUCLEAN;
-	/* Another member may have applied more than even the leader has. */
+	/* A higher id may come from a member that has applied more entries than this one, even if this one leads. */
 	return id < cluster->logs.served.next_id || (cluster_alone(cluster) && cluster_ready(cluster)) ? -EIDRM
 	                                                                                          : -EHOSTUNREACH;
 }
@@ -142,7 +142,7 @@ void served_trim(struct cluster *cluster, const struct catalog *table)
 int served_load(struct cluster *cluster)
 {
 	struct catalog source = cluster->machine.logs, table = {.lost = source.lost};
-	/* Where damage hides a raise, the table has settings that its own level cannot encode. */
+	/* If damage hides a raise of the level, the catalog may have settings that its own level cannot encode. */
 	if (source.lost)
 		source.level = CATALOG_LEVEL_MAX;
 	const int rc = catalog_decode(&table, cluster->machine_code, catalog_encode(&source, cluster->machine_code));
@@ -192,8 +192,8 @@ static void follow_command(struct cluster *cluster, const struct control *contro
 	reclaim_soon(cluster, CHECK_MS);
 }
 
-/* The low half of an entry's number, and the checksum that tells it from any other entry of that number. It is one word
- * because the process may be killed between two stores. */
+/* Identifies an entry by the low 32 bits of its number and its chained checksum. Both share one word, because the
+ * process may be killed between two stores. */
 static uint64_t mark_of(uint64_t entry, uint32_t chain)
 {
 	return entry << 32 | chain;

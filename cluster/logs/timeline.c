@@ -8,16 +8,16 @@
 #include <sys/param.h>
 
 #define VERSION 1U
-#define SAVE_SHARE 1024U /* the file is written again once this part of the spans is new, and at least one */
+#define SAVE_SHARE 1024U /* the file is rewritten once 1/SAVE_SHARE of the spans are new, and at least one */
 
-/* The checksum covers all that follows it. */
+/* The header of the file "times". The checksum covers the rest of the file. */
 struct head {
 	uint32_t checksum, version;
 	uint64_t cluster;
 };
 static_assert(sizeof(struct head) == 16 && sizeof(struct service_span) == 32, "no gaps");
 
-/* Turns a span into its bytes, and these back into it. */
+/* Converts a span between host byte order and little-endian, in either direction. */
 static struct service_span swap(struct service_span span)
 {
 	return (struct service_span){htole64(span.begin), htole64(span.end), htole64(span.latest_ns), htole32(span.log),
@@ -50,7 +50,7 @@ void timeline_take(struct cluster *cluster, const struct log_frame *frame)
 	}
 }
 
-/* Drops the spans of trimmed records and removed logs. With `applied` also those of records that are not applied. */
+/* Drops the index's spans of trimmed records and removed logs; with `applied`, also those of unapplied records. */
 static void tidy(struct cluster *cluster, bool applied)
 {
 	const struct service_times *const times = &cluster->service.times;

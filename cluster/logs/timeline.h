@@ -10,23 +10,23 @@
 struct cluster;
 struct log_frame;
 
-#define TIMELINE_SAVE_MS 3000U               /* between two looks whether the file is to be written */
+#define TIMELINE_SAVE_MS 3000U              /* between checks whether the file "times" needs saving */
 #define TIMELINE_FILE_SIZE_MAX (256U << 20) /* bytes: enough for 32 TiB of records */
 
 struct timeline {
-	bool wanted;         /* this member serves searches */
+	bool wanted;         /* this member serves searches by producers' timestamps, so it keeps the index */
 	uint64_t saved_size; /* the index's added_size when it was last encoded */
 };
 
-/* The member keeps the index from now on, and begins with what these bytes have. It ignores them if they are damaged,
- * or of another cluster. */
+/* Enables the index of producers' timestamps, and loads it from the bytes of its file. Ignores them if they are damaged
+ * or from another cluster. */
 void timeline_begin(struct cluster *cluster, const void *data, size_t size);
-/* A frame was appended. */
+/* Adds the records of a newly appended frame to the index of timestamps. */
 void timeline_take(struct cluster *cluster, const struct log_frame *frame);
-/* Entries that were not applied are gone, and other records may get their offsets. */
+/* Drops unapplied records from the index of timestamps after a truncation, since their offsets may be reused. */
 void timeline_cut(struct cluster *cluster);
-/* Drops the spans of trimmed records. If the index has grown enough since the last time, it gives the bytes of the
- * committed spans, which the caller frees. Otherwise NULL. */
+/* If the index of timestamps has grown enough since the last call, drops its trimmed records and returns its committed
+ * part as the bytes of its file, which the caller frees. Otherwise NULL. */
 void *timeline_encode(struct cluster *cluster, size_t *size);
 
 #endif

@@ -1,7 +1,7 @@
-/* Votes for this member, of which some count only together with all others (probation.h). */
+/* Collects the votes for this member. Votes involving probation count only if all voters agree (probation.h). */
 #include "cluster/state.h"
 
-/* The place of a member's vote, or the count. */
+/* The index of a member's vote in the ballot, or ballot->count if it has not voted. */
 static size_t place_of(const struct ballot *ballot, uint64_t member)
 {
 	size_t i = 0;
@@ -21,7 +21,7 @@ static bool all_have_voted(const struct cluster *cluster, const struct machine_m
 	return true;
 }
 
-/* By the configuration before the last one, too, if that may yet be cut off. */
+/* Whether all voters have voted for this member, also those of the previous configuration if it may return. */
 static bool is_complete(const struct cluster *cluster)
 {
 	const struct machine *machine = &cluster->machine;
@@ -48,7 +48,7 @@ void ballot_take(struct cluster *cluster, const struct message *vote)
 		ballot->complete = false;
 		ballot->count = 0;
 	}
-	/* A pre-vote is asked for again and again in one term. */
+	/* A member may grant several pre-votes in one term; a later one replaces the earlier. */
 	size_t i = place_of(ballot, vote->from);
 	if (i == SERVICE_MEMBERS_MAX)
 		return;

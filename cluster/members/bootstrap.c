@@ -1,6 +1,6 @@
-/* How members that start together found one cluster. All have the same list of addresses, and the member that comes
- * first in it founds, once all others in it have asked to be let in and have no log either. A member with a log never
- * asks like that. So one that has lost its disk, be it the first, founds no second cluster: it joins the others, or
+/* Founds one cluster from members that start together. All have the same list of addresses. The first in the list
+ * founds the cluster, once all others have asked to join and said that they have no log. A member with a log never says
+ * that. So a member that has lost its disk, even the first, does not found a second cluster: it joins the others, or
  * waits for them. */
 #include "cluster/state.h"
 
@@ -9,8 +9,8 @@
 
 #include <string.h>
 
-#define TELL_FIRST_MS 5000u /* after which it is told whom the founding waits for; and after which again */
-#define TELL_AGAIN_MS 60000u
+#define TELL_FIRST_MS 5000u  /* the wait before the first warning about a member that is missing for bootstrap */
+#define TELL_AGAIN_MS 60000u /* between repeats of the warning about a missing member */
 
 void bootstrap_asked(struct cluster *cluster, const struct message *message)
 {
@@ -29,7 +29,7 @@ void bootstrap_asked(struct cluster *cluster, const struct message *message)
 	}
 }
 
-/* The address of a member without which the cluster cannot be founded here; NULL: it can. */
+/* Returns the address of a member that this one has to wait for, or NULL if it can found the cluster now. */
 static const char *find_missing(const struct cluster *cluster)
 {
 	if (strcmp(cluster->members.seeds[0], cluster->members.address) != 0)
@@ -54,7 +54,7 @@ static void tell_missing(struct cluster *cluster, const char *address)
 void bootstrap_look(struct cluster *cluster)
 {
 	struct clog_error err = {0};
-	/* A later term is of a cluster that there is already. */
+	/* A term after the first shows that the cluster already exists. */
 	if (!cluster->members.bootstrap || cluster->machine.members.count > 0 || core_term(cluster->core) > FIRST_TERM)
 		return;
 	const char *const missing = find_missing(cluster);

@@ -18,7 +18,7 @@ static bool is_fit(struct cluster *cluster, const struct service_member *member)
 	       progress_condition_of(cluster, member, peer) == SERVICE_WELL;
 }
 
-/* The one that was chosen before, while it stays fit; else the first that is. */
+/* Picks a fit successor for a leader without Kafka, preferring the previous choice. NULL if none is fit or needed. */
 static const struct service_member *choose(struct cluster *cluster)
 {
 	const struct machine_members *const members = &cluster->machine.members;
@@ -44,7 +44,7 @@ void broker_look(struct cluster *cluster)
 	}
 	if (now_ms - heir->tried_ms >= BROKER_FORGET_MS)
 		heir->doublings = 0;
-	/* Nothing is appended during a transfer, so it must be a short one. */
+	/* Appends stop during a transfer, so wait until the successor is stable and has nearly caught up. */
 	if (now_ms - heir->since_ms < ((uint64_t)BROKER_STEADY * cluster->election_ms << heir->doublings) ||
 	    core_match(cluster->core, chosen->id) + TRANSFER_LAG_MAX < cluster->commit ||
 	    core_transfer(cluster->core, now_ms, chosen->id) != 0)

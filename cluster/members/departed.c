@@ -1,5 +1,5 @@
-/* Every member remembers who was removed, so that no leader admits them again on a late request. Memory suffices: no
- * connection brings a request to a process that has started after it was sent. */
+/* Remembers removed members, so that no leader readmits one on a delayed request to join. Memory is enough: a request
+ * cannot reach a process that started after it was sent. */
 #include "cluster/state.h"
 
 static bool is_noted(const struct cluster *cluster, uint64_t id)
@@ -25,7 +25,7 @@ void departed_load(struct cluster *cluster)
 	size_t count = 0;
 	while (count < DEPARTED_MAX && entry > 1 && (entry = log_configuration(cluster->log, entry - 1)) != 0)
 		entries[count++] = entry;
-	/* Oldest first, as the ring forgets them. An unreadable one is no reason to stay down. */
+	/* Add the oldest configuration first, so that the ring evicts in order. Skip unreadable ones. */
 	while (count > 0) {
 		struct machine_members earlier;
 		struct log_frame *frame = NULL;

@@ -1,5 +1,5 @@
-/* Which members are there. That one is lost, or back, is told once by each member that sees it; so is each change of
- * this member's own health. */
+/* Tracks which members are reachable. Each member logs one event when another is lost or comes back, and one for each
+ * change of its own health. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-#define DIALLED_MS 2000u /* after a start: by then others have dialled this member again */
-#define QUEUES_MS 1000U  /* between two looks at all readers */
+#define DIALLED_MS 2000u /* the time after startup within which the other members reconnect to this one */
+#define QUEUES_MS 1000U  /* between two checks of all readers for a stopped work queue */
 
 void presence_start(struct cluster *cluster)
 {
@@ -63,8 +63,8 @@ static bool has_older_member(const struct cluster *cluster)
 	return false;
 }
 
-/* A rolling upgrade waits for "ok" after each member, and the level cannot rise before its end. So a stopped queue must
- * not show until then. */
+/* Updates the health message about a stopped work queue. It stays empty while an older member runs: a rolling upgrade
+ * waits for "ok" after each member, and the raise of the level that would help can only follow the upgrade. */
 static void look_at_queues(struct cluster *cluster, uint64_t now_ms)
 {
 	struct presence *presence = &cluster->members.presence;
@@ -81,17 +81,17 @@ void presence_look(struct cluster *cluster)
 	const uint64_t now_ms = cluster_now(cluster);
 	struct presence *presence = &cluster->members.presence;
 	const struct machine_members *members = &cluster->machine.members;
-	/* Whoever was stopped for a while has heard nobody, and that is not the others' fault. */
+	/* If this process was suspended, it could hear nobody, so restart the grace period. */
 	if (now_ms - presence->looked_ms >= cluster->election_ms && now_ms > presence->since_ms)
 		presence->since_ms = now_ms;
 	presence->looked_ms = now_ms;
-	/* One that stops listens no more. The log of one that is not a member, or is not yet, lists those of long
-	 * ago. */
+	/* Report nothing while stopping, or while this member is not in its own configuration, which is then
+	 * outdated. */
 	if (cluster->stopping || !machine_members_has(members, cluster->identity.id))
 		return;
 	service_tell_members(&cluster->service);
 	look_at_queues(cluster, now_ms);
-	/* By now every other one had time to be heard of, and a leader to be elected. */
+	/* Report nothing until the others have had time to be heard, and to elect a leader. */
 	if (is_recent(cluster, presence->since_ms))
 		return;
 	for (size_t i = 0; i < members->count; i++) {

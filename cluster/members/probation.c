@@ -2,7 +2,7 @@
 
 #include "base/observe/observe.h"
 
-#define STARTS_MAX (UINT32_MAX / 2) /* a start that another member knows of cannot be greater: it is half of a number */
+#define STARTS_MAX (UINT32_MAX / 2) /* the highest plausible number of a run: it is 32 bits of a request number */
 
 bool probation_on(const struct cluster *cluster)
 {
@@ -17,7 +17,7 @@ static void tell(const struct cluster *cluster, const char *reason)
 
 /* ---- Beginning ---- */
 
-/* Nobody else has a vote, nor could know better. */
+/* Whether this member is the only voter in its configuration. */
 static bool votes_alone(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -38,13 +38,14 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 {
 	struct clog_error lost, stale;
 	const bool mixed = log_check_mixed(cluster->log, &stale) != 0;
-	/* Probation would not help: the leader compares only the log's end. Nobody replaces an only voter's entries. */
+	/* Probation cannot fix a mix of old and new log files: the leader compares only the end. A sole voter is
+	 * safe. */
 	if (mixed && !votes_alone(cluster))
 		return clog_error_set(err, stale.code, "%s", stale.text);
 	const bool whole = log_check_end(cluster->log, &lost) == 0 || MUTANT(LOST_END_UNNOTICED);
 	const bool sure = whole && (!log_end_unsure(cluster->log) || MUTANT(LOST_END_UNNOTICED) ||
 	                            MUTANT(UNREADABLE_END_TRUSTED));
-	/* An only voter would give offsets twice, so it goes on only if an operator has put that copy there. */
+	/* A sole voter that lost its log's end would reuse offsets, so it starts only from an operator's copy. */
 	if (!whole && !copied && votes_alone(cluster))
 		return clog_error_set(err, lost.code, "%s", lost.text);
 	if (MUTANT(PROBATION_FORGOTTEN))
@@ -56,13 +57,13 @@ int probation_open(struct cluster *cluster, bool copied, struct clog_error *err)
 	                             ? "cannot read the file 'vote', which stores this member's Raft term and vote"
 	                             : NULL;
 	const int rc = reason == NULL ? 0 : begin_at_start(cluster, reason, err);
-	/* If that fails, the next start comes here again. */
+	/* If log_accept_end fails, the next start detects the same condition again. */
 	if (rc == 0 && (!sure || mixed))
 		log_accept_end(cluster->log);
 	return rc;
 }
 
-/* It was started when others knew more of it than it does: what it was about is over. */
+/* Begins probation at a running member: takes a run number above `start`, and steps down by raising the term. */
 static void begin(struct cluster *cluster, uint64_t start)
 {
 	cluster_set_probation(cluster, true, start);
@@ -77,8 +78,8 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 {
 	const struct message_alive *told = &alive->alive;
 	bool later = told->your_start > cluster->start && told->your_start <= STARTS_MAX;
-	/* While this member has a leader's term, or an earlier one, nothing that the leader knows it to have is ever
-	 * cut. */
+	/* Unless this member is in a later term than the leader, entries that it acknowledged are never truncated. So
+	 * if the leader knows of more than the log has, they were lost. */
 	bool longer = alive->term >= core_term(cluster->core) && told->your_match > log_durable(cluster->log) &&
 	              !core_installing(cluster->core) && !writer_busy(cluster);
 	if ((!later && !longer) || (probation_on(cluster) && !later) || votes_alone(cluster) || MUTANT(NO_PROBATION))
@@ -91,9 +92,9 @@ void probation_told(struct cluster *cluster, const struct message *alive)
 	begin(cluster, later ? told->your_start : cluster->start);
 }
 
-/* ---- Who is followed ---- */
+/* ---- Which leader to follow ---- */
 
-/* Another member has entries that this one has not, or is sent them. */
+/* Whether the message shows that its sender has a newer log than this member, or is a current leader. */
 static bool knows_better(const struct cluster *cluster, const struct message *message)
 {
 	struct log_tail tail;
@@ -131,7 +132,7 @@ bool probation_hears(struct cluster *cluster, const struct message *message)
 	case MESSAGE_TIMEOUT_NOW:
 		return false;
 	case MESSAGE_VOTE:
-		/* A member of an older version would count it as any other. */
+		/* Vote only for a candidate that understands conditional votes; an older one would count it fully. */
 		return message->vote.conditional;
 	case MESSAGE_APPEND:
 	case MESSAGE_INSTALL:
@@ -139,7 +140,7 @@ bool probation_hears(struct cluster *cluster, const struct message *message)
 	default:
 		return true;
 	}
-	/* The core itself refuses leaders of earlier terms. */
+	/* Once probation->after is known, Raft itself rejects the leaders of earlier terms. */
 	if (probation->after != 0)
 		return true;
 	if (message->elected == cluster->start) {
@@ -170,7 +171,7 @@ bool probation_result(struct cluster *cluster, const struct message_result *resu
 	probation->number = 0;
 	if (result->status != 0 || result->entry_term == 0 || probation->after != 0)
 		return true;
-	/* The leader has applied an entry of its own term before it says so: that is the last one's. */
+	/* A leader answers only after applying an entry of its own term, so entry_term is the current term. */
 	uint64_t term = result->entry_term + PROBATION_TERMS;
 	if (term < core_term(cluster->core))
 		term = core_term(cluster->core);
@@ -193,8 +194,8 @@ void probation_look(struct cluster *cluster)
 	uint64_t after = cluster->members.probation.after;
 	if (!probation_on(cluster))
 		return;
-	/* Another member on probation has leapt nearly as far, and a leader was elected in the very term that this one
-	 * took. */
+	/* A leader was elected in exactly the term that this member jumped to, after another member on probation jumped
+	 * nearly as far. Force an election in a later term. */
 	if (after != 0 && core_term(cluster->core) == after &&
 	    log_term(cluster->log, log_durable(cluster->log)) == after)
 		cluster_check(cluster, core_raise(cluster->core, cluster_now(cluster), after + 1), "fatal Raft error");

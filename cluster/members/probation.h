@@ -1,21 +1,20 @@
-/* Probation: what keeps a member whose memory has gone back in time from doing harm.
+/* Probation keeps a member whose data has gone back in time from doing harm.
  *
- * Raft takes it that a voter never forgets. One whose data folder was put back from an old copy has forgotten entries
- * that it acknowledged and votes that it gave, and two such memories lose what a majority had. A member notices that
- * its folder is a copy (birth.h), that its vote or the end of its log is lost, or that others know a later start or a
- * longer log of it. From then on, and until a leader that was elected since has brought it up to date, it is on
- * probation:
+ * Raft assumes that a voter never forgets. One whose data folder was restored from an old copy has forgotten entries
+ * that it acknowledged and votes that it gave, so the cluster could lose committed entries. A member notices that its
+ * folder is a copy (birth.h), that its vote or the end of its log is lost, or that others know of a later run or a
+ * longer log of it. It is then on probation until a newly elected leader has brought it up to date:
  * - Its vote is conditional: it counts only for a candidate that every voter votes for. The longest log of all has
- *   everything that was acknowledged; that of a majority, with one that has forgotten in it, may not (ballot.c).
- * - It takes entries, and so counts towards a majority, only from a leader elected since. That is one which got its own
- *   conditional vote and those of all others, and says so with each append (message.elected); or one of a later term
- *   than any leader had when a majority was asked. It asks whoever leads for the log's end, which is told only after a
- *   majority has confirmed the term, and then takes a much later term itself, which unseats that leader: nobody can be
- *   elected by a vote that it has forgotten, and the next leader knows nothing of what it has forgotten.
- * - Probation ends when its log has an entry of such a leader's term: then it has all that was before it.
+ *   every acknowledged entry; the longest of a majority that includes this member may not (ballot.c).
+ * - It accepts entries, and so counts towards a majority, only from a leader elected since. Either that leader got this
+ *   member's conditional vote and all others, and says so in each append (message.elected). Or its term is later than
+ *   any earlier leader's. To force that, the member asks the leader for the log's end, which makes a majority confirm
+ *   the term, and then jumps to a much later term, which deposes that leader. So no forgotten vote can elect anybody,
+ *   and the next leader does not rely on forgotten acknowledgements.
+ * - Probation ends when its log has an entry of such a leader's term, since it then has all earlier entries too.
  *
- * A cluster of which all disks were moved to new ones elects a leader as soon as all its voters are there. An only
- * voter waits PROBATION_ALONE_MS: its copy may be from before the others came, and they tell it so. */
+ * If all members were moved to new disks, they elect a leader as soon as all voters are reachable. A sole voter waits
+ * PROBATION_ALONE_MS first: its copy may predate other members, which then tell it so. */
 #ifndef CLOG_CLUSTER_MEMBERS_PROBATION_H
 #define CLOG_CLUSTER_MEMBERS_PROBATION_H
 
@@ -25,57 +24,57 @@
 struct clog_error;
 struct cluster;
 
-/* No candidate is so many terms ahead of a leader that a majority has just confirmed. */
+/* How far a member on probation jumps ahead in terms. No candidate is that far ahead of a just-confirmed leader. */
 #define PROBATION_TERMS (1u << 20)
-/* Nor was a member started, or has it voted, so often since its folder was copied. */
+/* How far probation advances the vote's generation. No member has started or voted that often since it was copied. */
 #define PROBATION_STARTS (1u << 20)
 
-/* Time for the others to find a member that has started: they dial it again after at most one and a half seconds. */
+/* How long a sole voter on probation waits for other members to contact it. They redial at least every 1.5 seconds. */
 #define PROBATION_ALONE_MS 3000u
 
 struct probation {
 	uint64_t since_ms; /* when the member was started */
-	bool outdated;     /* by its log it is the only voter, and there are others */
-	uint64_t after;    /* leaders of later terms than this were elected since it began; 0: none is known to be */
-	uint64_t leader;   /* who seems to lead, and is not followed yet; 0: nobody */
-	uint64_t heard_ms;
-	uint64_t number; /* of the question to it; 0: none is under way */
-	uint64_t ask_ms; /* when it is put again */
+	bool outdated;     /* this member's log says that it is the only voter, but another member has a newer log */
+	uint64_t after;    /* leaders of later terms were elected after probation began; 0: not known yet */
+	uint64_t leader;   /* the apparent leader, whose entries this member does not accept yet; 0: none */
+	uint64_t heard_ms; /* when that leader last sent an append */
+	uint64_t number;   /* the pending request that asks `leader` for the log's end; 0: none */
+	uint64_t ask_ms;   /* when that request is repeated */
 };
 
-/* The votes of an election that this member stands in. */
+/* The votes that this member has received as a candidate in one election. */
 struct ballot {
 	uint64_t term;
-	bool pre, complete; /* every voter has voted for it before it was elected */
+	bool pre, complete; /* these are pre-votes; every voter has voted for this member */
 	size_t count;
 	struct message votes[SERVICE_MEMBERS_MAX];
-	bool held[SERVICE_MEMBERS_MAX]; /* from the core, until the ballot is complete */
+	bool held[SERVICE_MEMBERS_MAX]; /* the vote is conditional, so Raft gets it only once `complete` is set */
 };
 
 /* ---- probation.c ---- */
 
-/* Begins it if the data folder is a copy (birth.h), or may have lost something. -EBADMSG if the only voter has lost the
- * end of its log. After the log was opened, before the member starts. Blocks. */
+/* Begins probation if the data folder is a copy (birth.h) or may have lost data. -EBADMSG if a sole voter has lost the
+ * end of its log. Call it after opening the log, and before starting the member. Blocks. */
 int probation_open(struct cluster *cluster, bool copied, struct clog_error *err);
 bool probation_on(const struct cluster *cluster);
-/* Another member has told what it knows of this one: it may be more than this one knows itself. */
+/* Begins probation if a peer's MESSAGE_ALIVE shows a later run or a longer log of this member than it knows of. */
 void probation_told(struct cluster *cluster, const struct message *alive);
-/* Whether the core may have the message. */
+/* Whether a message may be passed to Raft. On probation, some votes and the appends of an old leader may not. */
 bool probation_hears(struct cluster *cluster, const struct message *message);
-/* Whether there is a leader to wait for: then it does not stand for election. */
+/* Whether a member on probation should wait for a leader instead of standing for election. */
 bool probation_waits(const struct cluster *cluster);
-/* The answer to its question. False when it is none. */
+/* Handles the leader's answer to a member on probation. False if the result belongs to another request. */
 bool probation_result(struct cluster *cluster, const struct message_result *result);
-/* It leads: every voter has voted for it. */
+/* Call when this member becomes leader. If it is on probation, every voter has voted for it, so its term is safe. */
 void probation_leads(struct cluster *cluster);
-/* Ends it when it may. */
+/* Ends probation once the log has an entry from a leader that was elected after it began. */
 void probation_look(struct cluster *cluster);
 
 /* ---- ballot.c ---- */
 
-/* Takes a vote that was given, and gives the core those that count. */
+/* Passes a received vote to Raft. Conditional votes are held back until every voter has voted for this member. */
 void ballot_take(struct cluster *cluster, const struct message *vote);
-/* As leader: the start of the member when it voted, if every voter had voted by then; else 0. */
+/* As leader: the number of the member's run in which it voted for this leader, if all voters did; otherwise 0. */
 uint64_t ballot_start(const struct cluster *cluster, uint64_t member);
 
 #endif

@@ -13,7 +13,7 @@ static uint64_t own_disk_ms(const struct cluster *cluster)
 	return MAX(cluster->writer.took_ms, waited_ms);
 }
 
-/* The time in which a majority of the voters writes, by what they have said; UINT64_MAX if no majority is heard. */
+/* The time within which a majority of the voters completes a write, by their reports; UINT64_MAX without a majority. */
 static uint64_t majority_disk_ms(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -42,7 +42,7 @@ static bool is_outpaced(const struct cluster *cluster, uint64_t waited_ms)
 	       (waited_ms / PROGRESS_SLOWER > majority_disk_ms(cluster) || MUTANT(SLOW_IS_HUNG));
 }
 
-/* So many election timeouts, or longer where writes take long; never longer than an append waits. */
+/* A time limit of `elections` election timeouts. Slow writes (disk_ms) extend it, up to an append's deadline. */
 static uint64_t patience_ms(const struct cluster *cluster, unsigned elections, uint64_t disk_ms)
 {
 	const uint64_t slow_ms = disk_ms < cluster->deadline_ms / PROGRESS_SLOWER ? PROGRESS_SLOWER * disk_ms
@@ -107,7 +107,7 @@ static bool has_hung_read(const struct cluster *cluster)
 
 /* ---- Entries ---- */
 
-/* What an earlier leader had may be cut. */
+/* Resets the entries to catch up to when the leader changes, since the old leader's may be truncated. */
 static void follow_leader(struct cluster *cluster)
 {
 	struct progress *progress = &cluster->members.progress;
@@ -124,7 +124,7 @@ void progress_heard(struct cluster *cluster, const struct message *message)
 	const bool alive = message->type == MESSAGE_ALIVE;
 	if (alive)
 		service_tell_members(&cluster->service);
-	/* The commit in an append with entries ends with these. */
+	/* An append with entries caps its commit index at its last entry, so only empty ones show the leader's. */
 	if (!alive && message->append.count > 0)
 		return;
 	follow_leader(cluster);
@@ -132,7 +132,7 @@ void progress_heard(struct cluster *cluster, const struct message *message)
 		progress->target = MAX(progress->target, alive ? message->alive.match : message->append.commit);
 }
 
-/* Whether what the leader had at some moment was applied soon after. */
+/* Updates caught_up: whether this member applies the entries that the leader has within limit_ms. */
 static void measure_lag(struct cluster *cluster, uint64_t now_ms, uint64_t limit_ms)
 {
 	struct progress *progress = &cluster->members.progress;
@@ -161,7 +161,7 @@ void progress_measure(struct cluster *cluster)
 		progress->target = cluster->machine.entry;
 	if (progress->target != 0)
 		measure_lag(cluster, now_ms, patience_ms(cluster, PROGRESS_BEHIND, disk_ms));
-	/* A member that is far behind fetches packs before it applies anything. */
+	/* A member that is far behind fetches archived records before it applies anything, which counts as progress. */
 	log_archive_stat(cluster->log, &archive);
 	observe_set(OBSERVE_ARCHIVE_PLAIN_BYTES, (int64_t)archive.plain_bytes);
 	observe_set(OBSERVE_ARCHIVE_STORED_BYTES, (int64_t)archive.bytes);
@@ -231,7 +231,7 @@ enum service_condition progress_condition_of(const struct cluster *cluster, cons
 	return peer->alive.deaf ? SERVICE_CUT_OFF : SERVICE_WELL;
 }
 
-/* ---- Telling and acting ---- */
+/* ---- Reporting and resigning ---- */
 
 static bool is_news(const struct message_alive *told, const struct message_alive *now)
 {
@@ -244,7 +244,7 @@ static bool saves_vote_slowly(const struct cluster *cluster)
 	return !writer_vote_saved(cluster) && own_disk_ms(cluster) >= CHECK_MS;
 }
 
-/* It passes what waits for the vote, and so has the term that is durable. */
+/* Sends this member's status to all peers, or only those with news. It uses the saved term, so it need not wait. */
 static void tell_alive(struct cluster *cluster, bool all)
 {
 	const struct machine_members *members = &cluster->machine.members;

@@ -1,17 +1,17 @@
-/* Whether members make progress, and what follows if one does not.
+/* Detects members that make no progress, and acts on that.
  *
- * A member watches two things: how long its disk keeps it waiting (writer.h), and whether it applies what the leader
- * has. It tells the others its condition and its disk's time in each MESSAGE_ALIVE, and whether it hears them. Health
- * comes from these, and so do three rules:
+ * A member watches how long its disk keeps it waiting (writer.h), and whether it applies the leader's entries. Each
+ * MESSAGE_ALIVE reports its condition, its disk's latency, and whether it hears the recipient. These reports determine
+ * health, and three rules:
  * - A leader resigns when its disk is *outpaced*: it has waited PROGRESS_STALL election timeouts, and PROGRESS_SLOWER
- *   times as long as a majority of the voters takes for a write. Disks that are all slow outpace nobody.
- * - Nobody stands for election while its own disk is at work, or while a voter that is not outpaced saves its vote:
- *   that election is still under way.
+ *   times as long as a majority of the voters takes for a write. If all disks are slow, none is outpaced.
+ * - No member stands for election while its own disk is busy, or while a voter that is not outpaced is saving its vote,
+ *   since that election is still under way.
  * - A member that cannot keep up stops renewing the leases of its readers, unless it waits for a slow link
  *   (readers/hold.c), or its disk is full (readers/stranded.h).
  *
- * It also watches its reads and chores. One that hangs keeps no append waiting, but it holds up reclaim and repair, so
- * it shows in the member's health. */
+ * A member also watches its reads and background jobs. A hung one delays no append, but it holds up reclaim and repair,
+ * so it shows in the member's health. */
 #ifndef CLOG_CLUSTER_MEMBERS_PROGRESS_H
 #define CLOG_CLUSTER_MEMBERS_PROGRESS_H
 
@@ -22,53 +22,53 @@ struct cluster;
 struct log_read;
 struct peer;
 
-#define PROGRESS_BEHIND 2u /* election timeouts in which a member that keeps up applies what the leader has */
-#define PROGRESS_STALL 6u  /* election timeouts without progress that make a stall */
-#define PROGRESS_SLOWER 4u /* where disks are slow, a stall takes as long as this many writes */
-#define PROGRESS_READ_MS 15000u /* after which a read or a chore counts as hung; a chore may read a whole segment */
+#define PROGRESS_BEHIND 2u      /* election timeouts within which a member must apply an entry to count as caught up */
+#define PROGRESS_STALL 6u       /* election timeouts without progress after which a member counts as stalled */
+#define PROGRESS_SLOWER 4u      /* on slow disks, a member counts as stalled only after the time of this many writes */
+#define PROGRESS_READ_MS 15000u /* a read or background job counts as hung after this; it may read a whole segment */
 
-/* Reads that are with the host, in two groups. New ones join the young group, which becomes the old one when that is
- * empty. */
+/* Counts the running disk reads in two groups, to detect a hung one cheaply. New reads join the young group, which
+ * becomes the old one when that is empty. */
 struct progress_reads {
-	unsigned counts[2]; /* by log_read.tag */
-	uint8_t young;
-	uint64_t old_ms; /* all reads of the old group were sent by then */
+	unsigned counts[2]; /* the running reads in each group; log_read.tag is a read's group */
+	uint8_t young;      /* the index of the young group */
+	uint64_t old_ms;    /* all reads of the old group had started by this time */
 };
 
 struct progress {
-	uint64_t term, leader; /* that the entries below are of */
-	uint64_t target;       /* the last entry that this leader is known to have; 0: it has not said */
-	uint64_t goal, goal_ms; /* an earlier target that is not applied yet, and when it was taken; 0: none */
-	uint64_t work, moved_ms; /* a number that changes with any progress, and when it last did or had no need to */
+	uint64_t term, leader;   /* the term and the leader to which `target` and `goal` refer */
+	uint64_t target;         /* the last entry that the leader is known to have; 0: not reported yet */
+	uint64_t goal, goal_ms;  /* an earlier `target` that is not applied yet, and when it was sampled; 0: none */
+	uint64_t work, moved_ms; /* a number that changes with any progress; when it last did, or none was needed */
 	bool caught_up, stalled, hung;
-	uint64_t chore_ms; /* when the last chore began */
+	uint64_t chore_ms; /* when the last background job began */
 	struct progress_reads reads;
 };
 
-/* Takes note of a leader's MESSAGE_APPEND, or of any member's MESSAGE_ALIVE. */
+/* Learns the leader's last entry from a MESSAGE_APPEND or MESSAGE_ALIVE, to measure how far this member is behind. */
 void progress_heard(struct cluster *cluster, const struct message *message);
-/* The host gets a chore. */
+/* Records that a background job has started, to detect if it hangs. */
 void progress_chore_sent(struct cluster *cluster);
-/* The host gets a read, and brings it back. */
+/* These record that a disk read has started and finished, to detect if it hangs. */
 void progress_read_sent(struct cluster *cluster, struct log_read *read);
 void progress_read_done(struct cluster *cluster, const struct log_read *read);
-/* Compares what is applied with what the leader has. */
+/* Updates whether this member is caught up with the leader, is stalled, or has a hung disk. */
 void progress_measure(struct cluster *cluster);
-/* Measures, lets a leader resign if it has to, and sends MESSAGE_ALIVE: to all, or only to members for whom there is
- * news. */
+/* Calls progress_measure, makes a leader with a hung disk resign, and sends MESSAGE_ALIVE: to all members, or only to
+ * those for which the status has changed. */
 void progress_look(struct cluster *cluster, bool all);
-/* The vote is on its way to the disk. If that is known to be slow, the others hear of it at once: by the next look one
- * of them would often stand for election, too. */
+/* Call when saving the Raft vote has started. If the disk is slow, it tells the other members at once, because by the
+ * next tick one of them would often have started its own election. */
 void progress_vote_sent(struct cluster *cluster);
 
-/* This member's condition. */
+/* This member's most serious problem, or SERVICE_WELL. */
 enum service_condition progress_condition(const struct cluster *cluster);
-/* Another member's; peer may be NULL. */
+/* Another member's most serious problem according to its reports, or SERVICE_WELL. `peer` may be NULL. */
 enum service_condition progress_condition_of(const struct cluster *cluster, const struct service_member *member,
                                              const struct peer *peer);
 /* Whether this member applies entries about as fast as they come. */
 bool progress_keeps_up(const struct cluster *cluster);
-/* Whether the election timeout is to be put off. */
+/* Whether to postpone standing for election, because this disk is busy or another voter is saving its vote. */
 bool progress_defers_election(const struct cluster *cluster);
 
 #endif

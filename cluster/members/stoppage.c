@@ -10,7 +10,7 @@ static bool has_new_records(const struct catalog *table, const struct readers_ro
 	       reader->offset + reader->handled + reader->waiting < catalog_known(table, reader->log)->log.next_offset;
 }
 
-/* For a reader whose failures get no slips. */
+/* Whether a reader that has no agenda (its log of waiting jobs) has hit the limits on tracked acks and failures. */
 static bool lacks_marks(const struct catalog *table, const struct readers_row *row)
 {
 	const bool probes = table->readers.shared_marks >= MARKS_WAITING_MAX && row->reader.delivery.in_flight > 1 &&
@@ -18,8 +18,8 @@ static bool lacks_marks(const struct catalog *table, const struct readers_row *r
 	return probes || !marks_admit(table, row, (struct marks_need){0});
 }
 
-/* The limit that keeps new records from a reader's workers, as the end of a sentence; or NULL. A reader without marks
- * or waiting jobs goes on in order. */
+/* Returns the limit that keeps new records from a reader's workers, as the end of a sentence; or NULL. A reader without
+ * out-of-order acknowledgements, failures or waiting jobs is never stopped. */
 static const char *limit_of(const struct catalog *table, const struct readers_row *row, uint64_t all_waiting)
 {
 	if (row->reader.waiting == 0 && marks_count(row) == 0)

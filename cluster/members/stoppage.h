@@ -1,5 +1,5 @@
-/* Finds a work queue that hands out no new records because it has reached a limit, for the member's health. Every
- * member judges by its own table of logs, so all say the same. */
+/* Finds a work queue that hands out no new records because it has reached a limit, for the member's health. It uses
+ * only the replicated catalog, so all members report the same. */
 #ifndef CLOG_CLUSTER_MEMBERS_STOPPAGE_H
 #define CLOG_CLUSTER_MEMBERS_STOPPAGE_H
 

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#define TWIN_MS 5000u        /* after which it is taken to be gone */
-#define TWIN_AGAIN_MS 60000u /* after which it is told of again */
+#define TWIN_MS 5000u        /* a duplicate of this member counts as gone after this long without a report */
+#define TWIN_AGAIN_MS 60000u /* between events about the same duplicate of this member */
 
 static bool is_recent(const struct cluster *cluster, uint64_t at_ms)
 {

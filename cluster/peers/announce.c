@@ -1,6 +1,6 @@
-/* Telling followers of a commit, so that their readers need not wait for the next heartbeat.
+/* Tells followers of a commit, so that their readers need not wait for the next heartbeat.
  *
- * Every append carries the commit, so under load no other message is needed. An announcement is a MESSAGE_RESULT
+ * Every append carries the commit index, so under load no other message is needed. An announcement is a MESSAGE_RESULT
  * without a request number: it needs no reply, and all released versions take the commit from it. */
 #include "cluster/state.h"
 
@@ -12,13 +12,13 @@ void announce_sent(struct peer *peer, const struct message *message)
 		commit = message->append.commit;
 	else if (message->type == MESSAGE_RESULT && message->result.entry_term != 0)
 		commit = message->result.entry;
-	/* A follower believes it only of entries that it has. */
+	/* A follower accepts a commit index only if it has that entry. */
 	if (commit > flow->announced && commit <= flow->sent)
 		flow->announced = commit;
 }
 
-/* Counts how many entries in a row came before the last one was applied, or right after: that is when its writers go
- * on. */
+/* Detects steady load: counts the entries in a row that arrived before the previous one was applied, or right after
+ * that, when its writers continue. */
 static void observe_load(struct cluster *cluster, uint64_t now_ms)
 {
 	struct announce *announce = &cluster->peers.announce;
@@ -47,7 +47,7 @@ void announce_advance(struct cluster *cluster)
 		return;
 	observe_load(cluster, cluster_now(cluster));
 	const bool busy = announce->streak == ANNOUNCE_STREAK;
-	/* More entries are under way: the commit of these comes next. */
+	/* Under load, wait for the uncommitted entries: their commit will cover this one. */
 	if (busy && announce->entry > announce->applied)
 		return;
 	for (size_t i = 0; i < cluster->peers.count; i++) {

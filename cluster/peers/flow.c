@@ -1,15 +1,15 @@
-/* How the leader's log goes to each other member: as a stream, each entry once.
+/* Streams the leader's log to each other member, sending each entry once.
  *
- * libraft says which entries a member is to get, and says it again when it has heard nothing for a heartbeat: on a busy
- * machine, or where a disk is slow, that is always. So its appends are taken for what they mean: up to where the log is
- * wanted. What has been sent is on its way, for a connection keeps it in order and whole, and the member says what it
- * has on disk: no more than a window is sent beyond that. Empty appends, which say where the stream stands, keep the
- * member in touch meanwhile. One that lacks an entry rejects them; then the stream begins again where it says. */
+ * libraft says which entries a member should get, and repeats that after a heartbeat without an answer, which on a busy
+ * machine or with a slow disk is always. So its appends only set the entry up to which the log is wanted. Sent entries
+ * are not repeated, since the connection delivers them in order. The member reports what it has on disk, and at most a
+ * window is sent beyond that. Meanwhile, empty appends with the stream's position serve as heartbeats. A member that
+ * lacks an entry rejects them, and the stream restarts where it says. */
 #include "cluster/state.h"
 
 #include <errno.h>
 
-/* Forgets what was sent. A read that is out finds that it is not wanted any more. */
+/* Resets the stream of entries to a member. The result of a disk read that is still running will be discarded. */
 static void stop(struct flow *flow)
 {
 	flow->open = flow->placed = false;
@@ -36,7 +36,7 @@ static void note_sent(struct flow *flow, const struct piece *piece)
 	flow->sent += piece->count;
 	flow->sent_term = piece->term;
 	flow->size += piece->size;
-	/* Where there are very many, the last one grows. */
+	/* If the ring is full, this piece is merged into the last one. */
 	if (flow->count < FLOW_PIECES_MAX)
 		flow->pieces[(flow->first + flow->count++) % FLOW_PIECES_MAX] = (struct flow_piece){0};
 	struct flow_piece *last = &flow->pieces[(flow->first + flow->count - 1) % FLOW_PIECES_MAX];
@@ -53,7 +53,7 @@ static void note_durable(struct flow *flow, uint64_t entry)
 	}
 }
 
-/* One that has no room gets a piece at a time: it may take nothing of it. */
+/* Whether more may be sent to the peer. One with a full disk gets a single piece at a time, since it may refuse it. */
 static bool has_window(const struct peer *peer)
 {
 	return peer->flow.size < (peer->full ? 1 : FLOW_WINDOW_SIZE);
@@ -61,9 +61,9 @@ static bool has_window(const struct peer *peer)
 
 /* ---- Sending ---- */
 
-/* The last entry that the peer may get now. A voter that is to vote no more gets the entry that says so once it is
- * committed. With it in its log, and its leader gone, it could neither be elected nor elect another one, whose log is
- * shorter. */
+/* The last entry that may be sent to the peer now. A voter gets the entry that demotes it only after the commit.
+ * Otherwise, if the leader died, it could not be elected, and its longer log would keep it from voting for the
+ * others. */
 static uint64_t last_allowed(const struct cluster *cluster, const struct peer *peer)
 {
 	const struct machine *machine = &cluster->machine;
@@ -99,14 +99,14 @@ static void send_piece(struct cluster *cluster, struct peer *peer, struct piece 
 	piece_finish(piece);
 }
 
-/* What it needs is trimmed: it gets the base. */
+/* Sends a snapshot to a peer whose next entry has been trimmed. */
 static void send_base(struct cluster *cluster, struct peer *peer)
 {
 	const struct message install = {.type = MESSAGE_INSTALL, .term = peer->flow.append.term};
 	peer_send(cluster, peer->id, &install);
 }
 
-/* Sends a piece. Returns false when there is nothing to send, or it must wait. */
+/* Sends the peer the next piece of the log. Returns false if there is nothing to send, or sending must wait. */
 static bool send_next(struct cluster *cluster, struct peer *peer)
 {
 	struct flow *flow = &peer->flow;
@@ -116,7 +116,7 @@ static bool send_next(struct cluster *cluster, struct peer *peer)
 	    !pace_allows(&cluster->peers.pace, &flow->pause, cluster_now(cluster)))
 		return false;
 	enum cluster_way way = cluster->host->way(cluster->host, peer->id, peer_address(cluster, peer->id));
-	/* What was on its way to who is not there is lost. */
+	/* Without a connection, the entries in flight are lost, so the stream must restart. */
 	if (way == CLUSTER_WAY_NONE)
 		stop(flow);
 	if (way != CLUSTER_WAY_FREE)
@@ -162,7 +162,7 @@ void flow_loaded(struct cluster *cluster, struct peer *peer)
 		piece_finish(&piece);
 }
 
-/* An empty append, which says where the stream stands: now, or where nothing else was said for a while. */
+/* Sends an empty append with the stream's position, unless an append was sent in the last half heartbeat. */
 static void say_place(struct cluster *cluster, struct peer *peer)
 {
 	struct flow *flow = &peer->flow;
@@ -187,7 +187,7 @@ void flow_append(struct cluster *cluster, uint64_t id, const struct message *mes
 	if (flow->waits)
 		return;
 	if (!flow->open) {
-		/* Whether it has the entry before is asked first, without any behind it. */
+		/* First probe with an empty append whether the peer has the preceding entry. */
 		struct message probe = *message;
 		probe.append.count = 0;
 		send_append(cluster, peer, &probe);
@@ -220,7 +220,7 @@ void flow_result(struct cluster *cluster, struct peer *peer, const struct messag
 	if (trace_on())
 		cluster->hooks->replicated(cluster, peer->id, flow->traced, result->last_entry);
 	flow->traced = result->last_entry;
-	/* It may have more than this stream has brought. */
+	/* The peer may already have entries beyond those sent in this stream; skip them. */
 	if (flow->placed && result->last_entry > flow->sent) {
 		flow->sent = result->last_entry;
 		flow->sent_term = log_term(cluster->log, result->last_entry);

@@ -2,7 +2,7 @@
 
 #include "cluster/cluster.h"
 
-#define LATENCY_NS_MAX 10000000000u /* longer ones come of a clock that leapt */
+#define LATENCY_NS_MAX 10000000000u /* longer latencies are ignored: they mean that the clock jumped */
 #define MIB (1U << 20)
 _Static_assert(MIB <= CLUSTER_PIECE_SIZE, "a piece fits a message");
 

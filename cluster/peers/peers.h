@@ -1,12 +1,12 @@
-/* Talking with other members:
- *   peer.c       what goes to each other member, in order
- *   flow.c       the leader's log on its way to them       piece.c   frames of it, from memory or disk
- *   receive.c    what comes from them       sender.c    who of them is heard on what
- *   validate.c   whether what they say can be true
- *   refresh.c    asking the leader how far the logs reach       announce.c   telling followers of a commit
- *   spacing.c    spreading own batches over a long round trip
- *   slow.c       links that hold messages up
- *   mend.c       getting damaged entries from others (mend.h) */
+/* Communication with other members:
+ *   peer.c       the ordered queue of messages to each member
+ *   flow.c       streams the leader's log        piece.c     gets its frames from memory or disk
+ *   receive.c    dispatches incoming messages    sender.c    who may send which message
+ *   validate.c   rejects impossible messages     pace.c      throttles catching up (pace.h)
+ *   refresh.c    asks the leader for the logs' ends          announce.c   tells followers of a commit
+ *   spacing.c    spreads the member's own batches over a long round trip
+ *   slow.c       detects links on which records delay other messages
+ *   mend.c       repairs damaged entries from other members (mend.h) */
 #ifndef CLOG_CLUSTER_PEERS_PEERS_H
 #define CLOG_CLUSTER_PEERS_PEERS_H
 
@@ -20,122 +20,122 @@
 
 struct cluster;
 
-#define PEERS_MAX 32u                 /* whom a member talks to; a stranger past it goes first */
-#define OUTGOING_MAX 256u             /* messages that wait for one peer; past it they are dropped */
-#define OUTGOING_SIZE_MAX (64u << 20) /* and bytes of data in them */
-#define PEER_ANSWERS_MAX 64u          /* answers that are given again if their question is repeated */
+#define PEERS_MAX 32u                 /* peers that are tracked; beyond that, a non-member is evicted */
+#define OUTGOING_MAX 256u             /* messages queued for one peer; further ones are dropped */
+#define OUTGOING_SIZE_MAX (64u << 20) /* bytes of data queued for one peer; further messages are dropped */
+#define PEER_ANSWERS_MAX 64u          /* answers cached for each peer, in case it repeats a request */
 
-#define FLOW_WINDOW_SIZE (16u << 20) /* bytes of the log sent to a member that it has not on disk, as far as is known */
-#define FLOW_PIECES_MAX 64u          /* pieces in them that are told apart */
+#define FLOW_WINDOW_SIZE (16u << 20) /* the most bytes sent to a member beyond what it has reported as on disk */
+#define FLOW_PIECES_MAX 64u          /* unacknowledged messages of entries that are tracked separately */
 
-#define REFRESH_ELECTIONS 2u /* election timeouts that a refresh waits for the leader's answer */
-#define REFRESH_CONTACT_MS                                                                                             \
-	3000u                /* more after a start: a leader of 0.3.0 dials a member that was away only every 1.5 s */
-#define REFRESH_BURST 256u   /* rounds without a commit between them that begin at once; */
-#define REFRESH_GAP_MS 1u    /* then there is so much time between two */
+#define REFRESH_ELECTIONS 2u     /* election timeouts for which a fresh read waits for the leader's answer */
+#define REFRESH_CONTACT_MS 3000u /* extra wait for a leader after startup: 0.3.0 redials a member only every 1.5 s */
+#define REFRESH_BURST 256u       /* requests for the log's end that are sent at once while nothing commits */
+#define REFRESH_GAP_MS 1u        /* the interval between requests for the log's end after REFRESH_BURST */
 
-#define ANNOUNCE_STREAK 8u    /* after so many entries in quick succession the next one is expected, */
-#define ANNOUNCE_LINGER_MS 2u /* and a commit waits so long for it */
+#define ANNOUNCE_STREAK 8u    /* entries in quick succession, after which the leader expects another one */
+#define ANNOUNCE_LINGER_MS 2u /* how long announcing a commit waits for an expected entry to carry it */
 
-#define SPACING_ROUND_TRIP_MS_MIN 4u /* over a shorter round trip, batches are never held back */
+#define SPACING_ROUND_TRIP_MS_MIN 4u /* batches are never delayed if the round trip is shorter than this */
 
 struct outgoing;
 
-/* Whole frames that go together. */
+/* Consecutive whole frames that are sent in one message. */
 struct piece {
 	const void *data;
 	size_t size;
 	uint32_t count;
-	uint64_t term;          /* of the last one */
-	struct log_read *load;  /* that has the data; NULL: it is borrowed until the log changes */
+	uint64_t term;         /* the Raft term of the last frame */
+	struct log_read *load; /* the read that owns `data`; NULL: `data` is borrowed until the log changes */
 };
 
-/* The leader's log on its way to a member. */
+/* The state of the leader's stream of entries to one member. */
 struct flow {
-	struct message append;    /* what the core said last */
-	bool waits;               /* for a base, which goes first */
-	bool open;                /* the member has said that it has an entry of the log */
-	bool placed;              /* sent is set */
+	struct message append;    /* the last append that libraft asked to send */
+	bool waits;               /* a snapshot is queued for the member, and must be sent first */
+	bool open;                /* the member has accepted an append, so entries may be streamed */
+	bool placed;              /* `sent` and `sent_term` are valid */
 	uint64_t sent, sent_term; /* the last entry sent, and its term */
-	uint64_t wanted;          /* the last one that it is to get */
-	uint64_t announced;       /* the last commit that it was told */
+	uint64_t wanted;          /* the last entry that libraft wants the member to have */
+	uint64_t announced;       /* the last commit index that the member was told */
 	uint64_t said_ms;         /* when an append was last sent */
-	uint64_t traced;          /* the last entry that the member has said to have on disk */
-	struct log_read *load;    /* the read that the next piece waits for */
+	uint64_t traced;          /* the last entry that the member has reported as on disk, for tracing */
+	struct log_read *load;    /* the disk read of the next entries to send, or NULL */
 	struct pace_pause pause;
-	/* A ring: what was sent and is not known to be durable there; size: the bytes of all. */
+	/* A ring of the messages that are sent but not yet reported as on disk. `size` is their total bytes. */
 	struct flow_piece {
-		uint64_t entry; /* the last one */
+		uint64_t entry; /* the message's last entry */
 		size_t size;
 	} pieces[FLOW_PIECES_MAX];
 	unsigned first, count;
 	size_t size;
 };
 
-/* Another member, or one that would be. */
+/* What this member knows of another member, or of a process that wants to join. */
 struct peer {
 	uint64_t id;
-	struct shim_order order;        /* of what comes from it */
-	uint64_t heard_ms;              /* when it was last heard of; 0: never */
+	struct shim_order order;        /* detects reordered messages from the peer */
+	uint64_t heard_ms;              /* when the peer's last message arrived; 0: never */
 	uint64_t alive_ms;              /* when its last MESSAGE_ALIVE came; 0: never */
-	uint64_t slow_ms;               /* when bulk data was last seen to hold its other messages up; 0: never */
-	uint32_t level;                 /* that it understands, by its last message */
-	char version[SERVICE_VERSION_SIZE]; /* likewise; empty: it sends none */
-	bool full;                      /* its disk is */
-	uint32_t headroom;              /* of that disk, if it is full: an enum log_headroom */
-	bool lost;                      /* it was told that it cannot be reached */
-	uint64_t dropped;               /* its messages that could not be true */
+	uint64_t slow_ms;               /* when records last delayed the peer's other messages; 0: never */
+	uint32_t level;                 /* the highest format level that the peer supports, from its last message */
+	char version[SERVICE_VERSION_SIZE]; /* the peer's version of clog; empty if it sends none */
+	bool full;                          /* the peer has reported a full disk */
+	uint32_t headroom;                  /* the reserve left on the peer's full disk: an enum log_headroom */
+	bool lost;                          /* an event has reported the peer as unreachable */
+	uint64_t dropped;                   /* how many of the peer's messages were dropped as invalid */
 	struct observe_limit dropped_event;
-	struct message_alive alive;     /* what it last told of itself */
-	uint64_t alive_start;           /* its start when it did */
-	struct message_alive told;      /* what it was last sent of this member */
-	uint64_t clock_ns;              /* its time of day less this member's now_ms; 0: not known */
-	uint64_t fetch_entry;           /* the deleted entry that it asked for, while the answer is read; 0: none */
-	struct outgoing *first, **last; /* what waits to be sent, in order */
+	struct message_alive alive; /* the peer's last status report */
+	uint64_t alive_start;       /* the number of the peer's run that sent `alive` */
+	struct message_alive told;  /* the last status report sent to the peer */
+	uint64_t clock_ns;          /* the peer's wall clock minus this member's monotonic clock; 0: unknown */
+	uint64_t fetch_entry;       /* a deleted entry that the peer asked for, while the snapshot is read; 0: none */
+	struct outgoing *first, **last; /* the queue of messages to the peer */
 	size_t outgoing_count, outgoing_size;
-	struct log_read *load;  /* the read that the first of these waits for */
-	struct buffer frames;   /* for frames that go together */
+	struct log_read *load; /* the disk read that the first queued message waits for, or NULL */
+	struct buffer frames;  /* joins frames from memory into one message */
 	struct flow flow;
-	struct message_result answers[PEER_ANSWERS_MAX]; /* a ring: the last ones to its commands */
+	struct message_result answers[PEER_ANSWERS_MAX]; /* a ring of the last answers to the peer's commands */
 	unsigned answer_count;
 };
 
-/* An APPEND or INSTALL that must wait until no job is at work on the log. */
+/* A received APPEND or INSTALL that must wait until no write or background job is using the log. */
 struct held {
-	struct message message; /* type 0: none */
+	struct message message; /* its type is 0 if no message is waiting */
 	unsigned char *data;
 };
 
+/* Rounds of asking the leader for the log's end, so that reads are up to date. */
 struct refresh {
-	uint64_t number;         /* of the round's request */
+	uint64_t number; /* the request number of the current round */
 	uint64_t begun_ms;
-	uint64_t commit;         /* when it began */
-	uint64_t term, asked_ms; /* when it was last sent */
+	uint64_t commit;         /* the commit index when the round began */
+	uint64_t term, asked_ms; /* the term and the time at which the request was last sent */
 	bool answered;
-	uint64_t entry;    /* in the last answer, also of an earlier round */
-	uint64_t found_ms; /* when the first leader since the start became known; 0: none has */
+	uint64_t entry;    /* the entry in the leader's last answer, perhaps of an earlier round */
+	uint64_t found_ms; /* when a leader first became known after startup; 0: not yet */
 	uint64_t led_ms;   /* when a leader was last known, and the member was not behind */
-	uint64_t spent_ms; /* rounds have used up their allowance until then */
-	uint64_t due_ms;   /* when the next one may begin; 0: none waits for that */
+	uint64_t spent_ms; /* the rate limit: each round without a new commit moves this time forward */
+	uint64_t due_ms;   /* when the rate limit allows the next round; 0: none is waiting */
 };
 
 struct announce {
-	uint64_t applied, applied_ms; /* the last entry seen applied, and when */
-	uint64_t entry;               /* the last one seen in the log */
-	unsigned streak;
-	uint64_t due_ms; /* when a commit that waits is announced; 0: none waits */
+	uint64_t applied, applied_ms; /* the last applied entry, and when it was first seen as applied */
+	uint64_t entry;               /* the log's last entry at the previous check */
+	unsigned streak;              /* entries in a row that came in quick succession */
+	uint64_t due_ms;              /* when a delayed commit must be announced to followers; 0: none is delayed */
 };
 
 struct spacing {
-	uint64_t round_trip_ns; /* from proposing or forwarding a batch to its answer, lately */
-	uint64_t allowed_ns;    /* when the last own batch was let go */
-	uint64_t due_ms;        /* when the one that is held back may go; 0: there is none */
+	uint64_t round_trip_ns; /* the recent time from proposing or forwarding a batch to its answer */
+	uint64_t allowed_ns;    /* when this member last released a batch of its own */
+	uint64_t due_ms;        /* when the delayed batch may be sent; 0: none is delayed */
 };
 
 struct peers {
 	struct peer all[PEERS_MAX];
 	size_t count;
-	uint64_t sent_number; /* of the last message */
+	uint64_t sent_number; /* the sequence number of the last message sent */
 	uint64_t answer_ms;   /* when a part of a FETCH_RESULT or REFILL_RESULT last came */
 	struct pace pace;
 	struct held held;
@@ -147,111 +147,111 @@ struct peers {
 
 /* ---- peer.c ---- */
 
-/* The peer with that id; made if there is none and add is true; else NULL. NULL also for this member's own id. */
+/* Returns the peer with that id, or NULL. With `add`, creates it if needed, but never for this member's own id. */
 struct peer *peer_find(struct cluster *cluster, uint64_t id, bool add);
-/* The same without adding, to look at. */
+/* Returns the peer with that id for reading, or NULL if it is not known. */
 const struct peer *peer_known(const struct cluster *cluster, uint64_t id);
-/* Sends to a member; fills in who from and in what order. Copies data. Drops what there is no room for. */
+/* Queues a copy of a message for a member, and fills in its sender and number. Drops it if the queue is full. */
 void peer_send(struct cluster *cluster, uint64_t id, const struct message *message);
-/* Sends it at once, before all that waits. Changes who it is from, and its number. While the vote is not durable only
- * a MESSAGE_ALIVE goes out, and anything else is lost. A MESSAGE_ALIVE needs a known peer. */
+/* Sends a message at once, bypassing the queue, and fills in its sender and number. Until the Raft vote is saved, all
+ * messages but MESSAGE_ALIVE are dropped. A MESSAGE_ALIVE needs a known peer. */
 void peer_send_now(struct cluster *cluster, uint64_t id, const char *address, struct message *message);
-/* Where it is, as far as the members tell; else empty. */
+/* Returns a member's address from the configuration, or an empty string. */
 const char *peer_address(const struct cluster *cluster, uint64_t id);
-/* Sends to an address, where the id is not known. */
+/* Sends a message at once to the process at an address, whose id is not known. */
 void peer_send_to(struct cluster *cluster, const char *address, const struct message *message);
-/* The core's ops->send. */
+/* The Raft core's callback for sending a message (core_ops.send). */
 void peer_send_core(void *arg, uint64_t id, const struct message *message);
-/* Goes on with what waits. */
+/* Sends each peer as many of its queued messages and entries as possible. */
 void peers_pump(struct cluster *cluster);
 void peer_mark_lost(struct peer *peer, bool lost);
-/* The callback of a read that a peer waits for (disk_send). */
+/* The disk_send callback for frames that were read for a peer: sends them. */
 void peer_load_done(void *arg, struct log_read *read);
 bool peer_heard(const struct cluster *cluster, uint64_t id);
-/* Remembers an answer to a member's command; and gives it back by its number, or NULL once PEER_ANSWERS_MAX have
- * followed. */
+/* Caches the answer to a member's command, in case the member repeats it. */
 void peer_keep_answer(struct cluster *cluster, uint64_t id, const struct message_result *result);
+/* Returns the cached answer to a member's request, or NULL. Only the last PEER_ANSWERS_MAX are cached. */
 const struct message_result *peer_kept_answer(const struct cluster *cluster, uint64_t id, uint64_t number);
-/* Holds a message while none is held, and takes over its data, which is from malloc. */
+/* Sets a received message aside until the log is idle, and takes over its malloc'd data. None may be set aside yet. */
 void peer_hold(struct cluster *cluster, const struct message *message, unsigned char *data);
 void peers_finish(struct cluster *cluster);
 
 /* ---- piece.c ---- */
 
-/* Finds frames from the entry on, at most so many and CLUSTER_PIECE_SIZE bytes, but one at least; from a store, at most
- * `size` bytes. VERDICT_WAIT: they are read elsewhere, and *waits is set; peer_load_done comes then. -ESTALE: they are
- * trimmed. Else they cannot be read. */
+/* Gets up to `count` frames from `entry` on, and at least one: up to CLUSTER_PIECE_SIZE bytes from memory, or `size`
+ * from disk. VERDICT_WAIT: the read runs on another thread as *waits, and peer_load_done follows. -ESTALE: the frames
+ * are trimmed. Other errors mean that they are unreadable. */
 int piece_find(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count, uint32_t size,
                struct log_read **waits, struct piece *piece);
-/* Takes them from a read that is done, and frees it with the piece, or if there are none. */
+/* Makes a piece of up to `count` frames from a finished read, which it takes over. -EIO if it has none. */
 int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, struct piece *piece);
 void piece_finish(struct piece *piece);
 
 /* ---- flow.c ---- */
 
-/* The core's wish: the member is to get the log up to the end of this MESSAGE_APPEND. */
+/* Handles Raft's request to send a MESSAGE_APPEND: the member is to get the log up to that message's last entry. */
 void flow_append(struct cluster *cluster, uint64_t id, const struct message *message);
-/* What the member answers. Before the core hears it; afterwards flow_pump. */
+/* Updates the stream with a member's answer to an append. Call it before Raft sees the answer, and flow_pump after. */
 void flow_result(struct cluster *cluster, struct peer *peer, const struct message *message);
-/* Sends what can be sent. */
+/* As leader: sends the peer as many entries as its window and the throttle allow. */
 void flow_pump(struct cluster *cluster, struct peer *peer);
-/* Goes on where a pause is over. */
+/* As leader: continues sending entries to the members whose pause for throttling has ended. */
 void flow_resume(struct cluster *cluster);
-/* The read that it waited for is back. */
+/* Sends the peer the entries that have just been read from disk, if they are still wanted. */
 void flow_loaded(struct cluster *cluster, struct peer *peer);
-/* A base goes first: until it is gone there are no appends. */
+/* Stops the stream of entries to the peer until the queued snapshot has been sent. */
 void flow_wait(struct peer *peer);
 
 /* ---- receive.c ---- */
 
-/* Takes the message that was held, if nothing keeps it any more. */
+/* Processes the message that was set aside (peer_hold), if the log is idle now. */
 void receive_held(struct cluster *cluster);
 
 /* ---- slow.c ---- */
 
 /* Whether messages of the type carry records. */
 bool slow_is_bulk(enum message_type type);
-/* Takes note of a message, or of a part of one. */
+/* Checks whether records are delaying the peer's other messages. Without `whole`, only part of this one is in. */
 void slow_note(struct cluster *cluster, struct peer *peer, const struct message *message, bool whole);
-/* From when to count a member's silence about something that was last heard at heard_ms. Time in which its link has
- * held messages up does not count, up to an append's deadline. Member 0 stands for any. */
+/* Returns the time from which a member counts as silent, if it was last heard at heard_ms. Time in which records
+ * delayed its messages does not count, up to an append's deadline. Member 0 means any member. */
 uint64_t slow_since(const struct cluster *cluster, uint64_t member, uint64_t heard_ms);
 /* Whether to go on waiting for the records that were asked of a peer, instead of asking again. */
 bool slow_awaits_records(const struct cluster *cluster, uint64_t asked_ms, uint64_t wait_ms);
 
 /* ---- sender.c ---- */
 
-/* Whether the message's sender may say it, as things stand here. */
+/* Whether the sender is allowed to send this kind of message, given this member's view of the cluster. */
 bool sender_allowed(const struct cluster *cluster, const struct message *message);
 
 /* ---- validate.c ---- */
 
-/* What is wrong with one of Raft's messages, its frames apart; NULL: nothing is. */
+/* Checks a Raft message, apart from its frames. Returns a sentence that says what is wrong, or NULL. */
 const char *validate_message(const struct cluster *cluster, const struct message *message);
-/* The same of the frames of a MESSAGE_APPEND, which are checked each by itself and numbered one after the other. */
+/* Checks that a MESSAGE_APPEND's frames, each valid by itself, fit this member's log. Returns as validate_message. */
 const char *validate_frames(const struct cluster *cluster, const struct message *append,
                             struct log_frame *const *frames, size_t count);
 
 /* ---- refresh.c ---- */
 
 int refresh_op(struct service *service);
-/* Ends, begins and repeats rounds. */
+/* Ends, begins and repeats the rounds of asking the leader for the log's end. */
 void refresh_advance(struct cluster *cluster);
-/* Takes an answer. False when it answers another question. */
+/* Handles the leader's answer about the log's end. False if the result belongs to another request. */
 bool refresh_result(struct cluster *cluster, const struct message_result *result);
-/* Answers all refreshes: the member stops. */
+/* Fails all callers that wait for the leader's end of the log, because the member is stopping. */
 void refresh_stop(struct cluster *cluster);
 
 /* ---- announce.c ---- */
 
-/* Notes the commit that a message tells the peer. */
+/* Records the commit index that an outgoing message tells the peer, so that it is not announced again. */
 void announce_sent(struct peer *peer, const struct message *message);
-/* As leader: tells the commit to followers that no other message is about to tell. */
+/* As leader: sends the commit index to followers that will not soon learn it from another message. */
 void announce_advance(struct cluster *cluster);
 
 /* ---- spacing.c ---- */
 
-/* Begins a turn, and measures the round trip of the batches that are DONE. */
+/* Call in each turn of the loop: updates the round-trip estimate from the batches that have just completed. */
 void spacing_note(struct cluster *cluster);
 /* Whether the waiting batches may be proposed or forwarded now. If not, due_ms says when to ask again. */
 bool spacing_allows(struct cluster *cluster);

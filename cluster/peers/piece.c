@@ -1,5 +1,5 @@
-/* Frames of the log that go to a member together. They come from memory while they are written, else from their store:
- * at once where it is cached, else by a read elsewhere, which is waited for. */
+/* Collects the frames that go to a member in one message. They come from memory while they are being written, and later
+ * from disk: at once if they are cached, otherwise by a read on another thread. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Frames that are in memory, from the entry on. A single one is not copied. */
+/* Fills the piece with up to `count` frames from `entry` on that are still in memory. A single frame is not copied. */
 static void gather_pending(struct cluster *cluster, struct peer *peer, uint64_t entry, uint32_t count,
                            struct piece *piece)
 {
@@ -37,7 +37,7 @@ static void gather_pending(struct cluster *cluster, struct peer *peer, uint64_t 
 	}
 }
 
-/* Of what a read gave, the frames that are wanted. They were checked when they were read. */
+/* Fills the piece with the first `count` frames of a finished read, which has already verified them. */
 static void take_frames(const struct log_read *read, uint32_t count, struct piece *piece)
 {
 	piece->data = read->data;
@@ -56,7 +56,7 @@ int piece_take(struct cluster *cluster, struct log_read *load, uint32_t count, s
 {
 	int rc = log_read_end(cluster->log, load);
 	if (rc == -EBADMSG) {
-		/* It is asked for again with each heartbeat. */
+		/* Each heartbeat retries this read, so report the damage only if it is new. */
 		if (!mend_knows(cluster, load->entry))
 			observe_event(OBSERVE_ERROR, "entry_damaged", OBSERVE_NUMBER("entry", load->entry));
 		mend_suspect(cluster, load->entry);

@@ -1,5 +1,5 @@
-/* A member's rounds of service/refresh.h: it sends its leader a MESSAGE_END, and applies the log up to the entry in the
- * answer. A leader asks itself, and so confirms its term with a majority (echo.c). */
+/* Brings the member up to date for fresh reads (service/refresh.h): it sends the leader a MESSAGE_END, and applies the
+ * log up to the entry in the answer. A leader asks itself, and so confirms its term with a majority (echo.c). */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -10,8 +10,8 @@ static uint64_t patience_ms(const struct cluster *cluster)
 	return (uint64_t)REFRESH_ELECTIONS * cluster->election_ms;
 }
 
-/* Since when the member has had reason to expect a leader. After a start the leader may well be there, and not have
- * found this member yet. */
+/* When the wait for a leader begins: since_ms, but not before a leader has had time to find this member after its
+ * start. */
 static uint64_t expected_ms(const struct cluster *cluster, uint64_t since_ms)
 {
 	const uint64_t found_ms = cluster->peers.refresh.found_ms;
@@ -21,7 +21,7 @@ static uint64_t expected_ms(const struct cluster *cluster, uint64_t since_ms)
 int refresh_op(struct service *service)
 {
 	struct cluster *cluster = (struct cluster *)service;
-	/* On probation the only member does not know yet what it has committed. */
+	/* A sole member is always up to date, unless it has yet to apply its log, as on probation. */
 	if (cluster_alone(cluster))
 		return reads_settled(cluster) ? SERVICE_DONE : -EHOSTUNREACH;
 	if (!cluster->started || cluster->stopping || cluster->failure != 0 || cluster_detached(cluster))
@@ -33,8 +33,8 @@ int refresh_op(struct service *service)
 	return SERVICE_PENDING;
 }
 
-/* A round that follows a commit is free. The others are limited, so that a process that polls in a tight loop cannot
- * keep the whole cluster busy. */
+/* Rate-limits requests for the log's end while nothing commits, so that a process that polls in a tight loop cannot
+ * keep the whole cluster busy. After a commit, a request is always allowed. */
 static bool may_begin(struct cluster *cluster, uint64_t now_ms)
 {
 	struct refresh *refresh = &cluster->peers.refresh;
@@ -59,7 +59,7 @@ static void begin(struct cluster *cluster, uint64_t now_ms)
 	service_round_begin(&cluster->service);
 }
 
-/* Asks each new leader at once, and again now and then: one that has just been elected drops questions. */
+/* Asks each new leader for the log's end at once, and again every heartbeat: a newly elected one drops requests. */
 static void ask(struct cluster *cluster, uint64_t now_ms)
 {
 	struct refresh *refresh = &cluster->peers.refresh;
@@ -78,8 +78,8 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 		peer_send(cluster, cluster->leader, &message);
 }
 
-/* A member that applies entries is waited for longer: once the leader has answered, or while it catches up, because the
- * answer may then be queued behind many entries. */
+/* Whether the wait for the log's end has timed out. A member that makes progress gets longer if the leader has
+ * answered, or while it catches up, because the answer may then be queued behind many entries. */
 static bool is_late(const struct cluster *cluster, uint64_t now_ms)
 {
 	const struct refresh *refresh = &cluster->peers.refresh;
@@ -99,7 +99,7 @@ static void note_leader(struct cluster *cluster, uint64_t now_ms)
 		refresh->found_ms = now_ms;
 	if (led && !rounds->behind)
 		refresh->led_ms = now_ms;
-	/* A member that has not joined yet has nothing to go by. */
+	/* A member that has not joined yet has no data, so it counts as lagging. */
 	rounds->lagging = cluster->machine.members.count == 0 ||
 	                  (led && (cluster->applied.entry < refresh->entry || !progress_keeps_up(cluster)));
 }

@@ -1,10 +1,10 @@
-/* Links that hold messages up. All messages to a member share one connection, so a lease's renewal or an answer may
- * wait for seconds behind records. The receiver can tell that from silence: records keep arriving while the sender's
+/* Detects slow links. All messages to a member share one connection, so a lease's renewal or an answer may wait for
+ * seconds behind records. The receiver can tell that from silence: records keep arriving while the sender's
  * MESSAGE_ALIVE is overdue.
  *
- * While that lasts, the leases of the sender's takes and holds do not age, for up to an append's deadline. Those of its
- * locks do (locks/lock_leader.c). Also, small messages overtake records that are not yet on the connection, and a
- * follower asks whether an unanswered batch has arrived before it sends it again. */
+ * While that lasts, the sender's leases on jobs and readers do not age, for up to an append's deadline. Those on locks
+ * do (locks/lock_leader.c). Also, small messages overtake records that are not yet on the connection, and a follower
+ * asks whether an unanswered batch has arrived before it sends it again. */
 #include "cluster/state.h"
 
 #include <sys/param.h>

@@ -1,4 +1,4 @@
-/* Spreading a member's own batches over a long round trip.
+/* Spreads a member's own batches over a long round trip.
  *
  * Only so many of them may be in flight: the machine keeps MACHINE_RESULTS_MAX results of a session, and a follower
  * forwards FORWARD_SENT_MAX at a time. A steady flow of small appends would use up that window in a fraction of the
@@ -27,7 +27,7 @@ void spacing_note(struct cluster *cluster)
 	spacing->due_ms = 0;
 	if (batch == NULL || batch->proposed_ns == 0)
 		return;
-	/* One stall, or a leap of the clock, at most doubles the estimate. */
+	/* One stall, or a jump of the clock, at most doubles the estimate. */
 	const uint64_t took_ns = cluster->host->time_ns(cluster->host) - batch->proposed_ns;
 	const uint64_t most_ns = 2 * spacing->round_trip_ns + NS_A_MS;
 	spacing->round_trip_ns = took_ns < most_ns ? took_ns : most_ns;

@@ -1,15 +1,15 @@
-/* Whether one of Raft's messages can be true. libraft takes for granted that it is, and what checks it has are not
- * compiled in: a message that cannot be must not reach it. Each check gives what is wrong, or NULL.
+/* Rejects impossible Raft messages. libraft assumes that messages are valid, and its own checks are compiled out, so
+ * these must not reach it. Each check returns a sentence that says what is wrong, or NULL.
  *
- * A lie that might be true is not found out: whoever has a member's certificate may say that it leads a newer term. */
+ * A plausible lie goes undetected: anyone with a member's certificate may claim to lead a newer term. */
 #include "cluster/state.h"
 
-/* Terms and entries grow by one each: no right sender comes near, and sums of them do not overflow. */
+/* The bound on terms and entry numbers in a message. No correct sender gets near it, and sums cannot overflow. */
 #define NUMBER_MAX ((uint64_t)1 << 62)
 /* A term is at most this far ahead of this member's, so that a single message cannot use up all terms. */
 #define TERM_LEAP_MAX ((uint64_t)1 << 32)
 
-/* An entry and its term; before the first entry both are 0. */
+/* Whether an entry number and its term are possible in a message of `term`. Before the first entry both are 0. */
 static bool is_place(uint64_t entry, uint64_t entry_term, uint64_t term)
 {
 	return entry <= NUMBER_MAX && entry_term <= term && (entry == 0) == (entry_term == 0);
@@ -21,14 +21,14 @@ static uint64_t committed(const struct cluster *cluster)
 	return commit > cluster->commit ? commit : cluster->commit;
 }
 
-/* Whether this member knows the entry to be committed, and of another term. */
+/* Whether this member has committed that entry with a different term. */
 static bool contradicts(const struct cluster *cluster, uint64_t entry, uint64_t entry_term)
 {
 	uint64_t known = entry == 0 || entry > committed(cluster) ? 0 : core_term_of(cluster->core, entry);
 	return known != 0 && known != entry_term;
 }
 
-/* What a leader says, which is looked at in its own term alone: an older one gets an answer that tells it so. */
+/* Checks a leader's message that refers to an entry. In an old term it need only be well-formed: Raft rejects it. */
 static const char *check_leader(const struct cluster *cluster, const struct message *message, uint64_t entry,
                                 uint64_t entry_term)
 {
@@ -88,7 +88,7 @@ const char *validate_message(const struct cluster *cluster, const struct message
 		               ? NULL
 		               : "the sender's last log entry has an invalid index or Raft term";
 	case MESSAGE_VOTE_RESULT:
-		/* A vote is for the term that this member has, and one before the vote for the next. */
+		/* A vote must be for this member's current term, and a pre-vote at most for the next one. */
 		return message->vote_result.granted && message->term > term + message->vote_result.pre
 		               ? "received a vote for an election that this member did not start"
 		               : NULL;
@@ -107,7 +107,7 @@ const char *validate_message(const struct cluster *cluster, const struct message
 	}
 }
 
-/* The log's end after an entry that it has. */
+/* Fills in *tail as it was right after `entry`, which the log must have. May read that entry's frame. */
 static int find_tail(const struct cluster *cluster, uint64_t entry, struct log_tail *tail)
 {
 	struct log_frame *frame;
@@ -129,7 +129,7 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 	struct machine_members members;
 	struct log_tail tail;
 	log_tail(cluster->log, &tail);
-	size_t first = count; /* that is new here */
+	size_t first = count; /* the index of the first frame that this member does not have */
 	for (size_t i = 0; i < count; i++) {
 		const struct log_header *header = log_frame_header(frames[i]);
 		if (header->term < term)
@@ -144,13 +144,13 @@ const char *validate_frames(const struct cluster *cluster, const struct message 
 			first = i;
 	}
 	uint64_t end = tail.entry;
-	/* What does not attach to the log here is rejected, whatever it is. */
+	/* Frames that do not attach to this member's log need no more checks: Raft will reject them. */
 	uint64_t before = append->append.entry + first;
 	uint64_t before_term = first == 0 ? append->append.entry_term : log_frame_header(frames[first - 1])->term;
 	if (first == count || append->term < core_term(cluster->core) || before > tail.entry ||
 	    core_term_of(cluster->core, before) != before_term || find_tail(cluster, before, &tail) != 0)
 		return NULL;
-	/* What was trimmed was committed. */
+	/* Trimmed records were committed, so they must not be overwritten. */
 	uint64_t first_offset, stream_begin;
 	log_begin(cluster->log, &first_offset, &stream_begin);
 	if (before < end && tail.next_offset < first_offset)

@@ -1,4 +1,4 @@
-/* Which records are to be archived, and reading them into a pack. */
+/* Works out which records have to be archived, and reads them into a pack. */
 #include "cluster/state.h"
 
 #include <errno.h>
@@ -47,7 +47,7 @@ int collect_spans(struct spans *spans, const struct machine *machine, const stru
 	return 0;
 }
 
-/* Adds the stretches of a span that the archive lacks. */
+/* Appends to `lacking` a struct log_span for each range of the span that is not in the archive. */
 static int add_lacking(const struct cluster *cluster, struct log_span span, struct buffer *lacking)
 {
 	for (const uint64_t end = span.next_offset; log_archive_lacks(cluster->log, &span); span.next_offset = end) {
@@ -79,7 +79,7 @@ int collect_lacking(const struct cluster *cluster, const struct spans *spans, st
 
 /* ---- Reading ---- */
 
-/* Damaged records are left out. After any other error so is the rest of the span. */
+/* Handles a failed read for a pack: skips the damaged records, or after any other error the rest of the span. */
 static void miss(struct cluster *cluster, struct collector *collector, int status)
 {
 	struct log_span *span = &collector->wanted.all[collector->turn];
@@ -87,7 +87,7 @@ static void miss(struct cluster *cluster, struct collector *collector, int statu
 	disk_read_failed(cluster, read, status);
 	collector->missed = true;
 	collector->unreadable = collector->unreadable || read->unreadable;
-	/* EIO is passed over in a pack, and in a store once the scrub has met it, too. */
+	/* EIO counts as damage in the archive, but in a segment only once the scrub has confirmed it. */
 	if (status == -EBADMSG ||
 	    (status == -EIO && (read->record.entry == 0 || mend_knows(cluster, read->record.entry)))) {
 		span->offset = log_readable_after(cluster->log, span->log, span->offset);
@@ -129,7 +129,7 @@ static void read_next(struct cluster *cluster, struct collector *collector)
 	collector->failed = collector->failed || cluster->stopping || cluster->failure != 0;
 }
 
-/* On the read's thread. */
+/* Adds the records of a finished read to the collector's pack. Runs on the read's thread, not on the loop. */
 static void add_records(struct log_read *read)
 {
 	struct collector *collector = (struct collector *)read;
@@ -176,7 +176,7 @@ static void read_done(void *arg, struct log_read *read)
 	struct collector *collector = (struct collector *)read;
 	const int status = log_read_end(cluster->log, read), rc = status != 0 ? status : collector->status;
 	collector->out = false;
-	/* After -ESTALE the segment has gone, and the records are in the archive. */
+	/* -ESTALE is no failure: the segment was deleted, and the next read finds the records in the archive. */
 	if (rc != 0 && rc != -ESTALE)
 		miss(cluster, collector, rc);
 	read_next(cluster, collector);

@@ -1,4 +1,4 @@
-/* Deciding when the first segment goes and when packs are merged, and doing it. */
+/* Frees disk space: archives the live records of the first segment so that it can be deleted, and merges packs. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define RECORD_WEIGHT 32u /* bytes that a record is taken to need in a segment besides its own */
+#define RECORD_WEIGHT 32u /* the estimated overhead of a record in a segment, in bytes */
 
 void reclaim_init(struct cluster *cluster, uint32_t segment_size)
 {
@@ -45,7 +45,7 @@ void reclaim_keep_recent(struct cluster *cluster)
 	cluster->storage.reclaim.recall_ms = cluster_now(cluster) + cluster->deadline_ms;
 }
 
-/* Something failed: it is tried again, but not at once. */
+/* Pauses the reclaiming of disk space after a failure, and schedules another try. */
 static void back_off(struct cluster *cluster)
 {
 	cluster->storage.reclaim.pause_ms = cluster_now(cluster) + RECLAIM_AGAIN_MS;
@@ -110,7 +110,7 @@ void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 	/* Logs may have been trimmed while their records were copied. */
 	if (wrote)
 		served_trim(cluster, &cluster->logs.served);
-	/* The pack may have brought what a read missed. */
+	/* The new pack may have the record that a read failed to find. */
 	cluster->storage.refill.missed = cluster->storage.refill.missed && !wrote;
 	if (wrote && status != 0)
 		back_off(cluster);
@@ -119,12 +119,12 @@ void reclaim_chore_done(struct cluster *cluster, bool wrote, int status)
 
 /* ---- The first segment ---- */
 
-/* Makes the spans of the state at an end, unless they are made. False also while the state is looked up. */
+/* Fills *spans with each log's range of records in the snapshot at `end`. False if it must wait, or fails. */
 static bool load_spans(struct cluster *cluster, struct spans *spans, const struct log_tail *end,
                        const struct spans *before)
 {
 	struct machine machine;
-	/* The state at the base may have become readable since they were made without it. */
+	/* Reuse the cached spans, unless they were made without the base's snapshot and that is now readable. */
 	if (spans->entry == end->entry && (spans->all != NULL || end->entry == 0 || log_base_lost(cluster->log)))
 		return true;
 	int rc = lookup_machine(cluster, end->entry, &machine);
@@ -134,9 +134,9 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 	}
 	cluster->storage.reclaim.vain = 0;
 	cluster->storage.reclaim.unproven = false;
-	/* The segment may have gone without some of its records. */
+	/* The base has moved, and the deleted segment may not have been fully archived. */
 	cluster->storage.refill.doubt = cluster->storage.refill.doubt || before == NULL;
-	/* Without the state at the base, the first segment's spans begin where their logs do. */
+	/* Without the base's snapshot, the first segment's spans begin at their logs' first offsets. */
 	if (rc == -ENOENT && before == NULL && log_base_lost(cluster->log)) {
 		collect_free(spans);
 		spans->entry = end->entry;
@@ -145,7 +145,7 @@ static bool load_spans(struct cluster *cluster, struct spans *spans, const struc
 	if (rc == 0)
 		rc = collect_spans(spans, &machine, end, before);
 	machine_finish(&machine);
-	/* A damaged index is made anew, with its state, when its segment is verified. */
+	/* Scrubbing the segment rebuilds a damaged index, including its snapshot. */
 	if ((rc == -EBADMSG || rc == -ENOENT) && before != NULL)
 		mend_suspect(cluster, end->entry);
 	if (rc != 0)
@@ -178,10 +178,10 @@ static uint64_t floor_of(const void *table, uint32_t id)
 	return catalog_floor(table, id, &position);
 }
 
-/* Whether to copy the live records of the first segment. Not while less than two segments are dead: the logs that fill
- * it may just be losing it by their retention. Then at once if it has few; else when that frees nearly as much as is
- * copied. A full disk copies whatever lies before its dead records, or before the commands that have used up its
- * overflow stores; and it goes on after the first segment is free, or appends would meet the full disk again and
+/* Whether archiving the live records of the first segment is worth the copying. Not until two segments' worth of
+ * records is trimmed, since retention may be about to empty it anyway. Then it is if few of its records are live, or if
+ * it frees nearly as much as it copies. A full disk copies whatever lies before its trimmed records, or before the
+ * commands that used up its overflow stores. It continues past the first segment, or the disk would soon be full
  * again. */
 static bool is_worth_it(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
@@ -190,7 +190,7 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	const struct log_tail *end = &cluster->applied;
 	struct log_stat stat;
 	log_stat(cluster->log, &stat);
-	/* No stream counts attributes, and they may be nearly all that the segments hold. */
+	/* The sizes of streams exclude attributes, which may be nearly all that the segments hold. */
 	struct log_attributes_stat attributes, first_attributes;
 	log_attributes_stat(cluster->log, end->entry, floor_of, table, &attributes);
 	log_attributes_stat(cluster->log, head->entry, floor_of, table, &first_attributes);
@@ -205,14 +205,14 @@ static bool is_worth_it(const struct cluster *cluster, const struct log_tail *ba
 	                            head->stream_size - base->stream_size + first_attributes.bytes);
 	const double first_alive = alive_in(table, &reclaim->head) + (double)first_attributes.alive_bytes;
 	const double dead = all - alive, dead_segments = dead / all * (double)stat.bytes / reclaim->segment_size;
-	/* Commands, and the unused rest of a segment that has ended early, take space like dead records. */
+	/* Commands, and the unused rest of a segment that was sealed early, waste space like trimmed records. */
 	const bool half_dead = dead_segments >= 0.5 || 2 * first_alive < reclaim->segment_size;
 	if (base->entry < reclaim->full_entry && (half_dead || log_overflow_spent(cluster->log)))
 		return true;
 	return dead_segments >= 2 && (4 * first_alive < first || 4 * dead > 3 * alive);
 }
 
-/* Whether a member lacks an entry, and can be expected to get it. */
+/* Whether a peer lacks the entry, but is reachable and healthy enough to get it soon. */
 static bool is_on_its_way(const struct cluster *cluster, const struct peer *peer, uint64_t entry)
 {
 	if (!presence_has(cluster, peer))
@@ -221,7 +221,7 @@ static bool is_on_its_way(const struct cluster *cluster, const struct peer *peer
 	                        peer->alive.condition != SERVICE_STALLED && !peer->alive.deaf);
 }
 
-/* Whether compression calls for the first segment. A disk that is full waits for no other member. */
+/* Whether to archive the first segment to compress it. Unless the disk is full, waits for members that need it. */
 static bool is_due_to_shrink(struct cluster *cluster, const struct log_tail *head)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -253,8 +253,8 @@ bool reclaim_has_time(struct cluster *cluster, const struct log_job *job, const 
 	       !disk_lacks_room(cluster);
 }
 
-/* Whether the archive has damage among these. It is repaired at once: after a restart it would be taken for a good
- * copy, and the segment would go. */
+/* Whether any of the missing ranges is a damaged part of the archive. That needs repair at once: after a restart it
+ * would pass for a good copy, and the segment would be deleted. */
 static bool has_holes(const struct cluster *cluster, const struct spans *lacking)
 {
 	struct log_span kept;
@@ -267,7 +267,7 @@ static bool has_holes(const struct cluster *cluster, const struct spans *lacking
 	return false;
 }
 
-/* Whether place_recall may still need the first segment: a member that has missed an answer asks until its deadline. */
+/* Whether the first segment must stay, because a member that missed an answer may still ask for its batch's offsets. */
 static bool is_recalled(const struct cluster *cluster, const struct log_tail *base, const struct log_tail *head)
 {
 	const uint64_t now_ms = cluster_now(cluster);
@@ -285,7 +285,7 @@ static bool is_recalled(const struct cluster *cluster, const struct log_tail *ba
 	return false;
 }
 
-/* Archives the first segment, or lets it go when that is done. True when it did either. */
+/* Starts archiving the first segment, or deletes it once that is done. Returns true if it did either. */
 static bool reclaim_head(struct cluster *cluster, const struct log_tail *base)
 {
 	struct reclaim *reclaim = &cluster->storage.reclaim;
@@ -334,9 +334,9 @@ static void merge(struct cluster *cluster)
 	collect_free(&sparse);
 }
 
-/* Installing throws the segments away: what is alive in them is archived first, so that it need not come over the
- * network. Only the leader knows what that is. Nothing may go on the strength of a provisional pack, nor while one may
- * be on its way: it would replace the pack that has the same records for good. */
+/* Installing a snapshot discards the segments, so this archives their live records first, to save fetching them. Only
+ * the leader knows which are live. No segment is deleted while a provisional pack (fetched for this install) exists or
+ * is requested: it could replace the permanent pack with the same records, and then be abandoned. */
 static void prepare_install(struct cluster *cluster, const struct log_tail *base)
 {
 	const struct spans none = {0};
@@ -359,7 +359,7 @@ static void look(struct cluster *cluster)
 		prepare_install(cluster, &base);
 		return;
 	}
-	/* Another leader may send a base that they serve for, unless it sends entries. */
+	/* Keep packs fetched for a snapshot until entries arrive instead: another leader's may need them. */
 	if (cluster->applied.entry > refill->applied && log_archive_provisional(cluster->log) != 0)
 		log_archive_abandon(cluster->log);
 	if (log_archive_provisional(cluster->log) != 0 || !catalog_active(&cluster->logs.served) ||
@@ -371,8 +371,8 @@ static void look(struct cluster *cluster)
 		return;
 	refill->doubt = refill->doubt && !MUTANT(NO_REFILL) && refill_ask(cluster, &cluster->storage.reclaim.base);
 	refill->unsure = refill->unsure && refill->doubt;
-	/* The archive need not have what a read has missed. An index that was made of a damaged store before the start
-	 * lacks the runs that were lost there, and nothing tells which one it is. */
+	/* A read missed a record, but the archive is complete. So an index that was rebuilt from a damaged segment
+	 * before startup lacks it, and only a scrub can tell which. */
 	if (refill->missed && !refill->doubt)
 		scrub_hurry(cluster);
 	refill->missed = false;

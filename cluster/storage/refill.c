@@ -1,8 +1,8 @@
-/* Records for the archive from other members: to repair it, and before a base is installed.
+/* Fetches archived records from other members: to repair the archive, and before a snapshot is installed.
  *
  * MESSAGE_REFILL has rows of log, first offset and next offset, 8 bytes each. Its answer has the size of the sender's
- * table (8), that table, which tells what is trimmed by now, and a pack with as many of the records as fit, if there
- * are any. */
+ * catalog (8 bytes), that catalog, which shows what has been trimmed, and a pack with as many of the records as fit, if
+ * there are any. */
 #include "cluster/state.h"
 
 #include "base/observe/observe.h"
@@ -14,9 +14,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define TELL_MS 60000u /* between events about the same lack */
-#define ROWS_MAX (SERVICE_LOGS_MAX + 1) /* in a question */
-/* Bytes that an answer's table and its pack share. The rest of a message is for the read that overfills the pack. */
+#define TELL_MS 60000u                  /* between two events about missing records */
+#define ROWS_MAX (SERVICE_LOGS_MAX + 1) /* ranges in one MESSAGE_REFILL */
+/* Bytes that the catalog and the pack share in an answer. The rest allows the last read to overfill the pack. */
 #define ANSWER_ROOM (MESSAGE_SIZE_MAX - 3 * LOG_READ_SIZE_MAX)
 static_assert(CATALOG_SIZE_MAX < ANSWER_ROOM, "the largest table leaves room for records");
 
@@ -81,7 +81,7 @@ static void send_question(struct cluster *cluster, uint64_t member, const struct
 		const struct log_span *span = &lacking->all[refill->first_row + i];
 		rows[i] = (struct row){htole64(span->log), htole64(span->offset), htole64(span->next_offset)};
 	}
-	/* Asked again it keeps its number: a slow answer is as good. */
+	/* A repeated request keeps its number, so that a slow answer to the first one still counts. */
 	if (refill->number == 0) {
 		refill->number = request_number(cluster);
 		refill->asked = count == left ? lack_of(lacking) : (struct refill_lack){0};
@@ -160,7 +160,7 @@ static void take_answer(struct cluster *cluster, const struct message *message)
 	refill->first_row = refill->pack_size == 0 ? refill->first_row + ROWS_MAX : 0;
 	refill->refused = refill->pack_size == 0 && installs ? refill->asked : (struct refill_lack){0};
 	refill->vain += refill->refused.records > 0;
-	/* After an answer that helped, the same member is asked for more at once. */
+	/* After a useful answer, ask the same member for more at once. */
 	if (refill->pack != NULL || (installs && !catalog_active(&refill->floors))) {
 		refill->asked_ms = 0;
 		refill->turn -= refill->turn > 0;
@@ -184,13 +184,13 @@ bool refill_write(struct cluster *cluster)
 
 /* ---- Answering ---- */
 
-/* Whether some of the records that a trim would drop are deleted already. */
+/* Whether a trim of the log to `offset` has already deleted records from this member's disk. */
 static bool is_carried_out(struct cluster *cluster, const struct service_log *log, uint64_t offset)
 {
 	return origin_lacks(cluster->log, (struct log_span){log->id, log->first_offset, MIN(offset, log->next_offset)});
 }
 
-/* A cluster with one log has no table: a member that asks what is trimmed gets one of that log. */
+/* Encodes a catalog of just the default log into machine_code, for a cluster that has no catalog. Returns the size. */
 static size_t encode_only_log(struct cluster *cluster)
 {
 	struct catalog table = {0};
@@ -202,11 +202,11 @@ static size_t encode_only_log(struct cluster *cluster)
 	return size;
 }
 
-/* Encodes the served table into machine_code. Returns the size; 0 when there is none.
+/* Encodes the applied catalog into machine_code, to tell a member what is trimmed. Returns the size; 0 without one.
  *
- * A leader that has restarted may have acted on entries that it no longer knows to be committed, and may need the asker
- * to commit them again. So it adds those that its disk shows were committed: the level, and trims whose records are
- * gone. */
+ * A restarted leader may have acted on entries that it does not yet know to be committed, and may need the asking
+ * member to commit them again. So it adds those that its disk proves were committed: the creation of the catalog, and
+ * trims whose records are gone. */
 static size_t encode_floors(struct cluster *cluster)
 {
 	struct catalog table = {0};
@@ -245,8 +245,8 @@ static void serve(struct cluster *cluster)
 	                         .term = core_term(cluster->core),
 	                         .round = refill->asker_number,
 	                         .size = sizeof code + size + log_pack_size(pack)};
-	/* A table that lacks a log would say that it was removed; an answer without records, that they are lost
-	 * here. */
+	/* Send no misleading answer: a log that is missing from the catalog would count as removed, and an empty pack
+	 * would mean that the records are lost here. */
 	const bool unsure = refill->serving.failed || (refill->serving.missed && scrub_awaits_disk(cluster));
 	const bool misleads = cluster->logs.served.lost || (unsure && log_pack_size(pack) == 0);
 	void *data = misleads || cluster->failure != 0 || answer.size > MESSAGE_SIZE_MAX ? NULL : malloc(answer.size);
@@ -259,7 +259,7 @@ static void serve(struct cluster *cluster)
 	collect_finish(&refill->serving);
 }
 
-/* One question at a time: others are asked again. */
+/* Starts reading the records that a member asks for. Ignores the request while serving another; it will be repeated. */
 static void take_question(struct cluster *cluster, const struct message *message)
 {
 	struct refill *refill = &cluster->storage.refill;
@@ -294,8 +294,8 @@ void refill_receive(struct cluster *cluster, const struct message *message)
 
 /* ---- Installing ---- */
 
-/* Also the question that is out and its answer: records from past this member's log must never get into a pack that is
- * kept without their base. */
+/* Drops the waiting snapshot, with the pending request and its answer: records from beyond this member's log must never
+ * reach a permanent pack without their snapshot. */
 static void forget_install(struct refill *refill)
 {
 	free((void *)refill->install.data);
@@ -306,7 +306,7 @@ static void forget_install(struct refill *refill)
 	refill->number = refill->asked_ms = 0;
 }
 
-/* Whether the core would throw the log away for it. */
+/* Whether Raft would accept this snapshot and discard the log for it. */
 static bool would_install(const struct cluster *cluster, const struct message *install)
 {
 	const struct log_tail *base = &install->install.base;
@@ -314,8 +314,8 @@ static bool would_install(const struct cluster *cluster, const struct message *i
 	       core_term_of(cluster->core, base->entry) != base->term;
 }
 
-/* Whether the archive has all that is wanted, but for records that the leader, asked again and again, cannot give. Not
- * while the segments here may have these. */
+/* Whether the archive has all records that the waiting snapshot needs, except those that the leader repeatedly could
+ * not supply. These count as needed while an unreadable local segment may have them. */
 static bool has_all(const struct cluster *cluster)
 {
 	const struct refill *refill = &cluster->storage.refill;
@@ -338,7 +338,7 @@ bool refill_admits(struct cluster *cluster, const struct message *install, const
 		return false;
 	if (install->term != refill->install.term || base->entry < refill->install.install.base.entry)
 		forget_install(refill);
-	/* They would still be provisional at this base. */
+	/* Drop packs that were fetched for a later snapshot: installing this one would not make them permanent. */
 	if (log_archive_provisional(cluster->log) > base->entry)
 		log_archive_abandon(cluster->log);
 	const int rc = collect_spans(&refill->wanted, machine, base, NULL);
@@ -369,7 +369,7 @@ void refill_release(struct cluster *cluster)
 		peer_hold(cluster, &refill->install, (unsigned char *)refill->install.data);
 		refill->install.data = NULL;
 	} else {
-		/* Entries may come that these call dead, and are served here until their trim comes. */
+		/* Forget the leader's trims: records may now arrive as entries, and be served until trimmed. */
 		catalog_finish(&refill->floors);
 	}
 	forget_install(refill);

@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define TRIM_FRAME_SIZE 160u /* bytes at most */
+#define TRIM_FRAME_SIZE 160u /* the most bytes in the frame of a trim */
 #define FRAME_OVERHEAD 128u  /* bytes of a frame besides its one item */
-#define ITEM_OVERHEAD 8u     /* and of a record besides its own */
-#define PROBE_SIZE 18432u    /* bytes of records that a follower has room for at least, unless it reports a full disk */
+#define ITEM_OVERHEAD 8u     /* bytes that each record needs in a frame besides its data */
+#define PROBE_SIZE 18432u    /* a follower reports a full disk if it has no room for this many bytes of records */
 
 static uint32_t margin_size(const struct cluster *cluster)
 {
@@ -57,8 +57,8 @@ bool room_is_filling(const struct cluster *cluster)
 	return room_is_short(cluster) || !room_for_records(cluster, cluster->storage.reclaim.segment_size / 2);
 }
 
-/* Whether this member and enough other voters for a majority have that headroom, and have reported it after storing the
- * entry. */
+/* Whether this member and enough other voters for a majority have the needed reserve on disk, and have reported that
+ * after storing `entry`. */
 static bool majority_has(const struct cluster *cluster, enum log_headroom needed, uint64_t entry)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -112,7 +112,7 @@ int room_admit_setting(struct cluster *cluster, uint32_t size)
 	return rc;
 }
 
-/* Copies use the reserves one at a time, so that the followers' reports include all earlier ones. */
+/* Only one copy at a time may use the reserves, so that the followers' reports of space include all earlier ones. */
 int room_for_copy(const struct cluster *cluster, bool moves)
 {
 	const uint64_t last = MIN(cluster->storage.copy_entry, cluster->machine.entry);
@@ -130,13 +130,13 @@ int room_admit_copy(struct cluster *cluster, uint32_t size, bool moves)
 		rc = room_admit(cluster, size);
 	if (rc == 0)
 		cluster->storage.copy_entry = cluster->machine.entry + 1;
-	/* Another voter may have room, and no append may come that would make it the leader. */
+	/* Hand over now: another voter may have room, and no append may come along to trigger the hand-over. */
 	if (rc == -ENOSPC && !members_full(cluster) && !cluster_alone(cluster))
 		members_hand_over(cluster);
 	return rc;
 }
 
-/* An overflow store is as large as a pack. */
+/* Whether key removals may still use most of the disk's reserve: up to one overflow store, the size of a pack. */
 static bool removals_move(const struct cluster *cluster)
 {
 	return cluster->storage.removed_size < reclaim_pack_size(cluster);
@@ -149,7 +149,7 @@ bool room_delays_removal(struct cluster *cluster, uint32_t size)
 	const int rc = fits ? 0 : room_for_copy(cluster, removals_move(cluster));
 	if (rc == 0)
 		storage->removal_ms = 0;
-	/* The headroom is gone until reclaim has made room for the next overflow store. */
+	/* Wait up to half a deadline: reclaim may soon make room for the next overflow store. */
 	if (rc == -ENOSPC && storage->removal_ms == 0)
 		storage->removal_ms = cluster_now(cluster) + cluster->deadline_ms / 2;
 	return rc == VERDICT_WAIT || cluster_now(cluster) < storage->removal_ms;
@@ -169,7 +169,7 @@ void room_note_records(struct cluster *cluster)
 
 /* ---- A follower ---- */
 
-/* Whether an entry was on the leader's disk when it last said how far it is, and is still not committed. */
+/* Whether the leader has reported the entry as on its disk but not committed, so that it needs this follower. */
 static bool is_awaited(struct cluster *cluster, const struct message *append, uint64_t entry)
 {
 	const struct peer *leader = peer_find(cluster, append->from, false);
@@ -187,7 +187,7 @@ static bool is_affordable_copy(const struct cluster *cluster, const struct log_f
 	       log_headroom(cluster->log) >= LOG_HEADROOM_MOVES;
 }
 
-/* size: of the frame and those before it in the message. */
+/* Whether a follower's disk has room for a frame. `size` includes the frames before it in the message. */
 static bool takes(struct cluster *cluster, const struct message *append, const struct log_frame *frame, uint32_t size)
 {
 	const struct log_header *header = log_frame_header(frame);
@@ -207,7 +207,7 @@ size_t room_take(struct cluster *cluster, const struct message *append, struct l
 		if (size > LOG_SEGMENT_SIZE_MAX || !takes(cluster, append, frames[taken], (uint32_t)size))
 			break;
 	}
-	/* There may be room by the time the next one comes; a heartbeat has none, and only looks. */
+	/* Report a full disk half a segment early. This also runs for heartbeats, so that freed space is noticed. */
 	cluster->storage.full = taken < count || !room_for_records(cluster, half > PROBE_SIZE ? half : PROBE_SIZE);
 	if (cluster->storage.full)
 		disk_retry_chores(cluster);

@@ -19,16 +19,16 @@ void scrub_init(struct log_scrub *scrub, const char *data, bool repairs)
 		.repairs = repairs, .folder = data, .cells = cells, .cell_count = data == NULL ? 0 : SCRUB_CELLS};
 }
 
-/* The period, or a time that is shorter. */
+/* Returns time_ms, or the scrub's period if that is shorter. */
 static uint64_t at_most(const struct cluster *cluster, uint64_t time_ms)
 {
 	const uint64_t period_ms = cluster->host->scrub_ms == 0 ? SCRUB_PERIOD_MS : cluster->host->scrub_ms;
 	return time_ms < period_ms ? time_ms : period_ms;
 }
 
-/* ---- Telling ---- */
+/* ---- Reporting ---- */
 
-/* Damage that is new is at the end of the log's list. */
+/* Logs an event for each damaged range that the last scrub job has added to the end of the log's list. */
 static void tell_damage(struct cluster *cluster)
 {
 	const struct log_damage *damage;
@@ -65,7 +65,7 @@ void scrub_open(struct cluster *cluster)
 	scrub->cells[CELL_IDENTITY].size = scrub->cells[CELL_COPY].size = sizeof scrub->identity;
 	log_scrub_resume(cluster->log, &scrub->pass.place);
 	tell_passed(scrub);
-	/* A pass that seems to have ended in the future is as good as none. */
+	/* If the last pass seems to have ended in the future, this wraps around, and the next pass is due. */
 	const uint64_t idle_ms = (cluster->host->time_ns(cluster->host) - scrub->pass.place.ended_ns) / NS_A_MS;
 	const uint64_t left_ms = at_most(cluster, UINT64_MAX) - at_most(cluster, idle_ms);
 	const bool rests = scrub->pass.place.stage == LOG_SCRUB_DONE && left_ms > SCRUB_DELAY_MS;
@@ -84,7 +84,7 @@ static void take_finding(struct cluster *cluster, const struct log_scrub *done)
 	const bool repaired = vote || (done->finding == LOG_SCRUB_FLAWED && !done->failed);
 	if (vote)
 		writer_repair_vote(cluster);
-	/* The states are looked at with each checkpoint. */
+	/* Snapshots are checked with every checkpoint, so report a lost one only once. */
 	if (scrub->at.stage == LOG_SCRUB_STATES && !repaired && scrub->told_base)
 		return;
 	scrub->told_base = scrub->told_base || (scrub->at.stage == LOG_SCRUB_STATES && !repaired);
@@ -96,7 +96,7 @@ static void take_finding(struct cluster *cluster, const struct log_scrub *done)
 		refill_doubt(cluster);
 }
 
-/* Returns whether the file is still unreadable. */
+/* Handles the result of retrying an unreadable file. Returns whether it is still unreadable, and then reports it. */
 static bool take_retry(struct cluster *cluster)
 {
 	struct scrub *scrub = &cluster->scrub;
@@ -166,8 +166,8 @@ bool scrub_segment(struct cluster *cluster, uint64_t entry)
 	return begin(cluster, &cluster->scrub.step);
 }
 
-/* Only while all entries are applied, so that the checkpoint is final. A member that never gets there fills segments
- * fast, and these have their states. */
+/* Starts writing a checkpoint of the state machine, but only if all entries are applied, so that it is final. A member
+ * that is never that idle fills segments fast, and each of those has a snapshot. */
 static bool begin_checkpoint(struct cluster *cluster)
 {
 	struct scrub *scrub = &cluster->scrub;
@@ -191,10 +191,10 @@ static void begin_pass(struct scrub *scrub)
 {
 	const struct log_scrub_place *last = &scrub->pass.place;
 	scrub->pass.place = (struct log_scrub_place){.ended_ns = last->ended_ns, .passed_ns = last->passed_ns};
-	scrub->checkpoint_entry = 0; /* it is written again instead of being checked */
+	scrub->checkpoint_entry = 0; /* a pass rewrites the checkpoint instead of checking it */
 }
 
-/* Goes on with a round over the unreadable files. False at its end. */
+/* Starts retrying the next unreadable file. After the last one, schedules the next round and returns false. */
 static bool begin_retry(struct cluster *cluster, uint64_t now_ms)
 {
 	struct scrub *scrub = &cluster->scrub;

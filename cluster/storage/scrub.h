@@ -1,10 +1,10 @@
-/* When the member's files are scrubbed (log/scrub.h), and what follows from a finding.
+/* Schedules the scrubbing of the member's files (log/scrub.h), and acts on the findings.
  *
- * A pass runs as chores, one file each, with a pause after every file. Its place is kept on disk, so a member that
- * restarts often still finishes. Files in which a read has met damage go first. The checkpoint is written by the same
- * jobs.
+ * A pass runs as background jobs, one file each, with a pause after every file. Its position is saved on disk, so a
+ * member that restarts often still finishes. Files in which a read has met damage go first. The same jobs write the
+ * checkpoint.
  *
- * Files that the disk has failed to read are scrubbed again and again, until they are read, repaired or deleted. */
+ * Files that the disk has failed to read are retried until they are read, repaired or deleted. */
 #ifndef CLOG_CLUSTER_STORAGE_SCRUB_H
 #define CLOG_CLUSTER_STORAGE_SCRUB_H
 
@@ -15,58 +15,58 @@ struct cluster;
 struct log_read;
 struct service_read;
 
-#define SCRUB_PERIOD_MS 86400000u       /* from the end of a pass to the next one, unless the host has another */
-#define SCRUB_AGAIN_MS 3600000u         /* the same after a pass in which a job has failed */
-#define SCRUB_DELAY_MS 10000u           /* after a start, or the period if that is shorter */
-#define SCRUB_PAUSE_MS 100u             /* after each file, */
-#define SCRUB_BYTES_A_SECOND (8u << 20) /* and as long as its bytes take at this rate */
-#define SCRUB_CHECKPOINT_MS 60000u      /* between two checkpoints, or the period if that is shorter */
-#define SCRUB_RETRY_MS 1000U            /* between two tries of unreadable files, plus a quarter of the time so far, */
-#define SCRUB_RETRY_MS_MAX 60000U       /* up to this */
+#define SCRUB_PERIOD_MS 86400000u       /* the default time from the end of one scrub to the next */
+#define SCRUB_AGAIN_MS 3600000u         /* the time to the next scrub after one in which a job failed */
+#define SCRUB_DELAY_MS 10000u           /* from startup to the first scrub, unless the period is shorter */
+#define SCRUB_PAUSE_MS 100u             /* the fixed part of the pause after each scrubbed file */
+#define SCRUB_BYTES_A_SECOND (8u << 20) /* the pause after a file also limits scrubbing to this rate */
+#define SCRUB_CHECKPOINT_MS 60000u      /* between two checkpoints, unless the scrub's period is shorter */
+#define SCRUB_RETRY_MS 1000U            /* between retries of unreadable files; grows by 1/4 of the time so far */
+#define SCRUB_RETRY_MS_MAX 60000U       /* the longest time between retries of unreadable files */
 
-#define SCRUB_READS_TOLD_MAX 10u /* events about corrupt reads */
-#define SCRUB_TELL_MS 10000u     /* in so long */
-#define SCRUB_CELLS 5u           /* cell files beside the log */
+#define SCRUB_READS_TOLD_MAX 10u /* the most events about corrupt reads in each SCRUB_TELL_MS */
+#define SCRUB_TELL_MS 10000u     /* the interval in which events about corrupt reads are limited */
+#define SCRUB_CELLS 5u           /* the small files beside the log, such as "vote", that are scrubbed too */
 
 struct scrub {
 	struct log_scrub_cell cells[SCRUB_CELLS];
 	unsigned char identity[IDENTITY_SIZE];
-	struct log_scrub pass;
-	struct log_scrub step;     /* out of turn */
-	struct log_scrub retry;    /* of unreadable files */
-	uint64_t retry_ms;         /* when its next round begins */
-	uint64_t unreadable_ms;    /* since when there are such files; 0: there are none */
-	struct log_scrub *out;     /* the one of these that has a job, until its answer is taken; or NULL */
-	struct log_scrub_place at; /* where that job is */
-	uint64_t due_ms;           /* of the pass's next job */
-	bool hurries, hurried;     /* this pass makes no pauses; one has since the start */
-	size_t told_damage;        /* stretches of log_damage that events have told of */
-	bool told_base;            /* and that the state at the base is lost */
-	unsigned told_reads;       /* corrupt ones, in the time that ends at reads_ms */
+	struct log_scrub pass;     /* the regular scrub of all files */
+	struct log_scrub step;     /* a single urgent job: a suspect file, or the checkpoint */
+	struct log_scrub retry;    /* the retries of unreadable files */
+	uint64_t retry_ms;         /* when the next round of retries begins */
+	uint64_t unreadable_ms;    /* since when some files have been unreadable; 0: none are */
+	struct log_scrub *out;     /* pass, step or retry: whichever has a job whose result is pending; or NULL */
+	struct log_scrub_place at; /* the file that the pending job scrubs */
+	uint64_t due_ms;           /* when the next job of the regular scrub is due */
+	bool hurries, hurried;     /* the current pass makes no pauses; such a pass has begun since startup */
+	size_t told_damage;        /* how many ranges in log_damage have been reported in events */
+	bool told_base;            /* an event has reported that the snapshot at the log's base is lost */
+	unsigned told_reads;       /* corrupt reads reported in the interval that ends at reads_ms */
 	uint64_t reads_ms;
-	uint64_t checkpoint_ms;    /* the next one is not written before */
-	uint64_t checkpoint_entry; /* of the last one */
+	uint64_t checkpoint_ms;    /* the earliest time for the next checkpoint */
+	uint64_t checkpoint_entry; /* the entry of the last checkpoint */
 };
 
-/* Makes a scrub of a member's data folder, or of a log alone (NULL), at its beginning. */
+/* Initialises a scrub of a member's data folder, or of the log alone if `data` is NULL. */
 void scrub_init(struct log_scrub *scrub, const char *data, bool repairs);
-/* Tells of the damage that opening the log has found, and plans the pass. Blocks. */
+/* Reports the damage that opening the log has found, and schedules the first scrub. Blocks. */
 void scrub_open(struct cluster *cluster);
-/* Takes the answer of the job that has ended, if there is one. No chore is out. */
+/* Handles the result of the scrub job that has ended, if any. No background job may be running. */
 void scrub_look(struct cluster *cluster);
-/* Begins to scrub the segment that has an entry. False when that has to wait. */
+/* Starts scrubbing the segment that contains an entry. False if that has to wait. */
 bool scrub_segment(struct cluster *cluster, uint64_t entry);
-/* Begins the next job that is due, if any. */
+/* Starts the next scrub job or checkpoint, if one is due. */
 void scrub_start(struct cluster *cluster);
-/* A record is missing, and nothing tells which file is damaged: a pass begins now, without pauses. Once per start. */
+/* Starts a full scrub without pauses, to find the damaged file behind a missing record. Works once per run. */
 void scrub_hurry(struct cluster *cluster);
-/* Whether the disk has begun to fail reads less than LOG_PATIENCE_MS ago. */
+/* Whether files are unreadable, but for less than LOG_PATIENCE_MS so far, so that the disk may yet recover. */
 bool scrub_awaits_disk(const struct cluster *cluster);
 /* Whether a segment up to this entry is unreadable. */
 bool scrub_unreadable(const struct cluster *cluster, uint64_t entry);
 /* Counts a corrupt read, and emits an event unless there were too many lately. */
 void scrub_tell_read(struct cluster *cluster, const struct service_read *asked, const struct log_read *read);
-/* The member stops, and no job is out. True when it has begun to write a last checkpoint. */
+/* Starts writing a last checkpoint if needed, and returns whether it did. Call it while stopping and idle. */
 bool scrub_stop(struct cluster *cluster);
 
 #endif
