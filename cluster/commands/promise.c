@@ -206,7 +206,7 @@ void promise_receive(struct cluster *cluster, const struct message *message)
 
 void promise_keep(struct cluster *cluster)
 {
-	struct request *kept = NULL;
+	struct request *due = NULL;
 	retry_changes(cluster);
 	bool leads_on = cluster_leads(cluster) && !core_transferring(cluster->core);
 	for (struct request **at = &cluster->requests.promised; *at != NULL;) {
@@ -221,13 +221,13 @@ void promise_keep(struct cluster *cluster)
 			continue;
 		}
 		*at = request->next;
-		request->next = kept;
-		kept = request;
+		request->next = due;
+		due = request;
 	}
-	while (kept != NULL) {
-		struct request *request = kept;
+	while (due != NULL) {
+		struct request *request = due;
 		struct service_log log;
-		kept = request->next;
+		due = request->next;
 		served_log(cluster, SERVICE_DEFAULT_LOG, &log);
 		const struct message_result result = {
 			.number = request->number,

@@ -5,45 +5,45 @@
 #include <string.h>
 #include <sys/param.h>
 
-static const struct lookup_kept *find(const struct cluster *cluster, const struct lookup_question *question)
+static const struct lookup_cached *find(const struct cluster *cluster, const struct lookup_question *question)
 {
 	const uint64_t now_ms = cluster_now(cluster);
 	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
-		const struct lookup_kept *kept = &cluster->lookups.kept[i];
-		const struct lookup_question *other = &kept->question;
-		if (now_ms < kept->until_ms && other->number == question->number && other->kind == question->kind &&
+		const struct lookup_cached *cached = &cluster->lookups.cached[i];
+		const struct lookup_question *other = &cached->question;
+		if (now_ms < cached->until_ms && other->number == question->number && other->kind == question->kind &&
 		    other->viewed == question->viewed && other->log == question->log)
-			return kept;
+			return cached;
 	}
 	return NULL;
 }
 
 /* Caches the result of a read that has ended with `status`, in place of the oldest one, and frees the read. */
-static const struct lookup_kept *keep(struct cluster *cluster, struct log_read *read,
-                                      const struct lookup_question *question, int status)
+static const struct lookup_cached *cache(struct cluster *cluster, struct log_read *read,
+                                         const struct lookup_question *question, int status)
 {
 	struct lookups *lookups = &cluster->lookups;
-	struct lookup_kept *kept = &lookups->kept[lookups->turn++ % LOOKUP_ANSWERS_MAX];
+	struct lookup_cached *cached = &lookups->cached[lookups->turn++ % LOOKUP_ANSWERS_MAX];
 	const bool of_record = read->kind == LOG_READ_STAT || read->kind == LOG_READ_LOCATE;
 	const size_t size = status == 0 && !of_record ? read->data_size : 0;
-	free(kept->answer.data);
-	*kept = (struct lookup_kept){
+	free(cached->answer.data);
+	*cached = (struct lookup_cached){
 		.question = *question,
 		.answer = {read->record, read->record_stream, size > 0 ? malloc(size) : NULL, size},
 		.status = status,
 		.until_ms = of_record ? UINT64_MAX : cluster_now(cluster) + LOOKUP_BYTES_MS};
-	if (kept->answer.data != NULL) {
-		memcpy(kept->answer.data, read->data, size);
-		lookups->expire_ms = kept->until_ms;
+	if (cached->answer.data != NULL) {
+		memcpy(cached->answer.data, read->data, size);
+		lookups->expire_ms = cached->until_ms;
 	} else if (size > 0) {
-		kept->status = -ENOMEM;
+		cached->status = -ENOMEM;
 	}
-	if (kept->status != 0)
-		kept->until_ms = cluster_now(cluster) + LOOKUP_ERROR_MS;
+	if (cached->status != 0)
+		cached->until_ms = cluster_now(cluster) + LOOKUP_ERROR_MS;
 	if (status != 0 && (of_record || read->kind == LOG_READ_RECORD))
 		disk_read_failed(cluster, read, status);
 	log_read_finish(read);
-	return kept;
+	return cached;
 }
 
 static void read_done(void *arg, struct log_read *read)
@@ -56,13 +56,13 @@ static void read_done(void *arg, struct log_read *read)
 	if (lookups->outdated || status == -ESTALE)
 		log_read_finish(read);
 	else
-		keep(cluster, read, &lookups->asked, status);
+		cache(cluster, read, &lookups->asked, status);
 	cluster->hooks->lookup_done(cluster);
 	cluster->host->wake_soon(cluster->host);
 }
 
 /* Reads the answer to a question and caches it. Returns NULL if the caller has to wait for a read on another thread. */
-static const struct lookup_kept *ask(struct cluster *cluster, const struct lookup_question *question)
+static const struct lookup_cached *ask(struct cluster *cluster, const struct lookup_question *question)
 {
 	struct lookups *lookups = &cluster->lookups;
 	struct log_read *read = &lookups->read;
@@ -83,16 +83,16 @@ static const struct lookup_kept *ask(struct cluster *cluster, const struct looku
 		disk_send(cluster, read, read_done);
 	lookups->out = yields || (rc == 0 && !disk_read(cluster, read, read_done));
 	lookups->groups = lookups->out ? 0 : lookups->groups;
-	return lookups->out ? NULL : keep(cluster, read, question, rc == 0 ? log_read_end(cluster->log, read) : rc);
+	return lookups->out ? NULL : cache(cluster, read, question, rc == 0 ? log_read_end(cluster->log, read) : rc);
 }
 
 int lookup(struct cluster *cluster, struct lookup_question question, struct lookup_answer *answer)
 {
-	const struct lookup_kept *kept = find(cluster, &question);
-	if (kept == NULL)
-		kept = ask(cluster, &question);
-	*answer = kept != NULL ? kept->answer : (struct lookup_answer){0};
-	return kept != NULL ? kept->status : VERDICT_WAIT;
+	const struct lookup_cached *cached = find(cluster, &question);
+	if (cached == NULL)
+		cached = ask(cluster, &question);
+	*answer = cached != NULL ? cached->answer : (struct lookup_answer){0};
+	return cached != NULL ? cached->status : VERDICT_WAIT;
 }
 
 int lookup_record(struct cluster *cluster, enum log_read_kind kind, uint32_t log, uint64_t number,
@@ -137,11 +137,11 @@ void lookup_expire(struct cluster *cluster, uint64_t now_ms)
 	if (now_ms >= lookups->expire_ms)
 		lookups->expire_ms = 0;
 	for (size_t i = 0; i < LOOKUP_ANSWERS_MAX; i++) {
-		struct lookup_kept *kept = &lookups->kept[i];
-		if (kept->until_ms == 0 || now_ms < kept->until_ms)
+		struct lookup_cached *cached = &lookups->cached[i];
+		if (cached->until_ms == 0 || now_ms < cached->until_ms)
 			continue;
-		free(kept->answer.data);
-		*kept = (struct lookup_kept){0};
+		free(cached->answer.data);
+		*cached = (struct lookup_cached){0};
 	}
 }
 

@@ -36,12 +36,12 @@ struct lookups {
 	struct log_read read;
 	struct lookup_question asked;
 	bool out, outdated; /* `read` is running on another thread; the log was truncated since it began */
-	struct lookup_kept {
+	struct lookup_cached {
 		struct lookup_question question;
 		struct lookup_answer answer;
 		int status;
 		uint64_t until_ms; /* when the cached answer expires; 0: the slot is free */
-	} kept[LOOKUP_ANSWERS_MAX];
+	} cached[LOOKUP_ANSWERS_MAX];
 	unsigned turn;      /* counts the cached answers, and so picks the slot for the next one */
 	unsigned groups;    /* batch reads on the loop since a read last went to another thread */
 	uint64_t expire_ms; /* when the newest cached answer with data expires; 0: all of them are freed */

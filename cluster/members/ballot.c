@@ -25,8 +25,8 @@ static bool all_have_voted(const struct cluster *cluster, const struct machine_m
 static bool is_complete(const struct cluster *cluster)
 {
 	const struct machine *machine = &cluster->machine;
-	bool settled = machine->members.entry <= cluster->commit;
-	return all_have_voted(cluster, &machine->members) && (settled || all_have_voted(cluster, &machine->before));
+	bool committed = machine->members.entry <= cluster->commit;
+	return all_have_voted(cluster, &machine->members) && (committed || all_have_voted(cluster, &machine->before));
 }
 
 static void give(struct cluster *cluster, const struct message *vote)

@@ -257,11 +257,11 @@ bool reclaim_has_time(struct cluster *cluster, const struct log_job *job, const 
  * would pass for a good copy, and the segment would be deleted. */
 static bool has_holes(const struct cluster *cluster, const struct spans *lacking)
 {
-	struct log_span kept;
+	struct log_span archived;
 	for (size_t i = 0; i < lacking->count; i++) {
 		const struct log_span *span = &lacking->all[i];
-		if (log_archive_first(cluster->log, span->log, &kept) && kept.log == span->log &&
-		    span->offset < kept.next_offset)
+		if (log_archive_first(cluster->log, span->log, &archived) && archived.log == span->log &&
+		    span->offset < archived.next_offset)
 			return true;
 	}
 	return false;
