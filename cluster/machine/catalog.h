@@ -179,7 +179,8 @@ void catalog_unplace(struct catalog *table, const struct log_run *run);
 void catalog_change_of(const struct log_frame *frame, struct catalog_change *change);
 /* Validates an entry against the catalog: -EBADMSG if no correct leader would append it at this point. */
 int catalog_check(struct catalog *table, const struct catalog_change *change);
-/* Applies an entry to the catalog. After -EBADMSG or -ENOMEM nothing has changed. */
+/* Applies an entry to the catalog. After -EBADMSG or -ENOMEM the entry has had no effect, with one exception: after
+ * -ENOMEM a CONTROL_COMMITS may be partly applied, so the caller must discard the catalog or mark it as `lost`. */
 int catalog_apply(struct catalog *table, const struct catalog_change *change);
 /* Adds a copy of a row, without its configs. The first row must be the default log's. -EBADMSG if the id or name is
  * taken or invalid; -ENOMEM. */

@@ -75,7 +75,8 @@ void machine_finish(struct machine *machine);
 /* Takes in the next entry's frame. -EBADMSG when it does not follow, or is none that a right leader makes: no command or
  * configuration that can be, a trim past the next record, a setting for which there is no room, a row that overlaps what
  * its session has, a producer's row without a run of its own. -ENOMEM, which only an entry that adds to a table gives. After an error
- * nothing has changed. A row of a session that is not there (any more) is passed over; records stay records. */
+ * nothing has changed, except as catalog_apply says. A row of a session that is not there (any more) is passed over;
+ * records stay records. */
 int machine_apply(struct machine *machine, const struct log_frame *frame);
 /* Whether machine_apply would take it: 0, or its error. The machine stays as it is. */
 int machine_check(struct machine *machine, const struct log_frame *frame);
