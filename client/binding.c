@@ -1,8 +1,8 @@
 /* binding: a client's offsets, log ids and session mean something in one cluster only. So it names that cluster in
  * every call, and members of any other refuse it.
  *
- * One such member may be a stray, started on an empty folder by mistake: calls go on to the others. The cluster counts
- * as replaced once the refusals have gone on for CLIENT_REPLACED_MS without a sign of its own leader. */
+ * One refusing member may have started on an empty folder by mistake, so calls move on to the others. The cluster
+ * counts as replaced once refusals have lasted CLIENT_REPLACED_MS without a sign of its leader. */
 #include "client/private.h"
 
 #include <inttypes.h>

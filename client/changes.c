@@ -14,8 +14,8 @@ const char *changes_method(const struct service_command *command)
 	return NULL;
 }
 
-/* The settings that a request may lift. A member refuses a key that it does not know, so one that is newer than
- * ChangeDelivery is left out unless the cluster has its level. The reader may show that before Watch does. */
+/* The bits of the delivery settings that a request may reset. Members refuse unknown names, so a setting newer than
+ * ChangeDelivery is included only if the cluster has its level, or if the reader has it set, which may show earlier. */
 static unsigned liftable(struct service *service, uint32_t id)
 {
 	struct service_reader reader;

@@ -1,4 +1,4 @@
-/* claims: holds on readers. Each has at most one HoldReader call under way, which renews it and carries all
+/* claims: a client's holds on readers. Each has at most one HoldReader call under way, which renews it and carries all
  * acknowledgements since the last one. Any server takes that call, so failover needs nothing more.
  *
  * The end of each call sets a claim's state, whether or not its hold is released:
@@ -17,27 +17,27 @@
 #include <string.h>
 
 #define RENEW_MS 300u
-/* A member stops saying "held" this long before the leader may give the reader away. Counted from before the call. */
+/* How long a hold is valid after its renewal was sent. The leader waits at least this long to reassign the reader. */
 #define VALID_MS 1000u
 #define CLOSE_MS 1000u
 #define ANSWER_SIZE_MAX (128u << 10) /* bytes, with 4,096 ranges of handled records */
-#define HANDLED_MAX (2 * SERVICE_RANGES_SIZE_MAX) /* bounds of one reader's ranges, each of which takes a byte there */
+#define HANDLED_MAX (2 * SERVICE_RANGES_SIZE_MAX) /* range bounds of a reader; each is stored in 1 byte or more */
 
 enum claim_state { CLAIM_RENEWING, CLAIM_RETRYING, CLAIM_ENDED };
 
-/* The record of a hold. It outlives the hold until a server knows of the release. */
+/* The client's state of a hold on a reader. It outlives the hold until a server has learned of the release. */
 struct claim {
-	struct task task; /* first */
+	struct task task; /* first, so that a task can be cast to its claim */
 	struct claim *next, **place;
-	struct service_hold *hold; /* NULL once it is released */
+	struct service_hold *hold; /* NULL once the caller has released the hold */
 	Clog__V1__HoldRequest request;
 	struct service_log log;
-	uint64_t *handled; /* under the hold's grant, as in HoldResponse */
+	uint64_t *handled; /* start and end offsets of the ranges that workers have acknowledged, as in HoldResponse */
 	size_t handled_count;
 	uint64_t sent_ms, sent_progress, valid_ms;
-	uint64_t sent_end;    /* of the log, when the call was sent */
-	uint64_t awaited;     /* the place whose commit somebody waits for */
-	uint64_t given_up_ms; /* of a released one */
+	uint64_t sent_end;    /* the log's next_offset when the last renewal was sent */
+	uint64_t awaited;     /* the caller waits until the reader's committed offset reaches this */
+	uint64_t given_up_ms; /* after the release: when to stop trying to tell a server */
 	enum claim_state state;
 	unsigned char body[FRAMING_HEAD_SIZE + 112 + CLIENT_LOG_SIZE];
 };
@@ -103,7 +103,7 @@ static void suspend(struct service_hold *hold, int status)
 	hold->cb(hold, hold->arg);
 }
 
-/* Adds a page of ranges. One that cannot follow the others is -EPROTO. */
+/* Adds the response's page of acknowledged ranges to the claim. -EPROTO if it does not fit after the earlier pages. */
 static int add_handled(struct claim *claim, const Clog__V1__HoldResponse *response)
 {
 	const size_t before = claim->handled_count, count = before + response->n_handled;
@@ -127,7 +127,7 @@ static void take(struct client *client, struct claim *claim, const Clog__V1__Hol
 	struct service_hold *hold = claim->hold;
 	const struct service_hold before = *hold;
 	claim->valid_ms = claim->sent_ms + VALID_MS;
-	/* Grants grow: a lower one comes from a member that lags. */
+	/* Grant numbers only grow, so a lower one comes from a lagging member and is ignored. */
 	hold->held = response->held && response->grant >= hold->grant && client_now(client) < claim->valid_ms;
 	hold->paused = response->paused;
 	if (hold->checks) {
@@ -146,7 +146,7 @@ static void take(struct client *client, struct claim *claim, const Clog__V1__Hol
 		suspend(hold, rc);
 		return;
 	}
-	/* No record goes out before all ranges are known. */
+	/* The hold counts as held only after the last page of acknowledged ranges has arrived. */
 	hold->held = hold->held && claim->request.handled_from == 0;
 	if (response->grant == hold->grant && response->offset > hold->offset)
 		hold->offset = response->offset;

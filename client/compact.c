@@ -1,4 +1,4 @@
-/* compact: runs a pass of compaction to its end, over any service. */
+/* compact: asks for a log's compaction, and waits until it is done. Works with any service. */
 #include "client/client.h"
 
 #include "service/service.h"
@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <uv.h>
 
-/* The command is repeated this often: a new leader knows nothing of it, and only its answer tells of a failure. */
+/* How often the command is repeated: a new leader knows nothing of it, and only its answer reports a failure. */
 #define REPEAT_MS 1000U
 
 struct wait {
@@ -24,7 +24,7 @@ static void take_closed(uv_handle_t *handle)
 	((struct wait *)handle->data)->over = true;
 }
 
-/* Timers and watches are called before the loop waits, and it would. */
+/* Makes uv_run return. Timers and watches run before the loop polls, so it would otherwise block after them. */
 static void take_news(void *arg)
 {
 	uv_stop(((struct wait *)arg)->loop);
@@ -42,7 +42,7 @@ static void run(struct wait *wait)
 		uv_run(wait->loop, UV_RUN_ONCE);
 }
 
-/* 0 once the log is compacted up to the cut; -EINPROGRESS, -EIDRM. */
+/* 0 once the log is compacted up to command->cut, -EINPROGRESS before that, -EIDRM if the log was removed. */
 static int look(struct service *service, const struct service_command *command)
 {
 	struct service_log log;

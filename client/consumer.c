@@ -1,4 +1,4 @@
-/* consumer: blocking calls over a hold. */
+/* consumer: a blocking interface to a reader that this process holds. */
 #include "client/client.h"
 
 #include "client/keeper.h"
@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #define RANGE_SIZE (256u << 10) /* bytes that are read at once */
-#define AGAIN_MS 100u           /* after a read that failed */
+#define AGAIN_MS 100u           /* the pause after a failed read */
 
 struct client_consumer {
 	uv_loop_t *loop;
@@ -20,13 +20,13 @@ struct client_consumer {
 	struct service *service;
 	struct service_hold hold;
 	struct service_watch watch;
-	bool busy; /* it has records in hand */
+	bool busy; /* the caller has records that it has not acknowledged yet */
 	uint64_t again_ms;
 	uint64_t end;
-	uint64_t asked_end; /* a renewal was asked for when the log ended here */
-	uint64_t grant;     /* that the next two belong to */
+	uint64_t asked_end; /* the log's next_offset when a renewal of the hold was last requested */
+	uint64_t grant;     /* the hold's grant for which `cursor` and `acknowledged` are valid */
 	struct service_cursor cursor;
-	uint64_t acknowledged; /* 0: nothing was */
+	uint64_t acknowledged; /* the offset below which the caller has acknowledged all records; 0: none yet */
 };
 
 static void on_hold(struct service_hold *hold, void *arg)
@@ -43,7 +43,7 @@ static void set_busy(struct client_consumer *consumer, bool busy)
 
 /* ---- Records ---- */
 
-/* Starts a fetch where one is due. Returns as service_cursor_peek does, or -ESTALE with record->offset after a trim. */
+/* Fetches the next record if it exists. Returns as service_cursor_peek, or -ESTALE with record->offset after a trim. */
 static int fetch(struct client_consumer *consumer, struct service_record *record)
 {
 	struct service_cursor *cursor = &consumer->cursor;
@@ -59,7 +59,7 @@ static int fetch(struct client_consumer *consumer, struct service_record *record
 	return service_cursor_peek(cursor, UINT64_MAX);
 }
 
-/* A setting that was made before a record was appended must apply to it, so a renewal has to come in between. */
+/* Whether the hold was renewed since the next record's append, so that earlier settings apply. If not, renews it. */
 static bool is_checked(struct client_consumer *consumer)
 {
 	struct service_log log;
@@ -95,7 +95,7 @@ static int take(struct client_consumer *consumer, struct service_record *record,
 	return 0;
 }
 
-/* Moves the cursor to the record that is next, if records may be given. */
+/* Moves the cursor to the next unhandled record. Returns 0 only if the hold allows handing out records now. */
 static int find_next(struct client_consumer *consumer)
 {
 	const struct service_hold *hold = &consumer->hold;
@@ -130,7 +130,7 @@ bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset)
 	const int rc = find_next(consumer);
 	const bool kept = service_log(consumer->service, consumer->cursor.log, &log) == 0 && log.first_offset <= offset;
 	if (!kept)
-		service_cursor_drop(&consumer->cursor); /* or the trimmed record would come from what was fetched */
+		service_cursor_drop(&consumer->cursor); /* otherwise the cursor would still return the trimmed record */
 	return keeper_leave(consumer->keeper,
 	                    kept && (rc == -EAGAIN || (rc == 0 && consumer->cursor.offset == offset)));
 }

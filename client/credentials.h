@@ -1,4 +1,4 @@
-/* credentials: the files with which a client says who it is. */
+/* credentials: the TLS and token files with which a client authenticates. */
 #ifndef CLOG_CLIENT_CREDENTIALS_H
 #define CLOG_CLIENT_CREDENTIALS_H
 
@@ -11,12 +11,12 @@
 struct credentials {
 	char *tls_folder, *token_file; /* NULL: none */
 	struct tls_context *tls;       /* NULL: none */
-	bool certified;                /* it has a certificate of ours */
-	char token[CLIENT_TOKEN_SIZE_MAX + sizeof "Bearer "]; /* as it is sent; empty: none */
+	bool certified;                /* the TLS folder has a client certificate */
+	char token[CLIENT_TOKEN_SIZE_MAX + sizeof "Bearer "]; /* the Authorization header's value; empty: no token */
 	struct fileset_watch tls_watch, token_watch;
 	uint64_t looked_ms;
-	struct clog_error tls_refusal, token_refusal; /* of the files as they were last seen; code 0: they are in use */
-	uint64_t own_until_s;      /* client_warn's */
+	struct clog_error tls_refusal, token_refusal; /* why the changed files were rejected; code 0: they are in use */
+	uint64_t own_until_s;                         /* the certificate's expiry time, as given to client_warn */
 	const char *own_refusal;
 };
 
@@ -24,8 +24,8 @@ struct credentials {
 int credentials_load(struct credentials *credentials, const char *tls_folder, const char *token_file,
                      struct clog_error *err);
 void credentials_finish(struct credentials *credentials);
-/* Loads those again that have changed; where they are wrong now, the old ones stay, and it tries again.
- * Looks about once a second. */
+/* Reloads the files that have changed, checking about once a second. If new files are invalid, the old credentials stay
+ * in use and it tries again. */
 void credentials_look(struct credentials *credentials, uint64_t now_ms);
 
 #endif

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#define KEEP_MS 100u /* between two turns of the thread */
-#define TURN_MS 5u   /* a call gives the loop a turn if it has had none for so long */
+#define KEEP_MS 100u /* how often the background thread runs the loop */
+#define TURN_MS 5u   /* a call runs the loop first if it has not run for this long */
 
 struct keeper {
 	uv_loop_t *loop;
@@ -21,7 +21,7 @@ struct keeper {
 void keeper_flush(struct keeper *keeper)
 {
 	uv_run(keeper->loop, UV_RUN_NOWAIT);
-	uv_run(keeper->loop, UV_RUN_NOWAIT); /* sends the calls that answers have led to */
+	uv_run(keeper->loop, UV_RUN_NOWAIT); /* a second run sends the requests that the first run's answers caused */
 	keeper->turned_ms = uv_now(keeper->loop);
 }
 
@@ -44,7 +44,7 @@ static void *keep(void *arg)
 	return NULL;
 }
 
-/* News may come from a timer, after which the loop would wait. */
+/* Stops the loop, which would otherwise block in its poll after a timer's callback has woken the caller. */
 void keeper_wake(void *keeper)
 {
 	uv_stop(((struct keeper *)keeper)->loop);

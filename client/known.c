@@ -1,5 +1,5 @@
-/* known: the named readers that answers have described. Answers may overtake each other: the entry that comes with each
- * decides. */
+/* known: the client's cache of readers, filled from servers' answers. Answers may arrive out of order, so the commit
+ * index in each decides which is newer. */
 #include "client/private.h"
 
 #include "base/search/search.h"
@@ -13,13 +13,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-/* It stays in its slot when the reader is removed, so that an older answer cannot bring that back. */
+/* A cached reader. It stays in its slot after the reader is removed, so that an older answer cannot revive it. */
 struct known_reader {
 	struct service_reader reader;
 	char dead_letter[SERVICE_LOG_NAME_SIZE];
-	struct service_activity activity; /* as of the last survey */
+	struct service_activity activity; /* from the last SERVICE_FIND_READERS with `survey` */
 	uint64_t entry;
-	uint64_t answer; /* the number of the last answer that had it */
+	uint64_t answer; /* the serial number of the last answer that listed this reader */
 	bool exists;
 };
 
@@ -49,7 +49,7 @@ static struct known_reader *with_id(const struct known_readers *known, uint32_t 
 	return row != NULL && row->exists && row->reader.id == id ? row : NULL;
 }
 
-/* Readers go with their log. */
+/* Returns the row's reader, or NULL if there is no row or the reader's log was removed. */
 static const struct service_reader *show(struct service *service, const struct known_reader *row)
 {
 	struct service_log log;
@@ -89,7 +89,7 @@ void known_remove(struct known_readers *known, uint32_t id)
 	row->exists = false;
 }
 
-/* Adds a reader, unless it was removed, or a later one has its slot or its name: ids only grow. */
+/* Adds a reader to the cache, unless it was removed, or a newer one (with a higher id) has its slot or name. */
 static int insert(struct known_readers *known, uint32_t log, const Clog__V1__ReaderInfo *info)
 {
 	const size_t size = strlen(info->name);
@@ -117,7 +117,7 @@ static int insert(struct known_readers *known, uint32_t log, const Clog__V1__Rea
 	return 0;
 }
 
-/* Removes the readers that a log's whole list lacks, unless an answer has had them since the list was asked for. */
+/* After a full list of a log's readers: drops those that no answer numbered above `answers` has listed. */
 static void sweep(struct known_readers *known, uint32_t log, uint64_t answers)
 {
 	size_t i = search(known, log, "", false);

@@ -1,4 +1,4 @@
-/* listing: a SERVICE_KEYS read, as ListKeys has it. */
+/* listing: converts a SERVICE_KEYS read to and from the messages of gRPC's ListKeys. */
 #include "client/private.h"
 
 #include "proto/log.pb-c.h"
@@ -33,7 +33,7 @@ static bool follows(struct service_bytes before, struct service_bytes key)
 	return order < 0 || (order == 0 && before.size < key.size);
 }
 
-/* A caller that pages through the keys must get ahead, whatever a server says. */
+/* Copies a page of keys. It must be in ascending order, so that a faulty server cannot make paging loop for ever. */
 static int add_keys(const struct service_read *read, const Log__V1__ListKeysResponse *response, struct buffer *keys)
 {
 	struct service_bytes before = read->key;

@@ -12,43 +12,43 @@
 #define ACTION(name) CLOG__V1__LOCK_REQUEST__ACTION__##name
 #define EVENT(name) CLOG__V1__LOCK_RESPONSE__EVENT__##name
 
-#define USUAL_LEASE_MS 5000U /* until a server has told one */
-#define CHECKS 12U           /* in a lease */
+#define USUAL_LEASE_MS 5000U /* the lease to assume until a server has reported one */
+#define CHECKS 12U           /* how often the client asks for the remaining lease, per lease period */
 #define RECONNECT_MS 100U    /* the longest pause between attempts, while a held lock has no call */
-#define SETTLED_MS 500U      /* a call that lasted so long was let in */
-#define SILENCE_MS 5000U     /* after which a server leaves the locks of a call to their lease */
+#define SETTLED_MS 500U      /* a call that has lasted this long must have passed authentication */
+#define SILENCE_MS 5000U     /* after this much silence, a server drops a call and lets its locks' lease run out */
 #define CLOSE_MS 1000U
 #define ANSWER_SIZE_MAX 1024U
 
-/* A lock, and then its unlock until the leader must have heard of that. */
+/* The client's record of a lock. After an unlock it lives on until the leader must have received that. */
 struct wish {
-	uint64_t token; /* first: the key */
+	uint64_t token; /* first, because the search tree compares by it */
 	TAILQ_ENTRY(wish) link;
-	struct service_lock *lock; /* NULL: it is an unlock */
-	uint64_t number;           /* of its last request; 0: no server can have the lock */
-	uint64_t deadline_ms;      /* at which a lock is lost or given up, or an unlock forgotten */
-	uint64_t grant, since_ns;  /* as a server last told them */
-	bool granted;              /* the present call has said that it is held */
+	struct service_lock *lock; /* NULL once the caller has unlocked */
+	uint64_t number;           /* the serial number of its last request; 0: no server can have the lock */
+	uint64_t deadline_ms;      /* when the lock counts as lost or given up, or the unlock is forgotten */
+	uint64_t grant, since_ns;  /* as a server last reported them */
+	bool granted;              /* the current gRPC call has reported the lock as held */
 	enum service_lock_mode mode;
 	uint32_t log, key_size;
 	uint8_t key[];
 };
 TAILQ_HEAD(wishes, wish);
 
-/* It exists from a client's first lock until its end. */
+/* A client's locks, and the one streaming gRPC call that carries them. It lives from the first lock until the close. */
 struct locker {
-	struct exchange exchange;     /* first */
+	struct exchange exchange;     /* first, so that an exchange can be cast to its locker */
 	struct wishes locks, unlocks; /* oldest first */
 	size_t lock_count, unlock_count;
 	void *tree;             /* the locks for tsearch, by token */
-	struct wish *walk;      /* the next lock of a loop that calls back */
-	uint64_t requests;      /* so far */
-	uint64_t asked;         /* the serial of the last server */
-	uint64_t left, left_ms; /* the same of the last one that was of no use, and when that showed */
+	struct wish *walk;      /* the next lock in EACH_LOCK, kept valid when callbacks remove locks */
+	uint64_t requests;      /* how many requests were sent */
+	uint64_t asked;         /* the serial number of the server that the last call went to */
+	uint64_t left, left_ms; /* the serial number of the last server that was left as unusable, and when */
 	uint64_t checked_ms;    /* when the call last asked for the lease */
-	uint64_t echo_ms;       /* the latest time that it has got back */
-	uint64_t safe_ms;       /* until when its locks are safe */
-	uint64_t lease_ms;      /* the longest that a server has told; 0: none */
+	uint64_t echo_ms;       /* the latest request time that the server has echoed in this call */
+	uint64_t safe_ms;       /* until when the leader cannot give this call's locks to others */
+	uint64_t lease_ms;      /* the longest lease that a server has reported; 0: none yet */
 	uint64_t again_ms, wait_ms, close_ms;
 };
 
@@ -74,7 +74,7 @@ static void send_request(struct locker *locker, Clog__V1__LockRequest *request)
 	exchange_send(&locker->exchange, body, FRAMING_HEAD_SIZE + size);
 }
 
-/* Sends an action, if there is a call and the log still exists. */
+/* Sends a request with this action for the lock, if a gRPC call is open and the lock's log still exists. */
 static void say(struct locker *locker, struct wish *wish, Clog__V1__LockRequest__Action action)
 {
 	Clog__V1__LockRequest request = CLOG__V1__LOCK_REQUEST__INIT;
@@ -99,7 +99,7 @@ static void say(struct locker *locker, struct wish *wish, Clog__V1__LockRequest_
 
 /* ---- Wishes ---- */
 
-/* Forgets the oldest unlocks: those that were sent before a request, are due, or are too many. */
+/* Drops the oldest pending unlocks: those sent before request `number`, expired at now_ms, or over the limit. */
 static void forget_unlocks(struct locker *locker, uint64_t number, uint64_t now_ms)
 {
 	for (struct wish *wish = TAILQ_FIRST(&locker->unlocks), *next; wish != NULL; wish = next) {
@@ -112,7 +112,7 @@ static void forget_unlocks(struct locker *locker, uint64_t number, uint64_t now_
 	}
 }
 
-/* For a loop over the locks, whose callbacks may end any of them. */
+/* Returns `wish` and saves its successor in locker->walk, so that a loop survives callbacks that remove locks. */
 static struct wish *walk_from(struct locker *locker, struct wish *wish)
 {
 	locker->walk = wish != NULL ? TAILQ_NEXT(wish, link) : NULL;
@@ -122,7 +122,7 @@ static struct wish *walk_from(struct locker *locker, struct wish *wish)
 	for (struct wish * (wish) = walk_from(locker, TAILQ_FIRST(&(locker)->locks)); (wish) != NULL;                  \
 	     (wish) = walk_from(locker, (locker)->walk))
 
-/* A server that still has the lock keeps it until the caller unlocks, which protects a holder that goes on. */
+/* Tells the caller that the lock is over. A server that has it keeps it until the unlock, in case work goes on. */
 static void finish(struct service_lock *lock, int status)
 {
 	if (lock->state == SERVICE_LOCK_OVER)
@@ -153,7 +153,7 @@ static bool is_safe(const struct locker *locker, const struct wish *wish)
 	return wish->granted && client_now(locker->exchange.client) + CLIENT_TICK_MS < locker->safe_ms;
 }
 
-/* Passes on what the call has said of a lock, unless that may be outdated. */
+/* Extends a lock's deadline and tells the caller of a new grant, unless the server's last report may be outdated. */
 static void confirm(struct locker *locker, struct wish *wish)
 {
 	struct service_lock *lock = wish->lock;
@@ -172,7 +172,7 @@ static void confirm(struct locker *locker, struct wish *wish)
 
 /* ---- Answers ---- */
 
-/* The lock has to be asked for again. */
+/* Marks the lock as not granted by the current call, so it has to be requested again. */
 static void doubt(struct wish *wish)
 {
 	wish->granted = false;
@@ -235,12 +235,12 @@ static void ended(struct exchange *exchange)
 	struct locker *locker = (struct locker *)exchange;
 	struct client *client = exchange->client;
 	const struct outcome *outcome = &exchange->outcome;
-	/* One such server keeps the cluster below the level of locks, unless it has been left behind. */
+	/* A server without locks keeps the whole cluster below their level, unless it is an outdated member. */
 	const bool too_old = outcome->status == OUTCOME_UNIMPLEMENTED;
 	const int error = !too_old                                          ? outcome_error(outcome)
 	                  : client->view.state.level >= SERVICE_LOCKS_LEVEL ? -EHOSTUNREACH
 	                                                                    : -EPROTONOSUPPORT;
-	/* Its token may have expired, and the file has a new one. */
+	/* Access was denied after the call had been accepted: the token may have expired, so retry with a new one. */
 	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + SETTLED_MS;
 	if (error != 0)
 		client_say(client, roster_find(client, locker->asked),
@@ -259,7 +259,7 @@ static void ended(struct exchange *exchange)
 
 /* ---- The call ---- */
 
-/* Whether a call has anything to do. */
+/* Whether a gRPC call is needed: some lock is not over, or some unlock is pending. */
 static bool is_needed(const struct locker *locker)
 {
 	const struct wish *wish;
@@ -303,8 +303,8 @@ void locker_turn(struct client *client)
 	}
 }
 
-/* A server that is silent or cut off from the leader would lose the locks, so the call leaves it with half of their
- * lease to spare. Any other server is slower than the leader. */
+/* Moves the call to another server if needed: from one that is silent or cut off from the leader while half of the
+ * lease is left, and from any follower to the leader, which is faster. */
 static void move(struct locker *locker, uint64_t now_ms, bool holds)
 {
 	struct client *client = locker->exchange.client;
@@ -456,7 +456,7 @@ void locker_unlock(struct service *service, struct service_lock *lock, bool stay
 	tdelete(wish, &locker->tree, compare);
 	wish->lock = lock->inner = NULL;
 	stay = stay && lock->grant != 0;
-	const bool known = wish->number != 0 || wish->grant != 0; /* to a server, perhaps from an earlier process */
+	const bool known = wish->number != 0 || wish->grant != 0; /* a server may have it, even from a past process */
 	if (known)
 		say(locker, wish, stay ? ACTION(LEAVE) : ACTION(UNLOCK));
 	if (!known || stay) {

@@ -1,6 +1,6 @@
 /* locker: service/locks.h over clog.v1.Clog/Lock. A part of private.h.
  *
- * All locks share one call, so the leader hears of them in order. When it breaks or its server is of no use, the next
+ * All locks share one call, so the leader gets them in order. When the call breaks or its server is unusable, the next
  * call, at any server, repeats the unlocks that the leader may have missed, and then resumes or asks for every lock.
  *
  * Each request carries this client's clock, and each answer returns the last such time with the lease that is left.
@@ -15,13 +15,13 @@ struct client;
 
 int locker_lock(struct service *service, struct service_lock *lock);
 void locker_unlock(struct service *service, struct service_lock *lock, bool stay);
-/* Starts the call if it is due. */
+/* Starts the gRPC call that carries the locks, if one is needed and the pause between attempts is over. */
 void locker_turn(struct client *client);
-/* Confirms the locks, ends those whose time has passed, and moves the call to a better server. */
+/* Periodic work: confirms the locks, ends those whose time has passed, and moves the call to a better server. */
 void locker_tick(struct client *client, uint64_t now_ms);
-/* Whether it has locks or unlocks, whose times must be looked at. */
+/* Whether the client has locks or pending unlocks, and so needs locker_tick. */
 bool locker_is_busy(const struct client *client);
-/* Ends all locks. False while a server has yet to hear of that: call it again later. */
+/* Ends all locks. Returns false while unlocks have yet to reach a server: call it again later. */
 bool locker_close(struct client *client);
 
 #endif

@@ -1,5 +1,4 @@
-/* range: many records in the answer to one read. It is decoded here: protobuf-c would allocate memory for every
- * value. */
+/* range: decodes the answer to a read of many records by hand, because protobuf-c would allocate for every value. */
 #include "client/private.h"
 
 #include "base/buffer/buffer.h"
@@ -20,17 +19,17 @@ enum {
 	TAG_CHECKSUMS = 6 << 3 | 2,
 	TAG_ATTRIBUTES = 7 << 3 | 2,
 };
-#define ATTRIBUTES_OVERHEAD 16u /* bytes at most that attributes add to a range besides their own */
+#define ATTRIBUTES_OVERHEAD 16u /* the most bytes of framing that a record's attributes add to a range */
 
 struct entry {
 	const unsigned char *begin, *end;
 	struct service_record first;
 	size_t count, attributes_count;
 	struct framing_field checksums;
-	size_t size; /* bytes at most that it takes in the range */
+	size_t size; /* the most bytes that its records take in the decoded range */
 };
 
-/* Looks at the fields between begin and end. False if they are malformed. */
+/* Scans an entry's protobuf fields, to count its records and their size. False if they are malformed. */
 static bool measure(struct entry *entry)
 {
 	struct framing_field field;
@@ -61,7 +60,7 @@ static bool measure(struct entry *entry)
 	       (entry->attributes_count == 0 || entry->attributes_count == entry->count);
 }
 
-/* The next field with a tag, which measure has counted. */
+/* Advances to the next protobuf field with the tag, and returns its bytes. measure has checked that it exists. */
 static struct service_bytes next_field(const unsigned char **at, const unsigned char *end, unsigned tag)
 {
 	struct framing_field field = {0};
@@ -70,7 +69,7 @@ static struct service_bytes next_field(const unsigned char **at, const unsigned 
 	return (struct service_bytes){field.data, (uint32_t)field.number};
 }
 
-/* Writes its records into the range, and returns their bytes. */
+/* Writes the entry's records at `to`, in the layout of a range, and returns how many bytes they take. */
 static size_t put(unsigned char *to, const struct entry *entry)
 {
 	const unsigned char *values = entry->begin, *attributes = entry->begin;
@@ -103,7 +102,7 @@ int range_take(struct service_read *read, const unsigned char *data, size_t size
 		if (!measure(&entry) || entry.first.offset > UINT64_MAX - entry.count ||
 		    (read->kept ? entry.first.offset < *next_offset : entry.first.offset != *next_offset))
 			return -EPROTO;
-		/* It grows by an estimate of the entries that follow, so that it seldom grows twice. */
+		/* Reserve memory for the remaining entries too, by estimate, so that the buffer seldom grows twice. */
 		if (entry.size > records.capacity - records.size &&
 		    buffer_reserve(&records, entry.size + (size_t)(end - data) * 3 / 2) != 0)
 			return -ENOMEM;

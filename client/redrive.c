@@ -7,11 +7,11 @@
 Clog__V1__RedriveProgress *redrive_lay_out(const struct service_redrive *redrive, Clog__V1__RedriveProgress *message)
 {
 	clog__v1__redrive_progress__init(message);
-	if (redrive->from == SERVICE_DEFAULT_LOG) /* its id looks like none */
+	if (redrive->from == SERVICE_DEFAULT_LOG) /* its id is 0, which means unset in the message */
 		message->dead_letter = (char *)SERVICE_DEFAULT_LOG_NAME;
 	else if (redrive->from != SERVICE_REDRIVE_OWN)
 		message->dead_letter_id = redrive->from;
-	message->offset = redrive->end > 0 ? redrive->offset : SERVICE_REDRIVE_ALL; /* there 0 is the log's end */
+	message->offset = redrive->end > 0 ? redrive->offset : SERVICE_REDRIVE_ALL; /* end=0 there means no limit */
 	message->end = redrive->end;
 	message->with_unlabelled = redrive->with_unlabelled;
 	return message;

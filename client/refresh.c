@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* It may outlast its round. */
+/* One query to the leader, for a log or for the list of logs. It may outlive the round that sent it. */
 struct question {
 	struct service_command command;
 	struct client *client;
@@ -21,7 +21,7 @@ static uint64_t leader_of(const struct client *client)
 int refresh_prepare(struct service *service)
 {
 	struct client *client = client_of(service);
-	/* Its server may just be restarting, or its leader handing over. */
+	/* Wait briefly without a leader: the server may just be restarting, or the leader handing over. */
 	if (client_refusal(client) != 0 ||
 	    (leader_of(client) == 0 && client_now(client) >= client->refresh.led_ms + CLIENT_REFRESH_MS))
 		return -EHOSTUNREACH;
@@ -29,7 +29,7 @@ int refresh_prepare(struct service *service)
 	return SERVICE_PENDING;
 }
 
-/* A server's refusal is an answer, too: the log is gone, or this client has no right on it. */
+/* Ends a query. A refusal counts as an answer, too: the log is gone, or this client has no right on it. */
 static void finish(struct question *question, int status)
 {
 	struct client *client = question->client;
@@ -54,7 +54,7 @@ static void page_told(void *arg, int status, const struct service_log *logs, siz
 		finish(question, -EHOSTUNREACH);
 }
 
-/* A question that cannot be put is never answered, and the round misses its deadline. */
+/* Queries a log, or the list of logs. If sending fails, the query stays unanswered and the round times out. */
 static void ask(struct client *client, uint32_t log)
 {
 	struct service_log known = {0};
@@ -81,7 +81,7 @@ static void begin(struct client *client)
 	service_round_begin(&client->service);
 	client->refresh.round_ms = client_now(client);
 	client->refresh.questions = 0;
-	/* Anybody may ask for the list, so it also shows whether the leader answers again. */
+	/* With nobody waiting, ask for the list of logs, which needs no right, to see if the leader answers again. */
 	if (rounds->asked == NULL)
 		ask(client, SERVICE_LOG_LIST);
 	for (const struct service_refresh *refresh = rounds->asked; refresh != NULL; refresh = refresh->next) {

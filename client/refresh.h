@@ -10,13 +10,13 @@ struct service;
 
 struct client_refresh {
 	uint64_t led_ms;   /* when a leader was last known, and the client was not behind */
-	uint64_t round_ms; /* when the last round began */
-	size_t questions;  /* of that round, without an answer yet */
+	uint64_t round_ms; /* when the last round of queries began */
+	size_t questions;  /* queries of that round that are still unanswered */
 };
 
-/* The service's `refresh`. */
+/* Implements service_ops.refresh: PENDING, or -EHOSTUNREACH if the client is unusable or has long known no leader. */
 int refresh_prepare(struct service *service);
-/* Ends and begins rounds. Answers all refreshes once there is a client_refusal. */
+/* Ends a finished round of queries to the leader, and begins the next. A client_refusal answers all refreshes. */
 void refresh_turn(struct client *client);
 
 #endif

@@ -1,8 +1,8 @@
 /* table: the logs, as far as this client knows them.
  *
- * News comes by the Watch and in answers, from members that may lag behind each other. The logs_entry that comes with
- * it decides which log is in a slot and what its retention is; a log's ends only grow. News of the default log, which
- * also exists while logs_entry is 0, may come with the commit index instead. */
+ * Updates come from the Watch stream and in answers, from members that may lag behind each other. The logs_entry that
+ * comes with an update decides which log is in a slot and what its retention is; a log's ends only grow. An update of
+ * the default log, which also exists while logs_entry is 0, may come with the commit index instead. */
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
@@ -86,7 +86,7 @@ void table_merge(struct table *table, const struct service_log *log, uint64_t en
 	struct table_row *row = row_of(table, log->id);
 	assert(row != NULL);
 	table_learn(table, log->id, log->next_offset, log->stream_end);
-	/* Both beginnings only grow, but the number of offsets between them may shrink. */
+	/* first_offset and the start of the compacted part only grow, but their distance, `compacted`, may shrink. */
 	uint64_t start = service_log_start(&row->log);
 	bool changed = raise_to(&row->log.first_offset, log->first_offset);
 	changed |= raise_to(&start, service_log_start(log));
@@ -110,11 +110,11 @@ void table_merge(struct table *table, const struct service_log *log, uint64_t en
 		row->log.kept_count = log->kept_count;
 		row->log.kept_size = log->kept_size;
 	}
-	if (changed && table->version != 0) /* 0 says that the cluster has the first format */
+	if (changed && table->version != 0) /* version 0 means that the cluster is at the first format level */
 		note_change(table);
 }
 
-/* Adds a log, unless there is later news of its slot or its name. */
+/* Adds a log to the table, unless the table has newer information about its slot or its name. */
 static int insert(struct table *table, const struct service_log *log, uint64_t entry)
 {
 	struct table_row **place = &table->rows[log->id % SERVICE_LOG_SLOTS];
@@ -149,7 +149,7 @@ static int put(struct table *table, const struct service_log *log, uint64_t entr
 	return 0;
 }
 
-/* A name goes on to folder listings and terminals, so it has to be a valid one. */
+/* Converts a log's message. It validates the name, which ends up in folder listings and on terminals. */
 static int decode(const Clog__V1__LogInfo *info, struct service_log *log)
 {
 	const size_t size = strlen(info->name);
@@ -182,7 +182,7 @@ static bool is_watched(const struct table *table, const char *name)
 	return table->all || strcmp(table->name, name) == 0;
 }
 
-/* Drops the logs that the Watch would have reported by now if they still existed. */
+/* Drops the logs that the Watch stream would have reported by now if they still existed. */
 static void sweep(struct table *table, uint64_t entry)
 {
 	table->unreported = false;
@@ -266,7 +266,7 @@ void table_appended(struct table *table, uint32_t id, uint64_t offset, uint32_t 
 	struct table_row *row = row_of(table, id);
 	if (row != NULL && raise_to(&row->log.next_offset, offset + count))
 		table->news = true;
-	/* Records that begin at the known end tell where the stream ends, even if the server does not. */
+	/* If the records begin at the known end, their size gives the new stream_end without the server's help. */
 	if (row != NULL && offset == row->end_offset) {
 		row->end_offset += count;
 		row->log.stream_end += size;

@@ -1,5 +1,5 @@
-/* takes: all takes from one reader share one Work call. When that breaks, the next one, at any server, repeats what
- * each of them still needs: a record, the record that it has in hand, or the answer to its word. */
+/* takes: all takes from one reader share one Work call. When that breaks, the next call, at any server, asks again for
+ * whatever each take needs: a record, resuming its record, or the confirmation of the worker's answer. */
 #include "client/takes_queue.h"
 
 #include "base/chain/chain.h"
@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SILENCE_MS 1500u /* servers ping every second; a later move would outlast the lease */
-#define SETTLED_MS 500u  /* a call that lasted so long was let in */
-#define IDLE_MS 5000u    /* after which a call without takes is ended */
+#define SILENCE_MS 1500u /* leave a server after this silence: it pings every second, and the lease is short */
+#define SETTLED_MS 500u  /* a call that has lasted this long must have passed authentication */
+#define IDLE_MS 5000u    /* a Work call that has had no takes for this long is closed */
 #define CLOSE_MS 1000u
 
 /* ---- Answers ---- */
@@ -79,7 +79,7 @@ static void ended(struct exchange *exchange)
 		if (++queue->refusals >= client->roster.count)
 			fail(queue, error, too_old);
 	} else if (error == -EACCES && settled) {
-		return; /* its token may have expired, and the file has a new one */
+		return; /* the token may have expired: retry, since the file may have a new one */
 	} else if (error != 0 && !outcome->broken && !task_may_pass(error)) {
 		fail(queue, error, true);
 	}
@@ -158,7 +158,7 @@ static void destroy_queue(struct queue *queue)
 	free(queue);
 }
 
-/* A member that is cut off from the leader would lose the records, and any other is slower than the leader. */
+/* Moves the call away from a silent server, which would lose the jobs, or from a follower to the faster leader. */
 static void move(struct queue *queue, uint64_t now_ms, bool confirming)
 {
 	struct client *client = queue->exchange.client;
@@ -290,7 +290,7 @@ void takes_working(struct service *service, struct service_take *take)
 	takes_jobs_say(job, ACTION(WORKING));
 }
 
-/* Without a call nobody hears of it, and the record's lease runs out. */
+/* Ends a take. If no gRPC call is open, no server learns of that, and the record's lease just runs out. */
 void takes_end(struct service *service, struct service_take *take, int how)
 {
 	struct job *job = take->inner;

@@ -10,24 +10,24 @@ struct client;
 struct takes {
 	struct queue *queues;
 	size_t queue_count, count;
-	void *arrival; /* the WorkResponse whose record a callback is being told of, or NULL */
+	void *arrival; /* during a worker's callback: the WorkResponse that carries its record; else NULL */
 	uint32_t arrival_log;
-	uint64_t close_ms; /* until when a client that closes waits for the servers; 0: it has not begun to */
+	uint64_t close_ms; /* until when a closing client waits for the servers; 0: it is not closing */
 };
 
 int takes_take(struct service *service, struct service_take *take);
 int takes_answer(struct service *service, struct service_take *take, const struct service_word *word);
 void takes_working(struct service *service, struct service_take *take);
 void takes_end(struct service *service, struct service_take *take, int how);
-/* Answers a read with the record that has just come, if it asks for that one. *memory is then for takes_read_end. */
+/* Answers a read from the job that has just arrived, if it asks for that record. Pass *memory to takes_read_end. */
 bool takes_read(struct client *client, struct service_read *read, void **memory);
-/* NULL is allowed. */
+/* Frees the memory that takes_read has handed over. NULL is allowed. */
 void takes_read_end(void *memory);
-/* Starts the calls that are due. */
+/* Starts a gRPC Work call for each reader that needs one, once its pause between attempts is over. */
 void takes_turn(struct client *client);
 /* Ends the takes whose deadline has passed, and moves calls away from silent servers. */
 void takes_tick(struct client *client, uint64_t now_ms);
-/* Ends all takes. False while a server has yet to hear of that: call it again later. */
+/* Ends all takes (requests for jobs). False while a server has yet to learn of that: call it again later. */
 bool takes_close(struct client *client);
 
 #endif

@@ -135,7 +135,7 @@ void takes_jobs_introduce(struct job *job)
 	                                                           [SERVICE_WORD_RELEASE] = ACTION(UNSEEN),
 	                                                           [SERVICE_WORD_RETRY] = ACTION(FAILED),
 	                                                           [SERVICE_WORD_FAIL] = ACTION(FAILED)};
-	const bool asks_first = puts_off(job) && job->queue->words == WORDS_NOT_KNOWN; /* the word follows RESUMED */
+	const bool asks_first = puts_off(job) && job->queue->words == WORDS_NOT_KNOWN; /* the answer follows RESUMED */
 	takes_jobs_say(job, asks_first          ? ACTION(RESUME)
 	                    : job->confirming   ? actions[job->word.kind]
 	                    : job->attempt == 0 ? ACTION(_NOT_SET)
@@ -174,7 +174,7 @@ static int status_of(const Log__V1__WorkResponse *response)
 	}
 }
 
-/* The server has the record back. */
+/* Ends a job that the server has taken back, with -EPROTONOSUPPORT if it was too old to obey the pause or `fail`. */
 static void finish_handed_back(struct job *job)
 {
 	struct queue *queue = job->queue;
@@ -200,7 +200,7 @@ static void take_answer(struct job *job, const Log__V1__WorkResponse *response)
 		else if (job->confirming && !job->sent)
 			takes_jobs_introduce(job);
 	} else if (response->event == EVENT(LOST) && response->ok_may_pass && job->sent && !hands_back(job)) {
-		return; /* it has crossed the `ok`, whose answer follows */
+		return; /* this notice crossed our `ok` on the wire; the reply to the `ok` follows */
 	} else if (status_of(response) == 0 &&
 	           (!job->confirming || hands_back(job) != (response->event == EVENT(HANDED_BACK)))) {
 		finish(job, -EPROTO);

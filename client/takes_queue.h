@@ -8,61 +8,61 @@
 #define EVENT(name) LOG__V1__WORK_RESPONSE__EVENT__##name
 #define ACTION(name) LOG__V1__WORK_REQUEST__ACTION_##name
 
-/* A take, which outlives its end while its word is unanswered. */
+/* The client's state of a take (a request for one record). It outlives the take until the answer is confirmed. */
 struct job {
-	uint64_t token; /* first: the key */
+	uint64_t token; /* first, because the search tree compares by it */
 	uint64_t offset;
 	uint32_t attempt; /* 0: it has no record yet */
 	struct queue *queue;
 	struct job *next, **place;
-	struct service_take *take; /* NULL once it is ended */
+	struct service_take *take; /* NULL once the caller has ended the take */
 	uint64_t deadline_ms;      /* UINT64_MAX: none */
-	int doom;                  /* the status that it is about to end with, or 0 */
-	struct service_word word;  /* while it is confirming */
+	int doom;                  /* the error with which takes_jobs_finish_doomed will end it, or 0 */
+	struct service_word word;  /* the worker's answer, while `confirming` is set */
 	bool confirming;
-	bool sent;     /* its word was, in the present call; */
-	bool doubtful; /* or in an earlier one */
-	bool working;  /* that was said while there was no call */
+	bool sent;     /* the worker's answer was sent in the current gRPC call */
+	bool doubtful; /* the answer was sent in an earlier call, so it may have taken effect */
+	bool working;  /* the worker said `working` while no call was open, so that must still be sent */
 };
 
-/* Which of a worker's words a server knows. Each of its answers tells. */
+/* Which of a worker's answers a server supports. Each of its responses shows that. */
 enum words {
 	WORDS_NOT_KNOWN,
-	WORDS_OK,    /* 0.3.0 confirms no other */
+	WORDS_OK,    /* 0.3.0 confirms only `ok` */
 	WORDS_RETRY, /* 0.4.0 lacks `release TIME`, and would end the whole call for it */
 	WORDS_ALL,
 };
 
-/* The takes from one reader. */
+/* A client's takes from one reader, and the streaming gRPC call that they share. */
 struct queue {
-	struct exchange exchange; /* first */
+	struct exchange exchange; /* first, so that an exchange can be cast to its queue */
 	struct queue *next, **place;
 	uint32_t reader;
 	struct service_log log;
-	struct job *jobs, *walk; /* walk: the next one of a loop that calls back */
+	struct job *jobs, *walk; /* walk: a loop's next job, kept valid when callbacks remove jobs */
 	void *tree;              /* the jobs for tsearch, by token */
-	bool named;              /* the call has had its first message */
-	enum words words;        /* that its server knows */
-	bool relays;             /* its takes are relayed */
-	bool silent;             /* the server was at the last tick; it may be this process that has stood still */
-	uint64_t asked;          /* the serial of the last server */
-	unsigned refusals;       /* by servers that are too old or have a damaged record, since the last answer */
+	bool named;              /* the call's first message, which names the log and reader, was sent */
+	enum words words;        /* the answers that the call's server supports */
+	bool relays;             /* the workers are other processes (service_take.relayed) */
+	bool silent;             /* the server was silent at the last tick; once may mean that we were paused */
+	uint64_t asked;          /* the serial number of the server that the last call went to */
+	unsigned refusals;       /* calls refused since the last answer, by old servers or for a damaged record */
 	uint64_t again_ms, wait_ms, used_ms;
 };
 
-/* Adds a job for the take to the queue, without telling a server. -EINVAL: it has that token already. -ENOMEM. */
+/* Adds a job for the take to the queue, without telling a server. -EINVAL: the token is in use there. -ENOMEM. */
 int takes_jobs_create(struct queue *queue, struct service_take *take);
 /* Frees the job without a callback. */
 void takes_jobs_destroy(struct job *job);
-/* Sends an action, if the queue has a call. Without an action it asks for a record. */
+/* Sends an action for the job, if the queue has an open call. ACTION(_NOT_SET) asks for a record. */
 void takes_jobs_say(struct job *job, Log__V1__WorkRequest__ActionCase action);
-/* Sends whatever the job needs now. */
+/* Sends the request that the job needs now: for a record, to resume one, or with the worker's answer. */
 void takes_jobs_introduce(struct job *job);
-/* Takes in an answer that has a receipt. Callbacks may end any job, and begin new ones. */
+/* Handles a server's response, which must have a receipt. Callbacks may end any job, and begin new ones. */
 void takes_jobs_hear(struct queue *queue, const Log__V1__WorkResponse *response);
-/* Ends the jobs that have a doom, likewise. */
+/* Ends each job whose `doom` is set, with that status. Callbacks may end any job, and begin new ones. */
 void takes_jobs_finish_doomed(struct queue *queue);
-/* Likewise ends the jobs that wait for an old server to confirm their word. That only hands their records back. */
+/* Ends the jobs that have handed their record back to a server of 0.3.0, which never confirms that. Calls callbacks. */
 void takes_jobs_finish_unconfirmed(struct queue *queue);
 
 #endif

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define CHANGE_MS 60000u /* in which a change of thousands of partitions is answered */
-#define COUNT_MS 1000u   /* for a count, which only serves a hint */
+#define CHANGE_MS 60000u /* the deadline for a change, which may cover thousands of partitions */
+#define COUNT_MS 1000u   /* the deadline for counting partitions, which is needed only for a hint */
 
 struct question {
-	struct task task; /* first */
+	struct task task; /* first, so that a task can be cast to its question */
 	struct task_kind kind;
 	client_topics_cb cb;
 	void *arg;
@@ -68,7 +68,7 @@ int client_topics(struct client *client, const struct service_topic_request *req
 	struct question *question = calloc(1, sizeof *question + FRAMING_HEAD_SIZE + size);
 	if (question == NULL)
 		return -ENOMEM;
-	/* A change that takes long must not be begun at a second server, too. */
+	/* A change is sent only once, so that a slow one is not started at a second server too. */
 	question->kind = (struct task_kind){
 		.exchange = {.path = "/clog.v1.Clog/Topics",
 	                     .older = counts ? NULL : "the topic and group commands",

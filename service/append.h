@@ -15,24 +15,24 @@ struct service;
 #define SERVICE_RECORD_SIZE_MAX 1044480u   /* bytes in a record: 255 pages */
 #define SERVICE_BATCH_COUNT_MAX (2u << 20) /* records in one append */
 #define SERVICE_BATCH_SIZE_MAX (16u << 20) /* no append has more bytes; each record's overhead counts, too */
-#define SERVICE_APPEND_LOCKS 2U            /* that an append can depend on */
+#define SERVICE_APPEND_LOCKS 2U            /* the most locks that one append can depend on */
 
-/* How long a caller's appends may take. It is the caller's, and stays in place until they are all answered. The caller
- * may shorten it at any time: appends under way then have at most that much left. */
+/* A timeout for a caller's appends. The caller owns the struct, and must keep it until all of them are answered. It may
+ * shorten the timeout at any time: pending appends then have at most that much time left. */
 struct service_patience {
 	uint64_t timeout_ms; /* 0: the service's usual deadline */
 };
 #define SERVICE_NEVER (UINT64_MAX / 4) /* as a timeout and as a deadline; times can be added to it */
 
 /* An idempotent producer (SERVICE_NEW_PRODUCER). Unlike a session it numbers its records in each log separately, from 0
- * and without gaps, wrapping at 2^31. One of its last SERVICE_PRODUCER_BATCHES batches for a log that is given again
- * gets its old offset. A higher epoch starts again at 0. */
+ * and without gaps, wrapping at 2^31. If it repeats one of its last SERVICE_PRODUCER_BATCHES batches for a log, the
+ * answer has the original offset. A higher epoch starts again at 0. */
 struct service_producer {
 	uint64_t id;       /* 1 to 2^63 - 1; 0: none */
 	uint16_t epoch;    /* below 2^15 */
 	uint32_t sequence; /* of the batch's first record; below 2^31 */
-	/* The producer waits for the outcome of no earlier batch. Only such a batch lets a forgotten producer go on
-	 * above sequence 0. It counts only at the leader. */
+	/* No earlier batch of this producer is unanswered. If the cluster has forgotten the producer, it accepts a
+	 * sequence above 0 only with this flag. The flag has an effect only when the leader takes the append. */
 	bool oldest;
 };
 #define SERVICE_PRODUCER_BATCHES 5u
@@ -57,55 +57,54 @@ struct service_append {
 	int status;
 	uint64_t first_offset;
 	uint32_t count;
-	/* The span of the request that it is for: all 0 after the call, and set by the caller, if there is one, once
-	 * that has returned SERVICE_PENDING. The append's stages become spans below it. */
+	/* The tracing span of the user's request, which becomes the parent of the append's spans. It is all zeros after
+	 * service_append_to. A caller that traces sets it once that has returned SERVICE_PENDING. */
 	struct trace_scope span;
 	/* Private to the service. */
 	service_append_cb cb;
 	void *arg;
 	struct service_append *next;
 	uint64_t begun_ns;
-	uint64_t expected; /* SERVICE_ANYWHERE: none */
+	uint64_t expected; /* the offset that the first record must get, or SERVICE_ANYWHERE */
 	bool by_key;
 	uint64_t locks[SERVICE_APPEND_LOCKS];
-	uint64_t session;  /* 0: none of the caller's */
+	uint64_t session; /* the id of the caller's session; 0: none */
 	uint64_t session_key;
-	uint64_t sequence; /* of the first record */
+	uint64_t sequence; /* the first record's number in that session */
 	struct service_producer producer;
-	uint64_t deadline; /* of the service's clock, ms */
+	uint64_t deadline; /* in ms, on the service's clock */
 	const struct service_patience *patience;
 	uint32_t log;
-	uint32_t run, place; /* in its batch, and in that run */
+	uint32_t run, place; /* its run of records in the batch, and its index in that run */
 };
-/* What an append expects that may get any offset. */
+/* As the expected offset of an append: no condition, so any offset will do. */
 #define SERVICE_ANYWHERE UINT64_MAX
 /* An offset that no log reaches. An append that expects it is a trial: -ENXIO means that nothing else refuses it. */
 #define SERVICE_NOWHERE (UINT64_C(1) << 62)
 
-/* A session of the caller's (SERVICE_OPEN_SESSION), under which a batch that is given again is appended once, whichever
- * member it is given to. A batch keeps its records and its first number when it is given again; the numbers of others
- * are higher. At most SERVICE_SESSION_BATCHES of a session may be unanswered: of older ones it is not known any
- * more. */
+/* A caller's session (SERVICE_OPEN_SESSION). A batch that is repeated under it is appended only once, through whichever
+ * member. A repeat must have the same records and first sequence number; a new batch has higher numbers. At most
+ * SERVICE_SESSION_BATCHES batches may be unanswered, because the cluster forgets the outcome of older ones. */
 struct service_session {
 	uint64_t id;
-	uint64_t key; /* whoever has it may append under the session */
+	uint64_t key; /* a secret: anybody who knows it may append under the session */
 };
 #define SERVICE_SESSION_BATCHES 63u
 
 /* Where an append goes. */
 struct service_target {
 	uint32_t log;
-	uint64_t expected;                     /* offset in that log, or SERVICE_ANYWHERE */
+	uint64_t expected;                     /* the first record's offset, or SERVICE_ANYWHERE */
 	const struct service_session *session; /* NULL: none. One session serves any number of logs */
-	uint64_t sequence;                     /* under the session: of the first record, from 1 */
+	uint64_t sequence;                     /* the first record's number in the session, from 1 */
 	const struct service_patience *patience; /* NULL: the service's usual deadline */
 	const struct service_producer *producer; /* NULL: none. Excludes a session and an expected offset */
-	/* Weakens the condition: records from the expected offset on may exist, but none with a key of this batch.
-	 * -EEXIST then says that there may be one. The same append with the log's new end is refused only by newer
-	 * records. */
+	/* Weakens the condition `expected`: the log may have records from that offset on, but none with a key of this
+	 * batch. -EEXIST then means that such a record may exist. A retry that expects the log's new end can be refused
+	 * only because of newer records. */
 	bool by_key;
-	/* Tokens of locks in that log (locks.h), or 0. Unless they are still held, the append fails with -ENOLCK.
-	 * Excludes a producer. */
+	/* Tokens of locks on keys of that log (locks.h), or 0. The append fails with -ENOLCK unless all of them are
+	 * still held. Cannot be combined with a producer. */
 	uint64_t locks[SERVICE_APPEND_LOCKS];
 };
 /* The records of an append. */
@@ -113,12 +112,12 @@ struct service_batch {
 	const void *data; /* their values, one after the other */
 	const uint32_t *sizes;
 	uint32_t count;
-	/* Their encoded attributes in the same way. attribute_sizes is NULL if no record has any. The first append with
-	 * attributes raises the cluster to level 3, and the first with a due time to level 5. */
+	/* The records' encoded attributes, one after the other. attribute_sizes is NULL if no record has any. The first
+	 * append with attributes raises the cluster to level 3, and the first with a due time to level 5. */
 	const void *attributes;
 	const uint32_t *attribute_sizes;
 };
-/* Whether each of its records has a key, as a compacted log requires. */
+/* Whether every record of the batch has a key, as a compacted log requires. */
 bool service_batch_has_keys(const struct service_batch *batch);
 
 /* Gathers copies of records into a batch. All zeros is an empty one. */
@@ -127,11 +126,11 @@ struct service_builder {
 	struct buffer data, attributes;       /* the caller may read their sizes */
 	struct buffer sizes, attribute_sizes; /* private */
 };
-/* Adds a record; attributes may be NULL. -EMSGSIZE (the record or the batch), -E2BIG (the attributes), -EDOM (its due
- * time is malformed), -ENOMEM: nothing is added. */
+/* Adds a copy of a record; attributes may be NULL. After an error nothing is added: -EMSGSIZE (the record or the batch
+ * is too large), -E2BIG (the attributes are), -EDOM (the record's due time is malformed), -ENOMEM. */
 int service_builder_add(struct service_builder *builder, const void *value, size_t size,
                         const struct service_attributes *attributes);
-/* Empties it, and keeps its memory; empties it, and frees that. */
+/* Both empty the builder. `clear` keeps its memory for reuse, and `finish` frees it. */
 void service_builder_clear(struct service_builder *builder);
 void service_builder_finish(struct service_builder *builder);
 
@@ -145,22 +144,21 @@ void service_builder_finish(struct service_builder *builder);
 int service_append_to(struct service *service, struct service_append *append, const struct service_target *target,
                       const struct service_batch *batch, service_append_cb cb, void *arg);
 
-/* For implementations: the deadline of an append that begins now with that patience, which may be NULL. */
+/* For implementations: the deadline of an append that begins now. A timeout in `patience` overrides usual_ms. */
 static inline uint64_t service_deadline(const struct service_patience *patience, uint64_t now_ms, uint64_t usual_ms)
 {
 	const uint64_t timeout_ms = patience != NULL && patience->timeout_ms != 0 ? patience->timeout_ms : usual_ms;
 	return timeout_ms == SERVICE_NEVER ? SERVICE_NEVER : now_ms + timeout_ms;
 }
 
-/* Why an append or a command was refused at once, where the service can say more than the status does; else NULL.
- * Static. */
+/* A static sentence that says why an append or a command was refused at once, or NULL if the status says it all. */
 const char *service_reason(struct service *service, int status);
 
-/* Asks for cb to be called once, when an append that was answered -EAGAIN may be tried again. A door has one such
- * question at a time, and there are at most SERVICE_READY_MAX. */
+/* Calls cb once, as soon as an append that was refused with -EAGAIN may be tried again. Each interface registers one
+ * callback at a time, and at most SERVICE_READY_MAX can be registered. */
 void service_ready(struct service *service, void (*cb)(void *arg), void *arg);
 #define SERVICE_READY_MAX 32
-/* Takes the question back, if it is asked. */
+/* Cancels the callback that service_ready has registered, if it is still pending. */
 void service_unready(struct service *service, void (*cb)(void *arg), void *arg);
 
 #endif

@@ -38,22 +38,22 @@ struct service_attributes {
 	struct service_header headers[SERVICE_HEADERS_MAX];
 };
 
-/* Makes them empty. */
+/* Initialises the attributes as empty: no key, headers, time or flags. */
 void service_attributes_init(struct service_attributes *attributes);
 /* Adds a header. -E2BIG if there are SERVICE_HEADERS_MAX. */
 int service_attributes_add(struct service_attributes *attributes, struct service_bytes name,
                            struct service_bytes value);
-/* Bytes of the encoding, 0 if they are empty. -E2BIG above SERVICE_ATTRIBUTES_SIZE_MAX. */
+/* The size of the encoded attributes, 0 if they are empty. -E2BIG above SERVICE_ATTRIBUTES_SIZE_MAX. */
 int service_attributes_size(const struct service_attributes *attributes);
-/* Encodes them into the service_attributes_size bytes at `to`. That size must not be an error. */
+/* Encodes the attributes at `to`, which has room for service_attributes_size bytes. That must not be an error. */
 void service_attributes_encode(const struct service_attributes *attributes, void *to);
-/* Decodes them; the result borrows from the bytes. -EBADMSG. */
+/* Decodes attributes. The result points into the encoded bytes. -EBADMSG if these are malformed. */
 int service_attributes_decode(struct service_attributes *attributes, struct service_bytes encoded);
-/* The key of an encoding, without decoding the headers: null if it has none, or is malformed. Sets *null. */
+/* The key in encoded attributes, or null if it is missing or malformed. *null says whether the value is null. */
 struct service_bytes service_attributes_key(struct service_bytes encoded, bool *null);
-/* The flag `newline` of an encoding, without decoding the rest. */
+/* Reads the flag `newline` from encoded attributes, without decoding the rest. */
 bool service_attributes_newline(struct service_bytes encoded);
-/* The producer's time without decoding the rest, or `otherwise_ns` if there is none. */
+/* Reads only the producer's time from encoded attributes. Returns `otherwise_ns` if they have no time. */
 uint64_t service_attributes_time(struct service_bytes encoded, uint64_t otherwise_ns);
 
 #endif

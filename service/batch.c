@@ -6,11 +6,11 @@
 #include <errno.h>
 #include <string.h>
 
-/* Makes room for one more record. The batch follows the buffers that move, also after a failure. */
+/* Reserves memory for one more record. Buffers may move even on failure, so the batch's pointers are updated. */
 static bool reserve(struct service_builder *builder, size_t size, size_t attributes_size, bool attributed)
 {
 	struct service_batch *batch = &builder->batch;
-	/* The first record with attributes brings a size for each record before it. */
+	/* When the first record with attributes comes, all earlier records need an entry in attribute_sizes too. */
 	const size_t lacking = builder->sizes.size - builder->attribute_sizes.size + sizeof(uint32_t);
 	const bool room = buffer_reserve(&builder->data, size) == 0 &&
 	                  buffer_reserve(&builder->sizes, sizeof(uint32_t)) == 0 &&

@@ -5,9 +5,8 @@
 #include <assert.h>
 #include <sys/param.h>
 
-#define LOOK_MS 100u /* between two looks, at least */
-#define STEP_MS                                                                                                        \
-	600u /* by which one look moves the clock, at most: clients are not to blame for a loop that stood still */
+#define LOOK_MS 100u /* the shortest time between two periodic checks */
+#define STEP_MS 600u /* the most that one check advances the budget's clock: a blocked loop is not the clients' fault */
 
 void service_share_init(struct service_share *share, struct service *service, enum service_budget_kind kind,
                         const struct service_share_ops *ops, void *arg)
@@ -74,7 +73,7 @@ static void stop_waiting(struct service_share *share)
 	share->wait = SHARE_IDLE;
 }
 
-/* Queues a share that waits, once its last turn is over and it holds next to nothing. */
+/* Moves a waiting share into the queue for memory, once its last reservation is over and it holds almost nothing. */
 static void enqueue_if_drained(struct service_share *share)
 {
 	struct service_budget *budget = share->budget;
@@ -94,7 +93,7 @@ static void end_turn(struct service_share *share)
 	count(share, share->size, 0);
 }
 
-/* Gives out the turns that there is room for. The share that is asking needs no waking. */
+/* Reserves memory for queued shares, in order, while the budget has room. Wakes each of them except `asking`. */
 static void give_turns(struct service_budget *budget, const struct service_share *asking)
 {
 	for (struct service_share *share; (share = TAILQ_FIRST(&budget->queue)) != NULL;) {
@@ -172,7 +171,7 @@ bool service_share_is_overdrawn(const struct service_share *share)
 
 /* ---- Evicting ---- */
 
-/* Evicts shares that have not moved for still_ms, until the budget will hold no more than size_max. */
+/* Evicts shares whose clients have made no progress for still_ms, until the budget will be down to size_max. */
 static void evict(struct service_budget *budget, uint64_t still_ms, size_t size_max, const struct service_share *spared)
 {
 	const size_t harmless_size = budget->kind == SERVICE_COPIES ? 0 : SERVICE_SHARE_SMALL_SIZE;

@@ -1,8 +1,8 @@
 /* budget: bounds the memory that all clients together occupy, whatever their interface.
  *
- * Each connection or open file has a *share* of a budget, and says how much memory it holds. Before it reads records or
- * accepts a request, it asks. While memory is plentiful the answer is yes. Otherwise it waits for a *turn*, which
- * reserves room for one read:
+ * Each connection or open file has a *share* of a budget, and reports how much memory it holds. It asks for permission
+ * before it reads records or accepts a request. While memory is plentiful it gets that at once. Otherwise it waits for
+ * a *turn*, which is a reservation for one read:
  *
  *   - Turns go out first come, first served, and only to shares that hold next to nothing. So a client that does not
  *     take its answers gets no further ones, and no share waits in the queue while it keeps others out.
@@ -30,16 +30,16 @@
 #define SERVICE_ANSWERS_SIZE (72u << 20)    /* bytes that wait for network clients */
 #define SERVICE_REQUESTS_SIZE (36u << 20)   /* bytes of requests whose senders can be made to wait */
 #define SERVICE_COPIES_SIZE (32u << 20)     /* bytes of records that open files keep between two reads */
-#define SERVICE_OVERDRAFT_SIZE (16u << 20)  /* bytes beyond a budget, for what cannot wait */
-#define SERVICE_SHARE_SMALL_SIZE (4u << 10) /* bytes that count as next to nothing */
+#define SERVICE_OVERDRAFT_SIZE (16u << 20)  /* bytes allowed beyond a budget, for work that cannot wait */
+#define SERVICE_SHARE_SMALL_SIZE (4u << 10) /* a share up to this size counts as empty */
 #define SERVICE_TURN_SIZE (2u << 20) /* bytes to ask for before a read: the answer with the largest record fits */
 #define SERVICE_TURN_READ_SIZE                                                                                         \
 	(32u << 10)                   /* bytes of records that a cursor fetches in a turn, but at least one record */
-#define SERVICE_MOVE_SIZE (16u << 10) /* bytes that a client must take or send to count as moving */
-#define SERVICE_TURN_MS 1000u         /* after which an unused turn lapses */
-#define SERVICE_JAM_MS 2000u          /* see above */
-#define SERVICE_STALL_MS 20000u       /* likewise */
-#define SERVICE_PAUSE_MS 300000u      /* likewise */
+#define SERVICE_MOVE_SIZE (16u << 10) /* bytes that a client must transfer to count as making progress */
+#define SERVICE_TURN_MS 1000u         /* an unused memory reservation (turn) lapses after this time */
+#define SERVICE_JAM_MS 2000u          /* no turn granted for this long: evict clients stalled as long */
+#define SERVICE_STALL_MS 20000u       /* while others wait for memory, evict clients stalled this long */
+#define SERVICE_PAUSE_MS 300000u      /* while memory is short, evict clients stalled this long */
 
 /* Why an evicted connection is closed. */
 #define SERVICE_EVICTED "the client stalled and was disconnected to free memory for other clients"
@@ -50,32 +50,32 @@ enum service_budget_kind { SERVICE_ANSWERS, SERVICE_REQUESTS, SERVICE_COPIES, SE
 /* A list of shares. */
 TAILQ_HEAD(service_shares, service_share);
 
-/* All zero at first. */
+/* A limit on the memory that all clients use for one purpose. All zero at first. */
 struct service_budget {
-	size_t size_max; /* the kind's, unless it is set before the first share begins */
-	size_t size;     /* held and reserved */
+	size_t size_max; /* bytes; the kind's default, unless it is set before the first share begins */
+	size_t size;     /* bytes that shares hold or have reserved */
 	/* Private. */
 	enum service_budget_kind kind;
-	struct service_shares holders; /* with memory or a turn, the least recently moved first */
+	struct service_shares holders; /* shares that hold or reserve memory, the longest stalled first */
 	struct service_shares queue;
-	size_t queue_size; /* bytes that the queue asks for */
-	bool demanded;     /* somebody has needed a turn since the last look */
+	size_t queue_size; /* bytes that the queued shares ask for, in total */
+	bool demanded;     /* a share has had to wait for memory since the last periodic check */
 	uint64_t looked_ms;
-	uint64_t clock_ms; /* stands still while the loop does */
-	uint64_t turn_ms;  /* when the last turn went out, or the queue was empty */
+	uint64_t clock_ms; /* a clock that does not advance while the event loop is blocked */
+	uint64_t turn_ms;  /* when memory was last granted to a queued share, or the queue was last empty */
 };
 
-/* What a share's owner is told. Neither call may use the budget, except that evict may lower or finish its own
+/* The budget's callbacks to a share's owner. Neither may call the budget, except that evict may lower or finish its own
  * share. */
 struct service_share_ops {
-	/* It has a turn, and is to ask again soon. NULL: it never asks. */
+	/* Memory is now reserved for the share: call service_share_ask again soon. NULL if the owner never asks. */
 	void (*wake)(void *arg);
-	/* It is to give up its memory now or soon. Returns false, and does nothing, if that memory is not waiting for
-	 * its client. */
+	/* The owner must free the share's memory now or soon. It returns false, and does nothing, if the memory is held
+	 * for another reason than a slow client. */
 	bool (*evict)(void *arg);
 };
 
-/* In the owner's memory, and in place until service_share_finish. */
+/* A connection's or open file's part of a memory budget. The owner keeps it until service_share_finish. */
 struct service_share {
 	/* Private. */
 	struct service_budget *budget;
@@ -85,38 +85,38 @@ struct service_share {
 	size_t size, wanted_size, turn_size;
 	enum { SHARE_IDLE, SHARE_DRAINING, SHARE_QUEUED } wait;
 	enum { TURN_NONE, TURN_GIVEN, TURN_READING, TURN_USED } turn;
-	bool listed; /* in holders */
+	bool listed; /* it is in the budget's list `holders` */
 	uint64_t moved, moved_ms, turn_ms;
 };
 
 struct service;
 
-/* Begins a share that holds nothing. */
+/* Initialises a share of the service's budget of that kind. It holds no memory yet. */
 void service_share_init(struct service_share *share, struct service *service, enum service_budget_kind kind,
                         const struct service_share_ops *ops, void *arg);
-/* Gives everything back. It may be called again, and for a share that is all zero. */
+/* Returns all of the share's memory to its budget. Safe to call twice, and on a share that is all zero. */
 void service_share_finish(struct service_share *share);
 
-/* Whether the owner may now begin something that takes up to size bytes. If not, wake is called when it may. */
+/* Whether the owner may now begin work that needs up to `size` bytes. If not, ops->wake is called when it may. */
 bool service_share_ask(struct service_share *share, size_t size);
-/* Whether it may use what it has read since it asked. If not, it drops that and asks again: others were faster. */
+/* After a read: whether the owner may keep the data. If not, the budget has filled meanwhile: drop it and ask again. */
 bool service_share_keep(struct service_share *share);
-/* Gives back a turn that it has not asked for since wake, if it has one. */
+/* Cancels the reservation that ops->wake has announced, unless the owner has claimed it with service_share_ask. */
 void service_share_decline(struct service_share *share);
-/* Says how many bytes it holds now, and ends a turn that it has used. Among copies it counts as a use, and evicts
- * others. */
+/* Reports how many bytes the share holds now, and ends a reservation that it has used. In the budget SERVICE_COPIES
+ * this marks the share as recently used, and may evict other shares. */
 void service_share_hold(struct service_share *share, size_t size);
-/* Says how many bytes its client has taken or sent in all. */
+/* Reports the total bytes that the share's client has received or sent. Progress protects it from eviction. */
 void service_share_moved(struct service_share *share, uint64_t total);
 
-/* Whether it has a turn: memory is short, so it should read little. */
+/* Whether the share runs on a reservation (turn). Memory is short then, so its owner should read little. */
 bool service_share_has_turn(const struct service_share *share);
-/* Whether there is room for size bytes that cannot wait, with the overdraft. There always is for next to nothing. */
+/* Whether `size` more bytes that cannot wait fit into the budget plus its overdraft. Tiny sizes always fit. */
 bool service_share_fits(const struct service_share *share, size_t size);
-/* Whether its budget is overdrawn: then owners should let as little as they can pile up. */
+/* Whether the share's budget is over its limit. Owners should then buffer as little as they can. */
 bool service_share_is_overdrawn(const struct service_share *share);
 
-/* Ends unused turns and evicts stalled shares. Call it at least twice a second while a share may be waiting. */
+/* Expires unused reservations and evicts stalled shares. Call it at least twice a second while any may be waiting. */
 void service_budget_look(struct service *service, enum service_budget_kind kind, uint64_t now_ms);
 
 #endif

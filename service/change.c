@@ -127,14 +127,14 @@ static const char *warning_of_keys(struct service *service, const struct service
 	                                      : NULL;
 }
 
-/* A retention keeps whole records, and at least its bytes. */
+/* Whether the log may stay stuck at its cap: retention keeps at least retain_bytes, rounded up to whole records. */
 static bool may_stay_at_cap(const struct service_log *log)
 {
 	return log->cap != 0 && log->retain_bytes != 0 && log->retain_ns == 0 && !log->compact &&
 	       (log->cap <= log->retain_bytes || log->cap - log->retain_bytes < SERVICE_RECORD_SIZE_MAX);
 }
 
-/* Whether a command lets retention drop jobs that wait now. */
+/* Whether a new retention limit may delete jobs that are waiting to run, because their reader lacks `keep`. */
 static bool exposes_jobs(struct service *service, const struct service_command *command)
 {
 	struct service_reader reader = {0};

@@ -7,7 +7,7 @@
 #define RPC "/clog.v1.Clog/"
 #define ROW(kind, name, method, subject, right, ...)                                                                   \
 	[SERVICE_##kind] = {name, method, SERVICE_OF_##subject, SERVICE_RIGHT_##right, __VA_ARGS__}
-/* The first flag of each subject has a method of its own. */
+/* Flag 0 of logs and flag 0 of readers each have their own gRPC method. All others share SetFlag. */
 #define LOG_FLAG(kind, field, word, bit, level)                                                                        \
 	ROW(kind, #field, (bit) == 0 ? RPC "SetWholeParts" : RPC "SetFlag", LOG, ADMIN, false, true, level, #field,    \
 	    word, bit),
@@ -101,7 +101,7 @@ unsigned service_command_level(const struct service_command *command)
 		return SERVICE_CAP_LEVEL;
 	if (command->kind == SERVICE_SET && command->set.level != 0)
 		return command->set.level;
-	if (command->kind == SERVICE_REDRIVE) /* only the leader has to know it */
+	if (command->kind == SERVICE_REDRIVE) /* only the leader must know this command, so a lower level will do */
 		return SERVICE_QUEUE_LEVEL;
 	return row->read_only || (row->flag != NULL && !command->on) ? 1 : row->level;
 }
@@ -113,7 +113,7 @@ enum service_right service_command_right(struct service *service, const struct s
 	struct service_state state;
 	if (row->read_only)
 		return row->right;
-	if (command->kind == SERVICE_REDRIVE) /* it does not change its reader */
+	if (command->kind == SERVICE_REDRIVE) /* a redrive does not change the reader, so `keep` does not matter */
 		return service_take_right(service);
 	if (row->subject == SERVICE_OF_READER && service_reader(service, command->reader, &reader) == 0 &&
 	    (reader.keep || (reader.paused && command->kind == SERVICE_REMOVE_READER)))
@@ -123,7 +123,7 @@ enum service_right service_command_right(struct service *service, const struct s
 		return row->right;
 	service_state(service, &state);
 	const unsigned level = service_command_level(command);
-	if (level > SERVICE_QUEUE_LEVEL && level > state.level) /* it would raise the cluster */
+	if (level > SERVICE_QUEUE_LEVEL && level > state.level) /* it would raise the format level */
 		return SERVICE_RIGHT_ADMIN;
 	if (command->kind != SERVICE_CREATE_READER)
 		return service_take_right(service);

@@ -9,16 +9,16 @@
 #include <stdbool.h>
 #include <strings.h>
 
-#define SERVICE_COMPRESSION_LEVEL 4U             /* that switching it on needs */
-#define SERVICE_COMPRESSION_WORDS "zstd or none" /* for sentences */
+#define SERVICE_COMPRESSION_LEVEL 4U             /* the format level that compression needs */
+#define SERVICE_COMPRESSION_WORDS "zstd or none" /* the accepted values, for error messages */
 
-/* The word for a position of the switch. Static. */
+/* The name of the compression setting when it is on or off. Static. */
 static inline const char *service_compression_name(bool on)
 {
 	return on ? "zstd" : "none";
 }
 
-/* Reads such a word, or yes or no as parse_switch does, in any letter case. False for any other text. */
+/* Parses "zstd", "none", or yes or no as parse_switch does, in any letter case. False for any other text. */
 static inline bool service_compression_parse(const char *word, bool *on)
 {
 	*on = strcasecmp(word, service_compression_name(true)) == 0;

@@ -16,13 +16,13 @@ static void on_read(struct service_read *read, void *arg)
 static void fetch(struct service_cursor *cursor, uint64_t wanted)
 {
 	struct service_read *read = &cursor->read;
-	/* A guess, from the last record. */
+	/* Estimates the size of each record in a range from that of the last record. */
 	const struct service_record *last = &cursor->record;
 	const uint32_t more = last->attributes.size > 0 ? last->newline + 4 + last->attributes.size : 0;
 	const size_t each = service_range_size(last->size + more);
 	*read = (struct service_read){.kind = SERVICE_RECORD, .log = cursor->log, .offset = cursor->offset};
 	struct service_log log;
-	/* Only a range finds kept records. An older server has none, and may have no ranges. */
+	/* Only a range read finds records that survived compaction. An older server has none, and may lack ranges. */
 	read->kept = cursor->kept && service_log(cursor->service, cursor->log, &log) == 0 &&
 	             (log.compact || log.compacted > 0);
 	if (cursor->seeks) {
@@ -47,7 +47,7 @@ static void fetch(struct service_cursor *cursor, uint64_t wanted)
 		service_share_keep(cursor->share);
 }
 
-/* What the fetch has for the current offset. */
+/* Finds the cursor's offset in the result of the last fetch. SERVICE_CURSOR_EMPTY: another fetch is needed. */
 static int find(struct service_cursor *cursor)
 {
 	const struct service_read *read = &cursor->read;

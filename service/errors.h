@@ -9,16 +9,16 @@
 struct service_error {
 	int code;            /* a negative errno */
 	const char *name;    /* "ENOENT" */
-	int http, grpc;      /* the status of each; 0: that interface does not report this errno */
-	const char *message; /* a sentence without its dot */
+	int http, grpc;      /* the HTTP and gRPC status codes; 0: that interface does not report this errno */
+	const char *message; /* a sentence without a full stop */
 	const char *advice;  /* what an HTTP client can do */
 };
 
-/* The row of a negative errno, or of its name of so many bytes. Static; all zero if there is none. */
+/* These look up an error by its negative errno, or by a name such as "ENOENT". Static; all zero if it is unknown. */
 const struct service_error *service_error(int code);
 const struct service_error *service_error_named(const char *name, size_t size);
 
-/* Whether a request that ended so may still take effect. Any other error is a refusal: nothing happened. */
+/* Whether a request that failed with this code may still take effect. After any other error nothing happened. */
 static inline bool service_unknown(int code)
 {
 	return code == -ETIMEDOUT || code == -ECONNABORTED;

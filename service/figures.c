@@ -1,4 +1,4 @@
-/* figures: a member's state in numbers. */
+/* figures: the values of a member's metrics. */
 #include "service/readers/activity.h"
 
 #include <assert.h>
@@ -27,7 +27,7 @@ static void add(struct figures *figures, const char *name, double value)
 	add_labelled(figures, name, value, NULL, "");
 }
 
-/* A part that is withheld has one sample that says so, in place of its figures. */
+/* Whether the caller may see this part of the metrics. If not, adds one sample that says it is withheld. */
 static bool shows(struct figures *figures, enum service_withheld part)
 {
 	if (figures->withheld & part)
@@ -47,7 +47,7 @@ static void add_state(struct figures *figures, const struct service_state *state
 		add(figures, "next_offset", (double)log->next_offset);
 		add(figures, "stream_bytes", (double)(log->stream_end - log->stream_begin));
 	}
-	/* One that has failed hears of no other leader. */
+	/* A member that has failed no longer learns of leader changes, so its `leader` may be stale. */
 	const bool led = state->leader != 0 && state->failure == 0;
 	add(figures, "has_leader", led);
 	add(figures, "is_leader", led && state->leader == state->self);
@@ -61,7 +61,7 @@ static void add_state(struct figures *figures, const struct service_state *state
 	add(figures, "start_time_seconds", (double)state->start_ns / 1e9);
 }
 
-/* What this member knows of each other one. */
+/* Adds the metrics about each other member: whether it is reachable, when it was last heard, and its lag. */
 static void add_peers(struct figures *figures, const struct service_member *members, size_t count, uint64_t self)
 {
 	const bool has_roles = shows(figures, SERVICE_WITHHELD_ROLES);
@@ -75,14 +75,14 @@ static void add_peers(struct figures *figures, const struct service_member *memb
 		if (members[i].silent_ms != 0)
 			add_labelled(figures, "peer_last_contact_seconds", (double)members[i].silent_ms / 1000, "peer",
 			             members[i].name);
-	/* A spare gets no log. */
+	/* A spare does not replicate the log, so it has no lag. */
 	for (size_t i = 0; i < count; i++)
 		if (members[i].id != self && members[i].role != SERVICE_SPARE)
 			add_labelled(figures, "peer_lag_entries", (double)members[i].lag, "peer", members[i].name);
 }
 
-/* Logs and readers are ranked by powers of two, and then as they are listed: by exact amounts, similar ones would
- * change places at each scrape. */
+/* The rank of an amount, by powers of two. Only the top logs and readers get their own metrics, and with exact amounts
+ * similar ones would swap places at each scrape. */
 static size_t class_of(uint64_t amount)
 {
 	return amount == 0 ? SIZE_CLASSES - 1 : (size_t)__builtin_clzll(amount); /* the largest first */
@@ -93,7 +93,7 @@ static size_t size_class(const struct service_log *log)
 	return class_of(service_log_size(log));
 }
 
-/* Cuts the counts of the classes down to a total. */
+/* Reduces the counts of the size classes so that they add up to at most `room`. The first classes have priority. */
 static void ration(size_t shown[SIZE_CLASSES], size_t room)
 {
 	for (size_t i = 0; i < SIZE_CLASSES; i++) {
@@ -128,7 +128,7 @@ static void add_logs(struct figures *figures, struct service *service)
 	}
 }
 
-/* By 64ths of the cap, the fullest first. */
+/* Ranks a log by how much of its size cap it uses, in 64ths. The fullest get class 0. */
 static size_t fullness_class(const struct service_log *log)
 {
 	const double share = MIN((double)service_log_size(log) / (double)log->cap, 1);
@@ -155,14 +155,14 @@ static void add_caps(struct figures *figures, struct service *service)
 uint64_t service_reader_lag(const struct service_log *log, const struct service_reader *reader)
 {
 	const uint64_t done = MAX(reader->offset, log->first_offset) + reader->handled;
-	/* A Kafka group also reads what compaction has kept. How many of those it has passed is not known. */
+	/* A Kafka group also reads records that survived compaction. How many it has passed is unknown: estimate. */
 	const uint64_t behind = reader->of_group && reader->offset < log->first_offset
 	                                ? MIN(log->first_offset - reader->offset, log->kept_count)
 	                                : 0;
 	return behind + (done < log->next_offset ? log->next_offset - done : 0);
 }
 
-/* Takes one of the places that a ration has for this amount. */
+/* Whether the size class of this amount still has a free place in `shown`. If so, uses it up. */
 static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
 {
 	if (shown[class_of(amount)] == 0)
@@ -171,10 +171,10 @@ static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
 	return true;
 }
 
-/* Each of these picks readers for figures of their own, so that small queues in trouble appear beside large lags. */
+/* The rankings that select readers for their own metrics. There are several, so large lags hide no failing queue. */
 enum ranking { BY_LAG, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, RANKINGS };
 
-/* An amount of 0 keeps a reader out of a ranking, except that by lag. */
+/* Computes the reader's amount in each ranking. An amount of 0 excludes it from a ranking, except from BY_LAG. */
 static void rank(struct service *service, const struct service_log *log, const struct service_reader *reader,
                  uint64_t amounts[RANKINGS])
 {
@@ -186,7 +186,7 @@ static void rank(struct service *service, const struct service_log *log, const s
 	amounts[BY_SKIPPED] = reader->skipped;
 }
 
-/* A figure that is not known has no sample. */
+/* Adds a reader's sample, unless the value is negative, which means unknown. */
 static void add_known(struct figures *figures, const char *name, double value, const char *text)
 {
 	if (value >= 0)
@@ -222,7 +222,7 @@ static void add_reader(struct figures *figures, struct service *service, const s
 	if (picked || lost)
 		snprintf(text, sizeof text, "%s %s", log->name, reader->name);
 	if (picked) {
-		/* A trim adds as much to skipped as it takes from the lag, so it is no progress. */
+		/* A trim lowers the lag and raises `skipped` equally, so it does not count as progress. */
 		const int64_t progress = (int64_t)(log->next_offset - amounts[BY_LAG] - reader->skipped);
 		add_labelled(figures, "reader_lag_records", (double)amounts[BY_LAG], "log reader", text);
 		add_labelled(figures, "reader_progress_records", (double)progress, "log reader", text);

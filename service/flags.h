@@ -2,8 +2,8 @@
  *
  * A row makes the field of struct service_log or service_reader, the command SERVICE_<KIND> that sets it to `on`, the
  * file of the mount, the path of HTTP and the name in libclog (all named as the field), the word of `clog`, and the bit
- * in gRPC's messages, in checkpoints and in backups. Reading a flag takes read, and changing it admin. Bits are stored:
- * never reuse one. */
+ * in gRPC's messages, in checkpoints and in backups. Reading a flag needs the right read; changing it, admin. Bits are
+ * stored: never reuse one. */
 #ifndef CLOG_SERVICE_FLAGS_H
 #define CLOG_SERVICE_FLAGS_H
 
@@ -25,7 +25,7 @@
 	/* No records go out. Those in hand can still be answered. */                                                  \
 	FLAG(PAUSE_READER, paused, "paused", 1, 4)
 
-/* What the headers of service/ make of a row. */
+/* Macros that turn a row of the tables above into an enumerator, a field, a mask, or code that reads or sets it. */
 #define SERVICE_FLAG_KIND(kind, ...) SERVICE_##kind,
 #define SERVICE_FLAG_FIELD(kind, field, ...) bool field;
 #define SERVICE_FLAG_MASK(kind, field, word, bit, level) | 1u << (bit)
@@ -34,7 +34,7 @@
 	if (mask >> (bit)&1)                                                                                           \
 		owner->field = bits >> (bit)&1;
 
-/* The bits that have a row. */
+/* Masks of all the flags that are defined. */
 #define SERVICE_LOG_FLAGS_ALL (0 SERVICE_LOG_FLAGS(SERVICE_FLAG_MASK))
 #define SERVICE_READER_FLAGS_ALL (0 SERVICE_READER_FLAGS(SERVICE_FLAG_MASK))
 

@@ -1,4 +1,4 @@
-/* health: what a member's state means to who watches over it. */
+/* health: turns a member's state into the name and sentence that operators see. */
 #include "service/service.h"
 
 #include <inttypes.h>
@@ -7,9 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#define SPARING_VOTERS 3u /* so many can do without one */
+#define SPARING_VOTERS 3u /* the fewest voters that still have a majority when one fails */
 
-/* What a condition means at the member itself, and how other members put it. */
+/* For each condition: its health name and readiness, and its description by the member itself and by others. */
 static const struct {
 	const char *name;
 	bool ready;
@@ -106,7 +106,7 @@ static void say_certificate(struct service_health *health, const struct service_
 	    certificate_owner(state), time(NULL) < until ? "expires" : "expired", text);
 }
 
-/* A leader is known, so a majority is there; but from here fewer may be in reach. */
+/* Reports unreachable voters. The leader has a majority, but this member may reach fewer voters than that. */
 static void say_away(struct service_health *health, const struct service_state *state)
 {
 	const char *const which = state->voters_away == 1 ? "the voter" : "the voters";
@@ -118,7 +118,7 @@ static void say_away(struct service_health *health, const struct service_state *
 		    state->away, there - majority + 1, there == majority ? "voter fails" : "voters fail");
 }
 
-/* A standby matters only while the voters are too few without it. */
+/* Finds the first voter with a problem. A joining standby counts only while the voters could not spare one. */
 static void find_weak(struct service *service, const struct service_member *members, size_t count)
 {
 	service->weak_condition = SERVICE_WELL;
@@ -145,7 +145,7 @@ void service_tell_members(struct service *service)
 		if (members[i].state != SERVICE_UNREACHABLE)
 			continue;
 		service->voters_away++;
-		/* More than fit are never away while there is a leader. */
+		/* The names always fit while there is a leader, because only a minority can be unreachable then. */
 		const size_t left = sizeof service->away - size;
 		if (strlen(", ") + strlen(members[i].name) < left)
 			size += (size_t)snprintf(service->away + size, left, "%s%s", size > 0 ? ", " : "",

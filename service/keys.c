@@ -9,7 +9,7 @@
 
 /* ---- Listings ---- */
 
-/* In an answer, the key's name follows this. */
+/* The fixed part of a key in the answer to SERVICE_KEYS. The key's name follows it. */
 struct row {
 	uint64_t version, time_ns;
 	uint32_t size, name_size;
@@ -88,7 +88,7 @@ static int add_joined(struct service_key_change *change, struct service_attribut
 	return rc;
 }
 
-/* found: the lookup of the key, or NULL if it has no value or was not looked up. */
+/* Builds the change's records. `found` is the key's current value, or NULL if it has none or was not looked up. */
 static int build(struct service_key_change *change, const struct service_read *found)
 {
 	struct service_attributes attributes;
@@ -118,7 +118,7 @@ enum { AGAIN = SERVICE_DONE + 1 };
 static void looked_up(struct service_read *read, void *arg);
 static void appended(struct service_append *append, void *arg);
 
-/* found: as for build. */
+/* Builds and appends the change's records. `found` is the key's current value, or NULL. */
 static int send_records(struct service_key_change *change, const struct service_read *found)
 {
 	struct service_target target = {.log = change->log,
@@ -150,7 +150,7 @@ static int begin_try(struct service_key_change *change)
 	return change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : -EAGAIN;
 }
 
-/* A rename looks its target up first, but a refusal for its source takes precedence. */
+/* Handles a lookup's result. A rename looks up its target first, but reports a conflict at its source first. */
 static int take_lookup(struct service_key_change *change, int status)
 {
 	const struct service_read *read = &change->read;
@@ -178,8 +178,8 @@ static int take_lookup(struct service_key_change *change, int status)
 	return rc;
 }
 
-/* The leader's condition sees records, but no trims. So a stale lookup could bring back a value that a trim has
- * dropped, and a member that is behind does not even know whether the log may be trimmed. */
+/* Looks up the key, or a rename's target. The read must be fresh: the leader's condition ignores trims, so a stale read
+ * could revive a trimmed value. A lagging member does not even know whether the log may be trimmed. */
 static int look_up(struct service_key_change *change)
 {
 	const bool needs_value = !change->at_target && judge_target(change) == 0 &&
@@ -196,7 +196,7 @@ static int look_up(struct service_key_change *change)
 	return next;
 }
 
-/* Looks up until the change has to wait, or has its answer. Returns whether it has. */
+/* Runs lookups until the change must wait or is finished. Returns true, with its status set, if it is finished. */
 static bool go_on(struct service_key_change *change, int step)
 {
 	while (step == AGAIN)

@@ -34,7 +34,7 @@ static bool is_too_old(const struct service_member *member, uint64_t level)
 	return member->level != 0 && member->level < level;
 }
 
-/* Says why a member prevents a level. */
+/* Writes a sentence that says why this member keeps the cluster from being raised to `level`. Returns text. */
 static const char *blame(const struct service_member *member, unsigned level, char text[SERVICE_REASON_SIZE])
 {
 	if (is_too_old(member, level) && member->state != SERVICE_UNREACHABLE)

@@ -13,10 +13,10 @@ struct service;
 
 #define SERVICE_LEVEL_MAX 5u         /* the highest level of this version; levels.c has a row for each */
 #define SERVICE_VERSION_SIZE 32u     /* bytes of a member's version, the NUL included */
-#define SERVICE_LEVEL_TEXT_SIZE 512u /* bytes of service_level_outlook's text, likewise */
+#define SERVICE_LEVEL_TEXT_SIZE 512u /* bytes of service_level_outlook's text, the NUL included */
 
 struct service_level {
-	const char *since; /* the first version that understands it */
+	const char *since; /* the first release of clog that understands the level */
 };
 /* The static row of a level from 1 to SERVICE_LEVEL_MAX; NULL for any other number. */
 const struct service_level *service_level(uint64_t level);
@@ -31,7 +31,7 @@ void service_version_copy(char to[SERVICE_VERSION_SIZE], const char *from);
 const char *service_level_outlook(struct service *service, char text[SERVICE_LEVEL_TEXT_SIZE]);
 
 struct service_command;
-/* Why a SERVICE_RAISE failed with that status, or NULL; as service_log_reason, which calls it. */
+/* A sentence that says why a SERVICE_RAISE failed with that status, or NULL. service_log_reason calls this. */
 const char *service_level_reason(struct service *service, const struct service_command *command, int status,
                                  char *text);
 

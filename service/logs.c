@@ -39,7 +39,7 @@ static bool is_among(char letter, const char *letters)
 	return letter != '\0' && strchr(letters, letter) != NULL;
 }
 
-/* Whether the text has only the letters of names, and no dot first. */
+/* Whether the text has only the characters allowed in names, and no dot first. `escapes` also allows %XX. */
 static bool is_word(const char *text, size_t size, bool escapes)
 {
 	static const char hex[] = "0123456789ABCDEF";
@@ -60,8 +60,8 @@ static bool is_partition(const char *digits, size_t size)
 
 const char *service_log_name_flaw(const char *name, size_t size)
 {
-	/* Members judge entries by this list: a change of it is a change of the format. The access list reads "Log" as
-	 * "log". */
+	/* Members validate log entries against this list, so changing it changes the format. Case is ignored, because
+	 * the access list reads "Log" as "log". */
 	static const char *const taken[] = {"acl", "append", "cluster", "leader", "log", "records", "self", "status"};
 	const char *const at = memchr(name, '@', size);
 	const size_t stem = at != NULL ? (size_t)(at - name) : size;
@@ -93,7 +93,7 @@ uint32_t service_name_level(const char *name, size_t size)
 	return plain ? 2 : SERVICE_NAME_LEVEL;
 }
 
-/* The feature that a command uses for the first time, and that an old version lacks. */
+/* Names the feature that the command needs and that older versions lack, for an error message. */
 static const char *novelty_of(const struct service_command *command)
 {
 	const bool creates = command->kind == SERVICE_CREATE_LOG || command->kind == SERVICE_CREATE_READER;

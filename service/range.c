@@ -1,4 +1,4 @@
-/* The answer of a RANGE, and a stored record as the interfaces see it.
+/* Encodes and decodes the answer to SERVICE_RANGE, and converts between stored records and their values.
  *
  * A range has the layout that log_read_next reads, so that a member passes it on uncopied. Each record is the numbers
  * at the head of struct service_record, and the stored bytes; with HAS_ATTRIBUTES in its size, also the size of its
@@ -11,7 +11,7 @@
 #define HAS_ATTRIBUTES (1u << 31)
 #define CRC32C_POLYNOMIAL 0x82f63b78u
 
-/* The checksum of the same bytes with a newline after them, and the reverse. */
+/* These turn the CRC-32C of some bytes into that of the same bytes plus a newline, and back. */
 static uint32_t crc_with_newline(uint32_t crc)
 {
 	crc = ~crc ^ '\n';

@@ -58,7 +58,7 @@ void service_round_begin(struct service *service)
 	rounds->next = NULL;
 }
 
-/* The list has the newest first; the oldest is answered first. */
+/* Answers a list of refreshes, oldest first. The list is in the opposite order. */
 static void answer(struct service_rounds *rounds, struct service_refresh *newest)
 {
 	struct service_refresh *oldest = NULL;

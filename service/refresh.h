@@ -1,11 +1,11 @@
-/* Bringing what is known of the logs up to date: a part of service.h.
+/* Bringing a service's view of the logs up to date: a part of service.h.
  *
  * An append may be acknowledged at one member before another has heard of it. So an interface refreshes before it says
  * that a record does not exist, and before it shows where a log ends. Records that are here never change, and need no
  * refresh.
  *
- * A refresh waits for a *round*: the implementation asks the leader how far the logs reach, and takes in that much. One
- * round is under way at a time. Refreshes that come meanwhile share the next one, since an earlier round may miss a
+ * A refresh waits for a *round*: the implementation asks the leader how far the logs reach, and catches up to there.
+ * One round is under way at a time. Refreshes that come meanwhile share the next one, since an earlier round may miss a
  * later append.
  *
  * Reads stay available without a leader. A refresh waits for one only briefly, after a start or after the last one was
@@ -20,16 +20,16 @@
 
 struct service;
 
-#define SERVICE_LOG_LIST UINT32_MAX /* in place of a log's id: which logs exist */
+#define SERVICE_LOG_LIST UINT32_MAX /* in place of a log's id: refresh the list of logs */
 
 enum service_freshness {
-	SERVICE_CONFIRMED,   /* all that was acknowledged before the call is here */
+	SERVICE_CONFIRMED,   /* this service has everything that was acknowledged before the call */
 	SERVICE_UNCONFIRMED, /* no leader has answered: records may be missing */
 	/* the cluster has entries that this member lacks, so it must not say that a record does not exist */
 	SERVICE_LAGGING,
 };
 
-/* In the caller's memory, and in place until it is answered. */
+/* A request to catch up with the leader. The caller keeps it in place until it is answered. */
 struct service_refresh {
 	enum service_freshness freshness; /* the outcome */
 	/* Private to the service. */
@@ -43,30 +43,30 @@ struct service_refresh {
  * before the call, at any member, if the outcome is SERVICE_CONFIRMED. The log may be gone by then. */
 int service_refresh(struct service *service, struct service_refresh *refresh, uint32_t log, void (*cb)(void *arg),
                     void *arg);
-/* Whether a refresh would wait for a leader now. */
+/* Whether service_refresh would have to wait for the leader if it were called now. */
 bool service_refresh_waits(struct service *service);
-/* The error for something that was not found after such a refresh: -ENOENT, or -EHOSTUNREACH if it is lagging. */
+/* The error to report for something that is missing after a refresh: -ENOENT, or -EHOSTUNREACH if this member lags. */
 int service_absence(enum service_freshness freshness);
 
 /* ---- Implement ---- */
 
-/* A part of struct service, all zero at first. An implementation may read it, and keeps `lagging` up to date. */
+/* Batches refreshes into rounds, each one query to the leader. All zero at first; the implementation sets `lagging`. */
 struct service_rounds {
-	struct service_refresh *asked; /* wait for the round that is under way */
-	struct service_refresh *next;  /* came after it began */
+	struct service_refresh *asked; /* the refreshes that wait for the current round */
+	struct service_refresh *next;  /* those that came after it began, and wait for the next round */
 	uint64_t number;               /* of the last round that began */
-	uint64_t unconfirmed;          /* as in service_state */
+	uint64_t unconfirmed;          /* how many refreshes have ended without the leader's confirmation */
 	uint64_t leader;
 	bool running, behind;
 	bool lagging; /* a refresh that is not confirmed ends as SERVICE_LAGGING */
 };
 
-/* Whether a round is wanted and none is under way. leader is the one that is known now, 0 for none. */
+/* Whether the implementation should begin a round (a query to the leader) now. leader is its id, or 0 if unknown. */
 bool service_round_wanted(struct service *service, uint64_t leader);
-/* A wanted round begins: the implementation asks the leader only after this call. */
+/* Begins a round for all waiting refreshes. The implementation asks the leader only after this call. */
 void service_round_begin(struct service *service);
-/* Ends the round, and answers its refreshes. If it was not in time, also all others; this needs no round to be under
- * way. */
+/* Ends the round and answers its refreshes. If the leader's reply was not `in_time`, this also answers all other
+ * waiting refreshes, and may be called without a round in progress. */
 void service_round_end(struct service *service, bool in_time);
 
 #endif

@@ -27,7 +27,7 @@ static size_t search(const struct service_spans *spans, uint64_t offset)
 	return SEARCH_FIRST(i, 0, spans->count, spans->all[i].end > offset);
 }
 
-/* Gives a log's spans with room for one more. NULL: no memory. */
+/* Returns a log's array of spans, grown to have room for one more. NULL if memory runs out. */
 static struct service_spans *reserve(struct service_times *times, uint32_t log)
 {
 	if (times->logs == NULL)
@@ -50,7 +50,7 @@ static struct service_spans *reserve(struct service_times *times, uint32_t log)
 	return spans;
 }
 
-/* Covers the beginning of a span, up to the next border. Returns how far that is. */
+/* Adds the first part of a span to the index, up to the next edge of an existing span. Returns the offset reached. */
 static uint64_t cover(struct service_times *times, struct service_span span)
 {
 	struct service_spans *spans = spans_of(times, span.log);

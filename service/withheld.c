@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-/* In the order of their bits. */
+/* The name and the message for each bit of enum service_withheld, lowest bit first. */
 static const struct {
 	const char *name, *sentence;
 } descriptions[] = {
@@ -42,7 +42,7 @@ const char *service_member_field(const struct service *service, const struct ser
 	const bool guessed = service_withholds(service, SERVICE_WITHHELD_ROLES) && member->state != SERVICE_LEADER;
 	if (field == SERVICE_FIELD_ROLE)
 		return guessed ? SERVICE_WITHHELD : service_role_name(member->role);
-	if (field == SERVICE_FIELD_STATE) /* a client knows by itself that it reaches nobody */
+	if (field == SERVICE_FIELD_STATE) /* an unreachable state comes from the client itself, so it is not hidden */
 		return guessed && member->state != SERVICE_UNREACHABLE ? SERVICE_WITHHELD
 		                                                       : service_member_state_name(member->state);
 	if (field != SERVICE_FIELD_ID && service_withholds(service, SERVICE_WITHHELD_MEMBERS))

@@ -1,8 +1,8 @@
 /* buffer: bytes on the heap that grow at their end.
  *
- * All zeros is an empty buffer. Its user may read the fields, lower `size`, and raise `size` over reserved bytes that
- * it has filled. It may also take `data` away and free that itself. The capacity is a power of two, so a buffer never
- * has twice the memory that it was asked for, beyond its first BUFFER_CAPACITY_MIN bytes. */
+ * All zeros is an empty buffer. The caller may read the fields, lower `size`, and raise `size` over reserved bytes that
+ * it has filled. It may also take ownership of `data`. The capacity is a power of two, so a buffer never has twice the
+ * memory that it was asked for, beyond its first BUFFER_CAPACITY_MIN bytes. */
 #ifndef CLOG_BASE_BUFFER_BUFFER_H
 #define CLOG_BASE_BUFFER_BUFFER_H
 

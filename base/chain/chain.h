@@ -1,11 +1,11 @@
-/* chain: a list that an item leaves without a search. Its `next` is the one after it, and its `place` is what points to
- * it: NULL while it is in no list. The arguments are evaluated more than once. */
+/* chain: an intrusive list with removal in constant time. An item's `next` is its successor, and its `place` is the
+ * address of the pointer to it, or NULL while it is in no list. The macros evaluate their arguments more than once. */
 #ifndef CLOG_BASE_CHAIN_CHAIN_H
 #define CLOG_BASE_CHAIN_CHAIN_H
 
 #include <stddef.h>
 
-/* Puts it first; `first` is the list's own pointer. */
+/* Inserts the item at the front of a list. `first` is the list's head pointer. */
 #define CHAIN_JOIN(first, item, next, place)                                                                           \
 	do {                                                                                                           \
 		(item)->next = (first);                                                                                \
@@ -15,7 +15,7 @@
 		(first) = (item);                                                                                      \
 	} while (0)
 
-/* Takes it out, if it is in a list. Its `next` stays, for whoever walks there. */
+/* Removes the item from its list, if it is in one. Its `next` stays valid, for a loop that is at this item. */
 #define CHAIN_LEAVE(item, next, place)                                                                                 \
 	do {                                                                                                           \
 		if ((item)->place == NULL)                                                                             \

@@ -7,16 +7,16 @@
 #include <uv.h>
 
 #define TICK_MS 50U
-#define IDLE_MAX 4U     /* runners that are kept without an errand */
-#define FAILURES_MAX 3U /* of an errand, each a runner that has died or could not be had */
-#define READ_SIZE 4096U /* bytes that are asked of a socket at least */
+#define IDLE_MAX 4U     /* the most idle helper processes that are kept */
+#define FAILURES_MAX 3U /* an errand fails after so many helper processes have died or failed to start */
+#define READ_SIZE 4096U /* the least free bytes in the buffer for each read from a helper's socket */
 
 struct errand_runner {
 	uv_poll_t poll;
 	int socket;
-	const struct errand_kind *kind; /* NULL: it is idle */
+	const struct errand_kind *kind; /* of the errand that this helper process is running; NULL: it is idle */
 	uint32_t owner;
-	struct errand *errand; /* NULL: nobody waits for the answer */
+	struct errand *errand; /* NULL if it is idle, or its errand was cancelled */
 	struct buffer input;
 	LIST_ENTRY(errand_runner) link;
 };
@@ -24,7 +24,7 @@ struct errand_runner {
 static struct errand_kind *kinds;
 
 static struct {
-	int (*hire)(int socket); /* NULL: closed */
+	int (*hire)(int socket); /* starts a helper process on that socket; NULL while errands are closed */
 	rlim_t runners_max;
 	uv_timer_t timer;
 	TAILQ_HEAD(, errand) errands; /* under way, the oldest first */
@@ -55,7 +55,7 @@ static void freed(uv_handle_t *runner)
 	free(runner);
 }
 
-/* The process ends when it finds its socket closed. Its errand waits for another runner. */
+/* Drops a helper process, which exits when it finds its socket closed. Its errand waits for another helper. */
 static void dismiss(struct errand_runner *runner)
 {
 	if (runner->errand != NULL) {
@@ -87,7 +87,7 @@ static struct errand_runner *add_runner(void)
 	return runner;
 }
 
-/* An idle runner's socket is empty, so it takes the whole question. */
+/* Sends an errand to an idle helper process. Its socket is empty, so the whole question fits without blocking. */
 static void assign(struct errand_runner *runner, struct errand *errand)
 {
 	struct errand_head head = {.size = (uint32_t)errand->size};
@@ -102,7 +102,7 @@ static void assign(struct errand_runner *runner, struct errand *errand)
 		dismiss(runner);
 }
 
-/* Gives a waiting errand a runner, if the limits allow that. */
+/* Gives a waiting errand to a helper process, if the limits allow. Returns whether it made an attempt. */
 static bool dispatch(struct errand *errand)
 {
 	struct errand_runner *runner, *idle = NULL;
@@ -126,7 +126,7 @@ static bool dispatch(struct errand *errand)
 	return true;
 }
 
-/* The runner has answered. */
+/* After a helper process has answered: makes it idle or drops it, and starts the next waiting errand. */
 static void release(struct errand_runner *runner)
 {
 	const struct errand_runner *other;
@@ -231,7 +231,7 @@ void errand_begin(struct uv_loop_s *loop, int (*hire)(int socket))
 	all.hire = hire;
 	TAILQ_INIT(&all.errands);
 	uv_timer_init(loop, &all.timer);
-	/* Later there may be no process to spare. But where descriptors are scarce, the log needs them more. */
+	/* Start one helper now, since a fork may fail later. But if descriptors are scarce, leave them to the log. */
 	if (all.runners_max > IDLE_MAX)
 		add_runner();
 }

@@ -15,9 +15,9 @@ struct errand_head {
 	uint32_t size;
 };
 
-/* NULL if this program has no such kind. */
+/* Finds a kind of errand by its name. NULL if this program has no such kind. */
 const struct errand_kind *errand_find(const char *name);
-/* hire(socket) has a new runner serve a copy of that socket, and returns 0 or a negative errno. */
+/* Initialises the queue. hire(socket) must start a helper process on a copy of the socket: 0 or a negative errno. */
 void errand_begin(struct uv_loop_s *loop, int (*hire)(int socket));
 void errand_end(void);
 

@@ -10,9 +10,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* After an upgrade of the tarball the program at our path may be another version, which has other questions. */
+/* The option names the version: after an upgrade of the tarball, our path may lead to an incompatible program. */
 #define OPTION "--errands-" CLOG_VERSION
-#define LINGER_US 100000 /* that the server waits for its runners before it ends, which kills them */
+#define LINGER_US 100000 /* how long the exiting server waits for its helper processes; its exit kills them */
 
 /* ---- In a runner ---- */
 
@@ -76,7 +76,7 @@ __attribute__((constructor)) static void become_server(int count, char **argumen
 	if (count != 2 || strcmp(arguments[1], OPTION) != 0)
 		return;
 	prctl(PR_SET_NAME, ERRAND_NAME);
-	/* Libraries take these two descriptors for output. */
+	/* Libraries may write to descriptors 1 and 2, so point both to /dev/null. */
 	if (open("/dev/null", O_WRONLY) < 0 || dup2(STDOUT_FILENO, STDERR_FILENO) < 0)
 		_exit(1);
 	sigemptyset(&timeout);
@@ -87,7 +87,7 @@ __attribute__((constructor)) static void become_server(int count, char **argumen
 	errand_limit_lookups();
 	while (serve_one())
 		;
-	/* In a container, orphans would stay as zombies of clogd. */
+	/* Reap the helpers before exiting. In a container, orphans would remain as zombies of clogd. */
 	setitimer(ITIMER_REAL, &(struct itimerval){.it_value.tv_usec = LINGER_US}, NULL);
 	wait(NULL);
 	_exit(0);
@@ -124,7 +124,7 @@ static int hire(int socket)
 	const int rc = send_order(socket);
 	if (rc != -EPIPE && rc != -ECONNRESET)
 		return rc;
-	stop_server(); /* it has died, so this does not wait */
+	stop_server(); /* the server has died, so this does not block */
 	return send_order(socket);
 }
 

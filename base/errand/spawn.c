@@ -11,7 +11,7 @@
 
 #define REAP_MS 1000
 
-/* The tarball's launcher runs the loader as the program, so the kernel has loaded no interpreter. */
+/* Detects the tarball build, whose launcher executes the dynamic loader directly, which leaves AT_BASE at 0. */
 static bool is_from_tarball(void)
 {
 	return getauxval(AT_BASE) == 0;

@@ -13,9 +13,9 @@
 #define EARLY_S (OBSERVE_CERTIFICATE_DAYS * DAY_S)
 
 static struct {
-	char file[4096]; /* empty: there is none */
+	char file[4096]; /* the certificate's path; empty: there is no certificate */
 	int64_t begin_s, end_s;
-	int64_t told_s; /* when it was told of last; 0: never */
+	int64_t told_s; /* when the last warning about its expiry was emitted; 0: never */
 } certificate;
 
 int64_t observe_certificate_left(void)
@@ -55,7 +55,7 @@ void observe_certificate(const char *file, int64_t begin_s, int64_t end_s)
 }
 
 static struct {
-	char reason[REASON_SIZE]; /* empty: there is none */
+	char reason[REASON_SIZE]; /* why the new certificates were rejected; empty: they were not */
 	uint64_t stamp;
 } refusal;
 
@@ -69,7 +69,7 @@ void observe_certificates_kept(const char *folder, const char *reason, uint64_t 
 {
 	char plain[REASON_SIZE];
 	snprintf(plain, sizeof plain, "%s", reason);
-	/* It goes into JSON, protobuf and a line for systemd, and a path may have any bytes. */
+	/* Keep only printable ASCII: the reason goes into JSON, protobuf and systemd, and may quote any path. */
 	for (char *at = plain; *at != '\0'; at++)
 		if (*at < ' ' || *at > '~')
 			*at = '?';

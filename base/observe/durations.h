@@ -12,9 +12,9 @@ struct observe_durations {
 	uint64_t counts[OBSERVE_DURATION_BOUNDS + 1]; /* not cumulative; the last is above all bounds */
 };
 
-/* Gives clog_append_seconds. Call it on the loop's thread. */
+/* Gives the histogram clog_append_seconds. Call it on the loop's thread. */
 struct observe_durations observe_append_durations(void);
-/* Gives clog_sync_seconds, likewise. */
+/* Gives the histogram clog_sync_seconds. Call it on the loop's thread. */
 struct observe_durations observe_sync_durations(void);
 
 #endif

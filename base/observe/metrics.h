@@ -1,4 +1,4 @@
-/* metrics: where the values are that page.c shows. */
+/* metrics: the storage of the values that page.c prints. */
 #ifndef CLOG_BASE_OBSERVE_METRICS_H
 #define CLOG_BASE_OBSERVE_METRICS_H
 
@@ -6,15 +6,15 @@
 
 #include <stdatomic.h>
 
-/* A key, and the values that a sample's label may have. */
+/* A label of a metric: its key, and the values that it may have. */
 struct metrics_label {
 	const char *key; /* NULL: there is no such label */
 	const char *const *values;
 	size_t count;
 };
 
-/* The samples of a metric with labels from fixed lists: one for each pair of values, those of the second next to each
- * other. */
+/* The counters of a metric with one or two labels from fixed lists. `values` has one for each pair of label values,
+ * with the second label varying fastest. */
 struct metrics_cells {
 	struct metrics_label labels[2];
 	_Atomic uint64_t *values;
@@ -23,18 +23,18 @@ struct metrics_cells {
 #define METRICS_BUCKETS_MAX 17u
 /* Upper bounds of a histogram's buckets, lowest first. */
 struct metrics_bounds {
-	uint64_t unit; /* how many of what is counted make one of what is shown: ns in a second */
+	uint64_t unit; /* the divisor from counted to displayed values, such as 10^9 for ns shown as seconds */
 	size_t count;
 	uint64_t bounds[METRICS_BUCKETS_MAX];
 };
 struct metrics_histogram {
-	const char *label; /* value of its label; NULL: it has none */
+	const char *label; /* the value of the metric's label for this histogram; NULL: no label */
 	const struct metrics_bounds *bounds;
-	uint64_t counts[METRICS_BUCKETS_MAX + 1]; /* each bucket's own; the last is of what is more than all bounds */
+	uint64_t counts[METRICS_BUCKETS_MAX + 1]; /* per bucket, not cumulative; the last is above all bounds */
 	uint64_t sum;
 };
 
-/* A row of metrics.def, and where its values are: in one of these; else they are given by its name. */
+/* A metric from metrics.def. `from` locates its values; if it is all zero, they are gauges that are matched by name. */
 struct metrics_row {
 	const char *name, *type, *labels, *help;
 	struct {
@@ -47,16 +47,16 @@ struct metrics_row {
 extern const struct metrics_row metrics_rows[];
 extern const size_t metrics_row_count;
 
-/* The value of a counter, or of a gauge: OBSERVE_UNKNOWN where it is not known. */
+/* The value of a counter or gauge, or OBSERVE_UNKNOWN. */
 int64_t metrics_value(enum observe_metric metric);
 
-/* Counts an event, if it is one that is watched for. Any thread may call it. */
+/* Counts an event in the metrics, if they have a counter for it. Any thread may call this. */
 void metrics_count_event(const char *event);
-/* Counts that somebody was not allowed to do something. */
+/* Counts a denied request, by its interface and action. */
 void metrics_count_denied(const char *interface, const char *action);
 
-/* What Prometheus' own clients tell of a process. Gives how many there are; what the kernel does not tell is left
- * out. */
+/* Gives the standard Prometheus metrics about this process, and returns how many. Leaves out those that the kernel does
+ * not report. */
 #define PROCESS_GAUGES_MAX 6u
 size_t process_gauges(struct observe_gauge gauges[PROCESS_GAUGES_MAX]);
 

@@ -16,7 +16,7 @@
 
 struct page {
 	struct buffer text;
-	bool failed; /* there was no memory: nothing more is put */
+	bool failed; /* memory ran out, so further output is dropped */
 };
 
 static void put(struct page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -37,8 +37,7 @@ static void put(struct page *page, const char *format, ...)
 	}
 }
 
-/* Puts a text with what the format escapes: the end of a line, a backslash and, in a label's value, a quotation
- * mark. */
+/* Prints a text with the escapes of Prometheus' format: newline, backslash and, if `quoted`, the quotation mark. */
 static void put_escaped(struct page *page, const char *text, bool quoted)
 {
 	for (const char *byte = text; *byte != '\0'; byte++) {
@@ -49,7 +48,7 @@ static void put_escaped(struct page *page, const char *text, bool quoted)
 	}
 }
 
-/* In as few digits as say the same number. */
+/* Prints a value and a newline, with 15 digits if that reads back exactly, and otherwise with 17. */
 static void put_number(struct page *page, double value)
 {
 	char text[32];
@@ -117,7 +116,7 @@ static void put_value(struct page *page, const struct metrics_row *row)
 	    row->from.value == OBSERVE_LOST_EVENTS + 1 ? (int64_t)writer_lost() : value);
 }
 
-/* Whether a gauge has that name: those of a process are not clog's alone. */
+/* Whether a gauge belongs to the metric `name`. That adds the prefix clog_, except to the standard process_ metrics. */
 static bool is_named(const struct observe_gauge *gauge, const char *name)
 {
 	return strncmp(gauge->name, "process_", 8) == 0
@@ -159,7 +158,7 @@ static void put_given(struct page *page, const struct metrics_row *row, const st
 	}
 }
 
-/* What observe itself knows. */
+/* Collects the gauges that this module computes itself: process figures, version, and the certificate's time left. */
 static size_t own_gauges(struct observe_gauge gauges[OWN_GAUGES_MAX])
 {
 	size_t count = process_gauges(gauges);
@@ -194,7 +193,7 @@ int observe_render(const struct observe_gauge *gauges, size_t count, char **text
 		buffer_finish(&page.text);
 		return -ENOMEM;
 	}
-	*text = page.text.data; /* the caller's from here */
+	*text = page.text.data; /* the caller now owns this memory */
 	*size = page.text.size;
 	return 0;
 }

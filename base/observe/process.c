@@ -1,5 +1,5 @@
-/* process: what the kernel tells of this process, under the names that Prometheus' own clients have for it. None of it
- * waits for a disk. */
+/* process: the kernel's figures about this process, under their standard Prometheus names. Nothing here waits for a
+ * disk. */
 #include "base/observe/metrics.h"
 
 #include "base/parse/parse.h"
@@ -24,7 +24,7 @@ static bool read_file(const char *path, char *text, size_t size)
 	return got > 0;
 }
 
-/* Seconds since 1970 when the process started. It does not change, also when the clock is set. 0: not known. */
+/* When the process started, in seconds since 1970; 0: unknown. Cached, so that setting the clock does not change it. */
 static double start_time(void)
 {
 	static double start_s;
@@ -42,7 +42,7 @@ static double start_time(void)
 	return start_s;
 }
 
-/* Files that are open; 0: not known. */
+/* The number of this process's open descriptors; 0: unknown. */
 static double open_files(void)
 {
 	static const char path[] = "/proc/self/fd";

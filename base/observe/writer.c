@@ -5,7 +5,7 @@
  * other.
  *
  * Scripts expect an event in a file by the time that they get their answer, and a crash should lose none. So if stderr
- * is a file, a sender gives the thread a moment. It gives up on a filesystem that hangs or is slow. */
+ * is a file, a sender waits briefly for the thread. It gives up on a filesystem that hangs or is slow. */
 #include "base/observe/writer.h"
 
 #include "base/clock/clock.h"
@@ -25,26 +25,26 @@
 #include <unistd.h>
 
 #define SECOND_NS INT64_C(1000000000)
-#define GRACE_NS (SECOND_NS / 4) /* that senders wait for a file, in each second */
+#define GRACE_NS (SECOND_NS / 4) /* the most that senders wait per second for writes to a file */
 
-/* Lines that wait, and how many found no room behind them. */
+/* A buffer of lines that wait to be written, and a count of the later lines that did not fit. */
 struct backlog {
 	char text[OBSERVE_BACKLOG_SIZE];
 	size_t size;
-	uint64_t dropped; /* while it is not 0 no more is taken in, so that the lines lost are consecutive */
+	uint64_t dropped; /* once this is not 0 no more lines are accepted, so that the lost ones are consecutive */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t wanted = PTHREAD_COND_INITIALIZER; /* something waits to be written */
-static pthread_cond_t written;                           /* nothing waits; of the monotonic clock */
+static pthread_cond_t written;                           /* signalled when all is written; uses the monotonic clock */
 static struct backlog backlogs[2];
 static struct backlog *filling = &backlogs[0];
 static bool started; /* the thread runs */
-static bool writing; /* it has a backlog in hand */
+static bool writing; /* the thread is writing out a backlog */
 static uint64_t lost;
-static bool journal; /* stderr leads to it; fixed once the thread runs */
-static bool to_file; /* likewise */
-static bool behind;  /* a sender has given up, and the thread has not caught up since */
+static bool journal; /* stderr goes to systemd's journal; fixed once the thread runs */
+static bool to_file; /* stderr is a regular file; fixed once the thread runs */
+static bool behind;  /* a sender has stopped waiting for the thread, which has not caught up since */
 
 static bool is_journal(void)
 {
@@ -71,7 +71,7 @@ static bool write_line(const char *line, size_t size)
 			line += count;
 			size -= (size_t)count;
 		} else if (count < 0 && errno == EAGAIN) {
-			/* Another process that shares it has made it non-blocking. */
+			/* Another process that shares our stderr has made it non-blocking, so wait for it. */
 			poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
 		} else if (count == 0 || errno != EINTR) {
 			return false;
@@ -89,8 +89,8 @@ static bool write_loss(uint64_t count)
 	return write_line(line, size);
 }
 
-/* Writes line by line: that much a pipe takes in one piece, whoever else writes to it. Returns how many lines
- * failed. */
+/* Writes each line separately, since a pipe keeps a write of that size whole even if other processes write to it.
+ * Returns how many lines failed. */
 static uint64_t write_out(const struct backlog *backlog)
 {
 	uint64_t failed = 0;
@@ -104,7 +104,7 @@ static uint64_t write_out(const struct backlog *backlog)
 
 static void *run(void *arg)
 {
-	uint64_t untold = 0; /* lines lost that no event has told of */
+	uint64_t untold = 0; /* lost lines that no events_lost event has reported yet */
 	pthread_mutex_lock(&lock);
 	for (;;) {
 		while (filling->size == 0) {
@@ -133,7 +133,7 @@ static int64_t now_ns(void)
 	return (int64_t)clock_ns(CLOCK_MONOTONIC);
 }
 
-/* With the lock. Returns whether all lines were written by then. */
+/* Waits until all lines are written or the deadline passes, and returns whether they are. The caller holds the lock. */
 static bool await_written(int64_t deadline_ns)
 {
 	const struct timespec deadline = {deadline_ns / SECOND_NS, deadline_ns % SECOND_NS};
@@ -201,7 +201,7 @@ void observe_start(void)
 	pthread_attr_init(&detached);
 	pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
 	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are the other threads' */
+	pthread_sigmask(SIG_SETMASK, &all, &before); /* the new thread inherits this mask, so it gets no signals */
 	pthread_mutex_lock(&lock);
 	journal = is_journal();
 	to_file = is_file();

@@ -92,7 +92,7 @@ static inline size_t parse_utf8(const void *text, size_t size, uint32_t *charact
 /* Names the compression format whose signature the data begins with, or returns NULL. Static. */
 static inline const char *parse_compression(const void *data, size_t size)
 {
-	/* No text in UTF-8 begins with one of these, short of control characters. */
+	/* No UTF-8 text begins with one of these signatures, unless it has control characters. */
 	static const struct {
 		const char *magic;
 		const char *name;

@@ -85,12 +85,12 @@ static bool is_over(const struct auth_principal *principal)
 
 bool gate_token_has_ended(const struct gate_caller *caller)
 {
-	/* A token of clog's has some right for as long as it exists. */
+	/* A token that clog has issued always has some right, so having none means that it was revoked. */
 	return is_over(&caller->principal) || (caller->principal.kind == AUTH_TOKEN &&
 	                                       auth_authorize_any(caller->policy, &caller->principal, NULL) == -EACCES);
 }
 
-/* For an action that either of two rights allows, the one that a refusal names. */
+/* If either of two rights allows the action, returns the weaker one, which a refusal names. Else the action. */
 static unsigned least_right(unsigned action)
 {
 	return action == GATE_READERS || action == GATE_LOCK ? AUTH_CONSUME
@@ -186,7 +186,7 @@ unsigned gate_action(enum service_command_kind kind)
 	return row->right == SERVICE_RIGHT_CONSUME ? GATE_READERS : action_of(row->right);
 }
 
-/* Puts the cause before the sentence of a failed check. */
+/* After -EACCES, prefixes the caller's refusal message with `cause`. Returns the status. */
 static int explain(struct gate_caller *caller, int status, const char *cause)
 {
 	char sentence[2 * AUTH_REFUSAL_SIZE];
@@ -248,7 +248,7 @@ struct service_activity gate_activity(const struct gate_caller *caller, const st
 	return activity;
 }
 
-/* An id must not lead a caller to a name that is hidden from it, nor tell such a log from a missing one. */
+/* Checks the right on a dead-letter log given by id. A refusal must not reveal a hidden log's name or existence. */
 static int judge_dead_letter(struct gate_caller *caller, unsigned action, const struct service_delivery *delivery)
 {
 	char name[SERVICE_LOG_NAME_SIZE];
@@ -260,7 +260,7 @@ static int judge_dead_letter(struct gate_caller *caller, unsigned action, const 
 	return find_dead_letter(caller, action, name, &id);
 }
 
-/* A change that leaves both attempts and dead_letter alone takes no right on that log. */
+/* Checks the right to produce to the dead-letter log, unless the change leaves attempts and dead_letter alone. */
 static int judge_delivery(struct gate_caller *caller, const struct service_command *command,
                           const struct service_delivery *old)
 {
@@ -273,7 +273,7 @@ static int judge_delivery(struct gate_caller *caller, const struct service_comma
 	return judge_dead_letter(caller, AUTH_PRODUCE, &merged);
 }
 
-/* A redrive consumes from the dead-letter log, and produces to the reader's. */
+/* Checks a redrive's rights: it consumes from the dead-letter log, and produces to the reader's log. */
 static int judge_redrive(struct gate_caller *caller, const struct service_command *command)
 {
 	struct service_delivery source = {.attempts = 1};
@@ -350,7 +350,7 @@ int gate_judge(struct gate_caller *caller, struct service_command *command)
 	snprintf(caller->log, sizeof caller->log, "%s", name);
 	snprintf(caller->key, sizeof caller->key, "%s", key != NULL ? key : "");
 	caller->place = reader.offset;
-	/* A session serves all logs, so the right on any one opens it. */
+	/* A session serves all logs, so the right to produce to any log is enough to open one. */
 	const int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
 	if (rc == 0 && command->kind == SERVICE_DELIVERY)
 		return judge_delivery(caller, command, &reader.delivery);

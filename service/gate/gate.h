@@ -9,14 +9,14 @@
 #include "service/readers/activity.h"
 
 /* An action is an enum auth_action, or one of these. */
-#define GATE_ANY AUTH_ACTION_COUNT           /* any right; it also shows a log, with its offsets and retention */
-#define GATE_READERS (AUTH_ACTION_COUNT + 1) /* consume or admin: which one a change takes depends on the reader */
+#define GATE_ANY AUTH_ACTION_COUNT               /* any right; that is enough to see a log's offsets and retention */
+#define GATE_READERS (AUTH_ACTION_COUNT + 1)     /* consume or admin: which one a change needs depends on the reader */
 #define GATE_SEE_READERS (AUTH_ACTION_COUNT + 2) /* read or admin: lists readers and groups, with their settings */
-#define GATE_LOCK (AUTH_ACTION_COUNT + 3) /* consume or produce: takes and keeps a lock (service/locks.h) */
+#define GATE_LOCK (AUTH_ACTION_COUNT + 3) /* consume or produce: needed to get and hold a lock (service/locks.h) */
 
 /* The caller of one request. Must not be copied: the principal's name points into it. */
 struct gate_caller {
-	const char *door; /* the interface, as events name it */
+	const char *door; /* the name of the interface that the request came through, for events */
 	struct service *service;
 	const struct auth_policy *policy;
 	struct auth_principal principal;
@@ -25,40 +25,40 @@ struct gate_caller {
 	int token_status;                /* not 0: every check fails with it */
 	const char *token_flaw;          /* RFC 6750's error code for a refused token, or NULL */
 	char refusal[AUTH_REFUSAL_SIZE]; /* why the last check failed, for the caller to read */
-	/* What gate_judge found, which may be gone when the command has ended. */
+	/* The log's name, the reader's name or setting's key, and the reader's offset, saved for the audit event. */
 	char log[SERVICE_LOG_NAME_SIZE], key[SERVICE_LOG_NAME_SIZE];
 	uint64_t place;
 };
 
-/* Starts with the connection's principal. Copies its name and the address, which may be NULL. */
+/* Initialises a caller with the connection's principal. Copies its name and the address, which may be NULL. */
 void gate_init(struct gate_caller *caller, const char *door, struct service *service, const struct auth_policy *policy,
                const struct auth_principal *principal, const char *address);
-/* Takes the value of an authorization header; NULL stands for several. The token replaces the connection's principal,
- * even if it is invalid. */
+/* Authenticates the caller by the value of an Authorization header; pass NULL if there were several. The token replaces
+ * the connection's principal, even if it is invalid. */
 void gate_token(struct gate_caller *caller, const char *text, size_t size);
-/* The same for a bare token that serves a whole connection; it also replaces an earlier one. Returns as gate_check, but
- * does not ask for any right. */
+/* Like gate_token for a bare token that serves a whole connection; it also replaces an earlier one. Returns the errors
+ * of gate_check, but requires no right. */
 int gate_login(struct gate_caller *caller, const char *token, size_t size);
 /* Whether the caller's token has expired or was revoked since. Every check fails then. */
 bool gate_token_has_ended(const struct gate_caller *caller);
 
 /* Whether the caller may do the action on the log with that name; NULL: on some log. Emits nothing. */
 bool gate_has(const struct gate_caller *caller, unsigned action, const char *log);
-/* The same for a request that depends on it. Returns 0, or with a sentence in caller->refusal: -EACCES, -EKEYREJECTED
- * (the caller is not identified), both with the event denied; or -EAGAIN (this member does not know the rules yet). */
+/* Checks the caller's right to the action on the log (NULL: on some log). Returns 0, or with a sentence in
+ * caller->refusal: -EACCES or -EKEYREJECTED (not authenticated), with the event denied; -EAGAIN (rules not loaded). */
 int gate_check(struct gate_caller *caller, unsigned action, const char *log);
-/* Those of the parts (enum service_withheld) that concern the whole cluster, and that the caller may not see. Emits
- * nothing. For LOGS and READERS it may look at every log on which the caller has the right. */
+/* Returns those of the cluster-wide `parts` (enum service_withheld) that the caller may not see. Emits no event. For
+ * LOGS and READERS it may have to go through every log on which the caller has the right. */
 unsigned gate_withheld(const struct gate_caller *caller, unsigned parts);
-/* Whether this member does not know at present if the caller has a right on that log. gate_has is false then. */
+/* Whether this member cannot tell yet if the caller has a right on that log. gate_has is false then. */
 bool gate_is_undecided(const struct gate_caller *caller, const char *log);
 
 /* The action to check before looking up a command's log or reader, so that a caller without it learns nothing of
  * them. */
 unsigned gate_action(enum service_command_kind kind);
-/* Judges a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was removed)
- * and -EINVAL (an access list, not forced, that would lock the caller out) and those of gate_dead_letter, each with a
- * sentence; -ENOMEM. It gives a SERVICE_SET the level that its value needs. */
+/* Authorises a complete command, just before service_command. Errors as for gate_check; also -EIDRM (its log was
+ * removed) and -EINVAL (an access list, not forced, that would lock the caller out) and those of gate_dead_letter, each
+ * with a sentence; -ENOMEM. For a SERVICE_SET it also fills in the format level that the value needs. */
 int gate_judge(struct gate_caller *caller, struct service_command *command);
 
 /* Gives the id of a dead-letter log, for SERVICE_DELIVERY. The caller must have the right to produce there, which is
@@ -66,30 +66,29 @@ int gate_judge(struct gate_caller *caller, struct service_command *command);
  * name) and -ENOENT, each with a sentence. It knows the logs as of the last SERVICE_FIND_LOG or
  * SERVICE_FIND_READERS. */
 int gate_dead_letter(struct gate_caller *caller, const char *name, uint32_t *id);
-/* The same for SERVICE_REDRIVE, which takes the right to consume there. */
+/* Like gate_dead_letter for SERVICE_REDRIVE, which needs the right to consume from that log. */
 int gate_redrive_source(struct gate_caller *caller, const char *name, uint32_t *id);
-/* Fills and returns name: that of a delivery's dead-letter log, or "" if it has none or the caller has no right on
- * it. */
+/* Writes and returns the name of a delivery's dead-letter log; "" if it has none or the caller has no right on it. */
 const char *gate_dead_letter_name(const struct gate_caller *caller, const struct service_delivery *delivery,
                                   char name[SERVICE_LOG_NAME_SIZE]);
-/* As service_activity, but `dead` is not known to a caller who has no right on the dead-letter log. */
+/* Like service_activity, but hides the count `dead` from a caller without a right on the dead-letter log. */
 struct service_activity gate_activity(const struct gate_caller *caller, const struct service_reader *reader);
-/* Judges a take from a reader of the log with that name, just before service_take. As gate_check. */
+/* Checks that the caller may take a job from a reader of that log. Call it before service_take. As gate_check. */
 int gate_take(struct gate_caller *caller, const char *log);
-/* Judges the rows of a SERVICE_COMMIT, just before service_command. A row that is refused gets an error of gate_check,
- * or -EIDRM, as its status. */
+/* Checks the caller's rights for each row of a SERVICE_COMMIT, just before service_command. A refused row gets an error
+ * of gate_check, or -EIDRM, as its status. */
 void gate_commit(struct gate_caller *caller, struct service_command *command);
-/* Describes the caller's process for a hold, a take or a lock. pid is 0 if it is not known. */
+/* Fills in the caller's name and pid (0: unknown), as listings show the holder of a reader, a job or a lock. */
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
 
-/* How a command was written to a mount. */
+/* For the audit event of a command that came from a write to the mount: the file, the text and the result. */
 struct gate_file {
 	const char *path, *text;
 	int error;          /* the errno that the program gets */
 	const char *reason; /* for a failure, or NULL */
 };
-/* Emits admin_done or admin_failed for the command that gate_judge let pass, unless it only reads or opens a session.
- * To be called once, also if service_command refuses it or the caller has gone. file is NULL outside a mount. */
+/* Emits the audit event admin_done or admin_failed for a command that gate_judge allowed, unless it only reads or opens
+ * a session. Call it once, even if service_command refuses or the caller has gone. Only a mount passes `file`. */
 void gate_record(const struct gate_caller *caller, const struct service_command *command, int status,
                  const struct gate_file *file);
 

@@ -62,7 +62,7 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 	return next;
 }
 
-/* A write to a file has no answer that could say this. */
+/* Warns in an event that only one partition of a topic was changed, since a write to a file cannot return a warning. */
 static void warn_of_partition(const struct gate_caller *caller, const struct gate_file *file)
 {
 	char topic[SERVICE_LOG_NAME_SIZE];

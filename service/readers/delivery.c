@@ -42,7 +42,7 @@ bool service_delivery_number(const struct service_delivery *delivery, const stru
 
 unsigned service_delivery_settings(const struct service_delivery *delivery)
 {
-	unsigned settings = delivery->attempts != 0 ? SERVICE_DELIVERY_ASIDE : 0; /* 0 is a log's id, too */
+	unsigned settings = delivery->attempts != 0 ? SERVICE_DELIVERY_ASIDE : 0; /* dead_letter can be 0, too */
 	for (size_t i = 0; i < SERVICE_DELIVERY_ROWS; i++) {
 		const struct service_delivery_field *field = &service_delivery_fields[i];
 		const uint64_t usual = field->form == SERVICE_FORM_WIDTH ? 1 : 0;

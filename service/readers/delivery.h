@@ -1,8 +1,9 @@
 /* The table of a reader's delivery settings: a part of service.h.
  *
- * A row makes the setting's text (reader_text.h), its key in JSON and in events, its field in gRPC's Delivery, its bit
- * in a change of single settings (change.h), and its stored bytes (cluster/machine/delivery_code.h). Members send each
- * other the bits: never reuse one. The rows of a released level are a format: do not add to them or reorder them. */
+ * A row defines the setting's text (reader_text.h), its key in JSON and in events, its field in gRPC's Delivery, its
+ * bit in a change of single settings (change.h), and its stored bytes (cluster/machine/delivery_code.h). Members send
+ * each other the bits: never reuse one. The rows of a released level are a format: do not add to them or reorder
+ * them. */
 #ifndef CLOG_SERVICE_READERS_DELIVERY_H
 #define CLOG_SERVICE_READERS_DELIVERY_H
 
@@ -12,18 +13,18 @@
 
 /* How a reader's records are handed out (queue.h). All zeros is the default. */
 struct service_delivery {
-	uint32_t in_flight;   /* records that are out at once by takes; 0 means 1, which keeps the order */
-	uint32_t attempts;    /* after so many failed ones a record is set aside; 0: never */
-	uint32_t dead_letter; /* the id of the log that gets it; counts only with attempts */
-	uint64_t timeout_ns;  /* after which a record in hand goes to somebody else, also from a holder; 0: never */
-	/* These count for takes only. */
-	uint64_t retry_ns;      /* the pause after a first failed attempt, which doubles; 0: 0.1 s, up to 30 s */
+	uint32_t in_flight;   /* records that workers may have at once; 0 means 1, which preserves the order */
+	uint32_t attempts;    /* failed attempts after which a record goes to the dead-letter log; 0: never */
+	uint32_t dead_letter; /* the id of the dead-letter log; used only if attempts is set */
+	uint64_t timeout_ns;  /* how long any consumer may have a record before another gets it; 0: no limit */
+	/* The following apply only to workers of a queue, not to a consumer that holds the whole reader. */
+	uint64_t retry_ns;      /* the first pause after a failure, doubled each time; 0: 0.1 s, up to 30 s */
 	uint64_t retry_most_ns; /* the longest pause; 0 without retry_ns */
-	uint64_t delay_ns;      /* a record goes out once it is so old */
+	uint64_t delay_ns;      /* a record is not handed out until it is this old */
 };
 
-#define SERVICE_DELIVERY_TIME_MIN_NS UINT64_C(1000000)                 /* of a time that is set: 1 ms */
-#define SERVICE_DELIVERY_TIME_MAX_NS (UINT64_C(86400000000000) * 3650) /* of retry= and delay=: 10 years */
+#define SERVICE_DELIVERY_TIME_MIN_NS UINT64_C(1000000)                 /* the shortest time in any setting: 1 ms */
+#define SERVICE_DELIVERY_TIME_MAX_NS (UINT64_C(86400000000000) * 3650) /* the longest retry= or delay=: 10 years */
 
 /* FIELD(NAME, key in text, bit, form, field, field in gRPC, key in JSON, level), in the order of printing */
 #define SERVICE_DELIVERY_FIELDS(FIELD)                                                                                 \
@@ -43,13 +44,13 @@ struct service_delivery {
 	"in_flight, timeout_ms, retry_ms, retry_most_ms, delay_ms, attempts and dead_letter (a log name; the others "  \
 	"are numbers, and retry_most_ms requires retry_ms)"
 
-/* How a field is written. */
+/* The syntax of a delivery setting's value. */
 enum service_form {
-	SERVICE_FORM_WIDTH, /* a number from 1, which is the default; always shown */
-	SERVICE_FORM_COUNT, /* a number from 1, or none */
-	SERVICE_FORM_TIME,  /* a time, or none; milliseconds in JSON */
-	SERVICE_FORM_MOST,  /* the end of a range FIRST..MOST that the row above begins; FIRST if it is left out */
-	SERVICE_FORM_LOG,   /* a log's name, of which the field has the id */
+	SERVICE_FORM_WIDTH, /* a number of at least 1, with 1 as the default; always shown */
+	SERVICE_FORM_COUNT, /* a number of at least 1, or `none` */
+	SERVICE_FORM_TIME,  /* a duration, or `none`; milliseconds in JSON */
+	SERVICE_FORM_MOST,  /* MOST in a range FIRST..MOST, where the previous row is FIRST; defaults to FIRST */
+	SERVICE_FORM_LOG,   /* a log: its name in text, and its id in the struct */
 };
 
 /* The settings as bits: SERVICE_DELIVERY_TIMEOUT and so on. */
@@ -59,7 +60,7 @@ enum service_form {
 enum {
 	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_BIT)
 		SERVICE_DELIVERY_ALL = 0 SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_MASK),
-	SERVICE_DELIVERY_ASIDE = SERVICE_DELIVERY_ATTEMPTS | SERVICE_DELIVERY_DEAD_LETTER, /* set and lifted together */
+	SERVICE_DELIVERY_ASIDE = SERVICE_DELIVERY_ATTEMPTS | SERVICE_DELIVERY_DEAD_LETTER, /* they change together */
 };
 enum { SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_ROW) SERVICE_DELIVERY_ROWS };
 
@@ -71,18 +72,18 @@ struct service_delivery_field {
 	const char *key, *json;
 	unsigned mask; /* the setting's bit */
 	enum service_form form;
-	unsigned level;        /* of the first format that stores it */
-	size_t position, size; /* in struct service_delivery */
+	unsigned level;        /* the first format level that can store the setting */
+	size_t position, size; /* the field's offset and size in struct service_delivery */
 };
 /* The rows, in the table's order. */
 extern const struct service_delivery_field service_delivery_fields[SERVICE_DELIVERY_ROWS];
 
-/* Reads a field, as it is stored; and writes it. */
+/* These get and set the raw value of one field of a delivery. */
 uint64_t service_delivery_value(const struct service_delivery *delivery, const struct service_delivery_field *field);
 void service_delivery_set(struct service_delivery *delivery, const struct service_delivery_field *field,
                           uint64_t value);
-/* Whether JSON and events have the field, and its number there. A field above level 3 is there only while it is set,
- * so older versions can read the JSON of all that they can store. */
+/* Gives the field's number for JSON and events, and returns whether to include it. A field above level 3 is included
+ * only while it is set, so older versions can parse the JSON of every delivery that they can store. */
 bool service_delivery_number(const struct service_delivery *delivery, const struct service_delivery_field *field,
                              uint64_t *number);
 
@@ -92,7 +93,7 @@ unsigned service_delivery_settings(const struct service_delivery *delivery);
 unsigned service_delivery_above(unsigned level);
 /* The lowest level of a cluster that can store a delivery; 1 for the defaults. */
 unsigned service_delivery_level(const struct service_delivery *delivery);
-/* What is wrong with a delivery for a reader of that log, for a person; NULL: nothing. Static. */
+/* A static sentence that says why the settings are invalid for a reader of that log, or NULL if they are valid. */
 const char *service_delivery_flaw(const struct service_delivery *delivery, uint32_t log);
 
 #endif

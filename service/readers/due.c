@@ -14,7 +14,7 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define DURATION_MAX_NS (SECOND_NS * 86400 * 365 * 100) /* so that it can be added to a time */
-#define GRACE_NS (60 * SECOND_NS)                       /* so long, a time of day that has passed is still today's */
+#define GRACE_NS (60 * SECOND_NS)                       /* a time of day this recently past means today, not tomorrow */
 #define TOMORROW "tomorrow "
 #define DIGITS "0123456789"
 #define DATE_DIGITS 8U     /* as in 20261218 */
@@ -43,7 +43,7 @@ static int parse_point(struct service_due *due, const char *text, uint64_t now_n
 {
 	char next[sizeof TOMORROW + SERVICE_WHEN_SIZE_MAX];
 	struct clog_error cause;
-	/* Its list of forms is about the past. */
+	/* parse_when's message lists forms for past times, so replace it with the forms of a due time. */
 	if (parse_when(text, strlen(text), now_ns, &due->ns, &cause) != 0)
 		return clog_error_set(err, -EINVAL, "%s",
 		                      strcmp(cause.text, SERVICE_WHEN_FORMS) == 0 ? FORMS : cause.text);
@@ -75,7 +75,7 @@ static int parse(struct service_due *due, const char *text, size_t size, uint64_
 		return parse_duration(due, copy + (copy[0] == '+' ? 1 : strlen("in ")), err);
 	if (is_number && digits < SECONDS_DIGITS && (digits != DATE_DIGITS || digits != size))
 		return clog_error_set(err, -EINVAL, "the duration needs a unit, as in 30s or 10m");
-	/* After a date, a time of day or a number there is no unit. */
+	/* Text that starts with digits, but is no date, time of day, age or plain number, is a duration. */
 	if (digits > 0 && !is_number && !is_age(copy) && strchr("-:", copy[digits]) == NULL &&
 	    (digits != DATE_DIGITS || toupper((unsigned char)copy[digits]) != 'T'))
 		return parse_duration(due, copy, err);

@@ -8,8 +8,8 @@
 struct clog_error;
 struct service_batch;
 
-#define SERVICE_DUE_HEADER "clog.due" /* its name */
-#define SERVICE_DUE_SIZE 64U          /* bytes of its value, with a NUL */
+#define SERVICE_DUE_HEADER "clog.due" /* the name of the header that holds a record's due time */
+#define SERVICE_DUE_SIZE 64U          /* the most bytes of that header's value, with a NUL */
 /* Why an append was refused with -EDOM, and with -ERANGE. */
 #define SERVICE_DUE_MALFORMED                                                                                          \
 	"invalid header 'clog.due': expected a duration such as 10m, or a time such as 2026-12-18T09:00Z"
@@ -22,36 +22,35 @@ struct service_due {
 	uint64_t ns;
 };
 
-/* Reads what a user has typed: a duration ("10m", "+10m", "in 10m"), or a time as service_parse_when takes it, on this
- * process's clock. White space may surround it. "0", "now" and an age ("-1h") give a duration of 0. A time of day
- * without a day is the next one, unless it has passed within the last minute. A small bare number is refused: its
- * author has forgotten a unit. -EINVAL with a sentence. */
+/* Parses a due time from a user: a duration ("10m", "+10m", "in 10m"), or a time as service_parse_when takes it, on
+ * this process's clock. White space may surround it. "0", "now" and an age ("-1h") give a duration of 0. A time of day
+ * without a day is the next one, unless it has passed within the last minute. A small bare number is refused, since it
+ * probably lacks a unit. -EINVAL with a sentence. */
 int service_due_parse(struct service_due *due, const char *text, size_t size, uint64_t now_ns, struct clog_error *err);
-/* Writes the header's value, in a form that means the same on every machine. Returns text. */
+/* Writes a due time as a value for the header clog.due, independent of time zones. Returns text. */
 const char *service_due_text(const struct service_due *due, char text[SERVICE_DUE_SIZE]);
 /* How long after time_ns, the time of the append, a record is due; 0 if at once. */
 uint64_t service_due_wait(const struct service_due *due, uint64_t time_ns);
 
-/* Reads the due time in a record's attributes, alike at every member: as service_due_parse, with UTC as the local zone.
- * The last such header counts. time_ns is that of the append. Returns 1, 0 if there is no such header, or -EINVAL with
- * a sentence. */
+/* Parses the last clog.due header of a record like service_due_parse, but in UTC, so all members agree. time_ns is the
+ * time of the append. Returns 1, 0 if there is no such header, or -EINVAL with a sentence. */
 int service_due_read(struct service_due *due, const struct service_attributes *attributes, uint64_t time_ns,
                      struct clog_error *err);
-/* The same for encoded attributes. False if they have no due time, or a malformed one. */
+/* Like service_due_read for encoded attributes. False if they have no due time, or a malformed one. */
 bool service_due_find(struct service_due *due, struct service_bytes attributes, uint64_t time_ns);
-/* A quick test of any number of encodings that lie together. False: none of them has a due time. */
+/* A quick filter over the concatenated encoded attributes of any records. False means that none has a due time. */
 bool service_due_may_be_in(const void *encoded, size_t size);
-/* Removes all such headers, from a copy of a record whose time has come. */
+/* Removes all clog.due headers, for a copy of a record that must not wait again. */
 void service_due_remove(struct service_attributes *attributes);
 
-/* The due times of several records. All zeros at first. */
+/* A summary of the due times of several records. All zeros at first. */
 struct service_dues {
 	bool any;
-	uint64_t longest_ns; /* of their waits */
+	uint64_t longest_ns; /* the longest time from a record's append until it is due */
 };
-/* Counts one more record, by its encoded attributes. */
+/* Adds one record's due time, if its encoded attributes have one, to the summary. */
 void service_dues_add(struct service_dues *dues, struct service_bytes attributes, uint64_t time_ns);
-/* Those of a batch that is appended at time_ns. */
+/* Summarises the due times of a batch that is appended at time_ns. */
 struct service_dues service_dues_of(const struct service_batch *batch, uint64_t time_ns);
 
 #endif

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* In the order of their importance, for a record that has room for only some. */
+/* A dead letter's headers, the most important first, since a record may have room for only some of them. */
 enum label { LOG, READER, OFFSET, ATTEMPTS, REASON, LABELS };
 static const char *const names[LABELS] = {"clog.log", "clog.reader", "clog.offset", "clog.attempts", "clog.reason"};
 
@@ -23,7 +23,7 @@ static bool equals(struct service_bytes bytes, const char *text)
 	return bytes.data != NULL && bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
 }
 
-/* LABELS for any other header. */
+/* Which of a dead letter's headers this is, or LABELS for any other header. */
 static enum label label_of(const struct service_header *header)
 {
 	enum label label = LOG;

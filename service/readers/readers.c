@@ -143,7 +143,7 @@ void service_coordinate(struct service *service, bool (*has_members)(void *arg, 
 
 /* ---- Where a receipt comes from. This guards against accidents, not forgery: a receipt grants no right. ---- */
 
-/* Of a token. They are a hash of its origin and its other bits, which are random. */
+/* The bits of a token that hold a checksum of its cluster, its reader and its other bits, which are random. */
 #define CHECK_MASK ((UINT64_C(1) << 20) - 1)
 
 /* Each bit of the result depends on all bits of the number. Receipts outlive upgrades, so this must not change. */

@@ -12,50 +12,50 @@
 
 #include "service/service.h"
 
-#define SERVICE_ROSTERS_MAX 4096u            /* of all groups */
-#define SERVICE_ROSTER_SIZE_MAX (512u << 10) /* bytes of one */
-#define SERVICE_ROSTERS_SIZE_MAX (4u << 20)  /* bytes of all, with their names */
+#define SERVICE_ROSTERS_MAX 4096u            /* the most consumer groups whose member lists (rosters) can be stored */
+#define SERVICE_ROSTER_SIZE_MAX (512u << 10) /* the most bytes of one group's member list */
+#define SERVICE_ROSTERS_SIZE_MAX (4u << 20)  /* the most bytes of all member lists, with their names */
 
 struct service_roster {
-	const char *name; /* valid as a reader's */
+	const char *name; /* the group's name, which must be valid as a reader's name */
 	const void *data;
-	uint32_t size; /* 0: the roster is removed */
-	/* The result of a row: 0, -EINVAL (the name), -EMSGSIZE (a limit above) or -ENOSPC. After an error the group
-	 * has no roster. After -ENOSPC the other groups may have lost theirs, too. */
+	uint32_t size; /* bytes of data; 0 removes the roster */
+	/* The result of a row: 0, -EINVAL (the name), -EMSGSIZE (too many or too large) or -ENOSPC. After an error the
+	 * group has no roster. After -ENOSPC the other groups may have lost theirs, too. */
 	int status;
 };
 
-/* Gives the roster with an index from 0, or false behind the last one. These include what is not
- * committed yet. Name and data are borrowed until the loop goes on. */
+/* Gives the stored member list (roster) of the group with an index from 0; false past the last one. Uncommitted rosters
+ * are included. Name and data are valid until the loop runs again. */
 bool service_roster(struct service *service, uint32_t index, struct service_roster *roster);
-/* The same by the group's name. */
+/* Gives the stored member list of the group with that name, as service_roster does. False if it has none. */
 bool service_roster_find(struct service *service, const char *name, struct service_roster *roster);
 
-/* ---- A group's members, for people. Followers know them, too. ---- */
+/* ---- Listing a group's members. Followers can do this, too. ---- */
 
-/* A member of a group, with one of the topics that it reads. Its texts are the client's: any bytes but NUL. */
+/* A member of a Kafka consumer group, with one of its topics. The client chose the strings: any bytes but NUL. */
 struct service_consumer {
 	const char *id, *client_id, *host;
 	const char *topic;         /* NULL: its subscription is unreadable, so it may read any */
-	const int32_t *partitions; /* that it is assigned */
+	const int32_t *partitions; /* the topic's partitions that are assigned to this member */
 	uint32_t partition_count;
 	bool rebalancing; /* its group waits for new assignments */
 };
 
-/* Takes a member, which is borrowed for the call. An error ends the reading. */
+/* Receives one member of a group, borrowed for the call. Returning an error stops the iteration. */
 typedef int (*service_consumer_cb)(void *arg, const struct service_consumer *member);
 typedef int (*service_roster_cb)(const struct service_roster *roster, service_consumer_cb cb, void *arg);
-/* Sets the coordinator's function that reads a roster. */
+/* Registers the Kafka coordinator's function that decodes a stored member list, for service_roster_read. */
 void service_set_roster_format(struct service *service, service_roster_cb read);
-/* Calls cb once for each member and each of its topics. -EOPNOTSUPP: this member cannot coordinate. -EBADMSG,
- * -ENOMEM. */
+/* Calls cb once for each of the roster's members and each of its topics. -EOPNOTSUPP: no coordinator is registered
+ * here. -EBADMSG, -ENOMEM. */
 int service_roster_read(struct service *service, const struct service_roster *roster, service_consumer_cb cb,
                         void *arg);
-/* Whether this member can tell a group's members. Also a leader that cannot coordinate can: there are none. */
+/* Whether this node knows the members of consumer groups. A leader without a coordinator does: there are none. */
 bool service_knows_members(struct service *service);
-/* Whether this member coordinates a group with that name, with or without a roster. */
+/* Whether this node coordinates a consumer group with that name, whether or not its member list is stored. */
 bool service_has_members(struct service *service, const char *name);
 
-#define SERVICE_GROUP_WORKER "kafka" /* the worker's name where a group holds a reader */
+#define SERVICE_GROUP_WORKER "kafka" /* the holder's name in listings when a Kafka group holds a reader */
 
 #endif

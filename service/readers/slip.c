@@ -4,7 +4,7 @@
 #include <endian.h>
 #include <string.h>
 
-/* The reason follows it. */
+/* The fixed part of an encoded slip, little-endian. The reason's bytes follow it. */
 struct stored_slip {
 	uint64_t offset, since_ns, pause_ns;
 	uint32_t failures;

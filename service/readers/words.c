@@ -19,7 +19,7 @@ static bool is_blank(char letter)
 	return letter == ' ' || (letter >= '\t' && letter <= '\r');
 }
 
-/* Takes the next word off the text. It is empty at the end. */
+/* Removes the next word from the text and returns it. At the end of the text it returns an empty word. */
 static struct text take_word(struct text *text)
 {
 	while (text->at < text->end && is_blank(*text->at))

@@ -35,11 +35,11 @@ static const char *const names[FIELDS] = {
 };
 
 struct fields {
-	const json_t *of[FIELDS]; /* NULL if the object lacks it */
-	const char *unknown;      /* the name of another field, or NULL */
+	const json_t *of[FIELDS]; /* each known field's value, or NULL if the object lacks it */
+	const char *unknown;      /* the name of a field that is unknown or not allowed, or NULL */
 };
 
-/* Anything but an object has no fields. */
+/* Collects a JSON object's fields; `allowed` has a bit for each known one. Any other JSON value has no fields. */
 static struct fields find_fields(json_t *object, unsigned allowed)
 {
 	struct fields fields = {0};
@@ -67,7 +67,7 @@ static bool decode(struct record_json_reader *reader, const json_t *json, struct
 	const size_t size = json_string_length(json), digits = strspn(text, BASE64_DIGITS), padding = size - digits;
 	if (size % 4 != 0 || padding > 2 || strspn(text + digits, "=") != padding)
 		return false;
-	/* The string was at least as long in the document, and nothing is decoded twice. */
+	/* The buffer is sized for the whole document, and no string is decoded twice, so this fits. */
 	assert(size / 4 * 3 <= reader->capacity - reader->size);
 	*bytes = (struct service_bytes){reader->decoded + reader->size, (uint32_t)(size / 4 * 3 - padding)};
 	const int count = EVP_DecodeBlock(reader->decoded + reader->size, (const unsigned char *)text, (int)size);
@@ -164,7 +164,7 @@ static int read_attributes(struct record_json_reader *reader, const struct field
 
 /* ---- The user's own JSON ---- */
 
-/* Whether an object without a number in "offset" has a field that a record in base64 would not have. */
+/* Whether an object without a numeric "offset" looks like the user's own JSON rather than an encoded record. */
 static bool has_own_fields(const struct fields *fields)
 {
 	return fields->unknown != NULL || fields->of[OFFSET] != NULL || fields->of[TEXT] != NULL ||
@@ -187,7 +187,7 @@ static bool is_word(const char *value, struct service_bytes decoded)
 	return value[letters] == '\0' && letters <= WORD_SIZE_MAX && is_binary(decoded);
 }
 
-/* Whether there is a control character that texts do not have. NUL is left out: "AAAA" is hardly a word. */
+/* Whether the bytes have a control character that is unusual in text. NUL is left out: "AAAA" is hardly a word. */
 static bool has_controls(struct service_bytes bytes)
 {
 	for (const unsigned char *at = bytes.data, *const end = at + bytes.size; at < end; at++)
@@ -196,7 +196,7 @@ static bool has_controls(struct service_bytes bytes)
 	return false;
 }
 
-/* A wider guess, which is good enough for a warning: words, numbers, hashes and paths do not mix the letter cases. */
+/* Guesses, for a warning, whether plain text was decoded as base64: words, hashes and paths rarely mix letter cases. */
 static bool may_be_plain(const json_t *json, struct service_bytes decoded)
 {
 	const char *const text = json_string_value(json);
@@ -205,7 +205,7 @@ static bool may_be_plain(const json_t *json, struct service_bytes decoded)
 	       (has_controls(decoded) || is_binary(decoded));
 }
 
-/* Whether the offset and the time are as the writer has them. Then they are the log's, and not the user's data. */
+/* Whether "offset" and "time" have the form that record_json_write prints. Then they are not the user's data. */
 static bool is_printed(const struct fields *fields)
 {
 	const char *const time = json_string_value(fields->of[TIME]);
@@ -215,7 +215,7 @@ static bool is_printed(const struct fields *fields)
 	return same;
 }
 
-/* The name of a field of an object that the record does not keep, or NULL. */
+/* The name of a field that will be lost when the object becomes a record, or NULL. */
 static const char *dropped_field(const struct fields *fields)
 {
 	static const enum field pairs[][2] = {{VALUE, TEXT}, {KEY, KEY_TEXT}, {NAME_BASE64, NAME}};
@@ -226,11 +226,11 @@ static const char *dropped_field(const struct fields *fields)
 		return fields->unknown;
 	if (fields->of[TIME] != NULL)
 		return names[TIME];
-	/* The book's form has an offset without a time, but never a text. */
+	/* RECORD_JSON_BOOK prints an offset without a time, but never together with "text". */
 	return fields->of[OFFSET] != NULL && fields->of[TEXT] != NULL ? names[OFFSET] : NULL;
 }
 
-/* Warns if an accepted record may be the user's own JSON, of which it has lost or misread a part. */
+/* Puts a warning into err if an accepted record lost a field, or had plain text decoded as base64. */
 static void warn(const struct fields *fields, struct service_bytes value, const struct service_attributes *attributes,
                  struct clog_error *err)
 {
@@ -252,7 +252,7 @@ static void warn(const struct fields *fields, struct service_bytes value, const 
 
 /* ---- Records ---- */
 
-/* Text counts as the value only beside an offset, as the writer has it: the user's own JSON often has a "text". */
+/* Reads the value. "text" counts only beside an offset, as clog prints it, since users' own JSON often has a "text". */
 static int read_value(struct record_json_reader *reader, const struct fields *fields, bool own,
                       struct service_bytes *value, struct clog_error *err)
 {
@@ -306,7 +306,7 @@ int record_json_read(struct record_json_reader *reader, json_t *json, struct ser
 		warn(&fields, value, &attributes, err);
 	if (rc != -EINVAL || !may_be_own || attributes.null)
 		return rc != 0 ? rc : add(batch, value, &attributes, err);
-	/* Version 0.2.0 accepted such a line, whose other fields have a form of the user's own. */
+	/* The other fields do not fit a record. Version 0.2.0 accepted such a line, so append just its value. */
 	rc = add(batch, value, NULL, err);
 	return rc != 0 ? rc
 	               : clog_error_set(err, 0,

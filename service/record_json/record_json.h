@@ -39,34 +39,34 @@ struct record_json_reader {
 	size_t size, capacity;
 };
 
-/* Prepares for the records in a document of `size` bytes. -EMSGSIZE or -ENOMEM, with a sentence: the reader then needs
- * no finishing, but allows it. */
+/* Prepares a reader for a document of `size` bytes. -EMSGSIZE or -ENOMEM, with a sentence; calling
+ * record_json_reader_finish is optional then. */
 int record_json_reader_init(struct record_json_reader *reader, enum record_json_mode mode, size_t size,
                             struct clog_error *err);
 void record_json_reader_finish(struct record_json_reader *reader);
 
-/* Adds a record of that document to a batch: an object, or a string that is the value in base64. Parse the document
- * with JSON_ALLOW_NUL, because a text may contain one. Each error has a sentence and adds nothing: -EINVAL, -EMSGSIZE
- * (the value or the batch), -E2BIG (the attributes), -ENOMEM. With 0, err gets a warning if the record
- * may be the user's own JSON: a field is dropped, or plain text may have been decoded as base64. In the strict mode a
- * warning is printable ASCII. */
+/* Adds a record of the reader's document to a batch: an object, or a string that is the value in base64. Parse the
+ * document with JSON_ALLOW_NUL, because a text may contain one. Each error has a sentence and adds nothing: -EINVAL,
+ * -EMSGSIZE (the value or the batch), -E2BIG (the attributes), -ENOMEM. With 0, err gets a warning if the record may be
+ * the user's own JSON: a field is dropped, or plain text may have been decoded as base64. In the strict mode a warning
+ * is printable ASCII. */
 int record_json_read(struct record_json_reader *reader, struct json_t *json, struct service_builder *batch,
                      struct clog_error *err);
-/* Parses a line that holds one record, and reads it likewise. */
+/* Parses a line of JSON that holds one record, and adds that to the batch as record_json_read does. */
 int record_json_read_line(enum record_json_mode mode, const char *line, size_t size, struct service_builder *batch,
                           struct clog_error *err);
 
 /* ---- Writing ---- */
 
-/* Each form has the record's attributes as further fields. */
+/* The JSON forms in which a record can be written. Each adds the record's attributes as further fields. */
 enum record_json_form {
 	RECORD_JSON_UTF8,  /* {"offset":N,"value":"BASE64","time":"RFC 3339"}; names of headers are in UTF-8 */
-	RECORD_JSON_TEXT,  /* the same, but bytes that are valid UTF-8 are in "text" or "key_text" */
+	RECORD_JSON_TEXT,  /* like RECORD_JSON_UTF8, but bytes that are valid UTF-8 go into "text" or "key_text" */
 	RECORD_JSON_ASCII, /* like RECORD_JSON_UTF8, but names of headers are escaped to ASCII */
 	RECORD_JSON_BOOK,  /* {"value":"BASE64","offset":N}, in ASCII too */
 };
 
-/* A record that has been written. */
+/* A record as JSON: the result of record_json_write. */
 struct record_json_output {
 	char *text;  /* the caller frees it; a NUL follows it */
 	size_t size; /* without that NUL */

@@ -17,8 +17,8 @@ struct unit {
 
 struct kind {
 	const struct unit *units;
-	const char *usual; /* names to choose from */
-	bool bytes;        /* a number may stand without a unit */
+	const char *usual; /* the common units' names, for error messages */
+	bool bytes;        /* it is a size, so the unit may be left out */
 };
 
 /* clang-format off */
@@ -48,7 +48,7 @@ static const struct unit time_units[] = {
 static const struct kind sizes = {byte_units, "kB, MB, GB, TB, PB, KiB, MiB, GiB, TiB, PiB", true};
 static const struct kind times = {time_units, "s, m, h, d, w, y", false};
 
-/* What is left of a text. */
+/* The part of a text that is not parsed yet. */
 struct rest {
 	const char *at, *end;
 };
@@ -70,7 +70,7 @@ struct number {
 	const char *decimals, *end; /* the digits behind a point */
 };
 
-/* Reads 10 or 1.5. */
+/* Parses a decimal number such as 10 or 1.5, and advances past it. */
 static struct number read_number(struct rest *rest)
 {
 	struct number number = {0};
@@ -88,7 +88,7 @@ static struct number read_number(struct rest *rest)
 	return number;
 }
 
-/* Reads the name of a unit, up to a digit or a blank. Gives its size, or 0 with a sentence. */
+/* Parses a unit's name, up to a digit or a blank. Returns its value in bytes or ns, or 0 with a message in err. */
 static uint64_t read_unit(struct rest *rest, const struct kind *kind, struct clog_error *err)
 {
 	const char *const name = rest->at;
@@ -116,7 +116,7 @@ static uint64_t read_unit(struct rest *rest, const struct kind *kind, struct clo
 	return 0;
 }
 
-/* Adds so many units, rounded down. False when that makes more than 2^64 - 1. */
+/* Adds number * unit to *amount, rounded down. False if the sum exceeds 2^64 - 1. */
 static bool add(uint64_t *amount, const struct number *number, uint64_t unit)
 {
 	uint64_t fraction = 0;

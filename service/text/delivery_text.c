@@ -27,13 +27,13 @@ static bool begins_range(const struct service_delivery_field *field)
 
 /* ---- Parsing ---- */
 
-/* Bytes of a text. */
+/* A piece of a text, without a NUL. */
 struct span {
 	const char *at;
 	size_t size;
 };
 
-/* In either letter case, and with - for _ as in clog's options. */
+/* Whether the span equals the word, ignoring letter case and accepting - for _, as in clog's options. */
 static bool is_word(struct span span, const char *word)
 {
 	bool same = span.size == strlen(word);
@@ -42,7 +42,7 @@ static bool is_word(struct span span, const char *word)
 	return same;
 }
 
-/* Takes the words up to the next key: a time may have blanks. */
+/* Consumes a setting's value: all words up to the next KEY=, because a duration may contain blanks. */
 static struct span take_value(const char **text)
 {
 	struct span value = { *text += strspn(*text, BLANKS), 0};
@@ -112,7 +112,7 @@ static int read_name(const struct service_delivery_field *field, struct span val
 	return 0;
 }
 
-/* Reads one setting, and takes its bit out of *kept. */
+/* Parses one KEY=VALUE setting, and clears its bit in *kept, the set of settings not yet given. */
 static int read_setting(const char **text, struct service_delivery *delivery, char dead_letter[SERVICE_LOG_NAME_SIZE],
                         unsigned *kept, struct clog_error *err)
 {
@@ -156,7 +156,7 @@ static int read_settings(struct service_delivery *delivery, char dead_letter[SER
 	const bool no_attempts = (absent & SERVICE_DELIVERY_ATTEMPTS) == 0 && delivery->attempts == 0;
 	if ((kept == NULL || no_attempts) && (delivery->attempts != 0) != (dead_letter[0] != '\0'))
 		return clog_error_set(err, -EINVAL, "'attempts' and 'dead_letter' must be set together");
-	/* The dead-letter log has no id yet, so any other log's will do. */
+	/* The dead-letter log's id is not known yet. Pass a different id as the reader's log, so that check passes. */
 	const char *const flaw = service_delivery_flaw(delivery, delivery->dead_letter + 1);
 	if (flaw != NULL)
 		return clog_error_set(err, -EINVAL, "%s", flaw);

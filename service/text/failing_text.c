@@ -12,8 +12,8 @@
 #define SECOND_NS UINT64_C(1000000000)
 
 struct fields {
-	char next[CLOCK_TEXT_SIZE];        /* empty while a worker has the record */
-	char reason[SERVICE_FAILURE_SIZE]; /* printable */
+	char next[CLOCK_TEXT_SIZE];        /* the time of the next attempt; empty while a worker has the record */
+	char reason[SERVICE_FAILURE_SIZE]; /* sanitised, so it is safe to print */
 };
 static_assert(CLOCK_TEXT_SIZE + 2 * SERVICE_FAILURE_SIZE + 100 <= SERVICE_READER_TEXT_SIZE,
               "the names and numbers take at most 100 bytes");

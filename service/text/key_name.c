@@ -8,9 +8,9 @@
 #include <string.h>
 
 #define EMPTY "@"      /* the name of the empty key */
-#define DIGITS_MAX 19U /* of a version: it stays below the conditions of keys.h */
+#define DIGITS_MAX 19U /* the most digits of a version, which keeps it below the SERVICE_VERSION_* values */
 
-/* The condition that a whole text is, with its @; else SERVICE_VERSION_ANY. */
+/* Parses a suffix "@VERSION" or "@none". Returns SERVICE_VERSION_ANY for any other text. */
 static uint64_t condition(const char *text, size_t size)
 {
 	uint64_t version = 0;
@@ -46,7 +46,7 @@ int service_key_name_parse(struct service_key_name *parsed, const char *name)
 	return 0;
 }
 
-/* How many bytes of a key, from `at` on, stand for themselves: one character, or none. */
+/* The length of the key's character at `at` if it can appear unescaped in a file name; 0 if it needs an escape. */
 static size_t plain_size(struct service_bytes key, size_t at)
 {
 	const char *const text = (const char *)key.data + at;

@@ -9,18 +9,18 @@
 
 #define SERVICE_KEY_NAME_MAX 255U /* bytes of a file's name, without its NUL */
 
-/* What a name stands for. */
+/* A parsed file name: a key, and perhaps a condition on its version. */
 struct service_key_name {
-	uint64_t version; /* its condition (keys.h); SERVICE_VERSION_ANY if it has none */
+	uint64_t version; /* the version that the key must have (keys.h); SERVICE_VERSION_ANY without a suffix */
 	uint32_t size;
 	char key[SERVICE_KEY_NAME_MAX + 1]; /* may contain NULs, and is followed by one */
 };
 
-/* -ENAMETOOLONG; -EINVAL if nothing precedes the condition, or nothing follows the @ after a key. */
+/* Parses KEY, KEY@VERSION or KEY@none. -ENAMETOOLONG; -EINVAL if the key is missing, or nothing follows its @. */
 int service_key_name_parse(struct service_key_name *parsed, const char *name);
-/* Gives the name that listings show. False if it would be longer than SERVICE_KEY_NAME_MAX. */
+/* Writes a key's file name, with %XX escapes, as listings show it. False if it exceeds SERVICE_KEY_NAME_MAX. */
 bool service_key_name_print(struct service_bytes key, char name[static SERVICE_KEY_NAME_MAX + 1]);
-/* The same for any length; false if the name and its NUL do not fit. Each byte of a key takes at most three. */
+/* Like service_key_name_print for any capacity; false if the name and NUL do not fit. Each byte takes up to three. */
 bool service_key_name_escape(struct service_bytes key, char *name, size_t capacity);
 
 #endif

@@ -10,16 +10,16 @@ struct json_out;
 
 #define SERVICE_LOCK_TEXT_SIZE 1200U /* bytes of the longest text that is made here, its NUL included */
 
-/* The rows that an answered command has. */
+/* The number of rows in command->locks after an answer to SERVICE_FIND_LOCKS. */
 size_t service_lock_rows(const struct service_command *command);
 
 /* These write one line without its newline, and return its length. */
 
-/* mode=exclusive state=held member=n1 user=user:1000 pid=4711 since=2027-01-04T09:00:00Z key=nightly. The key is last,
- * because it may contain blanks. */
+/* Prints a lock as: mode=exclusive state=held member=n1 user=user:1000 pid=4711 since=2027-01-04T09:00:00Z key=nightly.
+ * The key is last, because it may contain blanks. */
 size_t service_lock_print(struct service *service, const struct service_lock_row *row,
                           char text[SERVICE_LOCK_TEXT_SIZE]);
-/* omitted=17, the last line of a listing whose rows were cut. Returns 0 if they were not. */
+/* Prints omitted=17, the last line of a listing of locks that was cut short. Returns 0 if no lock was omitted. */
 size_t service_locks_omitted_print(const struct service_command *command, char text[SERVICE_LOCK_TEXT_SIZE]);
 
 /* Writes the fields of service_lock_print as an object. The key is in "name", since "key" means base64 in all other

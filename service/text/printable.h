@@ -1,4 +1,4 @@
-/* printable: which characters of a user's text a terminal or a viewer would obey instead of showing. */
+/* printable: finds the characters in a user's text that a terminal would interpret instead of showing. */
 #ifndef CLOG_SERVICE_TEXT_PRINTABLE_H
 #define CLOG_SERVICE_TEXT_PRINTABLE_H
 

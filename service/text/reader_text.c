@@ -48,7 +48,7 @@ struct service_holder_words service_holder_words(struct service *service, const 
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++)
 		if (members[i].id == holder->member)
 			memcpy(words.member, members[i].name, sizeof words.member);
-	/* A token's subject may have any characters. */
+	/* The name may come from a token's subject, which can have any characters, so replace the unsafe ones. */
 	for (size_t i = 0; i < sizeof words.worker - 1 && holder->worker.name[i] != '\0'; i++) {
 		const char letter = holder->worker.name[i];
 		words.worker[i] = (char)(letter > ' ' && letter <= '~' && letter != '"' && letter != '\\' ? letter

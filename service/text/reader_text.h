@@ -11,15 +11,15 @@ struct json_out;
 #define SERVICE_READER_TEXT_SIZE 640u /* bytes of the longest text that is made here, its NUL included */
 
 /* Reads "in_flight=16 timeout=5m retry=10s..1h attempts=5 dead_letter=failed": each setting at most once, at least one,
- * in any order; or "default", which names all. The value `none` lifts a time, and attempts with its dead_letter. The
+ * in any order; or "default", which resets all. The value `none` resets a time, or attempts and dead_letter. The
  * dead-letter log comes as a name, empty for none, and the caller sets its id. -EINVAL with a sentence.
  *
- * With `kept`, the text is a change (change.h): *kept gets the bits of the settings that it leaves out. If that is
- * NULL, these have their defaults. */
+ * *kept gets the bits of the settings that the text leaves out, which stay unchanged (change.h). If `kept` is NULL,
+ * those settings get their defaults. */
 int service_delivery_parse(struct service_delivery *delivery, char dead_letter[SERVICE_LOG_NAME_SIZE], unsigned *kept,
                            const char *text, struct clog_error *err);
 
-/* A holder's member, worker and time as words that need no quoting, in text or in JSON. */
+/* A holder's member, worker name and start time, as strings that need no quoting in text or in JSON. */
 struct service_holder_words {
 	char member[SERVICE_NAME_SIZE], worker[SERVICE_NAME_SIZE], since[CLOCK_TEXT_SIZE];
 };
@@ -28,19 +28,19 @@ struct service_holder_words service_holder_words(struct service *service, const 
 /* These write one line without its newline, and return its length. dead_letter is that log's name; empty if it is not
  * to be shown. */
 
-/* The text that service_delivery_parse reads. It always has in_flight. A dead-letter log without a name is "?". */
+/* Prints a delivery as service_delivery_parse reads it, always with in_flight. A hidden dead-letter log is "?". */
 size_t service_delivery_print(const struct service_delivery *delivery, const char *dead_letter,
                               char text[SERVICE_READER_TEXT_SIZE]);
-/* Only the settings with these bits, none of which but in_flight may have its default. */
+/* Prints only the settings with these bits. Except for in_flight, none of them may have its default value. */
 size_t service_delivery_print_some(const struct service_delivery *delivery, const char *dead_letter, unsigned settings,
                                    char text[SERVICE_READER_TEXT_SIZE]);
-/* offset=7 attempt=1 member=n1 pid=4711 since=2026-12-18T09:00:00Z worker=user:1000; for a whole reader, reader=7
- * attempt=0. */
+/* Prints a worker as: offset=7 attempt=1 member=n1 pid=4711 since=2026-12-18T09:00:00Z worker=user:1000; for a whole
+ * reader, reader=7 attempt=0. */
 size_t service_holder_print(struct service *service, const struct service_holder *holder,
                             char text[SERVICE_READER_TEXT_SIZE]);
-/* offset=17 attempts=3 next=2027-01-04T09:00:40Z reason="503 from the \"shop\""; next=running while a worker has it. */
+/* Prints: offset=17 attempts=3 next=2027-01-04T09:00:40Z reason="HTTP \"503\""; next=running while a worker has it. */
 size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
-/* offset=17 attempts=0 next=2027-01-04T09:00:40Z why=release reason="rate limit"; why is a service_cause_name. */
+/* Prints: offset=17 attempts=0 next=2027-01-04T09:00:40Z why=release reason="busy"; why is a service_cause_name. */
 size_t service_waiting_print(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE]);
 
 /* These write one object, as a whole document or as an element of an array. */
@@ -51,10 +51,10 @@ void service_delivery_json(struct json_out *json, const struct service_delivery 
  * "dead":0,"age_ms":5200,"waiting":1}; a figure that is not known is null. `with_log` puts "log" first. */
 void service_reader_json(struct json_out *json, const struct service_log *log, const struct service_reader *reader,
                          const struct service_activity *activity, bool with_log);
-/* The fields of service_holder_print, always with "offset". */
+/* Writes a worker or holder as an object with the fields of service_holder_print, always with "offset". */
 void service_holder_json(struct json_out *json, struct service *service, const struct service_holder *holder);
-/* The fields of service_failing_print, or with `waiting` those of service_waiting_print. "next" is null while a worker
- * has the job. */
+/* Writes a job with the fields of service_failing_print, or with `waiting` those of service_waiting_print. "next" is
+ * null while a worker has the job. */
 void service_job_json(struct json_out *json, const struct service_failing *job, bool waiting);
 
 #endif

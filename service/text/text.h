@@ -20,19 +20,19 @@ struct clog_error;
 int service_parse_bytes(const char *text, size_t size, uint64_t *bytes, struct clog_error *err);
 int service_parse_time(const char *text, size_t size, uint64_t *time_ns, struct clog_error *err);
 
-#define SERVICE_DURATION_TEXT_SIZE 24u /* bytes of the longest one below, its NUL included */
+#define SERVICE_DURATION_TEXT_SIZE 24u /* bytes of service_duration_print's longest text, its NUL included */
 /* Writes a time above 0 in the largest unit that is exact, such as "90s". Returns text. */
 const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_TEXT_SIZE]);
 
-#define SERVICE_SIZE_TEXT_SIZE 24u /* likewise */
+#define SERVICE_SIZE_TEXT_SIZE 24u /* bytes of service_size_print's longest text, its NUL included */
 /* Writes a size exactly, in the decimal or binary unit that gives the smallest whole number: "10GB", "50MiB", or "1001"
  * without a unit. So a person sees a setting as they typed it. Returns text. */
 const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]);
 
 /* ---- Times ---- */
 
-#define SERVICE_WHEN_SIZE_MAX 64u /* bytes */
-/* The sentence for a text in none of the forms below. */
+#define SERVICE_WHEN_SIZE_MAX 64u /* bytes of the longest text that service_parse_when accepts */
+/* The error message for a text in none of the forms that service_parse_when accepts. */
 #define SERVICE_WHEN_FORMS \
 	"expected an age (1h), a date (2026-12-18T09:00Z), a time of day (09:00), 'today', or seconds since 1970"
 /* Reads a point in time, for SERVICE_SEEK: an age ("1h", "-1h", "2 days ago", "now"), ISO 8601 ("2026-12-18",
@@ -40,7 +40,7 @@ const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]
  * ("yesterday", "09:00"), the output of date(1), or seconds since 1970 ("1797584400", "@1797584400.5"; with 13, 16 or
  * 19 digits ms, us or ns). Times before 1970 give 0. -EINVAL with a sentence. */
 int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
-/* The same with UTC as the local zone, so that all processes agree. */
+/* Like service_parse_when, but with UTC as the local zone, so that all processes agree. */
 int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 
 #endif

@@ -18,15 +18,15 @@
 #define ZONES "invalid time zone: expected Z, UTC, an offset such as +01:00, or the name of the local zone"
 #define FIXED_ZONES "invalid time zone: expected Z, UTC, or an offset such as +01:00"
 
-/* A time on some zone's clock, as it is read. */
+/* A parsed date and time of day, before a time zone is applied. */
 struct civil {
 	struct tm date;
 	int day_s; /* since midnight */
 	uint64_t fraction_ns;
-	bool utc; /* the local zone is UTC, whatever this process has */
+	bool utc; /* treat UTC as the local zone, ignoring this process's zone */
 };
 
-/* Passes one of the characters, if it comes next. */
+/* Consumes the next character if it is one of `any`, and returns whether it was. */
 static bool take(const char **at, const char *any)
 {
 	const bool found = **at != '\0' && strchr(any, **at) != NULL;
@@ -34,7 +34,7 @@ static bool take(const char **at, const char *any)
 	return found;
 }
 
-/* Reads exactly so many digits behind an optional separator; else nothing. */
+/* Consumes an optional separator and exactly `count` digits. If they are missing, consumes nothing. */
 static bool take_field(const char **at, const char *separators, size_t count, int *field)
 {
 	const char *digit = *at;
@@ -59,8 +59,8 @@ static uint64_t take_fraction(const char **at)
 	return fraction_ns;
 }
 
-/* Passes one of the words, in any letter case and with the blanks and commas after it. Returns its index, or -1. A word
- * of the list may be typed with only its first three letters if `short_too`. */
+/* Consumes one of the words, in any letter case, and the blanks and commas after it. Returns its index, or -1. With
+ * `short_too`, a word's first three letters also match. */
 static int take_word(const char **at, const char *const words[], bool short_too)
 {
 	size_t size = 0;
@@ -74,7 +74,7 @@ static int take_word(const char **at, const char *const words[], bool short_too)
 	return -1;
 }
 
-/* The local zone at a time on its clock, which is given in seconds as if it were UTC. */
+/* Finds the local zone's offset and name at a wall-clock time, which is given in seconds as if it were UTC. */
 static struct tm local_at(int64_t clock_s, bool utc)
 {
 	struct tm local = {.tm_zone = "UTC"};
@@ -83,7 +83,7 @@ static struct tm local_at(int64_t clock_s, bool utc)
 	return local;
 }
 
-/* Whether all of the text is a zone. Names other than the local zone's are ambiguous. */
+/* Parses the whole text as a time zone, into seconds east of UTC. Rejects the ambiguous names of non-local zones. */
 static bool parse_zone(const char *at, int64_t clock_s, bool utc, long *east_s)
 {
 	int hours = 0, minutes = 0;
@@ -92,7 +92,7 @@ static bool parse_zone(const char *at, int64_t clock_s, bool utc, long *east_s)
 		return true;
 	const int sign = *at == '-' ? -1 : 1;
 	if (!take(&at, "+-")) {
-		/* Either name fits the hour that a clock repeats. */
+		/* Near a change of daylight saving time, accept the zone's name from either side. */
 		for (int64_t near_s = clock_s - 3600; near_s <= clock_s + 3600; near_s += 3600) {
 			const struct tm local = local_at(near_s, utc);
 			*east_s = local.tm_gmtoff;
@@ -117,7 +117,7 @@ static int combine(int64_t seconds, uint64_t fraction_ns, uint64_t *time_ns, str
 	return 0;
 }
 
-/* Reads what follows the hour of a time of day. */
+/* Consumes the minutes and seconds after the hour, and sets the time of day. An invalid one exceeds DAY_S. */
 static void take_clock(const char **at, int hour, struct civil *civil)
 {
 	int minute = 0, second = 0;
@@ -126,7 +126,7 @@ static void take_clock(const char **at, int hour, struct civil *civil)
 	civil->day_s = minute > 59 || second > 60 ? DAY_S + 1 : 3600 * hour + 60 * minute + second;
 }
 
-/* zone: "" for the local one. */
+/* Validates a date and time, and converts it to ns since 1970 in the given zone; "" means the local one. */
 static int convert(const struct civil *civil, const char *zone, uint64_t *time_ns, struct clog_error *err)
 {
 	struct tm date = civil->date;
@@ -173,7 +173,7 @@ static bool take_time_of_day(const char **at, struct civil *civil)
 	return true;
 }
 
-/* "yesterday", "09:00", "today 9:00 UTC": by the local clock, unless a zone follows. */
+/* Parses "yesterday", "09:00" or "today 9:00 UTC", in the local zone unless another follows. */
 static int parse_day(const char *at, uint64_t now_ns, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
 	static const char *const days[] = {"yesterday", "today", "tomorrow", NULL};
@@ -185,14 +185,14 @@ static int parse_day(const char *at, uint64_t now_ns, bool utc, uint64_t *time_n
 	time_t clock_s = (time_t)(now_ns / SECOND_NS);
 	long east_s = utc ? 0 : localtime_r(&clock_s, &now)->tm_gmtoff;
 	if (*at != '\0' && !parse_zone(at, clock_s + east_s, utc, &east_s))
-		east_s = now.tm_gmtoff; /* convert judges it by the day that is meant */
+		east_s = now.tm_gmtoff; /* convert checks the zone again, for the day that is meant */
 	clock_s += east_s + (day < 0 ? 0 : (day - 1) * DAY_S);
 	gmtime_r(&clock_s, &civil.date);
 	civil.date.tm_hour = civil.date.tm_min = civil.date.tm_sec = 0;
 	return convert(&civil, at, time_ns, err);
 }
 
-/* What date(1) prints in English, after the day of the week. Locales differ in the order of the parts. */
+/* Parses the English output of date(1), after the day of the week. Locales differ in the order of the parts. */
 static int parse_printed(const char *at, bool utc, uint64_t *time_ns, struct clog_error *err)
 {
 	static const char *const months[] = {"January", "February",  "March",   "April",    "May",      "June", "July",
@@ -226,7 +226,7 @@ static int parse_seconds(const char *at, uint64_t *time_ns, struct clog_error *e
 	take(&at, "@");
 	const size_t digits = strspn(at, DIGITS);
 	const bool begins = digits > 0;
-	/* As seconds, these would lie past the last year. */
+	/* Numbers this long are ms, us or ns: as seconds they would lie past the last supported year. */
 	if ((digits == 13 || digits == 16 || digits == 19) && at[0] != '0' && at[digits] == '\0') {
 		*time_ns = strtoull(at, NULL, 10) * (digits == 13 ? 1000000 : digits == 16 ? 1000 : 1);
 		return 0;

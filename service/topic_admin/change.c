@@ -6,7 +6,7 @@
  *   work          lanes take one partition each, and give it commands until it is as requested
  *   verify        a group must not have started meanwhile: it might have fetched its old offsets
  *
- * What a partition needs next follows from its present state, which makes a repetition safe. The lowest partition waits
+ * A partition's next command follows from its present state, so repeating a change is safe. The lowest partition waits
  * for all others. So a new topic appears complete, and one that could not be removed keeps its name. */
 #include "service/topic_admin/change.h"
 
@@ -43,7 +43,7 @@ static void finish(struct change *change)
 	free(change);
 }
 
-/* Gives a command of the stages around the work, which only reads. */
+/* Issues a read-only command before or after the work on the partitions. `then` is called even if it is refused. */
 static void ask(struct change *change, struct service_command command, service_command_cb then)
 {
 	change->command = command;
@@ -52,7 +52,7 @@ static void ask(struct change *change, struct service_command command, service_c
 		then(&change->command, change);
 }
 
-/* False after a failure. The outcome of the change itself is not unknown. */
+/* Whether the read-only command succeeded; if not, fails the change. It wrote nothing, so no outcome is unknown. */
 static bool is_answered(struct change *change)
 {
 	const int status = service_unknown(change->command.status) ? -EHOSTUNREACH : change->command.status;
@@ -81,7 +81,7 @@ static void on_verified(struct service_command *command, void *arg)
 
 /* ---- The work ---- */
 
-/* Takes the outcome of the lane's command. False: it has failed. */
+/* Audits and counts the result of the lane's command. Returns false if it has failed. */
 static bool take_outcome(struct lane *lane, int status)
 {
 	struct change *change = lane->change;
@@ -92,7 +92,7 @@ static bool take_outcome(struct lane *lane, int status)
 	gate_record(change->caller, &lane->command, status, NULL);
 	change->touched = change->touched || status == 0;
 	change->doubtful = change->doubtful || service_unknown(status);
-	/* Somebody else has done the same, or has appended since the trim. */
+	/* Another client has made the same change already, or has appended since our trim. Neither is a failure. */
 	const bool overtaken = (status == -EEXIST && kind == SERVICE_CREATE_LOG) ||
 	                       (status == -EIDRM && (kind == SERVICE_REMOVE_LOG || kind == SERVICE_REMOVE_READER)) ||
 	                       (status == -ENOTEMPTY && change->request.force);
@@ -104,7 +104,7 @@ static bool take_outcome(struct lane *lane, int status)
 	return true;
 }
 
-/* False: it has failed. */
+/* Stores the offset that the lane's search by time has found. Returns false if the search has failed. */
 static bool take_place(struct lane *lane)
 {
 	const int status = lane->seek.status;
@@ -119,7 +119,7 @@ static bool take_place(struct lane *lane)
 static void on_command(struct service_command *command, void *arg);
 static void on_sought(struct service_read *read, void *arg);
 
-/* Works on the lane's partition. True: it waits for the service. */
+/* Issues the commands that the lane's partition needs. Returns true if it now waits for an answer. */
 static bool step(struct lane *lane)
 {
 	struct change *change = lane->change;
@@ -221,7 +221,7 @@ static void on_holders(struct service_command *command, void *arg)
 	work(change);
 }
 
-/* Away from the leader, a running group without a roster shows only in that it holds its readers. */
+/* A follower can detect an active group without a stored member list only by asking who holds its readers. */
 static void ask_holders(struct change *change)
 {
 	struct service_reader reader;

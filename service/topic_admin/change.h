@@ -1,4 +1,4 @@
-/* A change that is under way. change.c has its stages. */
+/* The state of a change of a topic or group in progress. change.c has its stages. */
 #ifndef CLOG_SERVICE_TOPIC_ADMIN_CHANGE_H
 #define CLOG_SERVICE_TOPIC_ADMIN_CHANGE_H
 
@@ -9,16 +9,16 @@
 
 struct change;
 
-/* The work on one partition. */
+/* A slot that works on one partition at a time. A change runs several of them concurrently. */
 struct lane {
 	struct change *change;
-	char name[SERVICE_LOG_NAME_SIZE]; /* of its log */
-	unsigned commands;                /* that have succeeded */
+	char name[SERVICE_LOG_NAME_SIZE]; /* the name of the partition's log */
+	unsigned commands;                /* how many commands have succeeded for this partition */
 	bool placed;                      /* `offset` is known */
-	uint64_t offset;                  /* to which the group moves */
+	uint64_t offset;                  /* the offset to which the consumer group moves */
 	struct service_command command;
 	struct service_read seek;
-	/* What gate_judge has left in the caller, which all lanes share. */
+	/* A copy of the audit details that gate_judge saves in the caller, since all lanes share the caller. */
 	char key[SERVICE_LOG_NAME_SIZE];
 	uint64_t place;
 };
@@ -29,37 +29,37 @@ struct change {
 	struct service_topic_request request;
 	topic_admin_cb cb;
 	void *arg;
-	struct service_command command; /* of the stages around the work */
-	struct buffer partitions; /* int32_t: their numbers, highest first */
+	struct service_command command; /* a read-only command before or after the work on the partitions */
+	struct buffer partitions;       /* the partitions' numbers as int32_t, highest first */
 	size_t count, begun, done, changed;
-	unsigned busy;                      /* lanes */
-	struct service_log first;           /* partition, whose settings new ones inherit; all zero: none */
-	bool touched, doubtful;             /* a command has succeeded; one has ended with an unknown outcome */
-	struct clog_error failure;          /* the first one */
+	unsigned busy;             /* how many lanes are waiting for the service */
+	struct service_log first;  /* partition 0, whose settings new ones inherit; all zero: none */
+	bool touched, doubtful;    /* some command has succeeded; some command's outcome is unknown */
+	struct clog_error failure; /* the first error */
 	struct lane lanes[TOPIC_ADMIN_LANES];
 };
 
 /* ---- plan.c ---- */
 
-/* Sets a lane to the change's partition with that index. */
+/* Resets a lane to work on the partition with that index in change->partitions. */
 void plan_lane(struct change *change, struct lane *lane, size_t index);
-/* Makes the lane's next command. False: its partition needs none. */
+/* Builds the next command for the lane's partition, in lane->command. False if the partition needs no more. */
 bool plan_command(struct lane *lane);
 
 /* ---- judge.c ---- */
 
-/* Lists the change's partitions, and sets its failure if anything speaks against it. */
+/* Lists the partitions to change and checks them all. Sets change->failure if the change must be refused. */
 void judge_change(struct change *change);
-/* Sets the change's failure, unless it has one. Without a reason it explains the lane's command. */
+/* Records the change's first failure. If `reason` is NULL, the message is derived from the lane's command. */
 void judge_fail(struct lane *lane, int status, const char *reason);
-/* Whether the group must be stopped. A member's next commit would undo a move, or bring a removed reader back. */
+/* Whether the request needs the consumer group stopped, since a consumer's next commit would undo the change. */
 bool judge_needs_stop(const struct service_topic_request *request);
-/* Gives the request's group. -ENOENT, -ENOMEM: it is all zero then. */
+/* Looks up the request's consumer group. After -ENOENT or -ENOMEM, *group is all zero. */
 int judge_find_group(const struct change *change, struct listed_group *group);
 bool judge_has_roster(const struct change *change);
-/* Whether the group has members on the topic, as far as this member knows. */
+/* Whether the consumer group has active members on the topic, as far as this node knows. */
 bool judge_runs(const struct change *change, const struct listed_group *group);
-/* Sets the failure for that. */
+/* Fails the change with -EBUSY, because the consumer group is active. */
 int judge_refuse_running(struct change *change);
 
 #endif

@@ -21,7 +21,7 @@ unsigned topic_admin_action(const struct service_topic_request *request)
 	return check_has_group(request) ? GATE_READERS : AUTH_ADMIN;
 }
 
-/* A list also has the logs that are part of no topic, so these can be shown, too. */
+/* Why the topic's name is invalid, or NULL. Listings include logs outside any topic, so reads accept any log's name. */
 static const char *name_flaw(const struct service_topic_request *request)
 {
 	if (!service_topic_changes(request) && service_log_name_flaw(request->topic, strlen(request->topic)) == NULL)

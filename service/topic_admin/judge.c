@@ -1,4 +1,4 @@
-/* What can be known before a change touches a partition. */
+/* The checks that run before a change touches any partition. */
 #include "service/topic_admin/change.h"
 
 #include <inttypes.h>
@@ -30,7 +30,7 @@ int judge_find_group(const struct change *change, struct listed_group *group)
 	struct listing listing = {.caller = change->caller};
 	int rc = listing_add_one(&listing, change->request.topic);
 	if (rc == 0 && listing_topic_count(&listing) > 0)
-		listing_topic(&listing, 0)->shows_readers = true; /* admin is enough for a change */
+		listing_topic(&listing, 0)->shows_readers = true; /* a change needs only the right admin, not read */
 	if (rc == 0)
 		rc = listing_add_groups(&listing, change->request.group, true);
 	if (rc == 0 && listing_group_count(&listing) == 0)
@@ -47,7 +47,7 @@ bool judge_has_roster(const struct change *change)
 	       service_roster_find(change->service, change->request.group, &roster);
 }
 
-/* A roster shows which topics the members read. A group without one may still run, which the leader knows. */
+/* A stored member list shows which topics a group reads. Only the leader knows of an active group without one. */
 bool judge_runs(const struct change *change, const struct listed_group *group)
 {
 	return group->members > 0 ||
@@ -103,7 +103,7 @@ static int choose_partitions(struct change *change)
 	return 0;
 }
 
-/* What speaks against the change as a whole. */
+/* Checks the change as a whole: the topic must be removable, or the group must exist and be stopped, as needed. */
 static int judge_topic(struct change *change)
 {
 	const struct service_topic_request *request = &change->request;

@@ -14,7 +14,7 @@ static int compare_name(const void *name, const void *topic)
 	return strcmp(name, ((const struct listed_topic *)topic)->name);
 }
 
-/* Among the first `count` topics, which are sorted. */
+/* Finds a topic by name among the listing's first `count` topics, which must be sorted. */
 static struct listed_topic *find_topic(const struct listing *listing, const char *name, size_t count)
 {
 	return count == 0 ? NULL
@@ -27,7 +27,7 @@ static void sort_topics(struct listing *listing)
 		qsort(listing->topics.data, listing_topic_count(listing), sizeof(struct listed_topic), compare_topics);
 }
 
-/* A right on a topic's name covers all its partitions. */
+/* Adds the topic that begins with this log. Rights are checked once, since a topic's name covers all its partitions. */
 static int add_topic(struct listing *listing, const struct service_log *log)
 {
 	struct listed_topic topic = {.shows_readers = gate_has(listing->caller, GATE_SEE_READERS, log->name)};
@@ -45,7 +45,7 @@ int listing_add_one(struct listing *listing, const char *name)
 	return service_log_find(listing->caller->service, name, &log) == 0 ? add_topic(listing, &log) : 0;
 }
 
-/* Adds the logs that begin a topic, or else those others that are part of no listed topic. */
+/* With first_partitions, adds each topic by its partition 0. Without, adds the other logs that no listed topic has. */
 static int add_logs(struct listing *listing, const char *prefix, bool first_partitions)
 {
 	const size_t count = listing_topic_count(listing), size = strlen(prefix);
@@ -121,9 +121,9 @@ static int add_readers(struct listing *listing, size_t index, const char *name, 
 
 struct census {
 	struct listing *listing;
-	const char *name; /* of the roster that is being read */
-	size_t first_row; /* that it has added */
-	uint32_t unread;  /* its members whose topics are not known */
+	const char *name; /* the group whose member list is being read */
+	size_t first_row; /* the first row that this group has added to the listing */
+	uint32_t unread;  /* the group's members whose subscriptions cannot be decoded */
 	bool rebalancing;
 };
 
@@ -151,7 +151,7 @@ static int count_member(void *arg, const struct service_consumer *member)
 	                                     .rebalancing = member->rebalancing});
 }
 
-/* Such members count for each topic in which the group has a reader. The readers' rows are in the order of topics. */
+/* Counts members with unknown subscriptions for each topic where the group has a reader. Rows are in topic order. */
 static void count_unread(const struct census *census, size_t reader_rows)
 {
 	size_t last = SIZE_MAX;

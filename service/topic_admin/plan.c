@@ -1,14 +1,14 @@
-/* What a partition needs next. */
+/* Chooses the next command that a partition needs. */
 #include "service/topic_admin/change.h"
 
-/* A new partition becomes like the first one. */
+/* Plans the creation of a partition, and then the commands that copy partition 0's settings to it. */
 static bool plan_creation(const struct lane *lane, const struct service_log *log, struct service_command *command)
 {
 	if (log == NULL) {
 		*command = (struct service_command){.kind = SERVICE_CREATE_LOG, .name = lane->name};
 		return true;
 	}
-	/* A detached log that becomes a partition again keeps its records, and its settings. */
+	/* A leftover log with records that becomes a partition again keeps its own settings. */
 	if (lane->commands == 0 && log->next_offset > 0)
 		return false;
 	return service_partition_inherit(&lane->change->first, log, command);
@@ -44,7 +44,7 @@ static bool plan_for_reader(const struct lane *lane, const struct service_log *l
 	const struct service_topic_request *request = &lane->change->request;
 	struct service_reader reader = {0};
 	const bool exists = service_reader_find(lane->change->service, log->id, request->group, &reader) == 0;
-	/* A new reader begins no lower than first_offset, so a place among kept records takes a move as well. */
+	/* A new reader starts at first_offset or above, so reaching a compacted record needs a move afterwards. */
 	const bool created = exists && lane->commands > 0 && command->kind == SERVICE_CREATE_READER &&
 	                     log->compacted > 0;
 	*command = (struct service_command){

@@ -13,34 +13,34 @@
 bool check_has_group(const struct service_topic_request *request);
 /* Checks a request's names and arguments, and the caller's right on its topic. */
 int check_request(struct gate_caller *caller, const struct service_topic_request *request, struct clog_error *err);
-/* These set the sentence for what was not found, and return -ENOENT. */
+/* These put the message for a missing topic or group into err, and return -ENOENT. */
 int check_no_topic(const struct service_topic_request *request, struct clog_error *err);
 int check_no_group(const struct service_topic_request *request, struct clog_error *err);
 
 /* ---- listing.c ---- */
 
-/* A topic, or a log that is part of none that the caller sees. */
+/* A row of a listing: a topic, or a log that belongs to no topic that the caller can see. */
 struct listed_topic {
 	char name[SERVICE_LOG_NAME_SIZE];
 	struct service_topic sum;
 	bool shows_readers;
-	size_t first_group, group_count; /* its rows among the listing's groups */
+	size_t first_group, group_count; /* the range of its rows in listing->groups */
 	size_t last_roster;              /* private to listing.c */
 };
 
 struct listed_group {
 	char name[SERVICE_LOG_NAME_SIZE];
-	size_t topic;        /* its index */
-	uint32_t partitions; /* that have its reader */
-	uint32_t members;    /* that read this topic */
-	uint32_t paused;     /* readers */
+	size_t topic;        /* its topic's index in listing->topics */
+	uint32_t partitions; /* how many partitions have a reader of this group */
+	uint32_t members;    /* how many of the group's consumers read this topic */
+	uint32_t paused;     /* how many of its readers are paused */
 	uint64_t lag, failing;
 	int64_t workers;  /* of all its readers (activity.h), or SERVICE_NOT_KNOWN */
 	bool kafka;       /* a Kafka group has created a reader, or has members */
 	bool rebalancing; /* its members wait for their assignments */
 };
 
-/* All zero at first. */
+/* The topics and groups that one caller can see. All zero at first, except for `caller`. */
 struct listing {
 	struct gate_caller *caller;
 	struct buffer topics; /* struct listed_topic, by name */
@@ -67,13 +67,13 @@ static inline struct listed_group *listing_group(const struct listing *listing, 
 	return (struct listed_group *)listing->groups.data + i;
 }
 
-/* Lists the topics with the prefix that the caller sees; or the one with the name, if it exists. -ENOMEM. */
+/* These add the topics with the prefix that the caller can see, or the one with the name if it exists. -ENOMEM. */
 int listing_add_all(struct listing *listing, const char *prefix);
 int listing_add_one(struct listing *listing, const char *name);
-/* Then lists the groups of the topics that have shows_readers, or only those with the name unless that is NULL. With
- * `members` it reads the rosters and counts the workers. -ENOMEM, -EMSGSIZE. */
+/* Adds the groups of the listed topics that have shows_readers; only those called `name`, unless that is NULL. With
+ * `members` it also counts consumers and workers. -ENOMEM, -EMSGSIZE. */
 int listing_add_groups(struct listing *listing, const char *name, bool members);
-/* Gives a listed topic's partition. */
+/* Gives the log of a listed topic's partition. False if there is no such partition. */
 bool listing_log(const struct listing *listing, const struct listed_topic *topic, uint32_t partition,
                  struct service_log *log);
 void listing_finish(struct listing *listing);

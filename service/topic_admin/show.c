@@ -1,4 +1,4 @@
-/* The documents are printed directly, since a tree of JSON for all logs would hold up appends. */
+/* Writes the JSON answers about topics and groups. It builds no tree, which for all logs would hold up appends. */
 #include "service/topic_admin/private.h"
 
 #include "service/topics/configs.h"
@@ -28,7 +28,7 @@ void topic_admin_end(struct json_out *json, bool withheld, const char *field)
 
 /* ---- Logs and topics ---- */
 
-/* The readers of a log, or the groups of a topic. */
+/* Totals over the readers of a log, or over the groups of a topic. */
 struct readers_sum {
 	size_t count, paused;
 	uint64_t failing, max_lag;
@@ -68,7 +68,7 @@ static void print_retention(struct json_out *json, uint64_t bytes, uint64_t time
 	json_out_end(json);
 }
 
-/* Only for what is or was compacted, which keeps a list of 10,000 plain logs short. */
+/* Writes the fields about compaction only for logs that are or were compacted, which keeps long lists short. */
 static void print_compaction(struct json_out *json, const struct service_topic *sum)
 {
 	if (!sum->compact && !sum->expire_keys && !sum->mixed_flags && sum->compacted == 0)
@@ -81,7 +81,7 @@ static void print_compaction(struct json_out *json, const struct service_topic *
 		json_out_bool(json, "mixed_compaction", true);
 }
 
-/* Such a caller may read the readers' lags in the metrics. */
+/* Whether the caller has the right `observe`. The metrics show it readers' lags, so listings may show them too. */
 static bool observes(const struct gate_caller *caller)
 {
 	return gate_has(caller, AUTH_OBSERVE, SERVICE_DEFAULT_LOG_NAME);
@@ -110,7 +110,7 @@ void topic_admin_print_log(struct json_out *json, const struct gate_caller *call
 	topic_admin_end(json, !shows_readers, "readers");
 }
 
-/* Leaves the object open. */
+/* Writes a topic as a JSON object, and leaves that open for more fields. */
 static void print_topic(struct json_out *json, const struct listing *listing, const struct listed_topic *topic)
 {
 	const struct service_topic *sum = &topic->sum;
@@ -164,7 +164,7 @@ static const char *state_of(struct service *service, const struct listed_group *
 	return group->kafka && !service_knows_members(service) ? "unknown" : "empty";
 }
 
-/* Leaves the object open. */
+/* Writes a consumer group as a JSON object, and leaves that open for more fields. */
 static void print_group(struct json_out *json, const struct listing *listing, const struct listed_group *group)
 {
 	json_out_object(json, NULL);
@@ -192,7 +192,7 @@ static void print_groups(struct json_out *json, const struct listing *listing, s
 	json_out_end(json);
 }
 
-/* A client may call itself anything. With %XX for all but plain ASCII, that is harmless on a terminal. */
+/* Writes a string that a Kafka client chose, with %XX for all but plain ASCII, so it is harmless on a terminal. */
 static void print_text(struct json_out *json, const char *key, const char *text)
 {
 	json_out_string(json, key, "");

@@ -17,19 +17,19 @@
 #include "service/topics/topics.h"
 
 #define TOPIC_ADMIN_GROUPS_MAX 65536u /* pairs of a topic and a group in one listing; more give -EMSGSIZE */
-#define TOPIC_ADMIN_LANES 32u         /* partitions that a change works on at once */
-#define TOPIC_ADMIN_COMMANDS_MAX 10u  /* for one partition; more means that others keep appending to it */
+#define TOPIC_ADMIN_LANES 32u         /* the most partitions that a change works on at once */
+#define TOPIC_ADMIN_COMMANDS_MAX 10u  /* commands per partition; needing more means that others keep appending */
 
 struct topic_answer {
 	/* 0, or: -EINVAL; -ENOENT (no such topic or group); -EBUSY (the group runs, or the topic is a dead-letter log);
 	 * -ENOTEMPTY; -EPERM (a trim would drop current values); those of gate_check, and of the partitions'
 	 * commands. The sentence says what was changed. */
 	struct clog_error error;
-	char *json; /* without an error: a line, which the caller frees */
+	char *json; /* on success: one line of JSON, which the caller frees */
 	size_t size;
 };
 
-/* Answers a request that changes nothing, from what this member knows. Refresh first. Returns the error's code. */
+/* Answers a read-only request from this member's state; call service_refresh first. Returns answer->error.code. */
 int topic_admin_show(struct gate_caller *caller, const struct service_topic_request *request,
                      struct topic_answer *answer);
 /* Carries out a change. The request is copied, and the caller is borrowed until the end. Returns SERVICE_PENDING and
@@ -37,7 +37,7 @@ int topic_admin_show(struct gate_caller *caller, const struct service_topic_requ
 typedef void (*topic_admin_cb)(struct topic_answer *answer, void *arg);
 int topic_admin_change(struct gate_caller *caller, const struct service_topic_request *request, topic_admin_cb cb,
                        void *arg, struct topic_answer *refusal);
-/* The action (gate.h) that a request takes on its topic at least. */
+/* The least right, as an action of gate.h, that the request needs on its topic. */
 unsigned topic_admin_action(const struct service_topic_request *request);
 /* Writes a log's JSON object. It sums up the readers for a caller who may see them. */
 void topic_admin_print_log(struct json_out *json, const struct gate_caller *caller, const struct service_log *log);

@@ -1,7 +1,7 @@
-/* brokers: what keeps Kafka's clients from working.
+/* brokers: detects settings that keep Kafka's clients from working.
  *
- * A fault shows at the member whose settings have to change. Somebody who changes one member after the other, and waits
- * for each to be healthy, therefore never waits for a change that is yet to be made. */
+ * Only the member whose settings must change reports a fault. So an operator who updates the members one by one, and
+ * waits for each to be healthy, never waits for a member that comes later. */
 #include "service/service.h"
 
 #include <stdarg.h>
@@ -9,13 +9,13 @@
 #include <string.h>
 #include <strings.h>
 
-#define HANDS_OVER_LEVEL 4u /* a leader that understands it hands over to a voter that serves Kafka */
+#define HANDS_OVER_LEVEL 4u /* a leader that supports this level hands over to a voter that serves Kafka */
 
 /* The members as this one sees them. */
 struct view {
 	struct service *service;
 	const struct service_member *members, *end;
-	const struct service_member *self, *leader; /* NULL: not among them */
+	const struct service_member *self, *leader; /* this member and the leader; NULL if not in the list */
 };
 
 __attribute__((format(printf, 2, 3))) static void say(struct service *service, const char *format, ...)
@@ -26,7 +26,7 @@ __attribute__((format(printf, 2, 3))) static void say(struct service *service, c
 	va_end(args);
 }
 
-/* As service_kafka_address, for this member too. */
+/* A member's Kafka address: empty if it does not serve Kafka, NULL if it is unreachable. Works for this member too. */
 static const char *address_of(const struct view *view, const struct service_member *member)
 {
 	if (member == view->self)
@@ -40,7 +40,7 @@ static bool serves(const struct view *view, const struct service_member *member)
 	return address != NULL && address[0] != '\0';
 }
 
-/* Judged by the addresses at which they listen to each other. */
+/* Guesses from their peer addresses whether two members run on the same machine. */
 static bool share_machine(const struct service_member *one, const struct service_member *other)
 {
 	const char *const colon = strrchr(one->address, ':');
@@ -54,7 +54,7 @@ static void judge_leader(const struct view *view)
 	if (address == NULL || address[0] != '\0')
 		return;
 	for (const struct service_member *member = view->members; member < view->end; member++) {
-		/* Followers report it only if it ends without a change at the leader. */
+		/* Followers report the fault only if it will fix itself, by the leader handing over to this voter. */
 		const bool heals = member->role == SERVICE_VOTER && view->leader->level >= HANDS_OVER_LEVEL;
 		if (serves(view, member) && (heals || view->leader == view->self)) {
 			say(view->service, "Kafka clients cannot be served: --kafka is not set on the leader '%s'",

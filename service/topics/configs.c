@@ -15,11 +15,11 @@
 #define UNCOMPACTED "this setting applies only if cleanup.policy includes 'compact'"
 static_assert(SERVICE_RECORD_SIZE_MAX == 1044480, "a sentence names it");
 
-/* A row's place is its number: add new ones at the end, at a new level. */
+/* A row's index is the setting's stored number: add new ones at the end, at a new format level. */
 static const struct {
 	const char *name;
 	const char *no_effect;
-	unsigned unless; /* the policy has this word */
+	unsigned unless; /* the setting does have an effect if the cleanup policy has this bit */
 } rows[] = {
 	[SERVICE_CONFIG_RETENTION_MS] = {"retention.ms", UNLIMITED, SERVICE_POLICY_DELETE},
 	[SERVICE_CONFIG_RETENTION_BYTES] = {"retention.bytes", UNLIMITED, SERVICE_POLICY_DELETE},

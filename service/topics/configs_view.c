@@ -30,7 +30,7 @@ bool service_config_read_policy(const char *value, unsigned *policy)
 	return true;
 }
 
-/* Kafka's -1, no limit, is 0 in clog; so its 0 becomes 1. A limit that overflows is none. */
+/* Kafka's -1 (no limit) becomes clog's 0, so Kafka's 0 becomes 1. A value that overflows means no limit. */
 bool service_config_read_limit(enum service_config config, const char *value, uint64_t *limit)
 {
 	const bool time = config == SERVICE_CONFIG_RETENTION_MS;
@@ -112,7 +112,7 @@ static void drop_outdated(struct service_configs_view *view)
 {
 	const char **const values = view->own.values;
 	unsigned policy;
-	/* The logs of a topic with an empty policy are those of `delete` without limits. */
+	/* An empty cleanup.policy is stored as `delete` without limits, so recognise it by the stored text. */
 	if (values[SERVICE_CONFIG_POLICY] != NULL && view->policy == SERVICE_POLICY_DELETE &&
 	    !view->topic.mixed_flags && (view->topic.retention.bytes | view->topic.retention.time_ns) == 0 &&
 	    service_config_read_policy(values[SERVICE_CONFIG_POLICY], &policy) && policy == 0)

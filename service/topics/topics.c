@@ -20,7 +20,7 @@ const char *service_partition_name(const char *topic, int32_t partition, char na
 	const size_t size = strlen(topic);
 	if (size > SERVICE_TOPIC_SIZE_MAX || partition < 0 || partition >= (int32_t)SERVICE_PARTITIONS_MAX)
 		return NULL;
-	/* By hand: this runs for each partition of each Kafka request. */
+	/* Avoids snprintf, because this runs for each partition of each Kafka request. */
 	*--first = '\0';
 	for (int32_t rest = partition; rest > 0; rest /= 10)
 		*--first = (char)('0' + rest % 10);
@@ -57,7 +57,7 @@ bool service_is_partition(struct service *service, const char *name, char topic[
 	return service_topic_of(name, topic) > 0 || service_partition(service, topic, 1, &second) == 0;
 }
 
-/* Without `compact` and `whole_parts` the retention would drop what these protect, so it comes last. */
+/* The retention comes last. Before `compact` and `whole_parts` are set, it would drop records that they protect. */
 bool service_partition_inherit(const struct service_log *first, const struct service_log *log,
                                struct service_command *command)
 {
@@ -74,7 +74,7 @@ bool service_partition_inherit(const struct service_log *first, const struct ser
 	       service_retention_differs(&command->retain, 0, log);
 }
 
-/* 0 is no limit. */
+/* The higher of two limits, where 0 means unlimited. */
 static uint64_t higher_limit(uint64_t one, uint64_t other)
 {
 	return one == 0 || other == 0 ? 0 : one > other ? one : other;
