@@ -405,12 +405,7 @@ void batches_turn(struct client *client)
 
 static int read_offset(const struct task *task, uint64_t *offset)
 {
-	const unsigned char *data;
-	size_t size;
-	int rc = exchange_answer(&task->exchange, &data, &size);
-	if (rc != 0)
-		return rc;
-	Log__V1__ProduceResponse *response = log__v1__produce_response__unpack(NULL, size, data);
+	Log__V1__ProduceResponse *response = task_unpack(task, &log__v1__produce_response__descriptor);
 	/* They are appended, and nobody knows where. */
 	if (response == NULL)
 		return -ETIMEDOUT;

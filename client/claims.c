@@ -172,10 +172,8 @@ static void done(struct task *task, int status)
 	struct claim *claim = (struct claim *)task;
 	struct client *client = task->exchange.client;
 	Clog__V1__HoldResponse *response = NULL;
-	const unsigned char *data;
-	size_t size;
-	if (status == 0 && exchange_answer(&task->exchange, &data, &size) == 0)
-		response = clog__v1__hold_response__unpack(NULL, size, data);
+	if (status == 0)
+		response = task_unpack(task, &clog__v1__hold_response__descriptor);
 	const bool answered = response != NULL && is_well_formed(response);
 	const bool renewed = answered && !claim->request.release;
 	move(claim, status == -EHOSTUNREACH ? CLAIM_RETRYING : renewed ? CLAIM_RENEWING : CLAIM_ENDED);

@@ -17,11 +17,7 @@ static const struct task_kind kind = {
 
 static uint64_t session_of(const struct task *task)
 {
-	const unsigned char *data;
-	size_t size;
-	if (exchange_answer(&task->exchange, &data, &size) != 0)
-		return 0;
-	Clog__V1__OpenSessionResponse *response = clog__v1__open_session_response__unpack(NULL, size, data);
+	Clog__V1__OpenSessionResponse *response = task_unpack(task, &clog__v1__open_session_response__descriptor);
 	const uint64_t session = response == NULL ? 0 : response->session;
 	clog__v1__open_session_response__free_unpacked(response, NULL);
 	return session;

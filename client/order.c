@@ -91,22 +91,18 @@ static int take_log(const struct order *order, const Clog__V1__CommandResponse *
 
 static int take_value(const struct order *order, uint64_t *value)
 {
-	const unsigned char *data;
-	size_t size;
-	int rc = exchange_answer(&order->task.exchange, &data, &size);
-	if (rc != 0)
-		return rc;
 	if (order->command->kind == SERVICE_OPEN_SESSION) {
-		Clog__V1__OpenSessionResponse *response = clog__v1__open_session_response__unpack(NULL, size, data);
+		Clog__V1__OpenSessionResponse *response = task_unpack(&order->task,
+		                                                      &clog__v1__open_session_response__descriptor);
 		*value = response != NULL ? response->session : 0;
 		clog__v1__open_session_response__free_unpacked(response, NULL);
 		return *value != 0 ? 0 : -EPROTO;
 	}
-	Clog__V1__CommandResponse *response = clog__v1__command_response__unpack(NULL, size, data);
+	Clog__V1__CommandResponse *response = task_unpack(&order->task, &clog__v1__command_response__descriptor);
 	if (response == NULL)
 		return -EPROTO;
 	*value = response->value;
-	rc = take_log(order, response);
+	int rc = take_log(order, response);
 	changes_take(&order->task.exchange.client->service, order->command, response);
 	if (rc == 0 && order->command->kind == SERVICE_REDRIVE)
 		rc = redrive_take_answer(order->command->redrive, response->redrive);
@@ -328,12 +324,8 @@ int order_command(struct service *service, struct service_command *command)
 static int tell_settings(const struct order *order)
 {
 	struct service_setting settings[SERVICE_SETTINGS_MAX];
-	const unsigned char *data;
-	size_t size;
-	int rc = exchange_answer(&order->task.exchange, &data, &size);
-	if (rc != 0)
-		return rc;
-	Clog__V1__GetSettingsResponse *response = clog__v1__get_settings_response__unpack(NULL, size, data);
+	Clog__V1__GetSettingsResponse *response = task_unpack(&order->task,
+	                                                      &clog__v1__get_settings_response__descriptor);
 	if (response == NULL || response->n_settings > SERVICE_SETTINGS_MAX) {
 		clog__v1__get_settings_response__free_unpacked(response, NULL);
 		return -EPROTO;
@@ -385,12 +377,8 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 static int tell_logs(const struct order *order)
 {
 	struct service_log logs[PAGE_COUNT_MAX];
-	const unsigned char *data;
-	size_t size;
-	int rc = exchange_answer(&order->task.exchange, &data, &size);
-	if (rc != 0)
-		return rc;
-	Clog__V1__ListLogsResponse *page = clog__v1__list_logs_response__unpack(NULL, size, data);
+	Clog__V1__ListLogsResponse *page = task_unpack(&order->task, &clog__v1__list_logs_response__descriptor);
+	int rc = 0;
 	if (page == NULL || page->n_logs > PAGE_COUNT_MAX || page->next_page >= SERVICE_LOG_SLOTS ||
 	    (page->next_page != 0 && page->next_page <= order->page))
 		rc = -EPROTO;

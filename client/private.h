@@ -62,6 +62,7 @@
 #define CLIENT_NO_COMPACTION "compaction or key lookups"
 #define CLIENT_NO_LOCKS "locks"
 
+struct ProtobufCMessageDescriptor;
 struct task;
 struct batch;
 
@@ -239,6 +240,9 @@ struct task {
 void task_begin(struct task *task, struct client *client, const struct task_kind *kind);
 /* What every kind of task has as the end of its exchange. */
 void task_ended(struct exchange *exchange);
+/* Decodes the answer of a task that is done with status 0. The caller frees it with the message's free_unpacked. NULL
+ * if it is malformed, or memory runs out. */
+void *task_unpack(const struct task *task, const struct ProtobufCMessageDescriptor *descriptor);
 /* Whether another server, or the same one later, may do what one has not. */
 bool task_may_pass(int error);
 /* Ends it without a word. */

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <protobuf-c/protobuf-c.h>
+
 static void add(struct task *task)
 {
 	struct client *client = task->exchange.client;
@@ -88,17 +90,13 @@ static void say(struct task *task, int error)
 	struct client *client = task->exchange.client;
 	const struct outcome *outcome = &task->exchange.outcome;
 	char sentence[OUTCOME_MESSAGE_SIZE + 32];
-	struct server *server = NULL;
-	for (size_t i = 0; i < client->roster.count; i++)
-		if (client->roster.servers[i]->serial == task->asked)
-			server = client->roster.servers[i];
 	if (outcome->message[0] != '\0')
 		snprintf(sentence, sizeof sentence, "%s", outcome->message);
 	else if (outcome->http != 0 && outcome->http != 200)
 		snprintf(sentence, sizeof sentence, "not a gRPC response (HTTP status %d)", outcome->http);
 	else
 		snprintf(sentence, sizeof sentence, "%s", strerror(-error));
-	client_say(client, server, sentence);
+	client_say(client, roster_find(client, task->asked), sentence);
 }
 
 static void again(struct task *task, bool at_once)
@@ -156,6 +154,15 @@ void task_ended(struct exchange *exchange)
 		again(task, outcome->broken && task->wait_ms == 0);
 	else
 		finish(task, settled(task, unknown, error));
+}
+
+void *task_unpack(const struct task *task, const struct ProtobufCMessageDescriptor *descriptor)
+{
+	const unsigned char *data;
+	size_t size;
+	if (exchange_answer(&task->exchange, &data, &size) != 0)
+		return NULL;
+	return protobuf_c_message_unpack(descriptor, NULL, size, data);
 }
 
 /* ---- Turns ---- */

@@ -23,11 +23,7 @@ static void on_answer(struct task *task, int status)
 {
 	struct question *question = (struct question *)task;
 	Clog__V1__TopicResponse *response = NULL;
-	const unsigned char *data;
-	size_t size;
-	if (status == 0)
-		status = exchange_answer(&task->exchange, &data, &size);
-	if (status == 0 && (response = clog__v1__topic_response__unpack(NULL, size, data)) == NULL)
+	if (status == 0 && (response = task_unpack(task, &clog__v1__topic_response__descriptor)) == NULL)
 		status = -EPROTO;
 	question->cb(question->arg, status, response != NULL ? response->json : NULL);
 	clog__v1__topic_response__free_unpacked(response, NULL);
