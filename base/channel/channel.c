@@ -36,7 +36,7 @@ static void on_closed(uv_handle_t *handle)
 {
 	struct channel *channel = handle->data;
 	struct channels *channels = channel->channels;
-	free(channel->waiting);
+	framing_finish(&channel->waiting);
 	free(channel->chunk);
 	free(channel);
 	channels->open_channels--;

@@ -3,6 +3,7 @@
 #define CLOG_BASE_CHANNEL_PRIVATE_H
 
 #include "base/channel/channel.h"
+#include "base/channel/framing.h"
 #include "base/error/error.h"
 
 #include <uv.h>
@@ -52,9 +53,8 @@ struct channel {
 	const char *refusal;  /* see channel_refuse_plain; or NULL */
 	int status;           /* of FAILED */
 	char sentence[CLOG_ERROR_TEXT_SIZE];
-	/* Plain bytes that wait: those from begin to end. Under TLS: small writes, which will share a record. */
-	unsigned char *waiting;
-	size_t begin, end, capacity;
+	/* Plain bytes that wait. Under TLS: small writes, which will share a record. */
+	struct framing waiting;
 	/* What the kernel had no room for, at uv_write. */
 	unsigned char *chunk;
 	size_t chunk_size;

@@ -13,15 +13,8 @@ static size_t pending(const struct channel *channel, const void **data)
 {
 	if (channel->stream != NULL)
 		return tls_stream_pending(channel->stream, data);
-	*data = channel->waiting == NULL ? NULL : channel->waiting + channel->begin;
-	return channel->end - channel->begin;
-}
-
-static void drop_waiting(struct channel *channel)
-{
-	free(channel->waiting);
-	channel->waiting = NULL;
-	channel->begin = channel->end = channel->capacity = 0;
+	*data = channel->waiting.data == NULL ? NULL : channel->waiting.data + channel->waiting.begin;
+	return channel->waiting.end - channel->waiting.begin;
 }
 
 static void sent(struct channel *channel, size_t size)
@@ -31,9 +24,9 @@ static void sent(struct channel *channel, size_t size)
 		tls_stream_sent(channel->stream, size);
 		return;
 	}
-	channel->begin += size;
-	if (channel->begin == channel->end)
-		drop_waiting(channel);
+	channel->waiting.begin += size;
+	if (framing_empty(&channel->waiting))
+		framing_finish(&channel->waiting);
 }
 
 static void seal(struct channel *channel, const void *data, size_t size)
@@ -47,10 +40,10 @@ static void seal(struct channel *channel, const void *data, size_t size)
 /* Encrypts the small writes of a loop turn together, because each TLS record has a high fixed cost. */
 void channel_seal(struct channel *channel)
 {
-	if (channel->stream == NULL || channel->waiting == NULL)
+	if (channel->stream == NULL || channel->waiting.data == NULL)
 		return;
-	seal(channel, channel->waiting, channel->end);
-	drop_waiting(channel);
+	seal(channel, channel->waiting.data, channel->waiting.end);
+	framing_finish(&channel->waiting);
 }
 
 static void on_written(uv_write_t *write, int status)
@@ -117,33 +110,13 @@ int channel_give(struct channel *channel)
 	return 0;
 }
 
-static int keep(struct channel *channel, const void *data, size_t size)
-{
-	if (channel->begin > 0 && channel->end + size > channel->capacity) {
-		memmove(channel->waiting, channel->waiting + channel->begin, channel->end - channel->begin);
-		channel->end -= channel->begin;
-		channel->begin = 0;
-	}
-	if (channel->end + size > channel->capacity) {
-		size_t capacity = 2 * (channel->end + size);
-		unsigned char *waiting = realloc(channel->waiting, capacity);
-		if (waiting == NULL)
-			return -ENOMEM;
-		channel->waiting = waiting;
-		channel->capacity = capacity;
-	}
-	memcpy(channel->waiting + channel->end, data, size);
-	channel->end += size;
-	return 0;
-}
-
 static void write_slice(struct channel *channel, const void *data, size_t size)
 {
-	if (channel->end + size > RECORD_SIZE)
+	if (channel->waiting.end + size > RECORD_SIZE)
 		channel_seal(channel);
-	if (channel->stream != NULL && channel->end == 0 && size >= RECORD_SIZE / 2)
+	if (channel->stream != NULL && channel->waiting.end == 0 && size >= RECORD_SIZE / 2)
 		seal(channel, data, size);
-	else if (keep(channel, data, size) != 0)
+	else if (framing_add(&channel->waiting, data, size) != 0)
 		channel_fail(channel, -ENOMEM, "out of memory");
 }
 
@@ -204,13 +177,13 @@ void channel_shut(struct channel *channel)
 size_t channel_backlog(const struct channel *channel)
 {
 	const void *data;
-	return pending(channel, &data) + channel->chunk_size + (channel->stream != NULL ? channel->end : 0);
+	return pending(channel, &data) + channel->chunk_size + (channel->stream != NULL ? channel->waiting.end : 0);
 }
 
 size_t channel_memory(const struct channel *channel, size_t more)
 {
-	const size_t size = channel->capacity + (channel->stream != NULL ? tls_stream_memory(channel->stream) : 0) +
-	                    channel->chunk_size;
+	const size_t size = channel->waiting.capacity +
+	                    (channel->stream != NULL ? tls_stream_memory(channel->stream) : 0) + channel->chunk_size;
 	const size_t most = MIN(channel_backlog(channel) + more, CHANNEL_BUSY_SIZE + CHANNEL_CHUNK_SIZE);
 	return more > 0 ? MAX(size, 2 * most) : size; /* buffers grow by doubling */
 }
