@@ -1,8 +1,8 @@
 /* acl: the rules lie sorted by subject and object, each pair once with all actions that some line lets it do. */
 #include "base/auth/acl.h"
 
-#include "base/auth/acl_text.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -228,7 +228,7 @@ static int read_text(struct acl *acl, size_t size, struct clog_error *err)
 
 static int create(struct acl **out, const char *text, size_t size, bool strict, struct clog_error *err)
 {
-	if (acl_text_is_utf16(text, size))
+	if (parse_is_utf16(text, size))
 		return clog_error_set(err, -EINVAL, "line 1: the access list is in UTF-16; save it as UTF-8");
 	if (size > AUTH_ACL_SIZE_MAX)
 		return clog_error_set(err, -EMSGSIZE, "the access list is too large (at most %u bytes)",

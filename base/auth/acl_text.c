@@ -1,8 +1,8 @@
 /* acl_text: normalises an access list into the form that every version reads. Removed bytes become blanks, so the text
  * keeps its size and its line numbers. */
-#include "base/auth/acl_text.h"
-
 #include "base/auth/auth.h"
+
+#include "base/parse/parse.h"
 
 #include <string.h>
 #include <strings.h>
@@ -22,15 +22,6 @@ size_t auth_blank(const char *text, size_t size)
 	/* U+2000 to U+200B are spaces, U+2018 to U+201F quotation marks. */
 	const unsigned char last = size >= 3 && memcmp(text, "\xe2\x80", 2) == 0 ? (unsigned char)text[2] : 0;
 	return (last >= 0x80 && last <= 0x8b) || (last >= 0x98 && last <= 0x9f) ? 3 : 0;
-}
-
-bool acl_text_is_utf16(const char *text, size_t size)
-{
-	if (size < 4)
-		return false;
-	return memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
-	       (text[0] != '\0' && text[1] == '\0' && text[2] != '\0' && text[3] == '\0') ||
-	       (text[0] == '\0' && text[1] != '\0' && text[2] == '\0' && text[3] != '\0');
 }
 
 /* ---- Letter case ---- */
@@ -149,7 +140,7 @@ static void clean_line(char *line, char *end)
 void auth_acl_clean(char *text, size_t size)
 {
 	char *const end = text + size;
-	if (acl_text_is_utf16(text, size))
+	if (parse_is_utf16(text, size))
 		return;
 	for (char *at = text; at < end; at++)
 		if (*at == '\r' && (at + 1 == end || at[1] != '\n'))

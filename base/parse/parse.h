@@ -89,6 +89,17 @@ static inline size_t parse_utf8(const void *text, size_t size, uint32_t *charact
 	return *character < least[length] || *character > 0x10ffff || *character >> 11 == 0x1b ? 0 : length;
 }
 
+/* Whether all of the text is valid UTF-8. It may contain NULs. */
+static inline bool parse_is_utf8(const void *text, size_t size)
+{
+	const unsigned char *const bytes = text;
+	uint32_t character;
+	for (size_t at = 0, length; at < size; at += length)
+		if ((length = bytes[at] < 0x80 ? 1 : parse_utf8(bytes + at, size - at, &character)) == 0)
+			return false;
+	return true;
+}
+
 /* Names the compression format whose signature the data begins with, or returns NULL. Static. */
 static inline const char *parse_compression(const void *data, size_t size)
 {

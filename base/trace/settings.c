@@ -116,13 +116,7 @@ static char *decode(char *to, const char *from, size_t size)
 /* A collector refuses a whole batch of spans if one string in it is not UTF-8. */
 static bool is_utf8(const char *text)
 {
-	uint32_t character;
-	for (size_t size; *text != '\0'; text += size) {
-		size = parse_utf8(text, strnlen(text, 4), &character);
-		if (size == 0)
-			return false;
-	}
-	return true;
+	return parse_is_utf8(text, strlen(text));
 }
 
 /* Parses a list of the form NAME=VALUE,NAME=VALUE. */
@@ -234,10 +228,8 @@ static void take_sampler(struct trace_settings *settings, struct environment *en
 
 static int take_number(uint32_t *number, const char *name, const char *text, uint32_t most, struct clog_error *err)
 {
-	char *end;
-	errno = 0;
-	const unsigned long long value = strtoull(text, &end, 10);
-	if (text[0] < '0' || text[0] > '9' || *end != '\0' || errno != 0 || value == 0 || value > most)
+	uint64_t value;
+	if (!parse_decimal(text, strlen(text), most, &value) || value == 0)
 		return clog_error_set(err, -EINVAL, "%s: invalid value '%s': expected a number from 1 to %u", name,
 		                      text, most);
 	*number = (uint32_t)value;

@@ -3,6 +3,7 @@
 
 #include "base/clock/clock.h"
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "service/readers/readers.h"
 #include "service/service.h"
 
@@ -171,20 +172,12 @@ static bool has_own_fields(const struct fields *fields)
 	       (fields->of[HEADERS] != NULL && !json_is_array(fields->of[HEADERS]));
 }
 
-static bool is_binary(struct service_bytes bytes)
-{
-	json_t *const text = json_stringn(bytes.data, bytes.size);
-	const bool binary = text == NULL;
-	json_decref(text);
-	return binary;
-}
-
 /* Whether a value is a plain word, such as "high", that is base64 by chance: it decodes to bytes that are not text. */
 static bool is_word(const char *value, struct service_bytes decoded)
 {
 	const size_t capital = value[0] >= 'A' && value[0] <= 'Z';
 	const size_t letters = capital + strspn(value + capital, LOWER_CASE);
-	return value[letters] == '\0' && letters <= WORD_SIZE_MAX && is_binary(decoded);
+	return value[letters] == '\0' && letters <= WORD_SIZE_MAX && !parse_is_utf8(decoded.data, decoded.size);
 }
 
 /* Whether the bytes have a control character that is unusual in text. NUL is left out: "AAAA" is hardly a word. */
@@ -202,7 +195,7 @@ static bool may_be_plain(const json_t *json, struct service_bytes decoded)
 	const char *const text = json_string_value(json);
 	return text != NULL && text[0] != '\0' && strchr(text, '=') == NULL &&
 	       (strpbrk(text + 1, UPPER_CASE) == NULL || strpbrk(text, LOWER_CASE) == NULL) &&
-	       (has_controls(decoded) || is_binary(decoded));
+	       (has_controls(decoded) || !parse_is_utf8(decoded.data, decoded.size));
 }
 
 /* Whether "offset" and "time" have the form that record_json_write prints. Then they are not the user's data. */

@@ -23,16 +23,6 @@ static size_t encode_base64(char *to, const void *data, size_t size)
 	return (size_t)EVP_EncodeBlock((unsigned char *)to, data, (int)size);
 }
 
-static bool is_utf8(struct service_bytes bytes)
-{
-	const unsigned char *const data = bytes.data;
-	uint32_t character;
-	for (size_t at = 0, length; at < bytes.size; at += length)
-		if ((length = data[at] < 0x80 ? 1 : parse_utf8(data + at, bytes.size - at, &character)) == 0)
-			return false;
-	return true;
-}
-
 static void put_time(struct json_out *json, const char *key, uint64_t time_ns)
 {
 	char time[SERVICE_TIME_TEXT_SIZE];
@@ -45,7 +35,7 @@ static void put_time(struct json_out *json, const char *key, uint64_t time_ns)
 static bool put_bytes(struct json_out *json, const char *key, const char *text_key, bool as_text,
                       struct service_bytes bytes)
 {
-	const bool base64 = bytes.data != NULL && !(as_text && is_utf8(bytes));
+	const bool base64 = bytes.data != NULL && !(as_text && parse_is_utf8(bytes.data, bytes.size));
 	if (base64)
 		json_out_encoded(json, key, bytes.data, bytes.size, encode_base64, base64_size(bytes.size));
 	else if (bytes.data != NULL)

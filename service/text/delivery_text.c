@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "base/json_out/json_out.h"
+#include "base/parse/parse.h"
 #include "service/text/typed.h"
 
 #include <assert.h>
@@ -61,13 +62,10 @@ static int read_count(const struct service_delivery_field *field, struct span va
 {
 	const bool is_width = field->form == SERVICE_FORM_WIDTH;
 	const uint32_t most = is_width ? SERVICE_IN_FLIGHT_MAX : UINT32_MAX;
-	const bool digits = value.size > 0 && strspn(value.at, "0123456789") >= value.size;
 	uint64_t number = 0;
 	if (!is_width && is_word(value, "none"))
 		return 0;
-	for (size_t i = 0; digits && i < value.size && number <= most; i++)
-		number = 10 * number + (uint64_t)(value.at[i] - '0');
-	if (!digits || number == 0 || number > most)
+	if (!parse_decimal(value.at, value.size, most, &number) || number == 0)
 		return clog_error_set(err, -EINVAL, "invalid value for '%s': expected a number from 1 to %" PRIu32 "%s",
 		                      field->key, most, is_width ? "" : ", or 'none'");
 	service_delivery_set(delivery, field, number);
