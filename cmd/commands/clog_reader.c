@@ -177,7 +177,7 @@ static int print_job(const struct words *words, const struct service_failing *jo
 	if (words->json)
 		service_job_json(&json, job, waiting);
 	else
-		(waiting ? service_waiting_print : service_failing_print)(job, text);
+		service_job_print(job, waiting, text);
 	return words->json ? json_line_finish(&json, err) : output_print(err, "%s\n", text);
 }
 

@@ -24,10 +24,8 @@ static void print_rows(struct fs *fs, FILE *out, const struct holders_opening *o
 	                                                         : MIN(command->holder_count, SERVICE_HOLDERS_MAX);
 	char line[SERVICE_READER_TEXT_SIZE];
 	for (uint64_t i = 0; i < count; i++) {
-		if (command->kind == SERVICE_FIND_FAILING)
-			service_failing_print(&command->failing[i], line);
-		else if (command->kind == SERVICE_FIND_WAITING)
-			service_waiting_print(&command->failing[i], line);
+		if (service_lists_jobs(command->kind))
+			service_job_print(&command->failing[i], command->kind == SERVICE_FIND_WAITING, line);
 		else
 			service_holder_print(fs->service, &command->holders[i], line);
 		fprintf(out, "%s\n", line);

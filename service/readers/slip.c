@@ -13,14 +13,9 @@ struct stored_slip {
 
 static_assert(sizeof(struct stored_slip) == SERVICE_SLIP_SIZE, "no gaps");
 
-static bool is_failure(enum service_cause cause)
-{
-	return cause == SERVICE_CAUSE_FAILURE || cause == SERVICE_CAUSE_RETRY || cause == SERVICE_CAUSE_FAIL;
-}
-
 const char *service_cause_name(enum service_cause cause)
 {
-	return is_failure(cause) ? "retry" : cause == SERVICE_CAUSE_RELEASE ? "release" : "due";
+	return !service_cause_puts_off(cause) ? "retry" : cause == SERVICE_CAUSE_RELEASE ? "release" : "due";
 }
 
 size_t service_slip_encode(const struct service_slip *slip, unsigned char data[SERVICE_SLIP_SIZE_MAX])
@@ -47,5 +42,5 @@ bool service_slip_decode(struct service_slip *slip, const void *data, size_t siz
 	                              .cause = (enum service_cause)stored.cause,
 	                              .reason = (const char *)data + sizeof stored,
 	                              .reason_size = size - sizeof stored};
-	return stored.cause < SERVICE_CAUSES && (slip->failures > 0 || !is_failure(slip->cause));
+	return stored.cause < SERVICE_CAUSES && (slip->failures > 0 || service_cause_puts_off(slip->cause));
 }

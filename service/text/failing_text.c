@@ -27,9 +27,9 @@ static struct fields fields_of(const struct service_failing *failing)
 	return fields;
 }
 
-static size_t print(const struct service_failing *row, bool with_why, char text[SERVICE_READER_TEXT_SIZE])
+size_t service_job_print(const struct service_failing *job, bool waiting, char text[SERVICE_READER_TEXT_SIZE])
 {
-	const struct fields fields = fields_of(row);
+	const struct fields fields = fields_of(job);
 	char quoted[2 * SERVICE_FAILURE_SIZE] = "", *to = quoted;
 	for (const char *from = fields.reason; *from != '\0'; from++) {
 		if (*from == '"' || *from == '\\')
@@ -37,19 +37,9 @@ static size_t print(const struct service_failing *row, bool with_why, char text[
 		*to++ = *from;
 	}
 	return (size_t)snprintf(text, SERVICE_READER_TEXT_SIZE,
-	                        "offset=%" PRIu64 " attempts=%" PRIu32 " next=%s%s%s reason=\"%s\"", row->offset,
-	                        row->attempts, row->next_ns != 0 ? fields.next : "running", with_why ? " why=" : "",
-	                        with_why ? service_cause_name(row->cause) : "", quoted);
-}
-
-size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE])
-{
-	return print(failing, false, text);
-}
-
-size_t service_waiting_print(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE])
-{
-	return print(waiting, true, text);
+	                        "offset=%" PRIu64 " attempts=%" PRIu32 " next=%s%s%s reason=\"%s\"", job->offset,
+	                        job->attempts, job->next_ns != 0 ? fields.next : "running", waiting ? " why=" : "",
+	                        waiting ? service_cause_name(job->cause) : "", quoted);
 }
 
 void service_job_json(struct json_out *json, const struct service_failing *job, bool waiting)

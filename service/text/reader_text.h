@@ -38,10 +38,9 @@ size_t service_delivery_print_some(const struct service_delivery *delivery, cons
  * reader, reader=7 attempt=0. */
 size_t service_holder_print(struct service *service, const struct service_holder *holder,
                             char text[SERVICE_READER_TEXT_SIZE]);
-/* Prints: offset=17 attempts=3 next=2027-01-04T09:00:40Z reason="HTTP \"503\""; next=running while a worker has it. */
-size_t service_failing_print(const struct service_failing *failing, char text[SERVICE_READER_TEXT_SIZE]);
-/* Prints: offset=17 attempts=0 next=2027-01-04T09:00:40Z why=release reason="busy"; why is a service_cause_name. */
-size_t service_waiting_print(const struct service_failing *waiting, char text[SERVICE_READER_TEXT_SIZE]);
+/* Prints a job as: offset=17 attempts=3 next=2027-01-04T09:00:40Z reason="HTTP \"503\"". It has next=running while a
+ * worker has the job. `waiting` adds a service_cause_name before the reason, such as why=release. */
+size_t service_job_print(const struct service_failing *job, bool waiting, char text[SERVICE_READER_TEXT_SIZE]);
 
 /* These write one object, as a whole document or as an element of an array. */
 
@@ -53,8 +52,7 @@ void service_reader_json(struct json_out *json, const struct service_log *log, c
                          const struct service_activity *activity, bool with_log);
 /* Writes a worker or holder as an object with the fields of service_holder_print, always with "offset". */
 void service_holder_json(struct json_out *json, struct service *service, const struct service_holder *holder);
-/* Writes a job with the fields of service_failing_print, or with `waiting` those of service_waiting_print. "next" is
- * null while a worker has the job. */
+/* Writes a job with the fields of service_job_print. "next" is null while a worker has the job. */
 void service_job_json(struct json_out *json, const struct service_failing *job, bool waiting);
 
 #endif

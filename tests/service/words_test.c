@@ -93,9 +93,9 @@ static void the_longest_failing_record_fits_its_text(void **state)
 	struct service_failing failing = {UINT64_MAX, UINT32_MAX, UINT64_MAX, ""};
 	char text[SERVICE_READER_TEXT_SIZE];
 	memset(failing.reason, '"', sizeof failing.reason - 1);
-	assert_in_range(service_failing_print(&failing, text), 400, sizeof text - 1);
+	assert_in_range(service_job_print(&failing, false, text), 400, sizeof text - 1);
 	failing = (struct service_failing){17, 3, 0, "a\\\"\nb"};
-	service_failing_print(&failing, text);
+	service_job_print(&failing, false, text);
 	assert_string_equal(text, "offset=17 attempts=3 next=running reason=\"a\\\\\\\" b\"");
 	struct json_out json = {0};
 	service_job_json(&json, &failing, false);
@@ -107,9 +107,9 @@ static void a_waiting_record_also_says_why(void **state)
 	struct service_failing row = {UINT64_MAX, UINT32_MAX, UINT64_MAX, "", SERVICE_CAUSE_RELEASE};
 	char text[SERVICE_READER_TEXT_SIZE];
 	memset(row.reason, '"', sizeof row.reason - 1);
-	assert_in_range(service_waiting_print(&row, text), 400, sizeof text - 1);
+	assert_in_range(service_job_print(&row, true, text), 400, sizeof text - 1);
 	row = (struct service_failing){17, 1, 60 * SECOND_NS, "a \"limit\"", SERVICE_CAUSE_RELEASE};
-	service_waiting_print(&row, text);
+	service_job_print(&row, true, text);
 	assert_string_equal(text,
 	                    "offset=17 attempts=1 next=1970-01-01T00:01:00Z why=release reason=\"a \\\"limit\\\"\"");
 	row = (struct service_failing){.offset = 3, .cause = SERVICE_CAUSE_DUE_AT};
