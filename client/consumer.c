@@ -128,11 +128,12 @@ bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset)
 	struct service_log log;
 	keeper_lock(consumer->keeper);
 	const int rc = find_next(consumer);
-	const bool kept = service_log(consumer->service, consumer->cursor.log, &log) == 0 && log.first_offset <= offset;
-	if (!kept)
+	const bool untrimmed = service_log(consumer->service, consumer->cursor.log, &log) == 0 &&
+	                       log.first_offset <= offset;
+	if (!untrimmed)
 		service_cursor_drop(&consumer->cursor); /* otherwise the cursor would still return the trimmed record */
 	return keeper_leave(consumer->keeper,
-	                    kept && (rc == -EAGAIN || (rc == 0 && consumer->cursor.offset == offset)));
+	                    untrimmed && (rc == -EAGAIN || (rc == 0 && consumer->cursor.offset == offset)));
 }
 
 void client_consumer_yield_to_takes(struct client_consumer *consumer)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#define KEEP_MS 100u /* how often the background thread runs the loop */
+#define PERIOD_MS 100u /* how often the background thread runs the loop */
 #define TURN_MS 5u   /* a call runs the loop first if it has not run for this long */
 
 struct keeper {
@@ -32,13 +32,13 @@ static void turn(struct keeper *keeper)
 		keeper_flush(keeper);
 }
 
-static void *keep(void *arg)
+static void *run_thread(void *arg)
 {
 	struct keeper *keeper = arg;
 	uv_mutex_lock(&keeper->lock);
 	while (!keeper->stopping) {
 		turn(keeper);
-		uv_cond_timedwait(&keeper->stop, &keeper->lock, KEEP_MS * UINT64_C(1000000));
+		uv_cond_timedwait(&keeper->stop, &keeper->lock, PERIOD_MS * UINT64_C(1000000));
 	}
 	uv_mutex_unlock(&keeper->lock);
 	return NULL;
@@ -120,7 +120,7 @@ int keeper_start(struct keeper *keeper)
 	sigset_t all, before;
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	const int rc = -pthread_create(&keeper->thread, NULL, keep, keeper);
+	const int rc = -pthread_create(&keeper->thread, NULL, run_thread, keeper);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return rc;
 }

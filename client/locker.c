@@ -15,7 +15,7 @@
 #define USUAL_LEASE_MS 5000U /* the lease to assume until a server has reported one */
 #define CHECKS 12U           /* how often the client asks for the remaining lease, per lease period */
 #define RECONNECT_MS 100U    /* the longest pause between attempts, while a held lock has no call */
-#define SETTLED_MS 500U      /* a call that has lasted this long must have passed authentication */
+#define ACCEPTED_MS 500U     /* a call that has lasted this long must have passed authentication */
 #define SILENCE_MS 5000U     /* after this much silence, a server drops a call and lets its locks' lease run out */
 #define CLOSE_MS 1000U
 #define ANSWER_SIZE_MAX 1024U
@@ -241,7 +241,7 @@ static void ended(struct exchange *exchange)
 	                  : client->view.state.level >= SERVICE_LOCKS_LEVEL ? -EHOSTUNREACH
 	                                                                    : -EPROTONOSUPPORT;
 	/* Access was denied after the call had been accepted: the token may have expired, so retry with a new one. */
-	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + SETTLED_MS;
+	const bool expired = error == -EACCES && client_now(client) >= exchange->begun_ms + ACCEPTED_MS;
 	if (error != 0)
 		client_say(client, roster_find(client, locker->asked),
 		           too_old ? "the server runs an old version of clog that does not support " CLIENT_NO_LOCKS

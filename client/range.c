@@ -5,7 +5,6 @@
 
 #include <endian.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* The tags of ReadResponse's entries, and of Entry's fields (proto/clog.proto). */

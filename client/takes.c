@@ -9,7 +9,7 @@
 #include <string.h>
 
 #define SILENCE_MS 1500u /* leave a server after this silence: it pings every second, and the lease is short */
-#define SETTLED_MS 500u  /* a call that has lasted this long must have passed authentication */
+#define ACCEPTED_MS 500u /* a call that has lasted this long must have passed authentication */
 #define IDLE_MS 5000u    /* a Work call that has had no takes for this long is closed */
 #define CLOSE_MS 1000u
 
@@ -61,7 +61,7 @@ static void ended(struct exchange *exchange)
 	const struct outcome *outcome = &exchange->outcome;
 	const bool too_old = outcome->status == OUTCOME_UNIMPLEMENTED;
 	const int error = too_old ? -EPROTONOSUPPORT : outcome_error(outcome);
-	const bool settled = client_now(client) >= exchange->begun_ms + SETTLED_MS;
+	const bool accepted = client_now(client) >= exchange->begun_ms + ACCEPTED_MS;
 	if (error != 0)
 		client_say(
 			client, roster_find(client, queue->asked),
@@ -69,7 +69,7 @@ static void ended(struct exchange *exchange)
 			: outcome->message[0] != '\0' ? outcome->message
 						      : strerror(-error));
 	abandon(queue);
-	if (settled)
+	if (accepted)
 		queue->wait_ms = 0;
 	queue->again_ms = client_now(client) +
 	                  client_wait(client, &queue->wait_ms, CLIENT_AGAIN_MIN_MS, CLIENT_AGAIN_MAX_MS);
@@ -78,7 +78,7 @@ static void ended(struct exchange *exchange)
 	if (too_old || error == -EIO) {
 		if (++queue->refusals >= client->roster.count)
 			fail(queue, error, too_old);
-	} else if (error == -EACCES && settled) {
+	} else if (error == -EACCES && accepted) {
 		return; /* the token may have expired: retry, since the file may have a new one */
 	} else if (error != 0 && !outcome->broken && !task_may_pass(error)) {
 		fail(queue, error, true);

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define CHANGE_MS 60000u /* the deadline for a change, which may cover thousands of partitions */
 #define COUNT_MS 1000u   /* the deadline for counting partitions, which is needed only for a hint */

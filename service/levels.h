@@ -6,7 +6,6 @@
 #ifndef CLOG_SERVICE_LEVELS_H
 #define CLOG_SERVICE_LEVELS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct service;

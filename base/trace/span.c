@@ -2,7 +2,6 @@
 
 #include "base/clock/clock.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,6 @@
 #include "service/readers/queue.h"
 
 #include <assert.h>
-#include <string.h>
 
 #define MS_NS UINT64_C(1000000)
 #define ROW(name, key, bit, form, field, wire, json, level)                                                            \

@@ -141,11 +141,11 @@ bool service_due_find(struct service_due *due, struct service_bytes attributes, 
 
 void service_due_remove(struct service_attributes *attributes)
 {
-	uint32_t kept = 0;
+	uint32_t count = 0;
 	for (uint32_t i = 0; i < attributes->header_count; i++)
 		if (!is_due(&attributes->headers[i]))
-			attributes->headers[kept++] = attributes->headers[i];
-	attributes->header_count = kept;
+			attributes->headers[count++] = attributes->headers[i];
+	attributes->header_count = count;
 }
 
 void service_dues_add(struct service_dues *dues, struct service_bytes attributes, uint64_t time_ns)

@@ -34,11 +34,11 @@ static enum label label_of(const struct service_header *header)
 
 void service_letter_unlabel(struct service_attributes *attributes)
 {
-	uint32_t kept = 0;
+	uint32_t count = 0;
 	for (uint32_t i = 0; i < attributes->header_count; i++)
 		if (label_of(&attributes->headers[i]) == LABELS)
-			attributes->headers[kept++] = attributes->headers[i];
-	attributes->header_count = kept;
+			attributes->headers[count++] = attributes->headers[i];
+	attributes->header_count = count;
 }
 
 void service_letter_label(struct service_attributes *attributes, struct service_letter *letter)

@@ -4,7 +4,6 @@
 #include "base/clock/clock.h"
 #include "base/error/error.h"
 #include "base/parse/parse.h"
-#include "service/readers/readers.h"
 #include "service/service.h"
 
 #include <assert.h>

@@ -1,7 +1,6 @@
 #include "service/text/attribute_text.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <time.h>
 
 #define SECOND_NS 1000000000u
