@@ -58,6 +58,14 @@ static void utf8_is_the_shortest_form_of_a_scalar_value(void **state)
 	assert_true(parse_utf8(TEXT("\xf4\x8f\xbf\xbf"), &character) == 4 && character == 0x10ffff);
 }
 
+static void a_text_is_utf8_only_if_all_of_it_is(void **state)
+{
+	assert_true(parse_is_utf8(NULL, 0));
+	assert_true(parse_is_utf8("a\0\xe2\x82\xac", 5));
+	assert_false(parse_is_utf8("a\0\xe2\x82\xac", 4));
+	assert_false(parse_is_utf8(TEXT("\xe2\x82\xac\x80z")));
+}
+
 static void a_name_is_a_portable_file_name_that_is_not_hidden(void **state)
 {
 	for (int byte = 0; byte < 256; byte++)
@@ -101,6 +109,7 @@ int main(void)
 		cmocka_unit_test(a_switch_has_four_spellings_in_any_letter_case),
 		cmocka_unit_test(an_escape_has_two_hexadecimal_digits),
 		cmocka_unit_test(utf8_is_the_shortest_form_of_a_scalar_value),
+		cmocka_unit_test(a_text_is_utf8_only_if_all_of_it_is),
 		cmocka_unit_test(a_name_is_a_portable_file_name_that_is_not_hidden),
 		cmocka_unit_test(the_fields_of_stat_are_counted_past_any_name),
 	};
