@@ -13,6 +13,7 @@
 #include "base/channel/local.h"
 #include "base/channel/framing.h"
 #include "base/error/error.h"
+#include "client/claims.h"
 #include "client/client.h"
 #include "client/credentials.h"
 #include "client/locker.h"
@@ -365,26 +366,6 @@ int known_take(struct known_readers *known, const struct service_command *comman
                const struct Clog__V1__CommandResponse *response, uint64_t answers);
 void known_remove(struct known_readers *known, uint32_t id);
 void known_finish(struct known_readers *known);
-
-/* ---- claims.c: holds on readers ---- */
-
-struct claims {
-	struct claim *first;
-	size_t count;
-	uint64_t close_ms; /* until when a client that closes waits for releases; 0: it has not begun to */
-};
-
-int claims_hold(struct service *service, struct service_hold *hold);
-void claims_acknowledge(struct service *service, struct service_hold *hold, uint64_t offset);
-void claims_commit(struct service *service, struct service_hold *hold);
-void claims_check(struct service *service, struct service_hold *hold);
-void claims_busy(struct service *service, struct service_hold *hold, bool busy);
-uint64_t claims_unhandled(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end);
-void claims_release(struct service *service, struct service_hold *hold, bool stay);
-/* Renews holds, and suspends those that were not renewed in time. */
-void claims_tick(struct client *client, uint64_t now_ms);
-/* Ends all holds. False while a server has yet to hear of a release: call it again later. */
-bool claims_close(struct client *client);
 
 /* ---- view.c: the state, as a server tells it ---- */
 
