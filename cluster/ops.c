@@ -17,7 +17,7 @@ static int read_op(struct service *service, struct service_read *asked)
 	if (service_read_is_by_key(asked->kind))
 		return find_op(cluster, asked);
 	const bool has_gaps = asked->kept && (asked->kind == SERVICE_RANGE || asked->kind == SERVICE_SEEK);
-	return has_gaps ? gaps_op(cluster, asked) : reads_begin(cluster, asked);
+	return has_gaps ? gaps_read(cluster, asked, NULL, asked->cb, asked->arg) : reads_begin(cluster, asked);
 }
 
 static void read_end_op(struct service *service, struct service_read *asked)

@@ -17,7 +17,7 @@
 #include "cluster/machine/control.h"
 #include "cluster/machine/producers.h"
 #include "cluster/message.h"
-#include "service/readers/queue.h"
+#include "service/readers/due.h"
 
 #define FORWARD_SENT_MAX 8u /* unanswered batches forwarded in the member's session; then the next one grows */
 

@@ -275,11 +275,6 @@ int gaps_read(struct cluster *cluster, struct service_read *asked, uint64_t *cop
 	return go_on(read);
 }
 
-int gaps_op(struct cluster *cluster, struct service_read *asked)
-{
-	return gaps_read(cluster, asked, NULL, asked->cb, asked->arg);
-}
-
 void gaps_finish(struct cluster *cluster)
 {
 	for (struct gaps_read *read = LIST_FIRST(&cluster->keys.gaps_reads), *next; read != NULL; read = next) {

@@ -51,12 +51,11 @@ static inline void keys_turn(struct cluster *cluster)
 
 /* ---- gaps.c ---- */
 
-/* A SERVICE_RANGE or SERVICE_SEEK that includes the records that compaction has kept. Returns as service_read. */
-int gaps_op(struct cluster *cluster, struct service_read *asked);
 #define GAPS_NO_COPY UINT64_MAX
-/* As gaps_op, with a callback and a hint. *copy is the likely offset of the wanted record in the hidden log of kept
- * records, or GAPS_NO_COPY; a right hint saves a search. It must stay valid until the answer, which sets it to the
- * first record's offset there (the others follow it), or to GAPS_NO_COPY if they came from the log itself. */
+/* A SERVICE_RANGE or SERVICE_SEEK that includes the records that compaction has kept. Returns as service_read.
+ * `copy` is NULL, or a hint that saves a search: the likely offset of the wanted record in the hidden log of kept
+ * records, or GAPS_NO_COPY. It must stay valid until the answer, which sets it to the first record's offset there (the
+ * others follow it), or to GAPS_NO_COPY if they came from the log itself. */
 int gaps_read(struct cluster *cluster, struct service_read *asked, uint64_t *copy, service_read_cb cb, void *arg);
 void gaps_finish(struct cluster *cluster);
 

@@ -4,8 +4,6 @@
  * and then the floor. If the log has none, it proposes the present floor again to get one. */
 #include "cluster/locks/lock_table.h"
 
-#include <errno.h>
-
 static uint64_t floor_of(const struct cluster *cluster)
 {
 	return cluster->machine.logs.lock_floor;

@@ -1,7 +1,6 @@
 /* Keeps a queue's timetable of waiting jobs in step with its reader and its tickets. */
 #include "cluster/queue/ticket.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 void agenda_init(struct queue *queue, const struct readers_row *row)
@@ -67,12 +66,6 @@ void agenda_note_hand(struct queue *queue, uint64_t offset, bool in_hand)
 	job.in_hand = in_hand;
 	job.seen = true;
 	timetable_put(&queue->agenda.jobs, &job);
-}
-
-uint32_t agenda_failures(const struct queue *queue, uint64_t offset)
-{
-	const struct job *job = timetable_find(&queue->agenda.jobs, offset);
-	return job != NULL ? job->failures : 0;
 }
 
 bool agenda_has_room(const struct queue *queue)

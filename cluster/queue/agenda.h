@@ -72,8 +72,6 @@ void agenda_put(struct queue *queue, const struct job *job);
 void agenda_remove(struct queue *queue, uint64_t offset);
 /* Notes whether the record at this offset is now out with a worker. Does nothing unless it is a waiting job. */
 void agenda_note_hand(struct queue *queue, uint64_t offset, bool in_hand);
-/* How many attempts of a record have failed. */
-uint32_t agenda_failures(const struct queue *queue, uint64_t offset);
 /* Whether the queue may add another waiting job, given the limit SERVICE_WAITING_MAX that all queues share. */
 bool agenda_has_room(const struct queue *queue);
 /* Copies out why a job last failed; empty if that is unknown or unreadable. 0, or VERDICT_WAIT during a disk read. */

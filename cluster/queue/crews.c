@@ -3,7 +3,6 @@
 #include "cluster/queue/ticket.h"
 
 #include <endian.h>
-#include <errno.h>
 #include <string.h>
 #include <sys/param.h>
 

@@ -4,7 +4,6 @@
  * slip is copied about once. */
 #include "cluster/queue/ticket.h"
 
-#include <errno.h>
 #include <string.h>
 #include <sys/param.h>
 

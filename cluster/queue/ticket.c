@@ -29,14 +29,14 @@ static const uint32_t moves[TICKET_STATES] = {
 	[TICKET_SET_ASIDE] = END,
 };
 
-uint32_t queue_search(const struct queue *queue, uint64_t offset)
+static uint32_t window_index(const struct queue *queue, uint64_t offset)
 {
 	return SEARCH_FIRST(i, 0, queue->count, queue->window[i]->offset >= offset);
 }
 
 struct ticket *queue_ticket(const struct queue *queue, uint64_t offset)
 {
-	const uint32_t i = queue_search(queue, offset);
+	const uint32_t i = window_index(queue, offset);
 	return i < queue->count && queue->window[i]->offset == offset ? queue->window[i] : NULL;
 }
 
@@ -52,7 +52,7 @@ static struct ticket_list *list_of(struct queue *queue, enum ticket_state state)
 /* Inserts the ticket into the queue's sorted array `window` or removes it, as its new state demands. */
 static void update_window(struct queue *queue, struct ticket *ticket)
 {
-	const uint32_t i = queue_search(queue, ticket->offset);
+	const uint32_t i = window_index(queue, ticket->offset);
 	if (STATE_IN(ticket->state, IN_WINDOW)) {
 		assert(queue->count < queue->capacity);
 		assert(i == queue->count || queue->window[i]->offset != ticket->offset); /* no record is out twice */
@@ -247,7 +247,7 @@ const struct readers_row *queue_refresh(struct queue *queue)
 		return NULL;
 	const uint64_t grant = row->holder == READERS_WORKERS ? row->grant : 0;
 	const bool rewound = row->rewound > queue->agenda.rewound, goes_on = grant == queue->grant && !rewound;
-	for (uint32_t i = goes_on ? queue_search(queue, row->reader.offset) : queue->count; i > 0; i--)
+	for (uint32_t i = goes_on ? window_index(queue, row->reader.offset) : queue->count; i > 0; i--)
 		ticket_end(queue->window[i - 1], -ECANCELED);
 	queue->cursor = goes_on ? queue->cursor : 0;
 	queue->aside.end = rewound ? 0 : queue->aside.end;

@@ -123,8 +123,7 @@ const char *queue_log_name(const struct cluster *cluster, uint32_t log);
 void queue_touch(struct queue *queue);
 /* Schedules all queues that are not idle, as queue_touch does. */
 void queue_touch_all(struct cluster *cluster);
-/* queue_search gives the index in `window` of the first ticket at or above the offset; queue_ticket the one at it. */
-uint32_t queue_search(const struct queue *queue, uint64_t offset);
+/* The queue's ticket that has the record at this offset, or NULL. */
 struct ticket *queue_ticket(const struct queue *queue, uint64_t offset);
 /* Ends the queue's tickets with that status, and frees the queue. */
 void queue_destroy(struct queue *queue, int status);

@@ -4,8 +4,6 @@
 
 #include "base/observe/observe.h"
 
-#include <errno.h>
-
 #define SEARCHES_MAX 256u    /* the most logs that are searched in one tick */
 #define SIZE_SLACK 8u        /* a log is trimmed once it is an eighth over its size limit, or at its cap */
 #define STEP_MS_MIN 1000u    /* the least time between two checks of a log's age */
