@@ -1,7 +1,6 @@
 /* SERVICE_FIND_LOCKS: the leader answers from its table. */
 #include "cluster/locks/lock_table.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 static int compare(const void *one, const void *other)
@@ -47,17 +46,13 @@ static int add_all(const struct lock_table *table, uint32_t log, struct session_
 
 void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log)
 {
-	struct message message = {.result = {.number = number}};
+	struct message_result result = {.number = number};
 	struct session_rows rows = {0};
 	if (log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL)
-		message.result.status = served_absence(cluster, log);
+		result.status = served_absence(cluster, log);
 	else
-		message.result.status = add_all(&cluster->locks.table, log, &rows, &message.result.value);
-	message.size = session_rows_close(&rows, &(struct session_head){0});
-	message.data = rows.bytes.data;
-	if (message.size == 0)
-		message.result.status = -ENOMEM;
-	request_reply(cluster, origin, &message);
+		result.status = add_all(&cluster->locks.table, log, &rows, &result.value);
+	session_reply(cluster, origin, &result, &rows);
 	session_rows_finish(&rows);
 }
 

@@ -31,16 +31,6 @@ static void add_holders(struct cluster *cluster, uint32_t reader, const struct q
 	}
 }
 
-void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result,
-                  struct session_rows *rows)
-{
-	struct message message = {.result = *result, .size = session_rows_close(rows, &(struct session_head){0})};
-	message.data = rows->bytes.data;
-	if (message.size == 0)
-		message.result.status = -ENOMEM;
-	request_reply(cluster, origin, &message);
-}
-
 void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, const struct control *control)
 {
 	struct message_result result = {.number = number};
@@ -52,7 +42,7 @@ void holders_answer(struct cluster *cluster, uint64_t origin, uint64_t number, c
 		result.status = -EIDRM;
 	else
 		add_holders(cluster, control->reader, queue, &updates, &result);
-	holders_send(cluster, origin, &result, &updates);
+	session_reply(cluster, origin, &result, &updates);
 	session_rows_finish(&updates);
 }
 

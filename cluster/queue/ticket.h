@@ -199,11 +199,8 @@ void aside_advance(struct queue *queue, const struct readers_row *row);
 /* Emits the event and the metric for a dead letter whose entry is applied. */
 void aside_done(const struct ticket *ticket);
 
-/* ---- holders.c, waiting.c ---- */
+/* ---- waiting.c ---- */
 
-/* Sends the result of a listing, with its rows, to the member that asked. Origin 0 is this member. */
-void holders_send(struct cluster *cluster, uint64_t origin, const struct message_result *result,
-                  struct session_rows *rows);
 /* waiting_resume continues the listings of jobs that had to wait. waiting_finish drops them without an answer. */
 void waiting_resume(struct cluster *cluster);
 void waiting_finish(struct cluster *cluster);

@@ -100,7 +100,7 @@ static void advance(struct cluster *cluster, struct listing *listing)
 	}
 	listing->result.status = rc;
 	if (rc != VERDICT_NOT_LEADER)
-		holders_send(cluster, listing->origin, &listing->result, &listing->rows);
+		session_reply(cluster, listing->origin, &listing->result, &listing->rows);
 	destroy(listing);
 }
 

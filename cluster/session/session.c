@@ -2,6 +2,7 @@
 #include "cluster/state.h"
 
 #include <assert.h>
+#include <errno.h>
 
 /* ---- Sending ---- */
 
@@ -45,6 +46,16 @@ void session_refuse(struct cluster *cluster, struct session_leader *session, uin
 	session_leader_close(session);
 	send_rows(cluster, kind, session->member, &(struct message){.type = kind->answer, .round = epoch},
 	          &session->rows, &(struct session_head){0});
+}
+
+void session_reply(struct cluster *cluster, uint64_t origin, const struct message_result *result,
+                   struct session_rows *rows)
+{
+	struct message message = {.result = *result, .size = session_rows_close(rows, &(struct session_head){0})};
+	message.data = rows->bytes.data;
+	if (message.size == 0)
+		message.result.status = -ENOMEM;
+	request_reply(cluster, origin, &message);
 }
 
 /* ---- Leases ---- */

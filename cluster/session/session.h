@@ -132,6 +132,9 @@ void session_report(struct cluster *cluster, struct session_member *session, boo
 void session_answer(struct cluster *cluster, struct session_leader *session);
 /* Answers a report of that epoch which was SESSION_GAP: closes the session, and demands a new epoch. */
 void session_refuse(struct cluster *cluster, struct session_leader *session, uint64_t epoch);
+/* Answers a listing with its result and rows, outside any session. Origin 0 is this member. */
+void session_reply(struct cluster *cluster, uint64_t origin, const struct message_result *result,
+                   struct session_rows *rows);
 
 /* The length of a lease at the leader. */
 uint64_t session_lease_ms(const struct cluster *cluster, const struct session_kind *kind);
