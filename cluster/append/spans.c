@@ -43,10 +43,8 @@ void spans_leave(struct cluster *cluster)
 static const char *name_of(const struct cluster *cluster, uint64_t member)
 {
 	const struct machine_members *const members = &cluster->machine.members;
-	for (size_t i = 0; i < members->count; i++)
-		if (members->members[i].id == member)
-			return members->members[i].name;
-	return "";
+	const size_t index = member_index(cluster, member);
+	return index < members->count ? members->members[index].name : "";
 }
 
 void spans_acknowledge(struct cluster *cluster, uint64_t member, uint64_t before, uint64_t entry)

@@ -1,5 +1,6 @@
 #include "cluster/keys/table.h"
 
+#include "base/search/search.h"
 #include "log/views.h"
 
 #include <assert.h>
@@ -46,21 +47,9 @@ struct table_row *table_find(const struct table *table, struct service_bytes key
 	*place = (struct table_place){0};
 	if (table->count == 0)
 		return NULL;
-	for (size_t high = leaf_count(table); high - place->leaf > 1;) {
-		const size_t middle = place->leaf + (high - place->leaf) / 2;
-		if (compare(leaves_of(table)[middle]->rows[0], key) <= 0)
-			place->leaf = middle;
-		else
-			high = middle;
-	}
+	place->leaf = SEARCH_FIRST(i, 1, leaf_count(table), compare(leaves_of(table)[i]->rows[0], key) > 0) - 1;
 	const struct leaf *const leaf = leaves_of(table)[place->leaf];
-	for (uint32_t high = leaf->count; place->row < high;) {
-		const uint32_t middle = place->row + (high - place->row) / 2;
-		if (compare(leaf->rows[middle], key) < 0)
-			place->row = middle + 1;
-		else
-			high = middle;
-	}
+	place->row = SEARCH_FIRST(i, 0, leaf->count, compare(leaf->rows[i], key) >= 0);
 	return place->row < leaf->count && compare(leaf->rows[place->row], key) == 0 ? leaf->rows[place->row] : NULL;
 }
 

@@ -35,7 +35,7 @@ static int64_t age_of(struct queue *queue, const struct readers_row *row)
 	const int64_t due_ms = timetable_due_ms(&queue->agenda.jobs, JOBS(AGAIN) | JOBS(FRESH) | JOBS(HOLDING));
 	int64_t age_ms = now_ms - MIN(now_ms, due_ms);
 	for (uint32_t i = 0; i < queue->count; i++)
-		if ((STATE(queue->window[i]->state) & TICKETS_OUT) != 0)
+		if (STATE_IN(queue->window[i]->state, TICKETS_OUT))
 			age_ms = MAX(age_ms, ms_since(cluster, queue->window[i]->since_ns));
 	if (queue->cursor >= queue_log_end(queue))
 		return age_ms;

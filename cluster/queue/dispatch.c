@@ -82,7 +82,7 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 		return !has_work(queue, row);
 	if (now_ms >= queue->hold_ms) {
 		queue->patience_ms = timeouts_ms(cluster, DISPATCH_PATIENCE);
-		queue->turn_ms = queue->turn_ms > now_ms ? queue->turn_ms : now_ms;
+		queue->turn_ms = MAX(queue->turn_ms, now_ms);
 	} else if (now_ms > queue->turn_ms && now_ms - queue->turn_ms >= queue->patience_ms && queue_busy(queue) > 0) {
 		queue->turn_ms = now_ms + queue->patience_ms;
 		queue->patience_ms *= 2;
@@ -113,7 +113,7 @@ static enum halt acquire(struct queue *queue, const struct readers_row *row)
 
 static uint32_t in_flight(const struct readers_row *row)
 {
-	return row->reader.delivery.in_flight > 1 ? row->reader.delivery.in_flight : 1;
+	return MAX(row->reader.delivery.in_flight, 1);
 }
 
 /* Gives a record to the take that has waited longest. Its ticket inherits any unsaved reason of the last failure. */

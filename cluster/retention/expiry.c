@@ -4,6 +4,8 @@
 
 #include "base/observe/observe.h"
 
+#include <sys/param.h>
+
 #define SEARCHES_MAX 256u    /* the most logs that are searched in one tick */
 #define SIZE_SLACK 8u        /* a log is trimmed once it is an eighth over its size limit, or at its cap */
 #define STEP_MS_MIN 1000u    /* the least time between two checks of a log's age */
@@ -16,7 +18,7 @@ enum verdict { PAST, FRESH, WRONG };
 static uint64_t step_ms(uint64_t limit_ns)
 {
 	const uint64_t ms = (limit_ns / 1000000u + 1) / 16;
-	return ms < STEP_MS_MIN ? STEP_MS_MIN : ms > STEP_MS_MAX ? STEP_MS_MAX : ms;
+	return MIN(MAX(ms, STEP_MS_MIN), STEP_MS_MAX);
 }
 
 /* Whether the wall clock is steady enough to judge records from before this member's start by their timestamps. */
@@ -172,12 +174,12 @@ static void propose(struct cluster *cluster)
 		served->sized_end = expiry->log.stream_end;
 	uint64_t kept = MUTANT(KEEP_IGNORED) ? UINT64_MAX : readers_kept(&cluster->machine.logs.readers, row->log.id);
 	if (!service_log_spares_keys(&row->log))
-		kept = aside_spares(cluster, &row->log, kept < expiry->trim.offset ? kept : expiry->trim.offset);
+		kept = aside_spares(cluster, &row->log, MIN(kept, expiry->trim.offset));
 	const bool found = expiry->trim.offset <= kept;
 	if (!found) {
 		/* A reader holds up the trim, and a full disk may wait for it. Check again soon, not in an hour. */
 		const uint64_t soon_ms = cluster_now(cluster) + STEP_MS_MIN;
-		served->look_ms = served->look_ms < soon_ms ? served->look_ms : soon_ms;
+		served->look_ms = MIN(served->look_ms, soon_ms);
 		expiry->trim.offset = kept;
 	}
 	if (service_log_spares_keys(&row->log) && !MUTANT(RETENTION_DROPS_KEYS)) {
