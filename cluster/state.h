@@ -149,6 +149,20 @@ struct cluster {
 	void *stop_arg;
 };
 
+#define NS_PER_MS UINT64_C(1000000)
+
+/* The member whose service this is. */
+static inline struct cluster *cluster_of(struct service *service)
+{
+	return (struct cluster *)service;
+}
+
+/* The length of `count` election timeouts. */
+static inline uint64_t cluster_timeouts_ms(const struct cluster *cluster, unsigned count)
+{
+	return (uint64_t)count * cluster->election_ms;
+}
+
 /* ---- cluster.c ---- */
 
 /* Looks at what the core has become, applies what can be, and gives the disk and the peers what there is for them.

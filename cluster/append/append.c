@@ -11,11 +11,6 @@
 /* What an append counts for in the queue besides its bytes: its records' headers. */
 #define RECORD_OVERHEAD 8u
 
-static struct cluster *of(struct service *service)
-{
-	return (struct cluster *)service;
-}
-
 /* Whether more may go into a batch: it is this member's own, plain, and was never given away. What comes under a caller's
  * session stays by itself: it may come again, and not with its neighbours. */
 static bool is_open(const struct batch *batch)
@@ -156,7 +151,7 @@ static int judge(struct cluster *cluster, const struct service_append *append, c
 
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	if (!cluster->started || cluster->stopping || cluster->failure != 0)
 		return refused(-ESHUTDOWN);
 	if (cluster->members.removed)
@@ -207,7 +202,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 
 void append_ready_op(struct service *service)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	/* The queue may have drained meanwhile, or never will again: the turn looks. */
 	cluster->host->wake_soon(cluster->host);
 }

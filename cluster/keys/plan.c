@@ -11,7 +11,6 @@
 #define CAP_SHARE 16U     /* overtaking readers must free cap/16, and spares those that lag by no more */
 #define REST_FACTOR 2U    /* after a try to free space, wait this many times as long as it took */
 #define REST_MS_MIN (PLAN_LOOK_MS / 5)
-#define NS_PER_MS 1000000U
 
 /* Returns a log's compaction plan. A plan from an earlier term may be wrong by now, so it is reset first. */
 static struct catalog_plan *plan_of(const struct cluster *cluster, struct catalog_row *row)

@@ -120,7 +120,7 @@ static bool should_clear(const struct cluster *cluster)
 	const struct lock_floor *floor = &cluster->locks.floor;
 	return floor_of(cluster) != 0 && !floor->grace && TAILQ_EMPTY(&cluster->locks.table.all) &&
 	       (floor_of(cluster) <= floor->revoked || cluster->stopping ||
-	        (cluster_now(cluster) >= floor->used_ms + (uint64_t)LOCKS_IDLE * cluster->election_ms &&
+	        (cluster_now(cluster) >= floor->used_ms + cluster_timeouts_ms(cluster, LOCKS_IDLE) &&
 	         !room_is_short(cluster)));
 }
 

@@ -20,11 +20,6 @@ struct lock_claim {
 	char key[];
 };
 
-static uint64_t timeouts_ms(const struct cluster *cluster, unsigned count)
-{
-	return (uint64_t)count * cluster->election_ms;
-}
-
 static bool has_level(const struct cluster *cluster)
 {
 	return catalog_level(&cluster->logs.served) >= SERVICE_LOCKS_LEVEL;
@@ -33,8 +28,8 @@ static bool has_level(const struct cluster *cluster)
 /* Nobody can take a lock from the only member, so its lease is always new. */
 uint32_t lock_lease_op(struct service *service)
 {
-	const struct cluster *cluster = (struct cluster *)service;
-	const uint64_t lease_ms = timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
+	const struct cluster *cluster = cluster_of(service);
+	const uint64_t lease_ms = cluster_timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
 	if (cluster_alone(cluster))
 		return (uint32_t)lease_ms;
 	return (uint32_t)session_member_left_ms(&cluster->locks.member.session, lease_ms, cluster_now(cluster));
@@ -109,7 +104,7 @@ static void release(struct cluster *cluster, struct lock_claim *claim, bool stay
 {
 	claim->caller = NULL;
 	if (stay && claim->row.grant != 0 && !claim->replaced) {
-		claim->due_ms = cluster_now(cluster) + timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
+		claim->due_ms = cluster_now(cluster) + cluster_timeouts_ms(cluster, LOCKS_LEASE_AT_LEADER);
 		/* LOCK_RESUMES would take the lock from the member at which its holder resumes it. */
 		move(claim, LOCK_HAS);
 		return;
@@ -163,7 +158,7 @@ static void describe(const struct cluster *cluster, struct lock_claim *claim, co
 	claim->due_ms = UINT64_MAX;
 	if (caller->grant != 0) {
 		claim->row.kind = LOCK_RESUMES;
-		claim->due_ms = cluster_now(cluster) + timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
+		claim->due_ms = cluster_now(cluster) + cluster_timeouts_ms(cluster, LOCKS_LEASE_AT_MEMBER);
 	} else if (!caller->waits) {
 		claim->row.kind = LOCK_TRIES;
 		claim->due_ms = cluster_now(cluster) + cluster->deadline_ms;
@@ -172,7 +167,7 @@ static void describe(const struct cluster *cluster, struct lock_claim *claim, co
 
 int lock_op(struct service *service, struct service_lock *caller)
 {
-	struct cluster *cluster = (struct cluster *)service;
+	struct cluster *cluster = cluster_of(service);
 	struct lock_member *member = &cluster->locks.member;
 	struct lock_claim *before = find(member, caller->token);
 	caller->inner = NULL;
@@ -207,7 +202,7 @@ void unlock_op(struct service *service, struct service_lock *caller, bool stay)
 	struct lock_claim *claim = caller->inner;
 	caller->inner = NULL;
 	if (claim != NULL)
-		release((struct cluster *)service, claim, stay);
+		release(cluster_of(service), claim, stay);
 }
 
 static void look_at(struct cluster *cluster, struct lock_claim *claim)

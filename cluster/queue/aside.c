@@ -72,7 +72,7 @@ uint64_t aside_spares(struct cluster *cluster, const struct service_log *log, ui
 		queue->aside.end = offset;
 		queue->aside.retain_bytes = log->retain_bytes;
 		queue->aside.retain_ns = log->retain_ns;
-		if (now_ms - queue->aside.since_ms < (uint64_t)SPARE_TIMEOUTS * cluster->election_ms)
+		if (now_ms - queue->aside.since_ms < cluster_timeouts_ms(cluster, SPARE_TIMEOUTS))
 			spared = MIN(spared, first);
 	}
 	return spared;

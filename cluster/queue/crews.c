@@ -6,8 +6,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define MS_NS UINT64_C(1000000)
-
 /* ---- Counting ---- */
 
 bool crews_has_schedule(const struct catalog *table, const struct readers_row *row)
@@ -21,7 +19,7 @@ bool crews_has_schedule(const struct catalog *table, const struct readers_row *r
 static int64_t ms_since(struct cluster *cluster, uint64_t time_ns)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
-	return (int64_t)((now_ns - MIN(now_ns, time_ns)) / MS_NS);
+	return (int64_t)((now_ns - MIN(now_ns, time_ns)) / NS_PER_MS);
 }
 
 /* The age of a queue's backlog: the longest time that a job has been due or out, or a new record has waited. */
@@ -41,7 +39,7 @@ static int64_t age_of(struct queue *queue, const struct readers_row *row)
 		return age_ms;
 	if (lookup_record(cluster, LOG_READ_STAT, queue->log, queue->cursor, &found) != 0)
 		return SERVICE_NOT_KNOWN;
-	const int64_t delay_ms = (int64_t)(row->reader.delivery.delay_ns / MS_NS);
+	const int64_t delay_ms = (int64_t)(row->reader.delivery.delay_ns / NS_PER_MS);
 	return MAX(age_ms, ms_since(cluster, found.record.time_ns) - delay_ms);
 }
 

@@ -8,8 +8,6 @@
 
 #include <errno.h>
 
-#define MS_NS UINT64_C(1000000)
-
 static bool is_old(struct cluster *cluster, uint64_t time_ns, uint64_t delay_ns)
 {
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
@@ -27,7 +25,7 @@ int delay_check(struct queue *queue, const struct readers_row *row, uint64_t now
 		queue->delay.end = log->next_offset;
 		queue->delay.end_ms = now_ms;
 	}
-	if (now_ms - queue->delay.end_ms > delay_ns / MS_NS + 1 ||
+	if (now_ms - queue->delay.end_ms > delay_ns / NS_PER_MS + 1 ||
 	    (log->time_ns != 0 && is_old(cluster, log->time_ns, delay_ns)))
 		return 0;
 	if (queue->delay.time_ns == 0 || queue->delay.offset != queue->cursor) {

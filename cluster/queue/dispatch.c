@@ -11,11 +11,6 @@ enum halt {
 	HALT_MOMENT, /* a record may be available once a pending step, such as a read, is done */
 };
 
-static uint64_t timeouts_ms(const struct cluster *cluster, unsigned count)
-{
-	return (uint64_t)count * cluster->election_ms;
-}
-
 /* ---- Whether this is still the leader ---- */
 
 static void confirmed(struct service_command *command, void *arg)
@@ -39,9 +34,9 @@ bool dispatch_is_confirmed(struct cluster *cluster, uint64_t now_ms)
 		dispatch->confirming_term = dispatch->term;
 		dispatch->confirming_ms = now_ms;
 		dispatch->confirm = (struct service_command){.kind = SERVICE_END, .cb = confirmed, .arg = cluster};
-		request_add(cluster, &dispatch->confirm, (uint32_t)timeouts_ms(cluster, DISPATCH_CONFIRMED));
+		request_add(cluster, &dispatch->confirm, (uint32_t)cluster_timeouts_ms(cluster, DISPATCH_CONFIRMED));
 	}
-	return age_ms < timeouts_ms(cluster, DISPATCH_CONFIRMED);
+	return age_ms < cluster_timeouts_ms(cluster, DISPATCH_CONFIRMED);
 }
 
 bool dispatch_may_be_deposed(struct cluster *cluster)
@@ -81,13 +76,13 @@ bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row
 	if (row->holder != READERS_WORKERS)
 		return !has_work(queue, row);
 	if (now_ms >= queue->hold_ms) {
-		queue->patience_ms = timeouts_ms(cluster, DISPATCH_PATIENCE);
+		queue->patience_ms = cluster_timeouts_ms(cluster, DISPATCH_PATIENCE);
 		queue->turn_ms = MAX(queue->turn_ms, now_ms);
 	} else if (now_ms > queue->turn_ms && now_ms - queue->turn_ms >= queue->patience_ms && queue_busy(queue) > 0) {
 		queue->turn_ms = now_ms + queue->patience_ms;
 		queue->patience_ms *= 2;
 	}
-	queue->hold_ms = now_ms + timeouts_ms(cluster, DISPATCH_SILENT);
+	queue->hold_ms = now_ms + cluster_timeouts_ms(cluster, DISPATCH_SILENT);
 	return !dispatch_inherits(cluster, row) && queue_busy(queue) == 0 && !aside_is_imminent(queue) &&
 	       (now_ms >= queue->turn_ms || !has_work(queue, row));
 }
@@ -221,7 +216,7 @@ static enum halt hand_out(struct queue *queue, const struct readers_row *row, ui
 	    !dispatch_is_confirmed(cluster, now_ms))
 		return row->reader.offset < queue_log_end(queue) ? HALT_MOMENT : HALT_EMPTY;
 	if (queue->turn_ms == UINT64_MAX)
-		queue->turn_ms = now_ms + timeouts_ms(cluster, DISPATCH_TURN);
+		queue->turn_ms = now_ms + cluster_timeouts_ms(cluster, DISPATCH_TURN);
 	const bool yields = (now_ms < queue->hold_ms && now_ms >= queue->turn_ms) ||
 	                    (row->reader.paused && !MUTANT(PAUSED_IGNORED));
 	aside_advance(queue, row);

@@ -38,7 +38,7 @@ static void note_failure(struct queue *queue, struct feed *feed, int status)
 {
 	const struct cluster *cluster = queue->cluster;
 	const uint64_t now_ms = cluster_now(cluster);
-	const uint64_t patience_ms = cluster_alone(cluster) ? 0 : (uint64_t)REPAIR_TIMEOUTS * cluster->election_ms;
+	const uint64_t patience_ms = cluster_alone(cluster) ? 0 : cluster_timeouts_ms(cluster, REPAIR_TIMEOUTS);
 	if (status == -EIO && feed->failed_ms != 0 && now_ms - feed->failed_ms >= patience_ms &&
 	    (!scrub_awaits_disk(cluster) || MUTANT(OUTAGE_LOSES_SLIPS))) {
 		queue->agenda.damaged = queue->agenda.damaged || feed == &queue->agenda.slips;

@@ -19,7 +19,7 @@ const struct session_kind queues_session_kind = {.report = MESSAGE_TAKES,
 
 static bool is_leased(const struct cluster *cluster, unsigned timeouts)
 {
-	const uint64_t lease_ms = (uint64_t)timeouts * cluster->election_ms;
+	const uint64_t lease_ms = cluster_timeouts_ms(cluster, timeouts);
 	return session_member_left_ms(&cluster->queues.takes.session, lease_ms, cluster_now(cluster)) > 0;
 }
 

@@ -8,21 +8,20 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define MS_NS UINT64_C(1000000)
-#define FIRST_NS (100 * MS_NS) /* the first and the longest pause of a reader without retry= */
-#define MOST_NS (30000 * MS_NS)
+#define FIRST_NS (100 * NS_PER_MS) /* the first and the longest pause of a reader without retry= */
+#define MOST_NS (30000 * NS_PER_MS)
 #define SKEW_MS 100 /* smaller jumps of the wall clock are ignored */
 
 static int64_t to_ms(uint64_t ns)
 {
-	return (int64_t)(ns / MS_NS + (ns % MS_NS != 0));
+	return (int64_t)(ns / NS_PER_MS + (ns % NS_PER_MS != 0));
 }
 
 static uint64_t add_ms(uint64_t ns, int64_t ms)
 {
 	if (ms < 0)
-		return ns - MIN((uint64_t)-ms, ns / MS_NS) * MS_NS;
-	return ns + MIN((uint64_t)ms, (UINT64_MAX - ns) / MS_NS) * MS_NS;
+		return ns - MIN((uint64_t)-ms, ns / NS_PER_MS) * NS_PER_MS;
+	return ns + MIN((uint64_t)ms, (UINT64_MAX - ns) / NS_PER_MS) * NS_PER_MS;
 }
 
 /* ---- Pauses ---- */
@@ -88,7 +87,7 @@ void retry_follow(struct queue *queue, const struct readers_row *row)
 	struct cluster *cluster = queue->cluster;
 	struct retry_rule *rule = &queue->agenda.rule;
 	const struct service_delivery *delivery = &row->reader.delivery;
-	const int64_t time_ms = (int64_t)(cluster->host->time_ns(cluster->host) / MS_NS);
+	const int64_t time_ms = (int64_t)(cluster->host->time_ns(cluster->host) / NS_PER_MS);
 	const int64_t skew_ms = time_ms - (int64_t)cluster_now(cluster) - 1;
 	const bool leapt = llabs(skew_ms - rule->skew_ms) > SKEW_MS && (!cluster->clock.far || rule->skew_ms == 0);
 	if (!leapt && rule->first_ns == delivery->retry_ns && rule->most_ns == delivery->retry_most_ns &&
@@ -141,7 +140,7 @@ struct job retry_job_of_slip(const struct cluster *cluster, const struct service
 	}
 	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	const uint64_t passed_ns = MUTANT(PAUSE_FORGOTTEN) ? UINT64_MAX : now_ns - MIN(slip->since_ns, now_ns);
-	job.time_ms = (int64_t)cluster_now(cluster) + 1 - (int64_t)(passed_ns / MS_NS) +
+	job.time_ms = (int64_t)cluster_now(cluster) + 1 - (int64_t)(passed_ns / NS_PER_MS) +
 	              (has_readers_pause(&job) ? 0 : to_ms(slip->pause_ns));
 	return job;
 }

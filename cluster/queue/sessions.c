@@ -429,7 +429,7 @@ void sessions_send(struct cluster *cluster)
 
 void sessions_look(struct cluster *cluster)
 {
-	const uint64_t now_ms = cluster_now(cluster), silent_ms = (uint64_t)DISPATCH_SILENT * cluster->election_ms;
+	const uint64_t now_ms = cluster_now(cluster), silent_ms = cluster_timeouts_ms(cluster, DISPATCH_SILENT);
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct queue_session *session = &cluster->queues.dispatch.sessions[i];
 		if (has_takes(session) && now_ms >= session_silent_since_ms(cluster, &session->end) + silent_ms)

@@ -11,13 +11,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define MS_NS 1000000u
-
-static struct cluster *of(struct service *service)
-{
-	return (struct cluster *)service;
-}
-
 void queues_init(struct cluster *cluster)
 {
 	struct queues *queues = &cluster->queues;
@@ -148,7 +141,7 @@ void take_cancel(struct cluster *cluster, struct take *take, enum take_state nex
 
 int take_op(struct service *service, struct service_take *caller)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	struct takes *takes = &cluster->queues.takes;
 	const int rc = takes->count >= SERVICE_TAKES_MAX ? -EAGAIN : served_reader_status(cluster, caller->reader);
 	if (rc != 0)
@@ -199,14 +192,14 @@ int take_answer_op(struct service *service, struct service_take *caller, const s
 	take->update.pause_ns = word->kind == SERVICE_WORD_FAIL ? SERVICE_PAUSE_FINAL
 	                                                        : MIN(word->pause_ns, SERVICE_PAUSE_FINAL - 1);
 	memcpy(take->reason, word->reason, sizeof take->reason);
-	take_move(&of(service)->queues.takes, take, TAKE_ANSWERED);
-	mark_changed(of(service), take);
+	take_move(&cluster_of(service)->queues.takes, take, TAKE_ANSWERED);
+	mark_changed(cluster_of(service), take);
 	return 0;
 }
 
 void take_working_op(struct service *service, struct service_take *caller)
 {
-	take_restart_timeout(of(service), caller->inner);
+	take_restart_timeout(cluster_of(service), caller->inner);
 }
 
 void take_end_op(struct service *service, struct service_take *caller, int how)
@@ -217,14 +210,15 @@ void take_end_op(struct service *service, struct service_take *caller, int how)
 	                                       [SERVICE_TAKE_EXPIRED] = TAKE_EXPIRED,
 	                                       [SERVICE_TAKE_VANISHED] = TAKE_VANISHED};
 	if (caller->inner != NULL)
-		release(of(service), caller->inner, ends[how]);
+		release(cluster_of(service), caller->inner, ends[how]);
 }
 
 uint64_t take_unhandled_op(struct service *service, const struct service_hold *hold, uint64_t offset, uint64_t *end)
 {
-	const struct readers_row *row = stranded_row(of(service), hold->reader);
-	return row == NULL || of(service)->logs.served.level < SERVICE_QUEUE_LEVEL ? offset
-	                                                                           : marks_unhandled(row, offset, end);
+	const struct readers_row *row = stranded_row(cluster_of(service), hold->reader);
+	return row == NULL || cluster_of(service)->logs.served.level < SERVICE_QUEUE_LEVEL
+	               ? offset
+	               : marks_unhandled(row, offset, end);
 }
 
 /* ---- The turn ---- */
@@ -303,7 +297,7 @@ static void watch_worker(struct cluster *cluster, struct take *take, uint64_t ag
 		take->delay_ms += step_ms;
 	const uint64_t grace_ms = MIN(take->delay_ms, cluster->deadline_ms);
 	if (row != NULL && row->reader.delivery.timeout_ns != 0 &&
-	    age_ms > row->reader.delivery.timeout_ns / MS_NS + grace_ms)
+	    age_ms > row->reader.delivery.timeout_ns / NS_PER_MS + grace_ms)
 		take_cancel(cluster, take, take->delay_ms > grace_ms ? TAKE_UNSEEN : TAKE_EXPIRED, -ECANCELED);
 }
 
@@ -317,7 +311,7 @@ static void expire(struct cluster *cluster, struct take *take, uint64_t now_ms)
 	if (take->state == TAKE_IN_HAND) {
 		watch_worker(cluster, take, age_ms, step_ms);
 	} else if (STATE_IN(take->state, LINGERING)) {
-		if (age_ms < (uint64_t)LEASE_AT_LEADER * cluster->election_ms)
+		if (age_ms < cluster_timeouts_ms(cluster, LEASE_AT_LEADER))
 			return;
 		take_move(takes, take, take->state == TAKE_VANISHED ? TAKE_EXPIRED : TAKE_UNSEEN);
 		mark_changed(cluster, take);
@@ -337,7 +331,7 @@ static bool begin_rests(struct cluster *cluster, uint64_t now_ms)
 	     take = TAILQ_NEXT(take, change)) {
 		if (readers_has_record(&cluster->logs.served, take->update.reader, take->update.offset))
 			continue;
-		take->rest_end_ms = now_ms + (uint64_t)STRANDED_REST * cluster->election_ms;
+		take->rest_end_ms = now_ms + cluster_timeouts_ms(cluster, STRANDED_REST);
 		lacks = true;
 	}
 	return lacks;

@@ -121,8 +121,7 @@ void waiting_answer(struct cluster *cluster, uint64_t origin, uint64_t number, c
 	                            .all = all,
 	                            .from = control->offset,
 	                            .end = all && log != NULL ? log->log.next_offset : 0,
-	                            .until_ms = cluster_now(cluster) +
-	                                        (uint64_t)SEARCH_TIMEOUTS * cluster->election_ms};
+	                            .until_ms = cluster_now(cluster) + cluster_timeouts_ms(cluster, SEARCH_TIMEOUTS)};
 	advance(cluster, listing);
 }
 

@@ -413,7 +413,7 @@ void groups_look(struct cluster *cluster)
 		return;
 	/* On a full disk, only releasing readers is worth the reserve: count no idle hours, and remove no readers. */
 	const bool full = room_is_short(cluster), hour = now_ms >= groups->hour_ms && !full;
-	const bool rejoined = now_ms >= groups->since_ms + (uint64_t)GROUPS_REJOIN * cluster->election_ms;
+	const bool rejoined = now_ms >= groups->since_ms + cluster_timeouts_ms(cluster, GROUPS_REJOIN);
 	groups->sweep_ms = now_ms + GROUPS_SWEEP_MS;
 	if (hour && !MUTANT(HOURS_FLY))
 		groups->hour_ms = now_ms + GROUPS_HOUR_MS;

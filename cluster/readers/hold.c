@@ -14,11 +14,6 @@
 #define WARN_MS 3600000U /* the least time between two holder_ignores_times events of a reader */
 #define LABELS_MAX 64u   /* holders' names in one request; more would delay the renewals after an election */
 
-static struct cluster *of(struct service *service)
-{
-	return (struct cluster *)service;
-}
-
 static const struct readers_row *row_of(const struct cluster *cluster, const struct hold_claim *claim)
 {
 	return stranded_row(cluster, claim->reader);
@@ -48,7 +43,7 @@ bool hold_trusts(const struct cluster *cluster, enum service_proof proof)
 
 int hold_op(struct service *service, struct service_hold *hold)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	struct holds *holds = &cluster->readers.holds;
 	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : served_reader_status(cluster, hold->reader);
 	if (rc != 0)
@@ -89,7 +84,7 @@ static bool is_past_end(const struct cluster *cluster, const struct hold_claim *
 
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset)
 {
-	struct claims *table = of(service)->readers.holds.table;
+	struct claims *table = cluster_of(service)->readers.holds.table;
 	struct hold_claim *claim = hold->state;
 	if (offset <= claim->acknowledged)
 		return;
@@ -98,13 +93,13 @@ void hold_acknowledge_op(struct service *service, struct service_hold *hold, uin
 	if (claim->place_moved == NULL)
 		CHAIN_JOIN(table->moved, claim, next_moved, place_moved);
 	const bool prompt = table->pause_end_ms == 0 && claim->advances <= HOLD_MOVES_MAX;
-	if (prompt || hold->status != 0 || is_past_end(of(service), claim))
-		offer(of(service), claim);
+	if (prompt || hold->status != 0 || is_past_end(cluster_of(service), claim))
+		offer(cluster_of(service), claim);
 }
 
 void hold_commit_place_op(struct service *service, struct service_hold *hold)
 {
-	offer(of(service), hold->state);
+	offer(cluster_of(service), hold->state);
 }
 
 /* When the claim loses its reader for not acknowledging its records within the timeout; UINT64_MAX: never. */
@@ -112,12 +107,12 @@ static uint64_t timeout_at(const struct hold_claim *claim, const struct readers_
 {
 	return row == NULL || claim->busy_ms == 0 || row->reader.delivery.timeout_ns == 0 || row->reader.paused
 	               ? UINT64_MAX
-	               : claim->busy_ms + row->reader.delivery.timeout_ns / 1000000 + 1;
+	               : claim->busy_ms + row->reader.delivery.timeout_ns / NS_PER_MS + 1;
 }
 
 void hold_busy_op(struct service *service, struct service_hold *hold, bool busy)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	struct claims *table = cluster->readers.holds.table;
 	struct hold_claim *claim = hold->state;
 	claim->busy_ms = busy ? MAX(cluster_now(cluster), 1) : 0;
@@ -131,7 +126,7 @@ void hold_busy_op(struct service *service, struct service_hold *hold, bool busy)
 
 void hold_release_op(struct service *service, struct service_hold *hold, bool stay)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	struct hold_claim *claim = hold->state;
 	claim->hold = hold->state = NULL;
 	claim->offered = claim->acknowledged;
@@ -194,12 +189,12 @@ static void warn_of_times(struct cluster *cluster, const struct hold_claim *clai
 
 static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim *claim)
 {
-	return MUTANT(LEASE_KEPT) ? UINT64_MAX : claim->renewed_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	return MUTANT(LEASE_KEPT) ? UINT64_MAX : claim->renewed_ms + cluster_timeouts_ms(cluster, LEASE_AT_MEMBER);
 }
 
 void hold_check_op(struct service *service, struct service_hold *hold)
 {
-	struct cluster *cluster = of(service);
+	struct cluster *cluster = cluster_of(service);
 	struct hold_claim *claim = hold->state;
 	if (cluster_now(cluster) < lapse_at(cluster, claim))
 		return;
@@ -214,7 +209,7 @@ void hold_check_op(struct service *service, struct service_hold *hold)
 static bool may_renew(const struct cluster *cluster)
 {
 	const struct progress *progress = &cluster->members.progress;
-	const uint64_t now_ms = cluster_now(cluster), lease_ms = (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	const uint64_t now_ms = cluster_now(cluster), lease_ms = cluster_timeouts_ms(cluster, LEASE_AT_LEADER);
 	if (progress_keeps_up(cluster) || MUTANT(STALLED_RENEWS))
 		return true;
 	const struct peer *leader = peer_known(cluster, cluster->leader);
@@ -425,7 +420,7 @@ static void end_pause(struct cluster *cluster, uint64_t now_ms)
 static void note_overdue(struct cluster *cluster, uint64_t now_ms)
 {
 	struct claims *table = cluster->readers.holds.table;
-	table->review_ms = now_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms;
+	table->review_ms = now_ms + cluster_timeouts_ms(cluster, LEASE_AT_MEMBER);
 	for (struct hold_claim *claim = table->pool; claim < table->pool + table->pool_count; claim++) {
 		if (claim->state == CLAIM_HELD && claim->busy_ms == 0 && now_ms < lapse_at(cluster, claim))
 			table->review_ms = MIN(table->review_ms, lapse_at(cluster, claim));

@@ -117,7 +117,7 @@ bool lease_has_lapsed(struct cluster *cluster, const struct readers_row *row)
 	const uint64_t heard_ms = slow_since(cluster, label != NULL ? le64toh(label->member) : 0,
 	                                     MAX(row->heard_ms, cluster->readers.lease.since_ms));
 	return MUTANT(LEASE_IGNORED) ||
-	       cluster_now(cluster) >= heard_ms + (uint64_t)LEASE_AT_LEADER * cluster->election_ms;
+	       cluster_now(cluster) >= heard_ms + cluster_timeouts_ms(cluster, LEASE_AT_LEADER);
 }
 
 bool lease_is_free(struct cluster *cluster, const struct readers_row *row, uint64_t holder)

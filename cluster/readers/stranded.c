@@ -109,7 +109,7 @@ void stranded_look(struct cluster *cluster)
 	if (holds->stranded.question == 0)
 		return;
 	if (!has_same_leader(cluster) || cluster->stopping ||
-	    now_ms >= holds->table->sent_ms + (uint64_t)LEASE_AT_MEMBER * cluster->election_ms)
+	    now_ms >= holds->table->sent_ms + cluster_timeouts_ms(cluster, LEASE_AT_MEMBER))
 		answer(cluster, -ETIMEDOUT);
 	else if (now_ms >= holds->stranded.asked_ms + cluster->election_ms) /* the leader serves one asker at a time */
 		ask(cluster);

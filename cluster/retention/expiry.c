@@ -17,7 +17,7 @@ enum verdict { PAST, FRESH, WRONG };
 
 static uint64_t step_ms(uint64_t limit_ns)
 {
-	const uint64_t ms = (limit_ns / 1000000u + 1) / 16;
+	const uint64_t ms = (limit_ns / NS_PER_MS + 1) / 16;
 	return MIN(MAX(ms, STEP_MS_MIN), STEP_MS_MAX);
 }
 
@@ -39,7 +39,7 @@ static bool trusts_clock(struct cluster *cluster)
 /* The first entry that this member has not had for longer than limit_ns; 0 if it has had none for that long. */
 static uint64_t first_young(const struct cluster *cluster, uint64_t limit_ns)
 {
-	return age_older(&cluster->expiry.age, limit_ns / 1000000u + 1, cluster_now(cluster));
+	return age_older(&cluster->expiry.age, limit_ns / NS_PER_MS + 1, cluster_now(cluster));
 }
 
 static enum verdict judge(struct cluster *cluster, uint64_t entry, uint64_t time_ns, uint64_t limit_ns)

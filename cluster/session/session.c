@@ -62,7 +62,7 @@ void session_reply(struct cluster *cluster, uint64_t origin, const struct messag
 
 uint64_t session_lease_ms(const struct cluster *cluster, const struct session_kind *kind)
 {
-	return (uint64_t)kind->lease * cluster->election_ms;
+	return cluster_timeouts_ms(cluster, kind->lease);
 }
 
 static uint64_t silent_since_ms(const struct cluster *cluster, const struct session_kind *kind, uint64_t member,
