@@ -22,7 +22,7 @@ void agenda_finish(struct queue *queue)
 void agenda_refresh(struct queue *queue, const struct readers_row *row)
 {
 	struct agenda *agenda = &queue->agenda;
-	const uint64_t place = queue_first_kept(queue, row);
+	const uint64_t place = queue_start(queue, row);
 	if (row->rewound > agenda->rewound) {
 		agenda_finish(queue);
 		agenda_init(queue, row);

@@ -60,7 +60,7 @@ bool dispatch_inherits(const struct cluster *cluster, const struct readers_row *
 static bool has_work(const struct queue *queue, const struct readers_row *row)
 {
 	return queue->counts[TICKET_WAITING] > 0 && !row->reader.paused &&
-	       queue_first_kept(queue, row) < queue_log_end(queue);
+	       queue_start(queue, row) < queue_log_end(queue);
 }
 
 bool dispatch_admits_hold(struct cluster *cluster, const struct readers_row *row)
@@ -92,7 +92,7 @@ static enum halt acquire(struct queue *queue, const struct readers_row *row)
 {
 	struct cluster *cluster = queue->cluster;
 	const struct readers_place place = readers_swap((struct readers_place){
-		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, queue_first_kept(queue, row)});
+		queue->reader, READERS_SET, READERS_WORKERS, cluster->machine.entry + 1, queue_start(queue, row)});
 	const struct control control = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
 	if (!(has_work(queue, row) || aside_is_awaited(queue, row)) ||
 	    (row->holder != 0 && row->holder != READERS_WORKERS && !lease_has_lapsed(cluster, row)))
@@ -250,7 +250,7 @@ static void serve(struct queue *queue, uint64_t now_ms)
 		end_at_once(queue);
 	if (row != NULL && queue->grant > cluster->applied.entry)
 		queue_touch(queue);
-	queue->idle = row != NULL && queue_first_kept(queue, row) >= queue_log_end(queue) && queue->at_once == 0 &&
+	queue->idle = row != NULL && queue_start(queue, row) >= queue_log_end(queue) && queue->at_once == 0 &&
 	              row->agenda == 0 && queue->agenda.loaded;
 }
 
@@ -258,7 +258,7 @@ void dispatch_follow(struct cluster *cluster, uint32_t reader)
 {
 	struct dispatch *dispatch = &cluster->queues.dispatch;
 	struct queue *queue = queue_find(cluster, reader, NULL);
-	dispatch->surveys = dispatch->term != 0 && cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
+	dispatch->recheck = dispatch->term != 0 && cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
 	if (queue != NULL)
 		queue_touch(queue);
 }
@@ -332,14 +332,14 @@ static void look_at_window(struct queue *queue, uint64_t now_ms)
 }
 
 /* Creates a queue for each reader that needs one even without workers, because it has or may get waiting jobs. */
-static void survey(struct cluster *cluster)
+static void create_wanted(struct cluster *cluster)
 {
 	const struct readers *readers = &cluster->machine.logs.readers;
-	cluster->queues.dispatch.surveys = false;
+	cluster->queues.dispatch.recheck = false;
 	for (uint32_t i = 0; i < readers->count; i++)
 		if (agenda_is_wanted(cluster, readers->rows[i]) &&
 		    queue_find(cluster, readers->rows[i]->reader.id, readers->rows[i]) == NULL)
-			cluster->queues.dispatch.surveys = true;
+			cluster->queues.dispatch.recheck = true;
 }
 
 static bool is_needed(const struct queue *queue, uint64_t now_ms)
@@ -357,8 +357,8 @@ void dispatch_look(struct cluster *cluster)
 	if (!queue_leads(cluster) || cluster->machine.logs.level < SERVICE_QUEUE_LEVEL)
 		return;
 	sessions_look(cluster);
-	if (cluster->queues.dispatch.surveys)
-		survey(cluster);
+	if (cluster->queues.dispatch.recheck)
+		create_wanted(cluster);
 	for (struct queue *queue = TAILQ_FIRST(&cluster->queues.dispatch.all), *next; queue != NULL; queue = next) {
 		next = TAILQ_NEXT(queue, link);
 		if (!is_needed(queue, now_ms)) {

@@ -169,8 +169,7 @@ void intake_complete(struct queue *queue, const struct readers_row *row)
 	if (cluster->machine.logs.lost || (log != NULL && agenda->slips.offset < log->log.next_offset))
 		return;
 	struct marks_failure mark;
-	for (uint64_t offset = queue_first_kept(queue, row); marks_next_failed(row, offset, &mark);
-	     offset = mark.offset + 1)
+	for (uint64_t offset = queue_start(queue, row); marks_next_failed(row, offset, &mark); offset = mark.offset + 1)
 		take_mark(queue, &mark);
 	agenda->loaded = true;
 	slips_revise(queue);

@@ -109,7 +109,7 @@ struct dispatch {
 	struct service_command confirm;
 	bool awaits_lookup; /* a queue or a listing waits for a disk read */
 	bool awaits_intake; /* a listing or a wake waits for a queue to load its jobs */
-	bool surveys;       /* the next tick must create queues for readers with waiting jobs */
+	bool recheck;       /* the next tick must create queues for readers with waiting jobs */
 	LIST_HEAD(, feed_read) reads;
 	struct listing *listings;
 	struct service_read aside;     /* reads a record that is to become a dead letter */

@@ -38,14 +38,14 @@ static void proposed(struct cluster *cluster, struct ticket *ticket)
 /* Before their outcomes are proposed, drops the pending tickets that a move, a trim or a removal has made obsolete. */
 static void refresh_pending(struct dispatch *dispatch)
 {
-	struct ticket *kept = NULL;
+	struct ticket *valid = NULL;
 	for (;;) {
-		struct ticket *ticket = kept == NULL ? TAILQ_FIRST(&dispatch->pending) : TAILQ_NEXT(kept, link);
+		struct ticket *ticket = valid == NULL ? TAILQ_FIRST(&dispatch->pending) : TAILQ_NEXT(valid, link);
 		if (ticket == NULL)
 			return;
 		struct queue *queue = ticket->queue;
 		const uint32_t count = queue->count;
-		/* Refreshing a queue a second time ends no tickets, so `kept` and the tickets before it stay valid. */
+		/* Refreshing a queue a second time ends no tickets, so `valid` and the tickets before it remain. */
 		const bool removed = queue_refresh(queue) == NULL;
 		if (removed && ticket->state == TICKET_FAILED) {
 			sessions_answer(ticket, -ECANCELED);
@@ -53,7 +53,7 @@ static void refresh_pending(struct dispatch *dispatch)
 		} else if (removed) {
 			ticket_move(ticket, TICKET_DEFERRED);
 		} else if (queue->count == count) {
-			kept = ticket;
+			valid = ticket;
 		}
 	}
 }

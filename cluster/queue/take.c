@@ -369,7 +369,7 @@ void queues_look(struct cluster *cluster)
 bool queues_busy(const struct cluster *cluster)
 {
 	const struct queues *queues = &cluster->queues;
-	return queues->takes.count > 0 || !TAILQ_EMPTY(&queues->dispatch.all) || queues->dispatch.surveys ||
+	return queues->takes.count > 0 || !TAILQ_EMPTY(&queues->dispatch.all) || queues->dispatch.recheck ||
 	       (cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL && !queues->dispatch.adopted);
 }
 

@@ -157,7 +157,7 @@ void ticket_end(struct ticket *ticket, int status)
 
 /* ---- Queues ---- */
 
-uint64_t queue_first_kept(const struct queue *queue, const struct readers_row *row)
+uint64_t queue_start(const struct queue *queue, const struct readers_row *row)
 {
 	const struct catalog_row *log = catalog_row(&queue->cluster->machine.logs, queue->log);
 	return log != NULL && log->log.first_offset > row->reader.offset ? log->log.first_offset : row->reader.offset;
@@ -301,7 +301,7 @@ void queue_destroy_all(struct cluster *cluster)
 	free(dispatch->slots);
 	dispatch->slots = NULL;
 	dispatch->term = dispatch->confirmed_ms = 0;
-	dispatch->adopted = dispatch->surveys = false;
+	dispatch->adopted = dispatch->recheck = false;
 }
 
 bool queue_leads(struct cluster *cluster)
@@ -313,7 +313,7 @@ bool queue_leads(struct cluster *cluster)
 	if (leads && dispatch->term == 0) {
 		dispatch->term = cluster->term;
 		dispatch->ends.since_ms = cluster_now(cluster);
-		dispatch->surveys = cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
+		dispatch->recheck = cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL;
 	}
 	return leads;
 }

@@ -108,7 +108,7 @@ struct queue *queue_find(struct cluster *cluster, uint32_t reader, const struct 
  * the state machine, or NULL if the reader is being removed. */
 const struct readers_row *queue_refresh(struct queue *queue);
 /* The reader's committed offset, or the log's first offset if a trim has passed the reader. */
-uint64_t queue_first_kept(const struct queue *queue, const struct readers_row *row);
+uint64_t queue_start(const struct queue *queue, const struct readers_row *row);
 /* The end of the queue's log, according to the applied entries. */
 uint64_t queue_log_end(const struct queue *queue);
 /* The state machine's row of the reader's agenda, the hidden log that stores its waiting jobs; or NULL. */
