@@ -30,8 +30,12 @@ static int print_json(void *arg, const struct service_setting *settings, size_t 
 {
 	(void)arg;
 	const struct service_setting *const list = settings_find(settings, count, AUTH_ACL_KEY);
-	json_t *const text = list != NULL ? json_line_text(list->value, list->size) : json_null();
-	return json_line_write(json_pack("{s:o}", "text", text), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+	struct json_out json = json_out_begin();
+	if (list != NULL)
+		json_line_text(&json, "text", list->value, list->size);
+	else
+		json_out_null(&json, "text");
+	return json_line_finish(&json, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 }
 
 static int show(const struct target *target, bool json, struct clog_error *err)

@@ -110,10 +110,13 @@ static int write_member(FILE *out, int folder, const char *member, bool json, st
 		        texts[6]);
 		return 0;
 	}
-	json_t *const object = members_text_object(
-		(const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4], texts[5], texts[6]});
-	const bool written = json_dumpf(object, out, JSON_COMPACT) == 0 && fputc('\n', out) != EOF;
-	json_decref(object);
+	struct json_out object = json_out_begin();
+	size_t size;
+	members_text_json(&object, (const char *const[]){member, texts[0], texts[1], texts[2], texts[3], texts[4],
+	                                                 texts[5], texts[6]});
+	char *const text = json_out_finish(&object, "\n", &size);
+	const bool written = text != NULL && fputs(text, out) != EOF;
+	free(text);
 	return written ? 0 : clog_error_set(err, -ENOMEM, "out of memory");
 }
 

@@ -124,10 +124,10 @@ static int check(struct cluster_recovery *recovery, struct doubts *doubts, struc
 	return print_doubts(doubts, err);
 }
 
-static json_t *json_of_time(uint64_t seconds)
+static void add_time(struct json_out *json, const char *key, uint64_t seconds)
 {
 	char text[CLOCK_TEXT_SIZE];
-	return text_of_time(seconds, text) == text ? json_string(text) : json_null();
+	json_out_string(json, key, text_of_time(seconds, text) == text ? text : NULL);
 }
 
 static int show_json(struct cluster_recovery *recovery, struct clog_error *err)
@@ -136,24 +136,34 @@ static int show_json(struct cluster_recovery *recovery, struct clog_error *err)
 	if (cluster_recovery_check(recovery, err) != 0)
 		return CLOG_FAILED;
 	const struct cluster_remains *remains = cluster_recovery_remains(recovery);
-	json_t *const members = json_array(), *const warnings = json_array();
+	struct json_out json = json_out_begin();
 	find_doubts(remains, &doubts);
-	for (size_t i = 0; i < remains->member_count; i++)
-		json_array_append_new(members, json_pack("{s:s, s:s}", "name", remains->members[i].name, "role",
-		                                         service_role_name(remains->members[i].role)));
+	json_out_string(&json, "member", remains->name);
+	json_out_string(&json, "cluster", remains->cluster);
+	json_out_array(&json, "members");
+	for (size_t i = 0; i < remains->member_count; i++) {
+		json_out_object(&json, NULL);
+		json_out_string(&json, "name", remains->members[i].name);
+		json_out_string(&json, "role", service_role_name(remains->members[i].role));
+		json_out_end(&json);
+	}
+	json_out_end(&json);
+	json_out_number(&json, "last_term", remains->last_term);
+	json_out_number(&json, "last_entry", remains->last_entry);
+	json_out_number(&json, "committed", remains->commit);
+	json_out_number(&json, "next_offset", remains->next_offset);
+	add_time(&json, "last_record", remains->time_ns / 1000000000u);
+	add_time(&json, "heard_leader", remains->heard_s);
+	json_out_bool(&json, "interrupted", remains->unfinished);
+	json_out_array(&json, "warnings");
 	for (size_t i = 0; i < doubts.count; i++)
-		json_array_append_new(warnings, json_line_text(doubts.text[i], strlen(doubts.text[i])));
-	json_t *const all = json_pack(
-		"{s:s, s:s, s:o, s:I, s:I, s:I, s:I, s:o, s:o, s:b, s:o}", "member", remains->name, "cluster",
-		remains->cluster, "members", members, "last_term", (json_int_t)remains->last_term, "last_entry",
-		(json_int_t)remains->last_entry, "committed", (json_int_t)remains->commit, "next_offset",
-		(json_int_t)remains->next_offset, "last_record", json_of_time(remains->time_ns / 1000000000u),
-		"heard_leader", json_of_time(remains->heard_s), "interrupted", remains->unfinished, "warnings",
-		warnings);
-	if (remains->log_count > 0)
-		json_object_update_new(all, json_pack("{s:I, s:I}", "logs", (json_int_t)remains->log_count, "records",
-		                                      (json_int_t)remains->records));
-	return json_line_write(all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+		json_line_optional(&json, NULL, doubts.text[i]);
+	json_out_end(&json);
+	if (remains->log_count > 0) {
+		json_out_number(&json, "logs", remains->log_count);
+		json_out_number(&json, "records", remains->records);
+	}
+	return json_line_finish(&json, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 }
 
 static int finish(struct cluster_recovery *recovery, struct clog_error *err)

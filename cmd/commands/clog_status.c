@@ -19,8 +19,10 @@
 #define CALM_MS 1500u /* without a new entry, after which the first members are taken to have joined */
 #define LOOK_MS 20u
 
-static const char *const log_keys[] = {"first", "next", "bytes",      "compact", "expire_keys",
-                                       "start", "kept", "kept_bytes", NULL};
+static const char *const log_keys[] = {"first",       "next",  "bytes", "compact",
+                                       "expire_keys", "start", "kept",  "kept_bytes"};
+#define LOG_KEYS (sizeof log_keys / sizeof log_keys[0])
+#define COMMON_LOG_KEYS 3u /* the first ones; the others are about compaction */
 
 static const char *name_of(const struct service_member *members, size_t count, uint64_t id)
 {
@@ -40,19 +42,6 @@ static int print_level(unsigned level, const char *outlook, struct clog_error *e
 }
 
 /* Adds what a compacted log has besides. Returns the object, or NULL without memory. */
-static json_t *add_compaction(json_t *all, const struct service_log *log)
-{
-	if (!log->compact && log->compacted == 0)
-		return all;
-	if (json_object_update_new(all, json_pack("{s:b, s:b, s:I, s:I, s:I}", "compact", log->compact, "expire_keys",
-	                                          log->expire_keys, "start", (json_int_t)service_log_start(log), "kept",
-	                                          (json_int_t)log->kept_count, "kept_bytes",
-	                                          (json_int_t)log->kept_size)) == 0)
-		return all;
-	json_decref(all);
-	return NULL;
-}
-
 static int print_compaction(const struct service_log *log, struct clog_error *err)
 {
 	if (!log->compact && log->compacted == 0)
@@ -63,14 +52,6 @@ static int print_compaction(const struct service_log *log, struct clog_error *er
 		: log->expire_keys ? "yes, and keys expire"
 				   : "yes",
 		log->kept_count, log->kept_count == 1 ? "" : "s", log->kept_size, service_log_start(log));
-}
-
-static json_t *caveats_json(const char *lines)
-{
-	json_t *const rows = json_array();
-	for (size_t size; (size = strcspn(lines, "\n")) > 0; lines += size + (lines[size] != '\0'))
-		json_array_append_new(rows, json_line_text(lines, size));
-	return rows;
 }
 
 /* Scripts count the lines in a pipe. */
@@ -91,6 +72,30 @@ static int print_ends(const struct service_log *log, bool withheld, struct clog_
 	                    log->first_offset, log->next_offset, log->stream_end - log->stream_begin);
 }
 
+static void add_figure(struct json_out *json, const char *key, uint64_t value, bool is_known)
+{
+	if (is_known)
+		json_out_number(json, key, value);
+	else
+		json_out_null(json, key);
+}
+
+static void add_compaction(struct json_out *json, const struct service_log *log, bool withheld)
+{
+	if (withheld)
+		json_out_strings(json, SERVICE_WITHHELD, log_keys, LOG_KEYS);
+	if (log->compact || log->compacted != 0) {
+		json_out_bool(json, "compact", log->compact);
+		json_out_bool(json, "expire_keys", log->expire_keys);
+		json_out_number(json, "start", service_log_start(log));
+		json_out_number(json, "kept", log->kept_count);
+		json_out_number(json, "kept_bytes", log->kept_size);
+	} else if (withheld) {
+		for (size_t i = COMMON_LOG_KEYS; i < LOG_KEYS; i++)
+			json_out_null(json, log_keys[i]);
+	}
+}
+
 static int print(struct remote *remote, bool json, struct clog_error *err)
 {
 	const bool withheld = remote_withholds_log(remote);
@@ -104,20 +109,22 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 	char text[SERVICE_LEVEL_TEXT_SIZE];
 	const char *const outlook = service_level_outlook(remote->service, text);
 	if (json) {
-		json_t *all = json_pack("{s:o, s:o, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:o, s:o, s:o}", "server",
-		                        json_line_optional(name_of(members, count, state.self)), "leader",
-		                        json_line_optional(name_of(members, count, state.leader)), "first",
-		                        (json_int_t)log.first_offset, "next", (json_int_t)log.next_offset, "bytes",
-		                        (json_int_t)(log.stream_end - log.stream_begin), "term", (json_int_t)state.term,
-		                        "commit", (json_int_t)state.commit, "health", health.name, "health_text",
-		                        json_line_text(health.text, strlen(health.text)), "members",
-		                        members_text_json(remote), "level",
-		                        state.level != 0 ? json_integer(state.level) : json_null(), "level_text",
-		                        outlook != NULL ? json_line_text(outlook, strlen(outlook)) : json_null());
-		json_object_set_new(all, "mount_caveats", caveats_json(client_mount_caveats(remote->clients[0])));
-		for (const char *const *key = log_keys; withheld && *key != NULL; key++)
-			all = json_line_withhold(all, *key);
-		return json_line_write(add_compaction(all, &log), err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
+		struct json_out all = json_out_begin();
+		json_line_optional(&all, "server", name_of(members, count, state.self));
+		json_line_optional(&all, "leader", name_of(members, count, state.leader));
+		add_figure(&all, "first", log.first_offset, !withheld);
+		add_figure(&all, "next", log.next_offset, !withheld);
+		add_figure(&all, "bytes", log.stream_end - log.stream_begin, !withheld);
+		json_out_number(&all, "term", state.term);
+		json_out_number(&all, "commit", state.commit);
+		json_out_string(&all, "health", health.name);
+		json_line_text(&all, "health_text", health.text, strlen(health.text));
+		members_text_array(&all, remote);
+		add_figure(&all, "level", state.level, state.level != 0);
+		json_line_optional(&all, "level_text", outlook);
+		json_line_lines(&all, "mount_caveats", client_mount_caveats(remote->clients[0]));
+		add_compaction(&all, &log, withheld);
+		return json_line_finish(&all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 	}
 	int status = output_print(err, "server   %s\nleader   %s\n", name_of(members, count, state.self),
 	                          name_of(members, count, state.leader));

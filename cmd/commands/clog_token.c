@@ -230,16 +230,19 @@ static int print_token_json(const struct service_setting *setting, struct clog_e
 	const bool damaged = auth_token_read(&token, name, setting->value, setting->size) != 0;
 	if (damaged)
 		token = (struct auth_token){0};
-	json_t *const grants = json_array();
+	struct json_out json = json_out_begin();
+	json_line_text(&json, "name", name, strlen(name));
+	json_out_array(&json, "grants");
 	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++)
 		if (token.granted[action])
-			json_array_append_new(grants, json_string(auth_action_name((enum auth_action)action)));
+			json_out_string(&json, NULL, auth_action_name((enum auth_action)action));
+	json_out_end(&json);
 	write_time(token.created_s, created);
 	write_time(token.until_s, until);
-	return json_line_write(json_pack("{s:o, s:o, s:s?, s:s?, s:b}", "name", json_line_text(name, strlen(name)),
-	                                 "grants", grants, "created", created[0] != '-' ? created : NULL, "ends",
-	                                 until[0] != '-' ? until : NULL, "damaged", damaged),
-	                       err);
+	json_out_string(&json, "created", created[0] != '-' ? created : NULL);
+	json_out_string(&json, "ends", until[0] != '-' ? until : NULL);
+	json_out_bool(&json, "damaged", damaged);
+	return json_line_finish(&json, err);
 }
 
 static int print_tokens(void *arg, const struct service_setting *settings, size_t count, struct clog_error *err)

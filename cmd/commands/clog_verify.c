@@ -228,19 +228,22 @@ static int compare_all(struct source *sources, int count, bool any_cluster, stru
 	return same ? CLOG_OK : CLOG_FAILED;
 }
 
-static json_t *json_of(const struct source *sources, int count, bool ok, const char *text)
+static int print_json(const struct source *sources, int count, bool ok, const char *text, struct clog_error *err)
 {
-	json_t *const all = json_array(), *const lines = json_array();
-	for (const struct source *source = sources; source < sources + count && source->logs > 0; source++)
-		json_array_append_new(all, json_pack("{s:o, s:I, s:I, s:I}", "name",
-		                                     json_line_text(source->name, strlen(source->name)), "logs",
-		                                     (json_int_t)source->logs, "records", (json_int_t)source->records,
-		                                     "damage", (json_int_t)source->digest.damage));
-	for (size_t size; *text != '\0'; text += size + (text[size] == '\n')) {
-		size = strcspn(text, "\n");
-		json_array_append_new(lines, json_line_text(text, size));
+	struct json_out json = json_out_begin();
+	json_out_bool(&json, "ok", ok);
+	json_out_array(&json, "sources");
+	for (const struct source *source = sources; source < sources + count && source->logs > 0; source++) {
+		json_out_object(&json, NULL);
+		json_line_text(&json, "name", source->name, strlen(source->name));
+		json_out_number(&json, "logs", source->logs);
+		json_out_number(&json, "records", source->records);
+		json_out_number(&json, "damage", source->digest.damage);
+		json_out_end(&json);
 	}
-	return json_pack("{s:b, s:o, s:o}", "ok", ok, "sources", all, "report", lines);
+	json_out_end(&json);
+	json_line_lines(&json, "report", text);
+	return json_line_finish(&json, err);
 }
 
 static int compare_in_json(struct source *sources, int count, bool any_cluster, struct clog_error *err)
@@ -249,12 +252,13 @@ static int compare_in_json(struct source *sources, int count, bool any_cluster, 
 	size_t size;
 	report = open_memstream(&text, &size);
 	if (report == NULL)
-		return json_line_write(NULL, err);
+		return clog_fail(err, -ENOMEM, "out of memory");
 	const int status = compare_all(sources, count, any_cluster, err);
 	fputs(err->text, report);
-	json_t *const all = fclose(report) == 0 ? json_of(sources, count, status == CLOG_OK, text) : NULL;
+	const int printed = fclose(report) == 0 ? print_json(sources, count, status == CLOG_OK, text, err)
+	                                        : clog_fail(err, -ENOMEM, "out of memory");
 	free(text);
-	return json_line_write(all, err) == CLOG_OK && output_flush(err) == CLOG_OK ? status : CLOG_FAILED;
+	return printed == CLOG_OK && output_flush(err) == CLOG_OK ? status : CLOG_FAILED;
 }
 
 static int print_digest(struct source *source, struct clog_error *err)

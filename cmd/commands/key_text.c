@@ -1,5 +1,6 @@
 #include "cmd/commands/key_text.h"
 
+#include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
@@ -13,13 +14,17 @@
 static int write_json(const struct service_key *key, const char *time, bool as_text, struct clog_error *err)
 {
 	static unsigned char base64[(SERVICE_ATTRIBUTES_SIZE_MAX / 3 + 1) * 4 + 1]; /* large */
-	json_t *const text = as_text ? json_stringn(key->name.data, key->name.size) : NULL;
-	if (text == NULL)
+	struct json_out json = json_out_begin();
+	if (as_text && parse_is_utf8(key->name.data, key->name.size)) {
+		json_out_bytes(&json, "key_text", key->name.data, key->name.size);
+	} else {
 		EVP_EncodeBlock(base64, key->name.data, (int)key->name.size);
-	return json_line_write(json_pack("{s:o, s:I, s:I, s:s}", text != NULL ? "key_text" : "key",
-	                                 text != NULL ? text : json_string((const char *)base64), "version",
-	                                 (json_int_t)key->version, "size", (json_int_t)key->size, "time", time),
-	                       err);
+		json_out_string(&json, "key", (const char *)base64);
+	}
+	json_out_number(&json, "version", key->version);
+	json_out_number(&json, "size", key->size);
+	json_out_string(&json, "time", time);
+	return json_line_finish(&json, err);
 }
 
 static int write_line(struct service_bytes name, struct clog_error *err)

@@ -40,50 +40,55 @@ int members_text_print(struct remote *remote, struct clog_error *err)
 	return status;
 }
 
-static json_t *number_or_null(const char *text)
-{
-	uint64_t number;
-	return numbers_read(text, INT64_MAX, &number) ? json_integer((json_int_t)number) : json_null();
-}
-
-json_t *members_text_object(const char *const columns[MEMBERS_TEXT_COLUMNS])
+void members_text_json(struct json_out *json, const char *const columns[MEMBERS_TEXT_COLUMNS])
 {
 	static const char *const keys[MEMBERS_TEXT_COLUMNS] = {"name",  "address", "role", "state",
 	                                                       "match", "lag",     "id",   "version"};
-	json_t *object = json_pack(
-		"{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "name", json_line_text(columns[0], strlen(columns[0])),
-		"address", json_line_optional(columns[1]), "role", json_line_optional(columns[2]), "state",
-		json_line_optional(columns[3]), "match", number_or_null(columns[4]), "lag", number_or_null(columns[5]),
-		"id", number_or_null(columns[6]), "version", json_line_optional(columns[7]));
-	for (size_t i = 1; i < MEMBERS_TEXT_COLUMNS; i++)
-		if (strcmp(columns[i], SERVICE_WITHHELD) == 0)
-			object = json_line_withhold(object, keys[i]);
-	return object;
+	static const bool is_number[MEMBERS_TEXT_COLUMNS] = {[4] = true, [5] = true, [6] = true};
+	const char *withheld[MEMBERS_TEXT_COLUMNS];
+	size_t count = 0;
+	json_line_text(json, keys[0], columns[0], strlen(columns[0]));
+	for (size_t i = 1; i < MEMBERS_TEXT_COLUMNS; i++) {
+		const bool is_withheld = strcmp(columns[i], SERVICE_WITHHELD) == 0;
+		uint64_t number;
+		if (is_withheld)
+			withheld[count++] = keys[i];
+		if (is_number[i] && numbers_read(columns[i], INT64_MAX, &number))
+			json_out_number(json, keys[i], number);
+		else
+			json_line_optional(json, keys[i], is_withheld || is_number[i] ? NULL : columns[i]);
+	}
+	if (count > 0)
+		json_out_strings(json, "withheld", withheld, count);
 }
 
-json_t *members_text_json(struct remote *remote)
+void members_text_array(struct json_out *json, struct remote *remote)
 {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
-	json_t *const all = json_array();
+	json_out_array(json, "members");
 	for (size_t i = 0; i < count && i < SERVICE_MEMBERS_MAX; i++) {
 		struct row row;
 		fill_row(&row, remote, &members[i]);
-		if (json_array_append_new(all, members_text_object(row.columns)) != 0) {
-			json_decref(all);
-			return NULL;
-		}
+		json_out_object(json, NULL);
+		members_text_json(json, row.columns);
+		json_out_end(json);
 	}
-	return all;
+	json_out_end(json);
 }
 
 static int print_json(struct remote *remote, struct clog_error *err)
 {
-	json_t *const all = members_text_json(remote);
-	int status = all != NULL ? CLOG_OK : json_line_write(NULL, err);
-	for (size_t i = 0; status == CLOG_OK && i < json_array_size(all); i++)
-		status = json_line_write(json_incref(json_array_get(all, i)), err);
-	json_decref(all);
+	struct service_member members[SERVICE_MEMBERS_MAX];
+	const size_t count = service_members(remote->service, members, SERVICE_MEMBERS_MAX);
+	int status = CLOG_OK;
+	for (size_t i = 0; status == CLOG_OK && i < count && i < SERVICE_MEMBERS_MAX; i++) {
+		struct json_out json = json_out_begin();
+		struct row row;
+		fill_row(&row, remote, &members[i]);
+		members_text_json(&json, row.columns);
+		status = json_line_finish(&json, err);
+	}
 	return status;
 }
 

@@ -1,13 +1,15 @@
 /* Scripts rely on the order of the columns: new ones go at the end. */
 #include "cmd/commands/topic_text.h"
 
+#include "base/error/error.h"
 #include "cmd/tool/clog.h"
-#include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/report.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -142,14 +144,24 @@ static int print_tables(const struct part *first, const json_t *answer, struct c
 	return status;
 }
 
+/* Passes on a part of the server's answer. */
+static int print_parsed(const json_t *value, struct clog_error *err)
+{
+	char *const text = json_dumps(value, JSON_COMPACT);
+	const int status = text != NULL ? output_write(text, strlen(text), err)
+	                                : clog_fail(err, -ENOMEM, "out of memory");
+	free(text);
+	return status == CLOG_OK ? output_write("\n", 1, err) : status;
+}
+
 static int print_json(const struct part *first, json_t *answer, struct clog_error *err)
 {
 	if (first->key == NULL)
-		return json_line_write(json_incref(answer), err);
+		return print_parsed(answer, err);
 	const json_t *const rows = json_object_get(answer, first->key);
 	int status = CLOG_OK;
 	for (size_t i = 0; status == CLOG_OK && i < json_array_size(rows); i++)
-		status = json_line_write(json_incref(json_array_get(rows, i)), err);
+		status = print_parsed(json_array_get(rows, i), err);
 	return status;
 }
 

@@ -1,6 +1,7 @@
 #include "cmd/tool/json_line.h"
 
 #include "base/error/error.h"
+#include "base/parse/parse.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 
@@ -8,56 +9,40 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes and frees a text, which is NULL if memory ran out. */
-static int write_line(char *text, struct clog_error *err)
-{
-	if (text == NULL)
-		return clog_fail(err, -ENOMEM, "out of memory");
-	const int status = output_write(text, strlen(text), err);
-	free(text);
-	return status == CLOG_OK ? output_write("\n", 1, err) : status;
-}
-
-int json_line_write(json_t *value, struct clog_error *err)
-{
-	char *const text = json_dumps(value, JSON_COMPACT);
-	json_decref(value);
-	return write_line(text, err);
-}
-
 int json_line_finish(struct json_out *json, struct clog_error *err)
 {
 	size_t size;
-	return write_line(json_out_finish(json, "", &size), err);
+	char *const text = json_out_finish(json, "\n", &size);
+	const int status = text != NULL ? output_write(text, size, err) : clog_fail(err, -ENOMEM, "out of memory");
+	free(text);
+	return status;
 }
 
-json_t *json_line_text(const char *text, size_t size)
+void json_line_text(struct json_out *json, const char *key, const char *text, size_t size)
 {
-	json_t *string = json_stringn(text, size);
-	char *const copy = string == NULL ? malloc(size + 1) : NULL;
-	if (copy == NULL)
-		return string;
-	memcpy(copy, text, size);
+	if (parse_is_utf8(text, size)) {
+		json_out_bytes(json, key, text, size);
+		return;
+	}
+	json_out_string(json, key, "");
 	for (size_t i = 0; i < size; i++)
-		if ((unsigned char)copy[i] > 127)
-			copy[i] = '?';
-	string = json_stringn(copy, size);
-	free(copy);
-	return string;
+		json_out_more(json, (const char[]){(unsigned char)text[i] > 127 ? '?' : text[i], '\0'});
 }
 
-json_t *json_line_optional(const char *text)
+void json_line_optional(struct json_out *json, const char *key, const char *text)
 {
-	return strcmp(text, "-") == 0 ? json_null() : json_line_text(text, strlen(text));
+	if (text == NULL || strcmp(text, "-") == 0)
+		json_out_null(json, key);
+	else
+		json_line_text(json, key, text, strlen(text));
 }
 
-json_t *json_line_withhold(json_t *object, const char *key)
+void json_line_lines(struct json_out *json, const char *key, const char *text)
 {
-	if (json_object_get(object, "withheld") == NULL)
-		json_object_set_new(object, "withheld", json_array());
-	if (json_array_append_new(json_object_get(object, "withheld"), json_string(key)) == 0 &&
-	    json_object_set_new(object, key, json_null()) == 0)
-		return object;
-	json_decref(object);
-	return NULL;
+	json_out_array(json, key);
+	for (size_t size; *text != '\0'; text += size + (text[size] == '\n')) {
+		size = strcspn(text, "\n");
+		json_line_text(json, NULL, text, size);
+	}
+	json_out_end(json);
 }

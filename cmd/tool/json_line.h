@@ -4,22 +4,17 @@
 
 #include "base/json_out/json_out.h"
 
-#include <jansson.h>
 #include <stddef.h>
 
 struct clog_error;
 
-/* Writes a value and a newline with output_write, and frees the value. A NULL value is reported as out of memory.
- * Returns CLOG_OK, or CLOG_FAILED with a message. */
-int json_line_write(json_t *value, struct clog_error *err);
-/* Finishes a document, and writes it as json_line_write does. */
+/* Finishes a document, and writes it and a newline with output_write. Returns CLOG_OK, or CLOG_FAILED with a message. */
 int json_line_finish(struct json_out *json, struct clog_error *err);
-/* Makes a JSON string from readable text, such as a path. If that is not valid UTF-8, bytes above 127 become '?'. */
-json_t *json_line_text(const char *text, size_t size);
-/* As json_line_text, but "-", which means "no value" in the text output, becomes null. */
-json_t *json_line_optional(const char *text);
-/* Sets an object's field to null, and adds its key to the object's array "withheld". Returns the object, which may be
- * NULL. If out of memory, frees it and returns NULL. */
-json_t *json_line_withhold(json_t *object, const char *key);
+/* Adds readable text, such as a path, as a string. If it is not valid UTF-8, bytes above 127 become '?'. */
+void json_line_text(struct json_out *json, const char *key, const char *text, size_t size);
+/* As json_line_text, but NULL and "-", which means "no value" in the text output, become null. */
+void json_line_optional(struct json_out *json, const char *key, const char *text);
+/* Adds an array with each line of the text. */
+void json_line_lines(struct json_out *json, const char *key, const char *text);
 
 #endif

@@ -129,7 +129,7 @@ EMPTY_NAMES = {"util", "utils", "misc", "common", "helper", "helpers"}
 BANNED = re.compile(
     r"(?<!->)(?<![\w.])(strcpy|strcat|sprintf|vsprintf|atoi|atol|atoll|gets|strtok|alloca|strdupa|strndupa)\s*\("
 )
-PRINTED_JSON = re.compile(r'[{,]\\"[\w%]+\\":(?:\\")?%')
+PRINTED_JSON = re.compile(r'[{,]\\"[\w%]+\\":(?:\\")?%|\bjson_pack\(')
 SLEEP = re.compile(r"(?<!->)(?<![\w.])(sleep|usleep|nanosleep|clock_nanosleep|thrd_sleep|uv_sleep)\s*\(")
 SHELL_SLEEP = re.compile(r"(?:^|[;&|({`]|\b(?:do|then|else|if|while|until)\b)\s*(?:[\w./]*/)?u?sleep(?=\s|$)")
 FIELD = r"\b(?P<base>cluster|peer)->(?P<field>\w+)(?:\.\w+|\[[^]]*\])*"

@@ -10,19 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <jansson.h>
-
 /* Answers with an object, which is freed; NULL: there was no memory for it. */
-static void tell(struct http_request *request, json_t *json)
-{
-	char *text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
-	json_decref(json);
-	if (text == NULL)
-		http_answer_error(request, -ENOMEM, NULL);
-	else
-		http_answer(request, 200, "application/json", NULL, text, strlen(text));
-}
-
 static const struct service_member *find(const struct service_member *members, size_t count, uint64_t id)
 {
 	for (size_t i = 0; i < count; i++)
@@ -47,19 +35,26 @@ void http_about_members(struct http_request *request)
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	struct service_state state;
 	const size_t count = list(request, members);
-	json_t *all = json_array();
+	struct json_out json = json_out_begin();
 	service_state(request->http->service, &state);
-	for (size_t i = 0; i < count; i++)
-		json_array_append_new(all, json_pack("{s:I, s:s, s:s, s:s, s:b, s:s, s:I, s:I, s:s?}", "id",
-		                                     (json_int_t)members[i].id, "name", members[i].name, "address",
-		                                     members[i].address, "role", service_role_name(members[i].role),
-		                                     "pinned", members[i].pinned, "state",
-		                                     service_member_state_name(members[i].state), "match",
-		                                     (json_int_t)members[i].match, "lag", (json_int_t)members[i].lag,
-		                                     "version", members[i].version[0] != '\0' ? members[i].version : NULL));
-	const char *leader = name_of(find(members, count, state.leader));
-	const char *self = name_of(find(members, count, state.self));
-	tell(request, json_pack("{s:o, s:s?, s:s?}", "members", all, "leader", leader, "self", self));
+	json_out_array(&json, "members");
+	for (const struct service_member *member = members; member < members + count; member++) {
+		json_out_object(&json, NULL);
+		json_out_signed(&json, "id", (int64_t)member->id);
+		json_out_string(&json, "name", member->name);
+		json_out_string(&json, "address", member->address);
+		json_out_string(&json, "role", service_role_name(member->role));
+		json_out_bool(&json, "pinned", member->pinned);
+		json_out_string(&json, "state", service_member_state_name(member->state));
+		json_out_signed(&json, "match", (int64_t)member->match);
+		json_out_signed(&json, "lag", (int64_t)member->lag);
+		json_out_string(&json, "version", member->version[0] != '\0' ? member->version : NULL);
+		json_out_end(&json);
+	}
+	json_out_end(&json);
+	json_out_string(&json, "leader", name_of(find(members, count, state.leader)));
+	json_out_string(&json, "self", name_of(find(members, count, state.self)));
+	http_answer_json_with(request, 200, NULL, &json, "");
 }
 
 void http_about_status(struct http_request *request)
@@ -75,16 +70,27 @@ void http_about_status(struct http_request *request)
 	service_log(request->http->service, SERVICE_DEFAULT_LOG, &log);
 	const struct service_member *self = find(members, count, state.self);
 	service_time_print(state.start_ns, started);
-	tell(request,
-	     json_pack("{s:s, s:s, s:s, s:s?, s:I, s:s?, s:s?, s:s?, s:I, s:I, s:I, s:I, s:I, s:s, s:o, s:s?}", "version",
-	               CLOG_VERSION, "health", health.name, "health_text", health.text, "name", name_of(self), "id",
-	               (json_int_t)state.self, "role", self != NULL ? service_role_name(self->role) : NULL, "state",
-	               self != NULL ? service_member_state_name(self->state) : NULL, "leader",
-	               name_of(find(members, count, state.leader)), "term", (json_int_t)state.term, "commit",
-	               (json_int_t)state.commit, "first_offset", (json_int_t)log.first_offset, "next_offset",
-	               (json_int_t)log.next_offset, "bytes", (json_int_t)(log.stream_end - log.stream_begin),
-	               "started", started, "level", state.level != 0 ? json_integer(state.level) : json_null(),
-	               "level_text", service_level_outlook(request->http->service, outlook)));
+	struct json_out json = json_out_begin();
+	json_out_string(&json, "version", CLOG_VERSION);
+	json_out_string(&json, "health", health.name);
+	json_out_string(&json, "health_text", health.text);
+	json_out_string(&json, "name", name_of(self));
+	json_out_signed(&json, "id", (int64_t)state.self);
+	json_out_string(&json, "role", self != NULL ? service_role_name(self->role) : NULL);
+	json_out_string(&json, "state", self != NULL ? service_member_state_name(self->state) : NULL);
+	json_out_string(&json, "leader", name_of(find(members, count, state.leader)));
+	json_out_number(&json, "term", state.term);
+	json_out_number(&json, "commit", state.commit);
+	json_out_number(&json, "first_offset", log.first_offset);
+	json_out_number(&json, "next_offset", log.next_offset);
+	json_out_number(&json, "bytes", log.stream_end - log.stream_begin);
+	json_out_string(&json, "started", started);
+	if (state.level != 0)
+		json_out_number(&json, "level", state.level);
+	else
+		json_out_null(&json, "level");
+	json_out_string(&json, "level_text", service_level_outlook(request->http->service, outlook));
+	http_answer_json_with(request, 200, NULL, &json, "");
 }
 
 void http_about_metrics(struct http_request *request)

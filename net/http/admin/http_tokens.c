@@ -15,47 +15,39 @@
 
 #define LIFE_S_MAX (100u * 365u * 86400u)
 
-static json_t *grants_of(const struct auth_token *token)
-{
-	json_t *grants = json_array();
-	for (unsigned action = 0; action < AUTH_ACTION_COUNT; action++)
-		if (token->granted[action])
-			json_array_append_new(grants, json_string(auth_action_name((enum auth_action)action)));
-	return grants;
-}
-
 /* Its time, in seconds since 1970; one without an end has none. */
-static json_t *token_of(const struct auth_token *token)
+/* Adds a token's fields to an open object. A damaged one, NULL here, lets nobody in, and can be taken away. */
+static void add_token(struct json_out *json, const char *name, const struct auth_token *token)
 {
-	json_t *json = json_pack("{s:s, s:o, s:I}", "name", token->name, "grants", grants_of(token), "created",
-	                         (json_int_t)token->created_s);
-	if (token->until_s != 0)
-		json_object_set_new(json, "until", json_integer((json_int_t)token->until_s));
-	return json;
+	json_out_string(json, "name", name);
+	json_out_array(json, "grants");
+	for (unsigned action = 0; token != NULL && action < AUTH_ACTION_COUNT; action++)
+		if (token->granted[action])
+			json_out_string(json, NULL, auth_action_name((enum auth_action)action));
+	json_out_end(json);
+	if (token != NULL)
+		json_out_signed(json, "created", (int64_t)token->created_s);
+	if (token != NULL && token->until_s != 0)
+		json_out_signed(json, "until", (int64_t)token->until_s);
 }
 
 void http_tokens_list(struct http_request *request)
 {
 	static struct service_setting settings[SERVICE_SETTINGS_MAX]; /* the loop's thread has it */
-	json_t *tokens = json_array();
 	const ssize_t count = http_admin_settings(request, AUTH_TOKEN_KEY, settings, SERVICE_SETTINGS_MAX);
+	if (count < 0)
+		return; /* it is answered */
+	struct json_out json = json_out_begin();
+	json_out_array(&json, "tokens");
 	for (ssize_t i = 0; i < count; i++) {
 		struct auth_token token;
 		const char *name = settings[i].key + strlen(AUTH_TOKEN_KEY);
-		if (auth_token_read(&token, name, settings[i].value, settings[i].size) == 0)
-			json_array_append_new(tokens, token_of(&token));
-		else /* it lets nobody in, and can be taken away */
-			json_array_append_new(tokens, json_pack("{s:s, s:[]}", "name", name, "grants"));
+		const bool is_whole = auth_token_read(&token, name, settings[i].value, settings[i].size) == 0;
+		json_out_object(&json, NULL);
+		add_token(&json, name, is_whole ? &token : NULL);
+		json_out_end(&json);
 	}
-	json_t *json = json_pack("{s:o}", "tokens", tokens);
-	char *text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
-	json_decref(json);
-	if (count < 0)
-		free(text); /* it is answered */
-	else if (text == NULL)
-		http_answer_error(request, -ENOMEM, NULL);
-	else
-		http_answer(request, 200, "application/json", NULL, text, strlen(text));
+	http_answer_json_with(request, 200, NULL, &json, "");
 }
 
 /* Finds the token of a name: 1, 0; or it is answered. */
@@ -127,10 +119,11 @@ static void make(struct http_request *request, const struct auth_token *token)
 	admin->command.set.key = admin->key;
 	admin->command.set.value = admin->value;
 	admin->command.set.size = strlen(admin->value);
-	json_t *json = token_of(token);
-	json_object_set_new(json, "token", json_string(text));
-	char *answer = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
-	json_decref(json);
+	struct json_out json = json_out_begin();
+	size_t size;
+	add_token(&json, token->name, token);
+	json_out_string(&json, "token", text);
+	char *answer = json_out_finish(&json, "", &size);
 	OPENSSL_cleanse(text, sizeof text);
 	http_admin_start(request, answer);
 }

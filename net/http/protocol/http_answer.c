@@ -2,6 +2,7 @@
 #include "net/http/protocol/protocol.h"
 
 #include "base/observe/observe.h"
+#include "base/parse/parse.h"
 #include "net/http/protocol/http_status.h"
 
 #include <assert.h>
@@ -11,8 +12,6 @@
 #include <string.h>
 #include <strings.h>
 #include <time.h>
-
-#include <jansson.h>
 
 #define FIRST_SIZE 512u /* bytes: room for most answers */
 
@@ -165,10 +164,11 @@ void http_answer_text(struct http_request *request, int status, const char *type
 		http_answer(request, status, type, NULL, body, strlen(body));
 }
 
-void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json)
+void http_answer_json_with(struct http_request *request, int status, const char *headers, struct json_out *json,
+                           const char *ending)
 {
 	size_t size;
-	char *body = json_out_finish(json, "\n", &size);
+	char *body = json_out_finish(json, ending, &size);
 	if (body != NULL)
 		http_answer(request, status, "application/json", headers, body, size);
 	else if (request->method == HTTP_GET || request->method == HTTP_HEAD)
@@ -191,28 +191,32 @@ static void report_lines(const struct http_request *request, int status, const c
 	              OBSERVE_TEXT("reason", sentence));
 }
 
+void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json)
+{
+	http_answer_json_with(request, status, headers, json, "\n");
+}
+
 void http_answer_advice(struct http_request *request, int status, const char *headers, int code, const char *sentence,
                         const char *advice)
 {
 	const struct service_error *known = http_status_of(code);
-	char *body = NULL;
+	struct json_out json = json_out_begin();
+	size_t size;
 	if (advice == NULL)
 		advice = known->advice;
 	report_lines(request, status, sentence != NULL ? sentence : known->message);
 	/* The sentence may have bytes of the request in it: what is not UTF-8 is left out. */
-	json_t *error = json_pack("{s:{s:s, s:s, s:s, s:b}}", "error", "code", known->name, "message",
-	                          sentence != NULL ? sentence : known->message, "advice", advice, "unknown",
-	                          service_unknown(code));
-	if (error == NULL)
-		error = json_pack("{s:{s:s, s:s, s:s, s:b}}", "error", "code", known->name, "message", known->message,
-		                  "advice", advice, "unknown", service_unknown(code));
-	if (error != NULL)
-		body = json_dumps(error, JSON_COMPACT);
-	json_decref(error);
+	const bool has_sentence = sentence != NULL && parse_is_utf8(sentence, strlen(sentence));
+	json_out_object(&json, "error");
+	json_out_string(&json, "code", known->name);
+	json_out_string(&json, "message", has_sentence ? sentence : known->message);
+	json_out_string(&json, "advice", advice);
+	json_out_bool(&json, "unknown", service_unknown(code));
+	char *body = json_out_finish(&json, "", &size);
 	if (body == NULL)
 		http_answer_break(request);
 	else
-		http_answer(request, status, "application/json", headers, body, strlen(body));
+		http_answer(request, status, "application/json", headers, body, size);
 }
 
 void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence)

@@ -1,6 +1,7 @@
 /* http_websocket: the frames of a WebSocket (RFC 6455) that a tail needs: it speaks, and its client listens. */
 #include "net/http/protocol/protocol.h"
 
+#include "base/parse/parse.h"
 #include "net/http/records/records.h"
 
 #include <errno.h>
@@ -8,7 +9,6 @@
 #include <string.h>
 #include <time.h>
 
-#include <jansson.h>
 #include <openssl/evp.h>
 
 #define HEADER_SIZE_MAX 10u
@@ -115,10 +115,7 @@ static unsigned answer_to(const unsigned char *text, size_t size)
 		return 0;
 	if (size == 1 || code < 1000 || code >= 5000 || (code >= 1004 && code <= 1006) || (code >= 1015 && code < 3000))
 		return HTTP_CLOSE_PROTOCOL;
-	json_t *reason = json_stringn((const char *)text + 2, size - 2);
-	const bool valid = reason != NULL;
-	json_decref(reason);
-	return valid ? code : HTTP_CLOSE_TEXT;
+	return parse_is_utf8(text + 2, size - 2) ? code : HTTP_CLOSE_TEXT;
 }
 
 /* ---- Taking ---- */

@@ -61,6 +61,9 @@ void http_answer_text(struct http_request *request, int status, const char *type
 /* Finishes a JSON document, and answers with it and a newline. Without memory, a GET or HEAD gets the error ENOMEM. Any
  * other request loses its connection, because an error would claim that it had no effect. */
 void http_answer_json(struct http_request *request, int status, const char *headers, struct json_out *json);
+/* The same with another ending than a newline. Some routes were released without any. */
+void http_answer_json_with(struct http_request *request, int status, const char *headers, struct json_out *json,
+                           const char *ending);
 /* Answers with the error for a negative errno. If `sentence` is NULL, the errno's default message is used. */
 void http_answer_error(struct http_request *request, int code, const char *sentence);
 /* Like http_answer_error, but with the given HTTP status and extra headers. */
