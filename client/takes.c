@@ -10,7 +10,7 @@
 
 #define SILENCE_MS 1500u /* leave a server after this silence: it pings every second, and the lease is short */
 #define ACCEPTED_MS 500u /* a call that has lasted this long must have passed authentication */
-#define IDLE_MS 5000u    /* a Work call that has had no takes for this long is closed */
+#define IDLE_MS 5000u    /* a Work call that has had no takes for this long is closed; sooner if there are many */
 #define CLOSE_MS 1000u
 
 /* ---- Answers ---- */

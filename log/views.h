@@ -146,7 +146,7 @@ struct log_archive_stat {
 /* Gives the archive's statistics. */
 void log_archive_stat(const struct log *log, struct log_archive_stat *stat);
 
-/* Gives the end of the first segment that has the user's state saved, and records that log_trim has not hidden. Returns
+/* Gives the end of the first segment that has both the user's saved state and records not hidden by log_trim. Returns
  * false unless that segment is sealed. */
 bool log_head(const struct log *log, struct log_tail *end);
 

@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #define AGE_MARKS 512u
-#define AGE_LATE 8u /* over ten years, a record's age is underestimated by at most 1/AGE_LATE */
+#define AGE_LATE 8u /* an age of up to ten years is underestimated by at most 1/AGE_LATE */
 
 struct age {
 	struct age_mark {

@@ -42,8 +42,8 @@ struct handler {
  * -EMSGSIZE (its key does not fit into the environment). */
 int handler_start(struct handler *handler, struct handlers *handlers, const struct service_read *read,
                   uint64_t attempt);
-/* Whether the command has exited and its stderr so far is copied. If so, read its last replies and close its `input`.
- * Calls waitpid only if `reaps` is set. */
+/* Whether the command has exited and its stderr so far is copied. If so, the caller reads its last replies, such as
+ * `ok`, and closes handler->input. Calls waitpid only if `reaps` is set. */
 bool handler_ended(struct handler *handler, struct handlers *handlers, bool reaps);
 /* Kills the command and its descendants. */
 void handler_kill(const struct handler *handler);

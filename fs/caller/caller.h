@@ -87,8 +87,8 @@ struct probe_question {
 	char name[CALLER_NAME_SIZE]; /* check whether it has a file of this name open; empty: do not */
 };
 
-/* Called for a new request. Whether a probe of /proc is needed to learn the caller's program, its name (which is the
- * program's, except for scripts and busybox), or its start time. */
+/* Each tells, for a new request, whether a probe of /proc is needed to learn one fact: the caller's program, its name
+ * (which is the program's, except for scripts and busybox), or its start time. */
 bool caller_lacks_program(pid_t caller);
 bool caller_lacks_name(pid_t caller);
 bool caller_lacks_start(pid_t caller);

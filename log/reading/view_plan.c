@@ -9,7 +9,7 @@
 #define EXTENTS_MAX 4096U        /* extents in one read */
 #define PLAN_SIZE_MAX (4U << 20) /* bytes of items in one read; the last item may exceed it */
 #define PLAN_AHEAD 12U           /* how many runs ahead to prefetch: each run's row in the index is a cache miss */
-#define PLAN_STRIDE 32U          /* records that are planned in one step, if they are adjacent */
+#define PLAN_STRIDE 32U          /* so many records join a read at once, if they are contiguous in the store */
 
 static struct index_run run_at(const struct log_index *index, const struct view *view, uint32_t k, bool checked)
 {

@@ -191,7 +191,7 @@ void listener_wake(void *arg);
 bool listener_leads(const struct kafka *kafka);
 /* Whether this member has no leader, and cannot reach a majority to elect one. */
 bool listener_is_cut_off(const struct kafka *kafka);
-/* Whether this member has just started and does not yet know the leader, or the leader's Kafka address. */
+/* Whether this member has just started and does not yet know the leader, or its Kafka address. False if cut off. */
 bool listener_is_starting(struct kafka *kafka);
 
 /* ---- conn.c ---- */
