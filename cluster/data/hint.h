@@ -17,7 +17,7 @@ struct hint_options {
 	size_t size_max;         /* a larger file is not read */
 	uint32_t look_ms;
 	bool in_place; /* overwrite the file without a sync, instead of replacing it; its size must not change */
-	/* Receives the file's contents, borrowed for the call. The size is 0 if the file cannot be read. May be NULL. */
+	/* Gets the file's contents, borrowed for the call. The size is 0 if the file cannot be read. May be NULL. */
 	void (*load)(void *arg, const void *data, size_t size);
 	/* Returns new contents from malloc, which the hint frees, or NULL if the file is up to date. */
 	void *(*save)(void *arg, size_t *size);

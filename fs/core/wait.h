@@ -1,7 +1,7 @@
 /* wait: the one way in which the mount waits, with or without a request of the kernel.
  *
  * A wait is a field of its owner's struct. It has the request, a copy of it if one is needed, its share of the memory
- * for such copies, and its deadline. It ends the request when the caller dies, and takes care of a stop and a hand-over.
+ * for such copies, and its deadline. It ends the request when the caller dies, and handles a stop and a hand-over.
  *
  * To wait for the service, call wait_for_service, and answer the request that wait_end returns. For anything else:
  *
@@ -50,15 +50,15 @@ enum wait_ending {
 	WAIT_FINISHES,
 	/* The same, but its deadline also comes early when the stop or hand-over begins. due() must check the time. */
 	WAIT_HURRIES,
-	/* It may last for ever, as a read of `follow` does, and its request is the one at hand. Any signal ends it, a stop
-	 * refuses it, and after a hand-over the next process serves it from the start. */
+	/* It may last for ever, as a read of `follow` does, and its request is the one at hand. Any signal ends it,
+	 * a stop refuses it, and after a hand-over the next process serves it from the start. */
 	WAIT_IS_OPEN_ENDED,
 };
 
 struct wait_type {
 	enum wait_ending ending;
-	/* The answer at the deadline if there is no due(); and that of an open-ended wait shortly before the kernel would
-	 * give up on the mount. */
+	/* The answer at the deadline if there is no due(); and that of an open-ended wait before the kernel's own
+	 * timeout for requests would end the mount. */
 	int timeout_error;
 	/* The deadline has come. May be NULL. */
 	void (*due)(struct wait *wait);
@@ -134,7 +134,7 @@ bool wait_has_room(const struct fs *fs, enum wait_pool pool, uid_t user, size_t 
 void wait_charge(struct wait *wait, enum wait_pool pool, uid_t user, size_t size);
 /* Copies a request as the kernel sent it. -ENOMEM. */
 int wait_copy(struct wait *wait, const void *request);
-/* In place of wait_attach: also copies the request at hand, and charges WAIT_PARKED. Aborts it if there is no memory. */
+/* As wait_attach, but also copies the request at hand and charges WAIT_PARKED. Aborts it if memory runs out. */
 void wait_park(struct wait *wait, struct fuse_req *req);
 /* Ends the wait, and passes its copy to serve() as if the kernel had just sent it. Without a copy it only ends. req is
  * what wait_take has returned. */
