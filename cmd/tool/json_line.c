@@ -26,7 +26,7 @@ void json_line_text(struct json_out *json, const char *key, const char *text, si
 	}
 	json_out_string(json, key, "");
 	for (size_t i = 0; i < size; i++)
-		json_out_more(json, (const char[]){(unsigned char)text[i] > 127 ? '?' : text[i], '\0'});
+		json_out_more(json, (unsigned char)text[i] > 127 ? "?" : (const char[]){text[i], '\0'});
 }
 
 void json_line_optional(struct json_out *json, const char *key, const char *text)

@@ -8,7 +8,7 @@
 
 struct clog_error;
 
-/* Finishes a document, and writes it and a newline with output_write. Returns CLOG_OK, or CLOG_FAILED with a message. */
+/* Finishes a document, and writes it as a line with output_write. Returns CLOG_OK, or CLOG_FAILED with a message. */
 int json_line_finish(struct json_out *json, struct clog_error *err);
 /* Adds readable text, such as a path, as a string. If it is not valid UTF-8, bytes above 127 become '?'. */
 void json_line_text(struct json_out *json, const char *key, const char *text, size_t size);
