@@ -236,7 +236,8 @@ static const struct service_ops service_ops = {.append = batches_append,
                                                .take_working = takes_working,
                                                .take_end = takes_end,
                                                .lock = locker_lock,
-                                               .unlock = locker_unlock};
+                                               .unlock = locker_unlock,
+                                               .lock_safe_ms = locker_safe_ms};
 
 /* ---- Its life ---- */
 

@@ -27,6 +27,7 @@ struct wish {
 	struct service_lock *lock; /* NULL once the caller has unlocked */
 	uint64_t number;           /* the serial number of its last request; 0: no server can have the lock */
 	uint64_t deadline_ms;      /* when the lock counts as lost or given up, or the unlock is forgotten */
+	uint64_t safe_ms;          /* until when the leader cannot give the lock to others; 0: it was never held */
 	uint64_t grant, since_ns;  /* as a server last reported them */
 	bool granted;              /* the current gRPC call has reported the lock as held */
 	enum service_lock_mode mode;
@@ -67,7 +68,7 @@ static uint64_t whole_lease_ms(const struct locker *locker)
 
 static void send_request(struct locker *locker, Clog__V1__LockRequest *request)
 {
-	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_LOCK_KEY_MAX + 96];
+	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_LOCK_KEY_MAX + SERVICE_MACHINE_SIZE + 100];
 	request->clock = client_now(locker->exchange.client);
 	const size_t size = clog__v1__lock_request__pack(request, body + FRAMING_HEAD_SIZE);
 	framing_head((uint32_t)size, body);
@@ -92,6 +93,8 @@ static void say(struct locker *locker, struct wish *wish, Clog__V1__LockRequest_
 	if (wish->lock != NULL) {
 		request.wait = wish->lock->waits || wish->grant != 0;
 		request.pid = wish->lock->holder.pid;
+		request.machine = (ProtobufCBinaryData){strnlen(wish->lock->machine, SERVICE_MACHINE_SIZE - 1),
+		                                        (uint8_t *)wish->lock->machine};
 	}
 	wish->number = ++locker->requests;
 	send_request(locker, &request);
@@ -129,7 +132,7 @@ static void finish(struct service_lock *lock, int status)
 		return;
 	if (status == -EBUSY || status == -EPROTONOSUPPORT)
 		((struct wish *)lock->inner)->number = 0;
-	const bool has_cause = status == -EACCES || status == -EIDRM || status == -ESHUTDOWN;
+	const bool has_cause = status == -EACCES || status == -EIDRM || status == -ESHUTDOWN || status == -ECANCELED;
 	lock->status = lock->grant != 0 && !has_cause ? -ENOLCK : status;
 	lock->state = SERVICE_LOCK_OVER;
 	lock->cb(lock, lock->arg);
@@ -158,10 +161,12 @@ static void confirm(struct locker *locker, struct wish *wish)
 {
 	struct service_lock *lock = wish->lock;
 	const bool held = lock->state == SERVICE_LOCK_HELD;
-	if (lock->state != SERVICE_LOCK_OVER && is_safe(locker, wish))
-		wish->deadline_ms = MAX(held ? wish->deadline_ms : 0, locker->safe_ms - CLIENT_TICK_MS);
-	else if (!held)
+	if (lock->state != SERVICE_LOCK_OVER && is_safe(locker, wish)) {
+		wish->safe_ms = MAX(wish->safe_ms, locker->safe_ms);
+		wish->deadline_ms = wish->safe_ms - CLIENT_TICK_MS;
+	} else if (!held) {
 		return;
+	}
 	if (held && lock->grant == wish->grant)
 		return;
 	lock->state = SERVICE_LOCK_HELD;
@@ -204,7 +209,9 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 		wish->since_ns = response->since_ns;
 		confirm(locker, wish);
 	} else if (wish != NULL && response->event == EVENT(ENDED)) {
-		const int status = service_error_named(response->error, strlen(response->error))->code;
+		const int status = strcmp(response->error, "ECANCELED") == 0
+		                           ? -ECANCELED
+		                           : service_error_named(response->error, strlen(response->error))->code;
 		const bool resuming = !wish->granted && wish->grant != 0;
 		if (status != -ENOLCK || resuming || wish->lock->state == SERVICE_LOCK_OVER) {
 			finish(wish->lock, status != 0 ? status : -EPROTO);
@@ -440,6 +447,14 @@ int locker_lock(struct service *service, struct service_lock *lock)
 	say(locker, wish, ACTION(LOCK));
 	client_soon(client);
 	return 0;
+}
+
+uint32_t locker_safe_ms(struct service *service, const struct service_lock *lock)
+{
+	const struct wish *wish = lock->inner;
+	const uint64_t now_ms = client_now(client_of(service));
+	const bool lasts = lock->state == SERVICE_LOCK_HELD || lock->status == -ECANCELED || lock->status == -EACCES;
+	return wish != NULL && lasts && wish->safe_ms > now_ms ? (uint32_t)(wish->safe_ms - now_ms) : 0;
 }
 
 void locker_unlock(struct service *service, struct service_lock *lock, bool stay)

@@ -15,6 +15,7 @@ struct client;
 
 int locker_lock(struct service *service, struct service_lock *lock);
 void locker_unlock(struct service *service, struct service_lock *lock, bool stay);
+uint32_t locker_safe_ms(struct service *service, const struct service_lock *lock);
 /* Starts the gRPC call that carries the locks, if one is needed and the pause between attempts is over. */
 void locker_turn(struct client *client);
 /* Periodic work: confirms the locks, ends those whose time has passed, and moves the call to a better server. */

@@ -79,13 +79,14 @@ static int take_locks(struct service_command *command, const Clog__V1__CommandRe
 			return -EPROTO;
 		*row = (struct service_lock_row){.key_size = (uint32_t)from->key.len,
 		                                 .mode = (enum service_lock_mode)from->mode,
-		                                 .held = from->held,
+		                                 .state = from->held ? SERVICE_LOCK_HELD : SERVICE_LOCK_WAITING,
 		                                 .member = from->member,
 		                                 .since_ns = from->since_ns,
 		                                 .holder.pid = from->pid};
 		if (from->key.len > 0)
 			memcpy(row->key, from->key.data, from->key.len);
 		snprintf(row->holder.name, sizeof row->holder.name, "%s", from->user);
+		snprintf(row->machine, sizeof row->machine, "%s", from->machine);
 	}
 	return 0;
 }
@@ -99,6 +100,7 @@ int rows_take(struct service_command *command, const Clog__V1__CommandResponse *
 	case SERVICE_FIND_WAITING:
 		return take_failing(command, response);
 	case SERVICE_FIND_LOCKS:
+	case SERVICE_BREAK_LOCKS:
 		return take_locks(command, response);
 	case SERVICE_FIND_READERS:
 		return command->marks != NULL ? take_marks(command, response) : 0;

@@ -2,6 +2,7 @@
 #ifndef CLOG_SERVICE_COMMAND_H
 #define CLOG_SERVICE_COMMAND_H
 
+#include "service/attributes.h"
 #include "service/change.h"
 #include "service/errors.h"
 #include "service/flags.h"
@@ -79,7 +80,9 @@ enum service_command_kind {
 	/* Stores a Kafka topic's settings (configs.h) with the log; only at a member. A change raises the level, with
 	 * the errors of RAISE. -EINVAL: malformed. -EOVERFLOW: over SERVICE_ALL_CONFIGS_SIZE. -ENOSPC. */
 	SERVICE_CONFIGURE,
-	SERVICE_FIND_LOCKS, /* lists the locks on the log's keys (locks.h) */
+	SERVICE_FIND_LOCKS,  /* lists the locks on the log's keys (locks.h) */
+	SERVICE_FENCE,       /* issues a fencing token for a held lock on one of the log's keys (locks.h) */
+	SERVICE_BREAK_LOCKS, /* takes a key's locks away from their holders (locks.h) */
 	SERVICE_COMMAND_KINDS
 };
 
@@ -102,6 +105,7 @@ enum service_right {
 	SERVICE_RIGHT_READ_OR_ADMIN, /* an administrator has to find a reader before changing it */
 	SERVICE_RIGHT_CONSUME,
 	SERVICE_RIGHT_ADMIN,
+	SERVICE_RIGHT_LOCK, /* consume or produce */
 };
 
 struct service_command_row {
@@ -206,8 +210,14 @@ struct service_command {
 		uint64_t level;                   /* RAISE */
 		uint64_t session_key;             /* OPEN_SESSION: a secret random number, not 0 */
 		struct service_holder *holders;   /* FIND_HOLDERS: the caller's array of SERVICE_HOLDERS_MAX */
-		struct service_lock_row *locks;   /* FIND_LOCKS: the caller's array of SERVICE_LOCK_ROWS_MAX */
+		uint64_t lock_token;              /* FENCE: service_lock.token */
 		struct service_redrive *redrive;  /* REDRIVE */
+		struct {
+			/* FIND_LOCKS, BREAK_LOCKS: the caller's array of SERVICE_LOCK_ROWS_MAX rows */
+			struct service_lock_row *locks;
+			struct service_bytes lock_key; /* BREAK_LOCKS */
+			uint32_t lock_pid;             /* BREAK_LOCKS: only holders with this process id; 0: all */
+		};
 		struct {
 			/* FIND_FAILING, FIND_WAITING: the caller's array of SERVICE_FAILING_MAX rows */
 			struct service_failing *failing;
@@ -243,7 +253,8 @@ struct service_command {
 		uint64_t holder_count;  /* FIND_HOLDERS */
 		uint64_t failing_count; /* FIND_FAILING, FIND_WAITING */
 		uint64_t woken_count;   /* WAKE: records whose wait it has ended */
-		uint64_t lock_count;    /* FIND_LOCKS: all locks, including those that did not fit the array */
+		uint64_t lock_count;    /* FIND_LOCKS, BREAK_LOCKS: including those that did not fit the array */
+		uint64_t fence;         /* FENCE: the fencing token */
 		uint64_t cluster_level; /* RAISE */
 		uint64_t cut;           /* COMPACT_NOW: the offset up to which the log will be compacted */
 		uint64_t old_member;    /* with -EPROTONOSUPPORT: the id of the outdated or unreachable member */

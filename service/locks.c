@@ -2,10 +2,19 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <unistd.h>
 
 const char *service_lock_mode_name(enum service_lock_mode mode)
 {
 	return mode == SERVICE_LOCK_SHARED ? "shared" : mode == SERVICE_LOCK_EXCLUSIVE ? "exclusive" : "creation";
+}
+
+const char *service_machine(void)
+{
+	static char name[SERVICE_MACHINE_SIZE];
+	if (name[0] == '\0')
+		gethostname(name, sizeof name);
+	return name;
 }
 
 int service_lock(struct service *service, struct service_lock *lock, service_lock_cb cb, void *arg)
@@ -15,6 +24,8 @@ int service_lock(struct service *service, struct service_lock *lock, service_loc
 		return -ENAMETOOLONG;
 	if (service->ops->lock == NULL)
 		return -EPROTONOSUPPORT;
+	if (lock->machine == NULL)
+		lock->machine = service_machine();
 	lock->state = SERVICE_LOCK_WAITING;
 	lock->status = 0;
 	lock->cb = cb;
@@ -30,4 +41,9 @@ void service_unlock(struct service *service, struct service_lock *lock, bool sta
 uint32_t service_locks_lease_ms(struct service *service)
 {
 	return service->ops->locks_lease_ms != NULL ? service->ops->locks_lease_ms(service) : 0;
+}
+
+uint32_t service_lock_safe_ms(struct service *service, const struct service_lock *lock)
+{
+	return service->ops->lock_safe_ms != NULL ? service->ops->lock_safe_ms(service, lock) : 0;
 }

@@ -3,7 +3,17 @@
  * A lock is advisory: it excludes other locks, and no writer. It lasts until its caller ends it, or until the lease of
  * its service runs out. A holder that is cut off may not notice the loss, so a change can name the lock that it relies
  * on (service_key_change.lock). Such a change commits only if the lock was held without a break, and the next holder
- * sees the change. So the version of a holder's change is a fencing token.
+ * sees the change.
+ *
+ * SERVICE_FENCE gives the holder of a lock a *fencing token* for other systems: a number from 1 to INT64_MAX that is
+ * higher than the fencing token of every earlier holder that its lock excludes. That needs no clock, except after a
+ * restore or a recovery. The command changes no key and no log, and each call gives a new number. It fails with -ENOLCK
+ * if the lock is not held, and with -EPROTONOSUPPORT if the server or the leader is too old.
+ *
+ * SERVICE_BREAK_LOCKS ends the locks that are held on a key, and lists them as SERVICE_FIND_LOCKS does. Their callers
+ * get -ECANCELED and cannot resume them. The key passes to the next waiter only after their leases have run out. The
+ * command fails with -ESRCH if no holder matches, with -EAGAIN while a new leader may not know all holders, and with
+ * -EPROTONOSUPPORT if the server, the leader or a holder's member is too old.
  *
  * Locks need SERVICE_LOCKS_LEVEL, and never raise the cluster to it. */
 #ifndef CLOG_SERVICE_LOCKS_H
@@ -16,6 +26,7 @@
 #define SERVICE_LOCK_KEY_MAX 255U   /* the longest key that can be locked, as for a file name; else -ENAMETOOLONG */
 #define SERVICE_LOCKS_MAX 4096U     /* locks that are held or awaited at one member; beyond that -EOVERFLOW */
 #define SERVICE_LOCK_ROWS_MAX 1024U /* the most rows in an answer to SERVICE_FIND_LOCKS */
+#define SERVICE_MACHINE_SIZE 65U    /* bytes of a holder's host name, its NUL included; a longer one is cut */
 
 enum service_lock_mode {
 	SERVICE_LOCK_SHARED,
@@ -51,6 +62,9 @@ struct service_lock {
 	enum service_lock_mode mode;
 	uint64_t token; /* names this lock: random, not 0 */
 	struct service_worker holder;
+	/* The holder's host name, borrowed until service_unlock; "" if unknown. service_lock replaces NULL with this
+	 * machine's name. */
+	const char *machine;
 	bool waits; /* wait for the lock without limit, even without a leader. If false, a conflict gives -EBUSY */
 	/* Proves to a leader that the lock was granted. The service sets it while the lock is held, and calls cb after
 	 * each change. The caller passes it back with the token to resume a lock that ended with `stay`, or whose
@@ -59,10 +73,11 @@ struct service_lock {
 	uint64_t since_ns; /* when the lock was granted, since 1970; the caller passes it back with the grant */
 	/* Kept up to date by the service. */
 	enum service_lock_state state;
-	/* Why the lock is OVER. -EBUSY: a conflict, without `waits`. -ENOLCK: it was held, and is lost. -EHOSTUNREACH:
-	 * no leader has answered in time, without `waits`. -EPROTONOSUPPORT: the cluster is below SERVICE_LOCKS_LEVEL,
-	 * or the server is too old. -EIDRM, -ESHUTDOWN, -EOVERFLOW, -ENOMEM, -EACCES (of a client), -EUCLEAN (damage at
-	 * the leader). After -ESHUTDOWN a held lock can be resumed, as after `stay`. */
+	/* Why the lock is OVER. -EBUSY: a conflict, without `waits`. -ENOLCK: it was held, and is lost. -ECANCELED:
+	 * it is lost because an administrator broke it. -EHOSTUNREACH: no leader has answered in time, without `waits`.
+	 * -EPROTONOSUPPORT: the cluster is below SERVICE_LOCKS_LEVEL, or the server is too old. -EIDRM, -ESHUTDOWN,
+	 * -EOVERFLOW, -ENOMEM, -EACCES (of a client), -EUCLEAN (damage at the leader). After -ESHUTDOWN a held lock can
+	 * be resumed, as after `stay`. */
 	int status;
 	/* Private to the service. */
 	service_lock_cb cb;
@@ -83,6 +98,12 @@ void service_unlock(struct service *service, struct service_lock *lock, bool sta
 /* For how many more ms this service's held locks are safe from being given to others, even if they are ended with
  * `stay` now. 0 if the service does not know. */
 uint32_t service_locks_lease_ms(struct service *service);
+/* At a client: for how many ms after the loop's time (uv_now) the leader cannot give this lock to anybody else, unless
+ * the caller unlocks it. The time grows while servers renew the lease, without a call of cb. It keeps running down
+ * after the lock has ended with -ECANCELED or -EACCES, and is 0 after any other end, before the grant, and at a member. */
+uint32_t service_lock_safe_ms(struct service *service, const struct service_lock *lock);
+/* This machine's host name, as of the first call. Static. */
+const char *service_machine(void);
 
 /* A lock that is held or awaited: a row of the answer to SERVICE_FIND_LOCKS. That command lists a log's locks at the
  * leader, by key, and for each key the holders before the waiters. */
@@ -90,10 +111,12 @@ struct service_lock_row {
 	char key[SERVICE_LOCK_KEY_MAX];
 	uint32_t key_size;
 	enum service_lock_mode mode;
-	bool held;
+	/* OVER stands for a lost lock that its holder has not unlocked yet. Only a mount adds such rows. */
+	enum service_lock_state state;
 	uint64_t member;   /* the id of the member through which the lock was requested */
 	uint64_t since_ns; /* when it was granted or began to wait, since 1970 */
 	struct service_worker holder;
+	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, as its client gave it; "" if unknown */
 };
 
 #endif

@@ -244,6 +244,7 @@ struct service_ops {
 	int (*lock)(struct service *service, struct service_lock *lock);
 	void (*unlock)(struct service *service, struct service_lock *lock, bool stay);
 	uint32_t (*locks_lease_ms)(struct service *service);
+	uint32_t (*lock_safe_ms)(struct service *service, const struct service_lock *lock);
 };
 
 #define SERVICE_WATCH_LISTS 2048u /* that the watches of single logs are spread over */

@@ -72,7 +72,8 @@ bool lock_list_result(struct cluster *cluster, const struct message *message)
 		struct service_lock_row *to = &command->locks[count++];
 		*to = (struct service_lock_row){.key_size = row.key.size,
 		                                .mode = row.mode,
-		                                .held = row.kind == LOCK_HOLDER,
+		                                .state = row.kind == LOCK_HOLDER ? SERVICE_LOCK_HELD
+		                                                                 : SERVICE_LOCK_WAITING,
 		                                .member = row.id,
 		                                .since_ns = row.since_ns,
 		                                .holder = row.holder};

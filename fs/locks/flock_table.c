@@ -147,7 +147,8 @@ void locks_list(const struct fs *fs, struct service_command *command, bool from_
 		struct service_lock_row *const row = &command->locks[command->lock_count - 1];
 		*row = (struct service_lock_row){.key_size = claim->key.size,
 		                                 .mode = claim->mode,
-		                                 .held = lock->state == LOCK_HELD,
+		                                 .state = lock->state == LOCK_HELD ? SERVICE_LOCK_HELD
+		                                                                   : SERVICE_LOCK_WAITING,
 		                                 .member = state.self,
 		                                 .since_ns = claim->since_ns,
 		                                 .holder = claim->holder};

@@ -177,6 +177,7 @@ static unsigned action_of(enum service_right right)
 	       : right == SERVICE_RIGHT_READ          ? AUTH_READ
 	       : right == SERVICE_RIGHT_READ_OR_ADMIN ? GATE_SEE_READERS
 	       : right == SERVICE_RIGHT_CONSUME       ? AUTH_CONSUME
+	       : right == SERVICE_RIGHT_LOCK          ? GATE_LOCK
 	                                              : AUTH_ADMIN;
 }
 

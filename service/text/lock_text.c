@@ -13,6 +13,9 @@
 static_assert(NAME_SIZE + sizeof(struct service_holder_words) + 120 <= SERVICE_LOCK_TEXT_SIZE,
               "the other fields and all their names take at most 120 bytes");
 
+static const char *const state_names[] = {
+	[SERVICE_LOCK_WAITING] = "waiting", [SERVICE_LOCK_HELD] = "held", [SERVICE_LOCK_OVER] = "lost"};
+
 size_t service_lock_rows(const struct service_command *command)
 {
 	return command->lock_count < SERVICE_LOCK_ROWS_MAX ? (size_t)command->lock_count : SERVICE_LOCK_ROWS_MAX;
@@ -33,8 +36,8 @@ size_t service_lock_print(struct service *service, const struct service_lock_row
 	const struct service_holder_words words = words_of(service, row, name);
 	return (size_t)snprintf(text, SERVICE_LOCK_TEXT_SIZE,
 	                        "mode=%s state=%s member=%s user=%s pid=%" PRIu32 " since=%s key=%s",
-	                        service_lock_mode_name(row->mode), row->held ? "held" : "waiting", words.member,
-	                        words.worker, row->holder.pid, words.since, name);
+	                        service_lock_mode_name(row->mode), state_names[row->state], words.member, words.worker,
+	                        row->holder.pid, words.since, name);
 }
 
 void service_lock_json(struct json_out *json, struct service *service, const struct service_lock_row *row)
@@ -44,7 +47,7 @@ void service_lock_json(struct json_out *json, struct service *service, const str
 	json_out_object(json, NULL);
 	json_out_string(json, "name", name);
 	json_out_string(json, "mode", service_lock_mode_name(row->mode));
-	json_out_string(json, "state", row->held ? "held" : "waiting");
+	json_out_string(json, "state", state_names[row->state]);
 	json_out_string(json, "member", words.member);
 	json_out_string(json, "user", words.worker);
 	json_out_number(json, "pid", row->holder.pid);

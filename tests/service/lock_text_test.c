@@ -21,7 +21,8 @@ static struct json_out json;
 
 static void a_row_names_the_lock_and_its_holder(void **state)
 {
-	const struct service_lock_row row = {"nightly", 7, SERVICE_LOCK_EXCLUSIVE, true, 7, 1000000000, {"user:0", 42}};
+	const struct service_lock_row row = {"nightly", 7,          SERVICE_LOCK_EXCLUSIVE, SERVICE_LOCK_HELD,
+	                                     7,         1000000000, {"user:0", 42}};
 	const size_t size = service_lock_print(&service, &row, text);
 	assert_string_equal(text, "mode=exclusive state=held member=n1 user=user:0 pid=42 since=1970-01-01T00:00:01Z "
 	                          "key=nightly");
@@ -35,7 +36,7 @@ static void a_row_names_the_lock_and_its_holder(void **state)
 static void keys_and_users_stay_text(void **state)
 {
 	const struct service_lock_row row = {
-		"a\n\"\\\0\x1b\xff \xc3\xa9", 10, SERVICE_LOCK_SHARED, false, 8, 0, {"\" \n"}};
+		"a\n\"\\\0\x1b\xff \xc3\xa9", 10, SERVICE_LOCK_SHARED, SERVICE_LOCK_WAITING, 8, 0, {"\" \n"}};
 	service_lock_print(&service, &row, text);
 	assert_string_equal(text, "mode=shared state=waiting member=8 user=??? pid=0 since=1970-01-01T00:00:00Z "
 	                          "key=a%0A\"\\%00%1B%FF \xc3\xa9");
@@ -45,7 +46,8 @@ static void keys_and_users_stay_text(void **state)
 
 static void the_longest_row_is_whole(void **state)
 {
-	struct service_lock_row row = {"", SERVICE_LOCK_KEY_MAX, SERVICE_LOCK_EXCLUSIVE, false, UINT64_MAX, UINT64_MAX};
+	struct service_lock_row row = {
+		"", SERVICE_LOCK_KEY_MAX, SERVICE_LOCK_EXCLUSIVE, SERVICE_LOCK_WAITING, UINT64_MAX, UINT64_MAX};
 	row.holder.pid = UINT32_MAX;
 	memset(row.holder.name, 'u', sizeof row.holder.name);
 	for (const char *byte = "\n\""; *byte != '\0'; byte++) {

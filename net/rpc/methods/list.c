@@ -191,11 +191,12 @@ static int list_locks(const struct service_command *command, Clog__V1__CommandRe
 		clog__v1__lock_info__init(row);
 		row->key = (ProtobufCBinaryData){lock->key_size, (uint8_t *)lock->key};
 		row->mode = (Clog__V1__LockMode)lock->mode;
-		row->held = lock->held;
+		row->held = lock->state == SERVICE_LOCK_HELD;
 		row->member = lock->member;
 		row->since_ns = lock->since_ns;
 		row->user = lock->holder.name;
 		row->pid = lock->holder.pid;
+		row->machine = lock->machine;
 		response->locks[response->n_locks++] = row;
 	}
 	return 0;
@@ -279,7 +280,7 @@ int list_rows(const struct service_command *command, Clog__V1__CommandResponse *
 {
 	if (command->kind == SERVICE_FIND_HOLDERS)
 		return list_holders(command, response);
-	if (command->kind == SERVICE_FIND_LOCKS)
+	if (command->kind == SERVICE_FIND_LOCKS || command->kind == SERVICE_BREAK_LOCKS)
 		return list_locks(command, response);
 	return service_lists_jobs(command->kind) ? list_failing(command, response) : list_marks(command, response);
 }

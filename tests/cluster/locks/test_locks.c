@@ -209,13 +209,15 @@ static void the_listing_has_keys_in_order_and_holders_first(void **state)
 	several_settle(&several);
 	for (size_t at = 0; at < 2; at++) {
 		assert_int_equal(MANY(at, FIND_LOCKS, .log = keyed_log, .locks = rows), 4);
-		assert_true(rows[0].key_size == 1 && rows[0].held && rows[0].member == several.nodes[0].id);
-		assert_true(rows[1].key_size == 2 && rows[1].held && rows[1].member == several.nodes[1].id);
+		assert_true(rows[0].key_size == 1 && rows[0].state == SERVICE_LOCK_HELD &&
+		            rows[0].member == several.nodes[0].id);
+		assert_true(rows[1].key_size == 2 && rows[1].state == SERVICE_LOCK_HELD &&
+		            rows[1].member == several.nodes[1].id);
 		assert_memory_equal(rows[1].key, "kk", 2);
 		assert_string_equal(rows[1].holder.name, "ann");
 		assert_true(rows[1].holder.pid == 7 && rows[1].since_ns == first.since_ns);
-		assert_true(rows[2].held && rows[2].mode == SERVICE_LOCK_CREATION);
-		assert_true(!rows[3].held && rows[3].mode == SERVICE_LOCK_SHARED);
+		assert_true(rows[2].state == SERVICE_LOCK_HELD && rows[2].mode == SERVICE_LOCK_CREATION);
+		assert_true(rows[3].state == SERVICE_LOCK_WAITING && rows[3].mode == SERVICE_LOCK_SHARED);
 		assert_int_equal(MANY(at, FIND_LOCKS, .log = SERVICE_DEFAULT_LOG, .locks = rows), 0);
 	}
 }
