@@ -110,6 +110,18 @@ void access_worker(const struct handle *handle, struct service_worker *worker)
 	gate_worker(&caller, handle->kept->pid, worker);
 }
 
+struct pool_user access_user(const struct fs *fs, uid_t uid)
+{
+	return auth_pool_user(fs->auth, &(struct auth_principal){.kind = AUTH_USER, .uid = uid}, NULL);
+}
+
+const char *access_limit(const struct fs *fs, struct auth_principal principal, int status, char text[POOL_REASON_SIZE])
+{
+	struct gate_caller caller;
+	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
+	return gate_limit(&caller, status, text);
+}
+
 mode_t access_mode(const struct fs *fs, enum node_kind kind)
 {
 	const struct node_type *type = node_type(kind);

@@ -185,6 +185,10 @@ bool access_is_revoked(const struct handle *handle);
 int access_take(const struct fs *fs, struct auth_principal principal, uint64_t node);
 /* Describes the opener of a file that holds a reader or takes its records. Its pid is in the keep_file. */
 void access_worker(const struct handle *handle, struct service_worker *worker);
+/* A local user as a user of pools (base/pool/pool.h). */
+struct pool_user access_user(const struct fs *fs, uid_t uid);
+/* As gate_limit: the reason for status/errors if a pool of the mount or of the service has just refused, or NULL. */
+const char *access_limit(const struct fs *fs, struct auth_principal principal, int status, char text[POOL_REASON_SIZE]);
 /* The st_mode of nodes of that kind: what access_ask lets each class of users do. */
 mode_t access_mode(const struct fs *fs, enum node_kind kind);
 

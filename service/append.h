@@ -3,6 +3,7 @@
 #define CLOG_SERVICE_APPEND_H
 
 #include "base/buffer/buffer.h"
+#include "base/pool/pool.h"
 #include "base/trace/trace.h"
 #include "service/attributes.h"
 
@@ -75,6 +76,9 @@ struct service_append {
 	uint64_t deadline; /* in ms, on the service's clock */
 	const struct service_patience *patience;
 	uint32_t log;
+	const struct pool_user *user; /* the target's; valid only during service_append_to */
+	bool waits;
+	struct pool_charge count_charge, size_charge;
 	uint32_t run, place; /* its run of records in the batch, and its index in that run */
 };
 /* As the expected offset of an append: no condition, so any offset will do. */
@@ -106,6 +110,8 @@ struct service_target {
 	/* Tokens of locks on keys of that log (locks.h), or 0. The append fails with -ENOLCK unless all of them are
 	 * still held. Cannot be combined with a producer. */
 	uint64_t locks[SERVICE_APPEND_LOCKS];
+	struct pool_user user; /* the principal whose share of the queue the append takes */
+	bool waits;            /* after -EAGAIN the caller waits for service_ready, so no refusal is reported */
 };
 /* The records of an append. */
 struct service_batch {

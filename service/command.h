@@ -2,6 +2,7 @@
 #ifndef CLOG_SERVICE_COMMAND_H
 #define CLOG_SERVICE_COMMAND_H
 
+#include "base/pool/pool.h"
 #include "service/attributes.h"
 #include "service/change.h"
 #include "service/errors.h"
@@ -145,6 +146,7 @@ struct service_survey {
 /* The service's private state of a command in progress. cluster/core/request.h has the rules. */
 struct service_transit {
 	struct service_command *next;
+	struct pool_charge charge;
 	uint64_t number; /* identifies the command's request to the leader */
 	unsigned state;
 	bool forward;    /* MOVE_READER: the target was above the reader's offset when the command was issued */
@@ -169,6 +171,7 @@ struct service_command {
 	uint32_t reader;
 	uint64_t member;
 	const char *name; /* of a log, a new reader, or the group of a COMMIT */
+	struct pool_user user; /* the principal that has asked; gate_judge and gate_commit set it */
 	/* The arguments. Check the kind before you read one. The largest is first, so an initializer zeroes all. */
 	union {
 		struct service_delivery delivery; /* DELIVERY */

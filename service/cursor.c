@@ -37,6 +37,7 @@ static void fetch(struct service_cursor *cursor, uint64_t wanted)
 		if (cursor->share != NULL && service_share_has_turn(cursor->share))
 			read->size = MIN(read->size, SERVICE_TURN_READ_SIZE);
 	}
+	read->user = cursor->user;
 	const int rc = service_read(cursor->service, read, on_read, cursor);
 	cursor->waiting = rc == SERVICE_PENDING;
 	cursor->answered = !cursor->waiting;

@@ -20,6 +20,7 @@ struct service_cursor {
 	void (*cb)(void *arg); /* a fetch has ended: peek again, or drop it */
 	void *arg;
 	struct service_share *share; /* the memory budget's share that must allow each fetch; NULL: no limit */
+	struct pool_user user;       /* the principal for which the caller reads */
 	/* For the caller to read. */
 	struct service_record record;
 	const void *data; /* the record's bytes, borrowed until the next peek or drop */

@@ -125,7 +125,8 @@ static int send_records(struct service_key_change *change, const struct service_
 	                                .expected = change->is_trial ? SERVICE_NOWHERE : SERVICE_ANYWHERE,
 	                                .by_key = service_key_change_reads(change) && !change->is_trial,
 	                                .locks = {change->lock, change->to_lock},
-	                                .patience = change->patience};
+	                                .patience = change->patience,
+	                                .user = change->user};
 	if (target.by_key)
 		target.expected = change->as_of;
 	int rc = build(change, found);
@@ -187,6 +188,7 @@ static int look_up(struct service_key_change *change)
 	change->read = (struct service_read){.kind = needs_value ? SERVICE_KEY : SERVICE_KEY_STAT,
 	                                     .log = change->log,
 	                                     .key = change->at_target ? change->to : change->key,
+	                                     .user = change->user,
 	                                     .fresh = true};
 	const int rc = service_read(change->service, &change->read, looked_up, change);
 	if (rc != SERVICE_DONE)

@@ -79,6 +79,7 @@ struct service_key_change {
 	const struct service_patience *patience;     /* NULL: the service's usual deadline */
 	/* Tokens of locks on the key and on `to` (locks.h), or 0. If one is no longer held, the status is -ENOLCK. */
 	uint64_t lock, to_lock;
+	struct pool_user user; /* the principal that has asked */
 	bool is_trial; /* a dry run: nothing changes, and status 0 means that the change would be accepted now */
 	/* The answer. Status 0: the change is on disk at a quorum. -EEXIST: a key has another version, or exists
 	 * despite SERVICE_VERSION_NONE, or is gone although a version was named. -ENOENT: the key is missing, despite

@@ -65,6 +65,7 @@ struct service_lock {
 	/* The holder's host name, borrowed until service_unlock; "" if unknown. service_lock replaces NULL with this
 	 * machine's name. */
 	const char *machine;
+	struct pool_user user; /* the principal whose share of the locks this takes (gate_user) */
 	bool waits; /* wait for the lock without limit, even without a leader. If false, a conflict gives -EBUSY */
 	/* Proves to a leader that the lock was granted. The service sets it while the lock is held, and calls cb after
 	 * each change. The caller passes it back with the token to resume a lock that ended with `stay`, or whose

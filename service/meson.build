@@ -7,5 +7,5 @@ service_lib = static_library('service',
   'text/lock_text.c', 'text/printable.c', 'text/reader_text.c', 'text/retention.c', 'text/typed.c', 'text/when.c',
   'topics/brokers.c', 'topics/configs.c', 'topics/configs_view.c', 'topics/topics.c',
   include_directories: root,
-  dependencies: [error_dep, json_out_dep, trace_dep])
-service_dep = declare_dependency(link_with: service_lib, include_directories: root, dependencies: [error_dep, json_out_dep, trace_dep])
+  dependencies: [error_dep, json_out_dep, pool_dep, trace_dep])
+service_dep = declare_dependency(link_with: service_lib, include_directories: root, dependencies: [error_dep, json_out_dep, pool_dep, trace_dep])

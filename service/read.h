@@ -2,6 +2,7 @@
 #ifndef CLOG_SERVICE_READ_H
 #define CLOG_SERVICE_READ_H
 
+#include "base/pool/pool.h"
 #include "service/attributes.h"
 #include "service/refresh.h"
 
@@ -94,6 +95,7 @@ struct service_read {
 	 * their entry and term are those of the copies that compaction made. */
 	bool kept;
 	struct service_bytes key, prefix; /* borrowed until the answer */
+	struct pool_user user;            /* the principal for which the caller reads */
 	/* The answer. Reads see only committed records: -ENOENT past them (a stream gives 0 bytes), -ESTALE for trimmed
 	 * ones, -EIO for a checksum failure, -ENOMEM. After a restart, a member does not know at first whether its last
 	 * records are committed. A read of those waits until it does (service_state.settled), or fails with -ETIMEDOUT,

@@ -1,6 +1,7 @@
 #include "base/auth/auth.h"
 
 #include "base/auth/access.h"
+#include "base/hash/hash.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -111,4 +112,22 @@ char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE
 	else
 		snprintf(text, AUTH_TEXT_SIZE, "%s:%s", kinds[principal->kind], principal->name);
 	return text;
+}
+
+struct pool_user auth_pool_user(const struct auth_policy *policy, const struct auth_principal *principal,
+                                const char *address)
+{
+	if (principal->kind == AUTH_USER)
+		return (struct pool_user){.id = POOL_LOCAL_ID(principal->uid),
+		                          .owner = principal->uid == 0 || principal->uid == policy->owner};
+	char text[AUTH_TEXT_SIZE];
+	size_t size = strlen(auth_text(principal, text));
+	const char *const port = address != NULL ? strrchr(address, ':') : NULL;
+	if (port != NULL && (principal->kind == AUTH_NOBODY || principal->kind == AUTH_ANONYMOUS)) {
+		snprintf(text + size, sizeof text - size, "@%.*s", (int)(port - address), address);
+		size = strlen(text);
+	}
+	struct pool_user user = {.id = hash_name(0, text, size) | UINT64_C(1) << 63}; /* above all local users */
+	memcpy(user.name, text, size < sizeof user.name ? size : sizeof user.name - 1);
+	return user;
 }

@@ -3,6 +3,8 @@
 #ifndef CLOG_BASE_AUTH_AUTH_H
 #define CLOG_BASE_AUTH_AUTH_H
 
+#include "base/pool/pool.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -97,6 +99,11 @@ bool auth_all_users_consume(const struct auth_policy *policy);
  * "nobody". Returns text. */
 #define AUTH_TEXT_SIZE (AUTH_NAME_SIZE + 8u)
 char *auth_text(const struct auth_principal *principal, char text[AUTH_TEXT_SIZE]);
+
+/* The principal as a user of pools. Clients without an identity are told apart by the host in `address`, which is
+ * HOST:PORT or NULL. */
+struct pool_user auth_pool_user(const struct auth_policy *policy, const struct auth_principal *principal,
+                                const char *address);
 
 /* Why auth_authorize returned -EACCES, as a sentence for the caller: "user 1000 lacks the right 'produce'". action NULL:
  * any. It names the log, unless that is "log" or NULL: "the token 'ci' lacks the right 'produce' on the log 'orders'".

@@ -3,6 +3,7 @@
 #define CLOG_BASE_OBSERVE_METRICS_H
 
 #include "base/observe/observe.h"
+#include "base/pool/pool.h"
 
 #include <stdatomic.h>
 
@@ -54,6 +55,10 @@ int64_t metrics_value(enum observe_metric metric);
 void metrics_count_event(const char *event);
 /* Counts a denied request, by its interface and action. */
 void metrics_count_denied(const char *interface, const char *action);
+
+/* Counts a refusal at a limit in reached_refusals, and sends its event. It is the listener of base/pool/pool.h. */
+void reached_report(const struct pool_report *report);
+extern struct metrics_cells reached_refusals;
 
 /* Gives the standard Prometheus metrics about this process, and returns how many. Leaves out those that the kernel does
  * not report. */

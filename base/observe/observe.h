@@ -65,7 +65,9 @@ void observe_output(FILE *stream, enum observe_level least);
  * OBSERVE_BACKLOG_SIZE bytes wait. Lines past that, and those whose write fails, are lost and counted
  * (clog_lost_events_total); once a write succeeds again, the event events_lost says how many. Without memory for a thread
  * each sender goes on writing its own lines. Where stderr is a file, senders wait for the thread, but for no more than a
- * quarter of each second, and not at all while it hangs. */
+ * quarter of each second, and not at all while it hangs.
+ *
+ * It also turns each refusal at a limit (base/pool/pool.h) into a metric and the event limit_reached. */
 void observe_start(void);
 #define OBSERVE_BACKLOG_SIZE (128u << 10)
 /* Waits until all lines are written, at most OBSERVE_FINISH_S seconds: to be called before the process exits. */

@@ -194,6 +194,7 @@ void observe_start(void)
 	pthread_attr_t detached;
 	pthread_t thread;
 	sigset_t all, before;
+	pool_listen(reached_report);
 	pthread_condattr_init(&clock);
 	pthread_condattr_setclock(&clock, CLOCK_MONOTONIC);
 	pthread_cond_init(&written, &clock);

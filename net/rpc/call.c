@@ -14,8 +14,8 @@
 
 int call_create(struct connection *connection, int32_t stream)
 {
-	static_assert(sizeof(struct call) < POOL_STEP * (POOL_SIZES - 1), "calls are recycled");
-	struct call *call = pool_malloc(sizeof *call, &connection->rpc->pool);
+	static_assert(sizeof(struct call) < RECYCLER_STEP * (RECYCLER_SIZES - 1), "calls are recycled");
+	struct call *call = recycler_malloc(sizeof *call, &connection->rpc->recycler);
 	if (call == NULL)
 		return -ENOMEM;
 	memset(call, 0, offsetof(struct call, caller));
@@ -45,13 +45,13 @@ void call_release(struct call *call)
 	if (call->state != NULL && call->method->state_size > 0) {
 		if (call->method->finish != NULL)
 			call->method->finish(call);
-		pool_free(call->state, &rpc->pool);
+		recycler_free(call->state, &rpc->recycler);
 	}
 	rpc->input_size -= call->saved_size;
-	pool_free(call->saved, &rpc->pool);
+	recycler_free(call->saved, &rpc->recycler);
 	free(call->message);
 	free(call->log.command);
-	pool_free(call, &rpc->pool);
+	recycler_free(call, &rpc->recycler);
 	rpc->call_count--;
 	rpc_end(rpc);
 }
@@ -106,7 +106,7 @@ void call_closed(struct call *call)
 	connection->output_capacity -= call->output_capacity;
 	connection->call_count--;
 	call->connection = NULL;
-	pool_free(call->output, &call->rpc->pool);
+	recycler_free(call->output, &call->rpc->recycler);
 	call->output = NULL;
 	call_release(call);
 }
@@ -202,7 +202,7 @@ static unsigned char *extend(struct call *call, size_t size)
 	}
 	if (call->output_end + size > call->output_capacity) {
 		const size_t capacity = call->output_end + size + MIN(call->output_end + size, RPC_OUTPUT_SIZE / 4);
-		unsigned char *grown = pool_realloc(call->output, capacity, &call->rpc->pool);
+		unsigned char *grown = recycler_realloc(call->output, capacity, &call->rpc->recycler);
 		if (grown == NULL)
 			return NULL;
 		call->output = grown;
@@ -325,7 +325,7 @@ void call_begin(struct call *call)
 		if (request->timed || method->timeout_ms != 0)
 			set_deadline(call);
 		if (method->state_size > 0 &&
-		    (call->state = pool_calloc(1, method->state_size, &call->rpc->pool)) == NULL)
+		    (call->state = recycler_calloc(1, method->state_size, &call->rpc->recycler)) == NULL)
 			call_fail(call, -ENOMEM);
 		else if (method->begin != NULL)
 			method->begin(call);

@@ -179,7 +179,7 @@ void http2_finish(struct rpc *rpc)
 {
 	nghttp2_session_callbacks_del(rpc->callbacks);
 	nghttp2_option_del(rpc->option);
-	pool_empty(&rpc->pool);
+	recycler_empty(&rpc->recycler);
 }
 
 int http2_start(struct connection *connection)
@@ -190,7 +190,7 @@ int http2_start(struct connection *connection)
 		{NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, REQUEST_HEADERS_SIZE_MAX},
 	};
 	struct rpc *rpc = connection->rpc;
-	nghttp2_mem memory = {&rpc->pool, pool_malloc, pool_free, pool_calloc, pool_realloc};
+	nghttp2_mem memory = {&rpc->recycler, recycler_malloc, recycler_free, recycler_calloc, recycler_realloc};
 	if (nghttp2_session_server_new3(&connection->session, rpc->callbacks, connection, rpc->option, &memory) != 0)
 		return -ENOMEM;
 	int rc = nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings,

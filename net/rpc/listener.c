@@ -92,7 +92,7 @@ static void on_tick(uv_timer_t *timer)
 	if (now_ms >= rpc->tell_ms) {
 		rpc->tell_ms = now_ms + RPC_TELL_MS;
 		tell_counts(rpc);
-		pool_empty(&rpc->pool); /* so that the sizes it keeps follow the load */
+		recycler_empty(&rpc->recycler); /* so that the sizes it keeps follow the load */
 		if (rpc->acceptor.tcp == NULL && rpc->connections == NULL && rpc->call_count == 0 &&
 		    rpc->holds == NULL && !rpc->awaits_room && !rpc->acceptor.waiting)
 			uv_timer_stop(timer);

@@ -11,7 +11,7 @@
 #include "base/channel/framing.h"
 #include "base/observe/limit.h"
 #include "net/rpc/arena.h"
-#include "net/rpc/pool.h"
+#include "net/rpc/recycler.h"
 #include "net/rpc/request.h"
 #include "net/rpc/rpc.h"
 #include "net/rpc/status.h"
@@ -85,7 +85,7 @@ struct rpc {
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *option;
 	struct arena arena;
-	struct pool pool;
+	struct recycler recycler;
 	struct connection *connections; /* the newest first */
 	size_t call_count;
 	struct call *timed;    /* that have a deadline */

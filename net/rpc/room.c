@@ -24,7 +24,7 @@ bool call_save(struct call *call, struct service_bytes *const *fields, size_t co
 	assert(call->saved == NULL && !call->done);
 	for (size_t i = 0; i < count; i++)
 		size += fields[i]->size;
-	char *at = call->saved = pool_malloc(size, &call->rpc->pool);
+	char *at = call->saved = recycler_malloc(size, &call->rpc->recycler);
 	if (at == NULL) {
 		call_fail(call, -ENOMEM);
 		return false;

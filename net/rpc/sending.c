@@ -44,7 +44,7 @@ ssize_t call_send(nghttp2_session *session, int32_t stream, uint8_t *data, size_
 	if (call->output_begin < call->output_end)
 		return (ssize_t)size;
 	call->output_begin = call->output_end = 0;
-	pool_free(call->output, &call->rpc->pool);
+	recycler_free(call->output, &call->rpc->recycler);
 	call->connection->output_capacity -= call->output_capacity;
 	call->output = NULL;
 	call->output_capacity = 0;

@@ -314,6 +314,7 @@ int gate_take(struct gate_caller *caller, const char *log)
 void gate_commit(struct gate_caller *caller, struct service_command *command)
 {
 	struct service_log log;
+	command->user = gate_user(caller);
 	for (size_t i = 0; i < command->commit.count; i++) {
 		struct service_commit *commit = &command->commit.rows[i];
 		if (commit->status == 0)
@@ -330,6 +331,19 @@ void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_
 	char text[AUTH_TEXT_SIZE];
 	*worker = (struct service_worker){.pid = pid};
 	memccpy(worker->name, auth_text(&caller->principal, text), '\0', sizeof worker->name - 1);
+}
+
+struct pool_user gate_user(const struct gate_caller *caller)
+{
+	return auth_pool_user(caller->policy, &caller->principal, caller->address);
+}
+
+const char *gate_limit(const struct gate_caller *caller, int status, char text[POOL_REASON_SIZE])
+{
+	const struct pool_user user = gate_user(caller);
+	const bool names_others = gate_has(caller, AUTH_OBSERVE, SERVICE_DEFAULT_LOG_NAME) ||
+	                          gate_has(caller, AUTH_ADMIN, SERVICE_DEFAULT_LOG_NAME);
+	return pool_reason(&user, status, names_others, text);
 }
 
 int gate_judge(struct gate_caller *caller, struct service_command *command)
@@ -351,6 +365,7 @@ int gate_judge(struct gate_caller *caller, struct service_command *command)
 	snprintf(caller->log, sizeof caller->log, "%s", name);
 	snprintf(caller->key, sizeof caller->key, "%s", key != NULL ? key : "");
 	caller->place = reader.offset;
+	command->user = gate_user(caller);
 	/* A session serves all logs, so the right to produce to any log is enough to open one. */
 	const int rc = gate_check(caller, action_of(right), command->kind == SERVICE_OPEN_SESSION ? NULL : name);
 	if (rc == 0 && command->kind == SERVICE_DELIVERY)

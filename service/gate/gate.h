@@ -81,6 +81,12 @@ void gate_commit(struct gate_caller *caller, struct service_command *command);
 /* Fills in the caller's name and pid (0: unknown), as listings show the holder of a reader, a job or a lock. */
 void gate_worker(const struct gate_caller *caller, uint32_t pid, struct service_worker *worker);
 
+/* The caller as a user of pools (base/pool/pool.h), for the field `user` of a request. */
+struct pool_user gate_user(const struct gate_caller *caller);
+/* If a limit has just refused the caller with this errno, returns the sentence of pool_reason; else NULL. The sentence
+ * names another principal only to a caller that may observe or administer the cluster. */
+const char *gate_limit(const struct gate_caller *caller, int status, char text[POOL_REASON_SIZE]);
+
 /* For the audit event of a command that came from a write to the mount: the file, the text and the result. */
 struct gate_file {
 	const char *path, *text;

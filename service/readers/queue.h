@@ -55,6 +55,7 @@ struct service_take {
 	uint32_t reader;
 	uint64_t token; /* names this take: random, not 0 */
 	struct service_worker worker;
+	struct pool_user user; /* the principal whose share of the takes this takes (gate_user) */
 	bool at_once; /* do not wait: fail with -ENODATA if the leader has no record to give now */
 	/* For a new take, attempt is 0. To resume one that was ended with SERVICE_TAKE_STAY or lost its connection, at
 	 * any member, pass its offset, attempt and token. It becomes IN_HAND again, unless another worker has got the

@@ -100,6 +100,7 @@ struct service_hold {
 	uint64_t token;
 	enum service_proof proof; /* whether a token from a receipt is known to come from this cluster */
 	struct service_worker worker;
+	struct pool_user user; /* the principal whose share of the holds this takes (gate_user) */
 	bool checks; /* the caller wants the service to maintain for_takes and checked_end */
 	/* Kept up to date by the service. */
 	int status; /* 0, or why the hold has ended: -EIDRM (reader or log removed), -ESHUTDOWN, -EHOSTUNREACH */

@@ -10,7 +10,7 @@ FUNCTION_LINES_MAX = 60
 TOP_FOLDERS_MAX = 15
 FOLDER_SOURCES_MAX = 40
 
-BASICS = ("error", "buffer", "chain", "state", "clock", "parse", "search", "hash", "json_out", "descriptor")
+BASICS = ("error", "buffer", "chain", "state", "clock", "parse", "search", "hash", "json_out", "descriptor", "pool")
 # What a room may include, by doors; everyone may include those of BASICS. None: everything.
 ROOMS = {
     "error": set(),
@@ -23,6 +23,7 @@ ROOMS = {
     "hash": set(),
     "descriptor": set(),
     "json_out": set(),
+    "pool": set(),
     "log": set(),
     "service": {"trace"},
     "errand": set(),

@@ -131,7 +131,7 @@ static void on_appended(struct service_append *append, void *arg)
 		end_span(call, &sent->append.span, sent->count, sent->append.first_offset, sent->append.status);
 		if (!call->done)
 			take_answer(call, sent);
-		pool_free(sent, &call->rpc->pool);
+		recycler_free(sent, &call->rpc->recycler);
 		call_release(call);
 	}
 	settle(call);
@@ -145,7 +145,7 @@ static void on_appended(struct service_append *append, void *arg)
 static struct sent *make_sent(struct call *call)
 {
 	const struct produce *produce = call->state;
-	struct sent *sent = pool_calloc(1, sizeof *sent, &call->rpc->pool);
+	struct sent *sent = recycler_calloc(1, sizeof *sent, &call->rpc->recycler);
 	if (sent == NULL)
 		return NULL;
 	sent->call = call;
@@ -184,7 +184,7 @@ static void append(struct call *call)
 	int rc = sent == NULL ? -ENOMEM
 	                      : batch_append(&produce->batch, call->rpc->service, &sent->append, on_appended, sent);
 	if (rc == -EAGAIN) {
-		pool_free(sent, &call->rpc->pool);
+		recycler_free(sent, &call->rpc->recycler);
 		block(call);
 		return;
 	}
@@ -197,7 +197,7 @@ static void append(struct call *call)
 		observe_refused_appends(rc, 1);
 	if (rc < 0) {
 		end_span(call, &span, 0, 0, rc);
-		pool_free(sent, &call->rpc->pool);
+		recycler_free(sent, &call->rpc->recycler);
 		produce->failure = rc;
 		produce->sentence = service_reason(call->rpc->service, rc);
 		settle(call);

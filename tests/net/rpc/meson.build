@@ -3,7 +3,7 @@ door_lib = static_library('door', 'door.c', include_directories: root, implicit_
   dependencies: [rpc_dep, proto_dep, nghttp2_dep, dependency('libuv')])
 door_dep = declare_dependency(link_with: door_lib, dependencies: [rpc_dep, proto_dep, nghttp2_dep, dependency('libuv')])
 
-foreach name : ['arena', 'pool', 'request', 'status']
+foreach name : ['arena', 'recycler', 'request', 'status']
   test('rpc_' + name, executable('rpc_' + name + '_test', name + '_test.c', include_directories: root,
     implicit_include_directories: false, dependencies: [rpc_dep, proto_dep, dependency('cmocka')]), suite: 'rpc')
 endforeach

@@ -1,4 +1,4 @@
-#include "net/rpc/pool.h"
+#include "net/rpc/recycler.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,31 +10,31 @@
 
 static void blocks_are_zeroed_and_keep_their_bytes_when_they_grow(void **state)
 {
-	static const char zeros[2 * POOL_STEP * POOL_SIZES];
-	struct pool pool = {0};
+	static const char zeros[2 * RECYCLER_STEP * RECYCLER_SIZES];
+	struct recycler recycler = {0};
 	for (size_t size = 1; size < sizeof zeros; size++) {
-		char *data = pool_calloc(size, 1, &pool);
+		char *data = recycler_calloc(size, 1, &recycler);
 		assert_memory_equal(data, zeros, size);
 		memset(data, 'x', size);
-		data = pool_realloc(data, size + POOL_STEP, &pool);
+		data = recycler_realloc(data, size + RECYCLER_STEP, &recycler);
 		assert_int_equal(data[size - 1], 'x');
-		pool_free(data, &pool);
+		recycler_free(data, &recycler);
 	}
-	assert_null(pool_calloc(SIZE_MAX / 2 + 2, 2, &pool));
-	assert_null(pool_malloc(SIZE_MAX, &pool));
-	pool_empty(&pool);
+	assert_null(recycler_calloc(SIZE_MAX / 2 + 2, 2, &recycler));
+	assert_null(recycler_malloc(SIZE_MAX, &recycler));
+	recycler_empty(&recycler);
 }
 
 static void no_more_than_the_limit_is_kept(void **state)
 {
-	static void *blocks[POOL_SIZE_MAX / 512];
-	struct pool pool = {0};
+	static void *blocks[RECYCLER_SIZE_MAX / 512];
+	struct recycler recycler = {0};
 	for (size_t i = 0; i < sizeof blocks / sizeof blocks[0]; i++)
-		blocks[i] = pool_malloc(1024, &pool);
+		blocks[i] = recycler_malloc(1024, &recycler);
 	for (size_t i = 0; i < sizeof blocks / sizeof blocks[0]; i++)
-		pool_free(blocks[i], &pool);
-	assert_in_range(pool.size, 0, POOL_SIZE_MAX);
-	pool_empty(&pool);
+		recycler_free(blocks[i], &recycler);
+	assert_in_range(recycler.size, 0, RECYCLER_SIZE_MAX);
+	recycler_empty(&recycler);
 }
 
 int main(void)
