@@ -17,7 +17,7 @@
 #include "fs/mount/folder.h"
 #include "fs/mount/keep.h"
 #include "fs/node.h"
-#include "fs/quota.h"
+#include "fs/pools.h"
 #include "fs/refusals.h"
 #include "service/readers/readers.h"
 #include "service/service.h"
@@ -150,7 +150,11 @@ struct fs {
 	void (*before_entry)(fuse_req_t req, struct fuse_entry_param *entry);
 	struct keys *keys;          /* of keys/ */
 	struct locks *locks;        /* of locks/ */
-	struct quota quota;
+	struct pool pools[POOLS_KIND_COUNT];
+	struct {
+		uint64_t node;
+		uid_t uid;
+	} current; /* the request that was last served, or taken from its wait: it is the one that gets an answer next */
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;
@@ -196,7 +200,8 @@ mode_t access_mode(const struct fs *fs, enum node_kind kind);
 
 /* The errno that programs see for a negative one of the service. */
 int reply_errno(int error);
-/* Answers with an error, or, when it is 0, with success and no more. */
+/* Answers with an error, or, when it is 0, with success and no more. If a limit has caused the error, the caller's
+ * status/errors gets a line. */
 void reply_error(fuse_req_t req, int error);
 /* Answers a lookup, and a question for attributes. */
 void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr);
@@ -393,7 +398,7 @@ void settle_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_
 int logs_of(const struct fs *fs, uint64_t node, struct service_log *log);
 /* Gives the reader of its folder or of a file in it. -EIDRM. */
 int readers_of(const struct fs *fs, uint64_t node, struct service_reader *reader);
-/* Names a file in a log's folder, for events. */
+/* Writes a node's path below the mount, for events. A file whose name is not fixed gets the path of its folder. */
 void logs_path(const struct fs *fs, uint64_t node, char path[static FS_PATH_SIZE]);
 
 /* ---- presence.c: logs and readers that this member does not know yet ---- */

@@ -1,5 +1,6 @@
 #include "fs/private.h"
 
+#include "fs/core/raw.h"
 #include "fs/file.h"
 
 #include <errno.h>
@@ -19,8 +20,13 @@ int reply_errno(int error)
 
 void reply_error(fuse_req_t req, int error)
 {
-	if (req != NULL)
-		fuse_reply_err(req, reply_errno(error));
+	if (req == NULL)
+		return;
+	/* Not access_caller, which may read /proc. Without its further groups the user can only learn less. */
+	const struct fuse_ctx *const caller = fuse_req_ctx(req);
+	const struct auth_principal user = {.kind = AUTH_USER, .uid = caller->uid, .gid = caller->gid};
+	pools_explain(fuse_req_userdata(req), user, raw_node(req), error);
+	fuse_reply_err(req, reply_errno(error));
 }
 
 void reply_entry(fuse_req_t req, uint64_t node, const struct stat *attr)

@@ -1,6 +1,7 @@
 #include "fs/caller/movers.h"
 
 #include "base/buffer/buffer.h"
+#include "fs/core/raw.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -22,6 +23,8 @@ static struct mover *insert(struct fs *fs, const struct mover_state *state, move
 	if (mover == NULL)
 		return NULL;
 	*mover = (struct mover){.state = *state, .fs = fs, .on_due = on_due};
+	mover->charge = (struct pools_charge){.kind = POOLS_MOVERS, .uid = state->uid};
+	pools_set(fs, &mover->charge, 1);
 	timer_tick(&fs->timers, &mover->timer, check);
 	LIST_INSERT_HEAD(&fs->movers, mover, link);
 	return mover;
@@ -30,13 +33,11 @@ static struct mover *insert(struct fs *fs, const struct mover_state *state, move
 struct mover *movers_add(struct fs *fs, fuse_req_t req, enum mover_deed deed, movers_cb on_due)
 {
 	const struct fuse_ctx *const caller = fuse_req_ctx(req);
-	size_t own = 1, total = 1;
-	for (const struct mover *other = LIST_FIRST(&fs->movers); other != NULL; other = LIST_NEXT(other, link)) {
-		own += other->state.uid == caller->uid;
-		total++;
-	}
-	if (!quota_is_fair(own, total, MOVERS_MAX))
+	const int rc = pools_check(fs, POOLS_MOVERS, caller->uid, 1);
+	if (rc != 0) {
+		pools_explain(fs, access_caller(req), raw_node(req), rc);
 		return NULL;
+	}
 	const struct mover_state state = {.deed = deed, .process = caller_process(caller->pid), .uid = caller->uid};
 	return insert(fs, &state, on_due);
 }
@@ -54,6 +55,7 @@ void movers_remove(struct mover *mover)
 {
 	timer_stop(&mover->fs->timers, &mover->timer);
 	LIST_REMOVE(mover, link);
+	pools_set(mover->fs, &mover->charge, 0);
 	free(mover);
 }
 

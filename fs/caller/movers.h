@@ -9,7 +9,7 @@
 #include "fs/private.h"
 #include "service/text/key_name.h"
 
-#define MOVERS_MAX 512U /* notes per mount; quota_is_fair shares them among users */
+#define MOVERS_MAX 512U /* notes per mount, shared among its users (pools.h) */
 
 struct key_change;
 
@@ -47,6 +47,7 @@ struct mover {
 	const struct key_change *change; /* the commit that is removing the key now, or NULL */
 	LIST_ENTRY(mover) link;
 	struct fs *fs;
+	struct pools_charge charge;
 	movers_cb on_due;   /* NULL unless the note is a delayed removal */
 	struct timer timer; /* polls for the exit of the process, and for the end of the delay */
 };

@@ -17,6 +17,8 @@ void raw_serve(struct fs *fs, const struct fuse_buf *request)
 {
 	const void *const outer = fs->at_hand;
 	fs->at_hand = request->mem;
+	fs->current.node = head_of(fs)->nodeid;
+	fs->current.uid = head_of(fs)->uid;
 	if (head_of(fs)->opcode == FUSE_SETLK || head_of(fs)->opcode == FUSE_SETLKW)
 		handshake_note_flock(fs);
 	fuse_session_process_buf(fs->session, request);
@@ -30,6 +32,12 @@ void raw_interrupt(struct fs *fs, uint64_t number)
 		struct fuse_interrupt_in body;
 	} signal = {{.len = sizeof signal, .opcode = FUSE_INTERRUPT, .unique = number | 1}, {.unique = number}};
 	raw_serve(fs, &(struct fuse_buf){.mem = &signal, .size = sizeof signal});
+}
+
+uint64_t raw_node(fuse_req_t req)
+{
+	const struct fs *const fs = fuse_req_userdata(req);
+	return fs->current.uid == fuse_req_ctx(req)->uid ? fs->current.node : 0;
 }
 
 size_t raw_size(const struct fs *fs)

@@ -9,6 +9,9 @@ void raw_serve(struct fs *fs, const struct fuse_buf *request);
 /* Tells libfuse that the caller of the request with that number has had a signal. */
 void raw_interrupt(struct fs *fs, uint64_t number);
 
+/* The node that a request is about, just after it was served or taken from its wait. Later it may be 0, or the node of
+ * another request of the same user. So it suits only messages. */
+uint64_t raw_node(fuse_req_t req);
 /* Bytes of the request at hand. */
 size_t raw_size(const struct fs *fs);
 /* The number of the request at hand: never 0, and the same when it is sent again. */

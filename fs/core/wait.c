@@ -50,6 +50,10 @@ fuse_req_t wait_take(struct wait *wait)
 {
 	fuse_req_t req = wait->req;
 	wait->req = NULL;
+	if (req != NULL) {
+		wait->fs->current.node = wait->node;
+		wait->fs->current.uid = fuse_req_ctx(req)->uid;
+	}
 	return req;
 }
 
@@ -213,6 +217,7 @@ void wait_attach(struct wait *wait, fuse_req_t req)
 	if (req == NULL)
 		return;
 	wait->req = req;
+	wait->node = raw_node(req);
 	if (!wait->any_signal && !timer_is_set(&fs->waits.watch))
 		timer_tick(&fs->timers, &fs->waits.watch, watch);
 	if ((is_open_ended(wait) || wait->pool == WAIT_PARKED) && wait_copy(wait, fs->at_hand) != 0)

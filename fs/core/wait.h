@@ -86,6 +86,7 @@ struct wait {
 	struct timer timer;
 	enum wait_pool pool;
 	uid_t user;
+	uint64_t node;     /* that the request is about */
 	size_t size;       /* bytes charged to the pool */
 	uint64_t check_ms; /* when to check next whether the caller is dying */
 	bool is_signalled;

@@ -88,9 +88,7 @@ static void name_node(struct fs *fs, uint64_t node, char name[static FS_PATH_SIZ
 {
 	struct service_member member;
 	const char *kind = node_type(node_kind(node))->name;
-	if (node_type(node_kind(node))->folder == NODE_STATUS)
-		snprintf(name, FS_PATH_SIZE, "status/%s", kind);
-	else if (node_kind(node) != NODE_MEMBER_ROLE)
+	if (node_kind(node) != NODE_MEMBER_ROLE)
 		logs_path(fs, node, name);
 	else if (member_by_id(fs, node_number(node), &member) == 0)
 		snprintf(name, FS_PATH_SIZE, "cluster/%s/%s", member.name, kind);

@@ -21,7 +21,7 @@ struct text_handle {
 	struct handle handle;
 	char *text;
 	size_t size;
-	struct quota_charge charge;
+	struct pools_charge charge;
 };
 
 __attribute__((format(printf, 3, 4))) static int print(char **text, size_t *size, const char *format, ...)
@@ -202,7 +202,7 @@ int text_render_for(struct fs *fs, uint64_t node, struct auth_principal principa
 static void finish(struct handle *handle)
 {
 	struct text_handle *text = (struct text_handle *)handle;
-	quota_set(&handle->fs->quota, &text->charge, 0);
+	pools_set(handle->fs, &text->charge, 0);
 	free(text->text);
 }
 
@@ -239,8 +239,9 @@ static int load(struct handle *handle, const char *bytes, size_t size)
 {
 	struct text_handle *text = (struct text_handle *)handle;
 	const int rc = load_text(handle, bytes, size);
-	text->charge = (struct quota_charge){.uid = handle->opener.uid, .use = QUOTA_TEXTS};
-	return rc != 0 ? rc : quota_set(&handle->fs->quota, &text->charge, counted_size(text));
+	text->charge = (struct pools_charge){.uid = handle->opener.uid, .kind = POOLS_TEXT_BYTES};
+	pools_set(handle->fs, &text->charge, counted_size(text));
+	return rc;
 }
 
 const struct handle_type handle_text = {
@@ -259,8 +260,8 @@ void text_show(fuse_req_t req, uint64_t node, struct auth_principal opener, char
 	}
 	handle->text = text; /* the handle's from here on */
 	handle->size = size;
-	handle->charge = (struct quota_charge){.uid = opener.uid, .use = QUOTA_TEXTS};
-	if (quota_ask(&handle->handle.fs->quota, &handle->charge, counted_size(handle)) != 0) {
+	handle->charge = (struct pools_charge){.uid = opener.uid, .kind = POOLS_TEXT_BYTES};
+	if (pools_ask(handle->handle.fs, &handle->charge, counted_size(handle)) != 0) {
 		handle_destroy(&handle->handle);
 		reply_error(req, -ENOMEM);
 		return;

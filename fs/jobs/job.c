@@ -13,8 +13,7 @@ struct keep_job *job_kept(const struct job *job)
 
 void job_path(const struct job *job, char path[static FS_PATH_SIZE])
 {
-	const enum node_kind link = job->source == &job_take_source ? NODE_READER_TAKE : NODE_READER_PENDING;
-	logs_path(job->handle.fs, node_as(job->handle.kept->node, link), path);
+	logs_path(job->handle.fs, job->handle.kept->node, path);
 }
 
 /* ---- The service ---- */

@@ -15,8 +15,10 @@
 void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t uid, int error, const char *reason)
 {
 	struct service_log known;
-	char name[SERVICE_KEY_NAME_MAX + 1];
+	char name[SERVICE_KEY_NAME_MAX + 1], limit[POOL_REASON_SIZE];
+	const struct auth_principal user = {.kind = AUTH_USER, .uid = uid, .gid = (gid_t)-1};
 	service_key_name_print(key, name); /* truncated if it is too long */
+	reason = reason != NULL ? reason : pools_reason(fs, user, error, limit);
 	reason = reason != NULL ? reason : service_key_reason(error);
 	reason = reason != NULL ? reason : submit_reason(error);
 	const char *const folder = service_log(fs->service, log, &known) == 0 ? known.name : "?";
@@ -233,7 +235,7 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	}
 	if (change->handle != NULL)
 		handle_destroy(change->handle);
-	quota_set(&fs->quota, &change->charge, 0);
+	pools_set(fs, &change->charge, 0);
 	free(change);
 }
 

@@ -96,7 +96,7 @@ static enum key_way way_of(bool writes, bool shares, bool appends, bool exclusiv
 static void attach(struct key_file *file, struct key_node *node)
 {
 	file->node = node;
-	file->charge = (struct quota_charge){.uid = file->handle.opener.uid, .use = QUOTA_KEYS};
+	file->charge = (struct pools_charge){.uid = file->handle.opener.uid, .kind = POOLS_KEY_BYTES};
 	LIST_INSERT_HEAD(&node->files, file, link);
 	nodes_tidy(file->handle.fs, node);
 }
@@ -190,11 +190,10 @@ int key_file_resize(struct key_file *file, uint64_t size)
 {
 	if (key_file_has_failed(file))
 		return key_file_error(file);
-	struct quota_charge *const charge = key_file_shares(file) ? &file->node->charge : &file->charge;
+	struct pools_charge *const charge = key_file_shares(file) ? &file->node->charge : &file->charge;
 	const int rc = nodes_resize(file->handle.fs, key_file_content(file), charge, size);
 	if (rc != 0) {
-		key_file_fail(file, rc,
-		              rc == -ENOMEM ? QUOTA_REASON : "the value is too large (at most 1,044,480 bytes)");
+		key_file_fail(file, rc, rc == -ENOMEM ? NULL : "the value is too large (at most 1,044,480 bytes)");
 		return rc;
 	}
 	/* Truncating below the stored part turns an append into a rewrite of the whole value. */

@@ -66,7 +66,7 @@ struct key_file {
 	struct key_change *commit; /* under way, or NULL */
 	struct key_node *node;     /* NULL after a crash, and for the inotify helper's files */
 	struct buffer content;
-	struct quota_charge charge;
+	struct pools_charge charge;
 	struct writers writers;
 	LIST_ENTRY(key_file) link;
 	TAILQ_ENTRY(key_file) in_overdue; /* among the closed files whose commit awaits a retry */

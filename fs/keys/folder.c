@@ -41,7 +41,7 @@ struct key_folder {
 	uint64_t change_count;      /* keys.change_count when the page was requested */
 	bool asking;                /* list_from is inside its call that reads a page */
 	bool has_page;              /* that page has arrived before the call returned */
-	struct quota_charge charge; /* the page's memory */
+	struct pools_charge charge; /* the page's memory */
 	LIST_ENTRY(key_folder) link;
 };
 
@@ -55,7 +55,7 @@ static bool next_key(const struct key_folder *folder, uint32_t *position, struct
 
 static void begin(struct fs *fs, struct key_folder *folder)
 {
-	folder->charge = (struct quota_charge){.uid = folder->handle.opener.uid, .use = QUOTA_KEYS};
+	folder->charge = (struct pools_charge){.uid = folder->handle.opener.uid, .kind = POOLS_KEY_BYTES};
 	LIST_INSERT_HEAD(&fs->keys->folders, folder, link);
 }
 

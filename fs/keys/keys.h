@@ -31,6 +31,8 @@
 
 #include "fs/private.h"
 
+#define KEYS_TEMPORARY_MAX 2048U /* temporary files in a mount, shared among its users (pools.h) */
+
 int keys_table_create(struct fs *fs);
 /* keys_table_clear frees all nodes, and keys_table_destroy also fs->keys. Call handle_destroy_all first. */
 void keys_table_clear(struct fs *fs);

@@ -378,8 +378,8 @@ static void publish(struct fs *fs, fuse_req_t req, struct key_node *node, const 
 		return;
 	}
 	/* Charge the copy separately: it outlasts the file if the caller is killed and the file is removed. */
-	change->charge = (struct quota_charge){.uid = node->charge.uid, .use = QUOTA_TEMPORARY};
-	quota_set(&fs->quota, &change->charge, node->content.size);
+	change->charge = (struct pools_charge){.uid = node->charge.uid, .kind = POOLS_TEMPORARY_BYTES};
+	pools_set(fs, &change->charge, node->content.size);
 	change->change.version = expected;
 	change->name = *to;
 	change->node = node->state.id;

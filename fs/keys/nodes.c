@@ -37,14 +37,14 @@ uint64_t keys_hash_name(uint32_t log, const struct service_key_name *name)
 
 /* ---- Contents ---- */
 
-int nodes_resize(struct fs *fs, struct buffer *content, struct quota_charge *charge, uint64_t size)
+int nodes_resize(struct fs *fs, struct buffer *content, struct pools_charge *charge, uint64_t size)
 {
 	if (size > SERVICE_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
 	size_t capacity = BUFFER_CAPACITY_MIN;
 	while (capacity < size)
 		capacity *= 2;
-	if (size > content->capacity && quota_ask(&fs->quota, charge, capacity) != 0)
+	if (size > content->capacity && pools_ask(fs, charge, capacity) != 0)
 		return -ENOMEM;
 	if (size > content->size) {
 		if (buffer_reserve(content, size - content->size) != 0)
@@ -55,7 +55,7 @@ int nodes_resize(struct fs *fs, struct buffer *content, struct quota_charge *cha
 	return 0;
 }
 
-int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size)
+int nodes_fill(struct fs *fs, struct buffer *content, struct pools_charge *charge, const void *data, size_t size)
 {
 	const int rc = nodes_resize(fs, content, charge, size);
 	if (rc == 0 && size > 0)
@@ -63,17 +63,18 @@ int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charg
 	return rc;
 }
 
-int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size)
+int nodes_restore(struct fs *fs, struct buffer *content, struct pools_charge *charge, const void *data, size_t size)
 {
 	if (size > SERVICE_RECORD_SIZE_MAX)
 		return -EMSGSIZE;
 	const int rc = size > 0 ? buffer_add(content, data, size) : 0;
-	return rc != 0 ? rc : quota_set(&fs->quota, charge, content->capacity);
+	pools_set(fs, charge, content->capacity);
+	return rc;
 }
 
-void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge)
+void nodes_empty(struct fs *fs, struct buffer *content, struct pools_charge *charge)
 {
-	quota_set(&fs->quota, charge, 0);
+	pools_set(fs, charge, 0);
 	buffer_finish(content);
 }
 
@@ -124,6 +125,7 @@ static void leave_list(struct keys *keys, struct key_node *node)
 	TAILQ_REMOVE(&keys->lists[node->state.list], node, link);
 	keys->counts[node->state.list]--;
 	log_counts(keys, node)[node->state.list]--;
+	pools_set(keys->fs, &node->slot, 0);
 }
 
 static void join_list(struct keys *keys, struct key_node *node, enum key_list list)
@@ -132,6 +134,8 @@ static void join_list(struct keys *keys, struct key_node *node, enum key_list li
 	TAILQ_INSERT_TAIL(&keys->lists[list], node, link);
 	keys->counts[list]++;
 	log_counts(keys, node)[list]++;
+	node->slot = (struct pools_charge){.kind = POOLS_TEMPORARY_FILES, .uid = node->charge.uid};
+	pools_set(keys->fs, &node->slot, list == KEY_TEMPORARY);
 	assert_invariants(node);
 }
 
@@ -210,7 +214,7 @@ static struct key_node *insert(struct fs *fs, const struct key_node_state *state
 	if (node == NULL)
 		return NULL;
 	node->state = *state;
-	node->charge = (struct quota_charge){.uid = access_unpack(state->creator).uid, .use = QUOTA_TEMPORARY};
+	node->charge = (struct pools_charge){.uid = access_unpack(state->creator).uid, .kind = POOLS_TEMPORARY_BYTES};
 	if (nodes_rename(fs, node, name) != 0) {
 		free(node);
 		return NULL;

@@ -48,7 +48,7 @@ struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening 
 	const bool copies = !key_file_shares(file) && !truncates;
 	if (copies && nodes_fill(fs, &file->content, &file->charge, opening->value, opening->stamp.size) != 0) {
 		calls_report(fs, node->state.log, (struct service_bytes){node->key, node->key_size},
-		             fuse_req_ctx(req)->uid, -ENOMEM, QUOTA_REASON);
+		             fuse_req_ctx(req)->uid, -ENOMEM, NULL);
 		handle_destroy(&file->handle);
 		reply_error(req, -ENOMEM);
 		return NULL;

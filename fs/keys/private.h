@@ -16,7 +16,6 @@
 #define KEYS_IDLE_MAX 65536U
 /* A log that fills half of a list of unopened nodes evicts no nodes of a log that has at most this many there. */
 #define KEYS_IDLE_FEW 1024U
-#define KEYS_TEMPORARY_MAX 2048U          /* in a mount, shared fairly among users; past that -ENFILE */
 #define KEYS_TEMPORARY_MS (3600U * 1000U) /* until an unused temporary file is appended as a record */
 #define KEYS_CALLER_MS 10000U             /* how long a struct key_caller stays valid */
 #define KEYS_BUCKETS 32768U
@@ -58,7 +57,8 @@ struct key_node {
 	bool is_sent;          /* a temporary file whose record is on its way to the cluster */
 	uint64_t removed_end;  /* inotify watchers know that the key's versions below this one are gone */
 	struct buffer content; /* of a temporary file; stays after its rename or unlink while it is open */
-	struct quota_charge charge;
+	struct pools_charge charge;
+	struct pools_charge slot; /* one of the mount's temporary files, while it is in the list KEY_TEMPORARY */
 	LIST_HEAD(, key_file) files;
 	LIST_ENTRY(key_node) by_id, by_key;
 	TAILQ_ENTRY(key_node) link;
@@ -129,11 +129,11 @@ void nodes_move(struct fs *fs, struct key_node *node, enum key_list list);
 /* Moves a node to the list that fits its open files, or frees it if nothing refers to it. Skips temporary files. */
 void nodes_tidy(struct fs *fs, struct key_node *node);
 /* Resizes a buffer, padding with zeros, and charges its memory to the user's quota. -EMSGSIZE, -ENOMEM. */
-int nodes_resize(struct fs *fs, struct buffer *content, struct quota_charge *charge, uint64_t size);
-int nodes_fill(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
+int nodes_resize(struct fs *fs, struct buffer *content, struct pools_charge *charge, uint64_t size);
+int nodes_fill(struct fs *fs, struct buffer *content, struct pools_charge *charge, const void *data, size_t size);
 /* Fills an empty buffer with bytes from the previous process, even if that exceeds the user's quota. */
-int nodes_restore(struct fs *fs, struct buffer *content, struct quota_charge *charge, const void *data, size_t size);
-void nodes_empty(struct fs *fs, struct buffer *content, struct quota_charge *charge);
+int nodes_restore(struct fs *fs, struct buffer *content, struct pools_charge *charge, const void *data, size_t size);
+void nodes_empty(struct fs *fs, struct buffer *content, struct pools_charge *charge);
 /* Passes load() the bytes that the previous process has saved under that tag (mount/keep.h), if there are any. */
 int nodes_load_bytes(struct fs *fs, uint32_t mark, int (*load)(struct fs *fs, const char *bytes, size_t size));
 
@@ -174,7 +174,7 @@ struct key_change {
 	bool late;                  /* its system call has already returned, so reads on this mount wait for it */
 	bool is_promised;           /* a close(2) has already reported success for this content */
 	struct late order;          /* holds back later requests (fs/late.h), if `late` without a handle */
-	struct quota_charge charge; /* the value's memory, unless the open file is charged for it */
+	struct pools_charge charge; /* the value's memory, unless the open file is charged for it */
 	/* Private. */
 	struct wait_queue waiting; /* key_queries that continue after this change */
 	TAILQ_ENTRY(key_change) link;

@@ -69,12 +69,9 @@ enum temporary_kind temporary_judge(pid_t caller, const struct service_key_name 
 int temporary_begin(struct fs *fs, struct key_node *node, struct auth_principal creator, bool blind,
                     enum temporary_kind kind)
 {
-	size_t own = 0;
-	for (const struct key_node *other = TAILQ_FIRST(&fs->keys->lists[KEY_TEMPORARY]); other != NULL;
-	     other = TAILQ_NEXT(other, link))
-		own += other->charge.uid == creator.uid;
-	if (!quota_is_fair(own + 1, fs->keys->counts[KEY_TEMPORARY] + 1, KEYS_TEMPORARY_MAX))
-		return -ENFILE;
+	const int rc = pools_check(fs, POOLS_TEMPORARY_FILES, creator.uid, 1);
+	if (rc != 0)
+		return rc;
 	node->charge.uid = creator.uid;
 	node->state.creator = access_pack(creator);
 	node->state.of_editor = kind == TEMPORARY_EDITORS;

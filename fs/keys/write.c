@@ -46,7 +46,7 @@ static void truncated(struct fs *fs, fuse_req_t req, struct key_change *change, 
 static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
 {
 	struct buffer value = {0};
-	struct quota_charge charge = {.uid = fuse_req_ctx(req)->uid, .use = QUOTA_KEYS};
+	struct pools_charge charge = {.uid = fuse_req_ctx(req)->uid, .kind = POOLS_KEY_BYTES};
 	struct key_change *change = NULL;
 	int rc = status != 0 ? status : nodes_fill(fs, &value, &charge, query->read.data, query->read.record.size);
 	if (rc == 0)
@@ -54,7 +54,7 @@ static void truncate_value(struct fs *fs, fuse_req_t req, struct key_query *quer
 	if (rc == 0)
 		change = calls_prepare(SERVICE_KEY_PUT, query->read.log, value.data, value.size);
 	buffer_finish(&value);
-	quota_set(&fs->quota, &charge, change != NULL ? query->number : 0);
+	pools_set(fs, &charge, change != NULL ? query->number : 0);
 	if (change == NULL) {
 		reply_error(req, rc != 0 ? rc : -ENOMEM);
 		return;

@@ -188,7 +188,7 @@ static void review(struct lock *lock)
 static void review_all(struct timer *timer)
 {
 	struct fs *const fs = CONTAINER_OF(timer, struct locks, review)->fs;
-	if (fs->leaving || fs->draining || fs->locks->key_pool.size == 0)
+	if (fs->leaving || fs->draining || fs->pools[POOLS_KEY_LOCKS].total == 0)
 		return;
 	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_all);

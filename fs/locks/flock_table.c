@@ -57,16 +57,15 @@ static struct lock_name *name_for(struct fs *fs, const struct lock_plan *plan)
 	return name;
 }
 
-/* Counts the lock against its user's quota. Each lock costs the pool's size divided by the limit on locks. */
+/* Counts the lock against its user's share of the mount's locks. */
 static int charge(struct lock *lock, bool limited)
 {
-	const bool local = lock->reach == LOCK_LOCAL;
-	const size_t size = QUOTA_POOL_SIZE / (local ? LOCKS_LOCAL_MAX : LOCKS_KEYS_MAX);
-	lock->pool = local ? &lock->fs->locks->local_pool : &lock->fs->locks->key_pool;
+	lock->charge.kind = lock->reach == LOCK_LOCAL ? POOLS_LOCAL_LOCKS : POOLS_KEY_LOCKS;
 	lock->charge.uid = lock->user.uid;
-	if (!limited)
-		return quota_set(lock->pool, &lock->charge, size);
-	return quota_ask(lock->pool, &lock->charge, size) != 0 ? -ENOLCK : 0;
+	if (limited)
+		return pools_ask(lock->fs, &lock->charge, 1);
+	pools_set(lock->fs, &lock->charge, 1);
+	return 0;
 }
 
 int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, struct lock **added)
@@ -80,7 +79,7 @@ int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, s
 	const int rc = charge(lock, limited);
 	lock->name = rc == 0 ? name_for(fs, plan) : NULL;
 	if (lock->name == NULL) {
-		quota_set(lock->pool, &lock->charge, 0);
+		pools_set(lock->fs, &lock->charge, 0);
 		free(lock);
 		return rc != 0 ? rc : -ENOMEM;
 	}
@@ -114,7 +113,7 @@ void flock_table_remove(struct lock *lock)
 	TAILQ_REMOVE(&lock->fs->locks->all, lock, in_all);
 	LIST_REMOVE(lock, in_owner);
 	assert(lock->pins == 0);
-	quota_set(lock->pool, &lock->charge, 0);
+	pools_set(lock->fs, &lock->charge, 0);
 	free(lock);
 }
 

@@ -21,7 +21,7 @@
 #include "fs/private.h"
 #include "service/locks.h"
 
-/* Limits on the locks that are held or awaited in a mount. A user who exceeds a fair share (quota.h) gets -ENOLCK. */
+/* Limits on the locks that are held or awaited in a mount. A user who exceeds a fair share (pools.h) gets -ENOLCK. */
 #define LOCKS_KEYS_MAX SERVICE_LOCKS_MAX /* on the keys of compacted logs */
 #define LOCKS_LOCAL_MAX (64U << 10)      /* on other files, and other locks that cover only this mount */
 

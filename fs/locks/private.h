@@ -65,8 +65,7 @@ struct lock {
 	struct wait delay;      /* waits for the commits up to number `late` */
 	struct lock_call *call; /* its request; set exactly while the lock is QUEUED or ASKED */
 	struct keep_file *kept;
-	struct quota *pool;
-	struct quota_charge charge;
+	struct pools_charge charge;
 };
 
 struct locks {
@@ -76,7 +75,6 @@ struct locks {
 	struct lock_list all;              /* in the order of arrival */
 	STAILQ_HEAD(, lock_name) changes;  /* names whose queues must be checked again */
 	STAILQ_HEAD(, lock_call) answers;  /* requests that are granted or refused, and await their reply */
-	struct quota local_pool, key_pool; /* enforce LOCKS_LOCAL_MAX and LOCKS_KEYS_MAX */
 	struct fs *fs;
 	struct timer review;             /* periodic check; runs while there are cluster-wide locks */
 	struct observe_limit lock_local; /* rate limit of the event lock_local */

@@ -235,6 +235,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->poll.data = fs;
 	fs->polled = polled;
 	fs->timers.loop = loop;
+	pools_init(fs);
 	waits_init(fs);
 	TAILQ_INIT(&fs->deferred);
 	TAILQ_INIT(&fs->lates);

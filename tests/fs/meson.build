@@ -9,7 +9,7 @@ fs_test_clock = ['-Wl,--wrap=uv_now,--wrap=uv_timer_init,--wrap=uv_timer_start']
 fs_test_link_args = {'access': ['-Wl,--wrap=auth_authorize'], 'acl': ['-Wl,--wrap=uv_now'], 'timer': fs_test_clock,
   'wait': fs_test_clock}
 
-foreach place : ['access', 'caveats', 'listing', 'logs', 'node', 'operations', 'programs', 'quota', 'refusals', 'reply', 'submit', 'tree',
+foreach place : ['access', 'caveats', 'listing', 'logs', 'node', 'operations', 'programs', 'refusals', 'reply', 'submit', 'tree',
     'caller/guess', 'core/timer', 'core/wait', 'files/acl', 'files/admin', 'files/append', 'files/claim', 'files/follow', 'files/lines', 'files/line_ends', 'files/records', 'files/retention',
     'files/stream', 'files/text', 'mount/folder', 'mount/keep', 'mount/mounts', 'mount/session']
   name = paths.name(place)

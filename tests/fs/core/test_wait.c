@@ -15,6 +15,7 @@
 #define UNANSWERED 1
 
 static struct fs fs;
+static const struct auth_policy policy;
 static const struct wait_type *next_type; /* of the next request; NULL: it is answered with success */
 static bool parks;
 static unsigned idle_calls;
@@ -95,6 +96,7 @@ static int setup(void **state)
 	} init = {{.len = sizeof init, .opcode = FUSE_INIT, .unique = 1}, {.major = 7, .minor = 31}};
 	(void)state;
 	memset(&fs, 0, sizeof fs);
+	fs.auth = &policy;
 	for (struct slot *slot = slots; slot < slots + REQUESTS; slot++)
 		*slot = (struct slot){.answer = UNANSWERED};
 	parks = false;

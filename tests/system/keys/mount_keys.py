@@ -326,6 +326,7 @@ class SeveralUsers(member.MemberTest):
         jobs = Keys(self.mount, "jobs").create(compact=False)
         puts = [(jobs.put, f"{number}.part", b"") for number in range(TEMPORARY_MAX + 1)]
         self.assertEqual(self.producer.outcomes(puts), [0] * TEMPORARY_MAX + [errno.ENFILE])
+        self.assert_told(self.member, "event=limit_reached pool=mount_temporary_files")
         self.keys.put("big", bytes(VALUE_MAX))
         for _ in range(MEMORY_MAX >> 20):
             self.enterContext(open(self.keys.path("big"), "rb"))

@@ -264,6 +264,7 @@ class AtAMember(TwoMounts):
         other = Locker(self, path, os.O_RDONLY, users.STRANGER)
         files = [self.enterContext(open(path, "rb", buffering=0)) for _ in range(KEYS_SHARE + 1)]
         self.assertEqual([outcome(fcntl.flock, file, SH) for file in files], [0] * KEYS_SHARE + [errno.ENOLCK])
+        self.assertIn(b"too many locks on keys in this mount", read(self.mount + "/status/errors"))
         self.assertEqual((other.flock(SH), outcome(fcntl.flock, files[0], SH)), (0, 0))
         lines = read(self.keys.log + "/locks").splitlines()
         self.assertEqual((len(lines), lines[-1]), (1025, b"omitted=1025"))
