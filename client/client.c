@@ -249,6 +249,7 @@ static int choose_logs(struct client *client, const struct client_options *optio
 {
 	struct table *table = &client->table;
 	client->view.pace = options->pace;
+	client->view.with_mounts = options->with_mounts;
 	client->view.used_ms = client_now(client);
 	table_init(table);
 	table->all = options->all_logs;

@@ -52,6 +52,7 @@ struct client_options {
 	uint32_t deadline_ms;    /* in which an append, a read or a command is answered; 0: CLIENT_DEADLINE_MS */
 	const char *log;         /* the name of a log to watch besides the default one; NULL: none */
 	bool all_logs;           /* watch all on which the caller has some right */
+	bool with_mounts;        /* ask for client_local_mounts */
 	enum client_pace pace;
 	bool impatient; /* client_ready gives -ECONNREFUSED as soon as nothing listens at any address */
 };
@@ -118,6 +119,8 @@ bool client_probe(struct client *client);
 const char *client_backup_warning(const struct client *client);
 /* What differs for its server's mount, in lines of "NAME: SENTENCE", or empty. Borrowed likewise. */
 const char *client_mount_caveats(const struct client *client);
+/* The members' reports of mounts that cannot lock for the cluster (service/mounts.h), or empty. Borrowed likewise. */
+const char *client_local_mounts(const struct client *client);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */

@@ -10,8 +10,8 @@
 #define CLOG_CLIENT_PRIVATE_H
 
 #include "base/channel/channel.h"
-#include "base/channel/local.h"
 #include "base/channel/framing.h"
+#include "base/channel/local.h"
 #include "base/error/error.h"
 #include "client/claims.h"
 #include "client/client.h"
@@ -20,6 +20,7 @@
 #include "client/outcome.h"
 #include "client/refresh.h"
 #include "client/takes.h"
+#include "service/mounts.h"
 #include "service/readers/readers.h"
 
 #include <nghttp2/nghttp2.h>
@@ -371,7 +372,7 @@ void known_finish(struct known_readers *known);
 
 struct view {
 	struct exchange exchange; /* first */
-	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + 8];
+	unsigned char body[FRAMING_HEAD_SIZE + CLIENT_LOG_SIZE + SERVICE_MOUNT_PLACE_SIZE + 32];
 	bool known;
 	enum client_pace pace, asked_pace; /* by the options; of the Watch that is under way */
 	bool behind;                       /* it has begun to follow, and no state has come since */
@@ -384,6 +385,9 @@ struct view {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE];
 	char mount_caveats[2 * SERVICE_HEALTH_SIZE];
+	bool with_mounts;           /* as in the options */
+	char *local_mounts;         /* the last State.local_mounts that named any, or NULL */
+	uint64_t described_changes; /* service_mounts_changes when the Watch began */
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];
 	size_t member_count;
 	bool unmarked;                /* the server is too old to say what it withholds, and withholds something */

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -24,6 +25,10 @@ static void take_members(struct view *view, const Clog__V1__State *told)
 {
 	if (told->n_members == 0)
 		return;
+	if (told->local_mounts[0] != '\0') { /* otherwise the Watch may have moved to an older member */
+		free(view->local_mounts);
+		view->local_mounts = strdup(told->local_mounts);
+	}
 	view->member_count = told->n_members < SERVICE_MEMBERS_MAX ? told->n_members : SERVICE_MEMBERS_MAX;
 	for (size_t i = 0; i < view->member_count; i++) {
 		const Clog__V1__Member *from = told->members[i];
@@ -304,11 +309,24 @@ bool client_behind(const struct client *client)
 	return client->view.behind;
 }
 
+/* Tells the member of this process's mount, if that cannot lock for the cluster. */
+static void describe_mount(struct view *view, Clog__V1__WatchRequest *request)
+{
+	const struct service_mount *const mount = service_mounts_first();
+	view->described_changes = service_mounts_changes();
+	request->describes_mount = true;
+	if (mount == NULL)
+		return;
+	request->mount = (ProtobufCBinaryData){.len = strlen(mount->text), .data = (uint8_t *)mount->text};
+	request->old_mount = mount->cause == SERVICE_MOUNT_OLD_MOUNT;
+}
+
 void view_turn(struct client *client)
 {
 	struct view *view = &client->view;
 	const enum client_pace pace = choose_pace(client);
-	if ((pace != view->asked_pace || client->binding.replaced) && view->exchange.server != NULL)
+	const bool outdated = pace != view->asked_pace || view->described_changes != service_mounts_changes();
+	if ((outdated || client->binding.replaced) && view->exchange.server != NULL)
 		exchange_cancel(&view->exchange);
 	move(client);
 	refresh_turn(client);
@@ -327,6 +345,8 @@ void view_turn(struct client *client)
 	request.all_logs = client->table.all;
 	request.long_names = true;
 	request.pace = (Clog__V1__WatchRequest__Pace)pace;
+	request.with_mounts = view->with_mounts;
+	describe_mount(view, &request);
 	view->asked_pace = pace;
 	const size_t size = clog__v1__watch_request__pack(&request, view->body + FRAMING_HEAD_SIZE);
 	framing_head((uint32_t)size, view->body);
@@ -341,6 +361,13 @@ void view_end(struct client *client)
 	if (client->view.exchange.client != NULL)
 		exchange_cancel(&client->view.exchange);
 	exchange_finish(&client->view.exchange);
+	free(client->view.local_mounts);
+	client->view.local_mounts = NULL;
+}
+
+const char *client_local_mounts(const struct client *client)
+{
+	return client->view.local_mounts != NULL ? client->view.local_mounts : "";
 }
 
 const char *client_mount_caveats(const struct client *client)

@@ -55,7 +55,16 @@ static bool may_trace(void)
 	return syscall(SYS_capget, &head, sets) == 0 && (sets[0].effective & CAP_TO_MASK(CAP_SYS_PTRACE)) != 0;
 }
 
-void caveats_note_mount(bool allows_others)
+static void list_mount(struct fs *fs, const char *machine)
+{
+	char place[SERVICE_MOUNT_PLACE_SIZE];
+	if (snprintf(place, sizeof place, "%s:%s", machine, fs->folder.path) > 0)
+		service_mount_add(&fs->caveats.listed, fs->service,
+		                  fs->keep.head->sends_flock ? SERVICE_MOUNT_LOW_LEVEL : SERVICE_MOUNT_OLD_MOUNT,
+		                  place);
+}
+
+void caveats_note_mount(struct fs *fs, bool allows_others)
 {
 	struct utsname system = {0};
 	char *minor;
@@ -64,6 +73,7 @@ void caveats_note_mount(bool allows_others)
 	own.kernel += *minor == '.' ? (unsigned)strtoul(minor + 1, NULL, 10) : 0;
 	own.is_untraced = own.is_untraced || (allows_others && !may_trace());
 	own.has_mount = true;
+	list_mount(fs, system.nodename);
 }
 
 void caveats_note_hidden(void)
@@ -71,20 +81,30 @@ void caveats_note_hidden(void)
 	own.met_hidden = true;
 }
 
-void caveats_note_open(struct fs *fs, fuse_req_t req)
+/* Gives a user one line about a limitation, however often the user meets it. */
+static void tell_once(struct fs *fs, struct caveats_told *told, uid_t user, const char *effect, const char *advice)
+{
+	for (uint32_t i = 0; i < told->count; i++)
+		if (told->users[i] == user)
+			return;
+	if (told->count == CAVEATS_TOLD_MAX)
+		return;
+	told->users[told->count++] = user;
+	refusals_note(&fs->refusals, user, ".", "%s%s", effect, advice);
+}
+
+void caveats_note_open(struct fs *fs, fuse_req_t req, bool is_key)
 {
 	const struct fuse_ctx *const caller = fuse_req_ctx(req);
+	if (is_key && !fs->keep.head->sends_flock)
+		tell_once(fs, &fs->caveats.told_old_mount, caller->uid,
+		          "flock on a key does not lock for the cluster: ",
+		          service_mount_cause_advice(SERVICE_MOUNT_OLD_MOUNT));
 	if (caller->pid != 0)
 		return;
-	if (fs->told_foreign_count == 0)
+	if (fs->caveats.told_foreign.count == 0)
 		observe_event(OBSERVE_WARNING, "callers_foreign", OBSERVE_TEXT("folder", fs->folder.path),
 		              OBSERVE_TEXT("effect", FOREIGN), OBSERVE_TEXT("advice", FOREIGN_REMEDY));
 	own.met_foreign = true;
-	for (uint32_t i = 0; i < fs->told_foreign_count; i++)
-		if (fs->told_foreign[i] == caller->uid)
-			return;
-	if (fs->told_foreign_count == FS_TOLD_USERS_MAX)
-		return;
-	fs->told_foreign[fs->told_foreign_count++] = caller->uid;
-	refusals_note(&fs->refusals, caller->uid, ".", FOREIGN "; " FOREIGN_REMEDY);
+	tell_once(fs, &fs->caveats.told_foreign, caller->uid, FOREIGN "; ", FOREIGN_REMEDY);
 }

@@ -1,9 +1,12 @@
 /* caveats: the limitations of this environment that affect this process's mounts, as listed in the table of
- * docs/reference/environments.md. fs_caveats returns them. */
+ * docs/reference/environments.md. fs_caveats returns them. A mount that cannot lock for the cluster matters to the
+ * users of all other mounts too, so it goes into the list of service/mounts.h instead. */
 #ifndef CLOG_FS_CAVEATS_H
 #define CLOG_FS_CAVEATS_H
 
-#include <stdbool.h>
+#include "service/mounts.h"
+
+#include <sys/types.h>
 
 struct fs;
 struct fuse_req;
@@ -16,15 +19,30 @@ struct caveats {
 	unsigned kernel;  /* the kernel's version: 601 for Linux 6.1 */
 };
 
+#define CAVEATS_TOLD_MAX 64U /* the most users to whom a mount explains one limitation in status/errors */
+
+/* The users who have had their line about one limitation. */
+struct caveats_told {
+	uid_t users[CAVEATS_TOLD_MAX];
+	uint32_t count;
+};
+
+/* The state of one mount. */
+struct mount_caveats {
+	struct caveats_told told_foreign;
+	struct caveats_told told_old_mount;
+	struct service_mount listed; /* session.c removes it when the mount ends */
+};
+
 #define CAVEATS_SIZE 1024U /* bytes for the text of all limitations, with the NUL */
 
 /* Writes one line, "NAME: SENTENCE", for each limitation that applies. */
 void caveats_print(const struct caveats *caveats, char text[static CAVEATS_SIZE]);
 
-void caveats_note_mount(bool allows_others);
+void caveats_note_mount(struct fs *fs, bool allows_others);
 void caveats_note_hidden(void);
 /* Called at each open. The first caller from outside the mount's PID namespace causes a warning event, and each such
- * user gets a line in status/errors. */
-void caveats_note_open(struct fs *fs, struct fuse_req *req);
+ * user gets a line in status/errors. So does each user who opens a key while the kernel handles flock(2) by itself. */
+void caveats_note_open(struct fs *fs, struct fuse_req *req, bool is_key);
 
 #endif

@@ -184,7 +184,7 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_
 {
 	const uint64_t node = owner_of(req, folder, name);
 	const struct file_ops *const ops = node_ops(fs_of(req), node);
-	caveats_note_open(fs_of(req), req);
+	caveats_note_open(fs_of(req), req, node_kind(folder) == NODE_KEYS);
 	if (has(req, ops->create != NULL) && (skips(req, node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
 	    caller_may_change(req, node))
 		ops->create(fs_of(req), req, node, name, mode, file);
@@ -325,7 +325,7 @@ static void on_open(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file
 /* A kubelet lists the folders of a sidecar's mount from outside, which does no harm. */
 static void on_open_file(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file)
 {
-	caveats_note_open(fs_of(req), req);
+	caveats_note_open(fs_of(req), req, node_kind(node) == NODE_KEY);
 	on_open(req, node, file);
 }
 

@@ -10,6 +10,7 @@
 #include "fs/alias.h"
 #include "fs/caller/caller.h"
 #include "fs/caller/writers.h"
+#include "fs/caveats.h"
 #include "fs/core/wait.h"
 #include "fs/files/files.h"
 #include "fs/fs.h"
@@ -36,9 +37,6 @@
 #define FS_DEADLINE_MS 10000u
 /* Bytes of a path in the mount as events give it, its NUL included. */
 #define FS_PATH_SIZE (2 * SERVICE_LOG_NAME_SIZE + 32u)
-
-/* Users whom status/errors tells that they are foreign callers. */
-#define FS_TOLD_USERS_MAX 64U
 
 /* A process that opens takes (jobs/job_callers.c). */
 struct job_opener {
@@ -70,8 +68,7 @@ struct fs {
 	const struct file_ops *const *ops; /* file_table (file.h) */
 	struct folder folder;
 	struct callers callers;
-	uid_t told_foreign[FS_TOLD_USERS_MAX]; /* users that have the line of caveats_note_open */
-	uint32_t told_foreign_count;
+	struct mount_caveats caveats;
 	struct timer wakeup;                                     /* see write_note_poller */
 	LIST_HEAD(, mover) movers;                               /* of caller/movers.c */
 	pid_t draft_writer;                                      /* the last caller that wrote to a file of draft.c, */

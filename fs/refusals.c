@@ -1,6 +1,5 @@
 #include "fs/refusals.h"
 
-#include "base/parse/parse.h"
 #include "service/text/printable.h"
 
 #include <errno.h>
@@ -9,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#define ESCAPE_SIZE 4U /* bytes of \xNN, and of the longest character */
 
 /* Picks the slot for a user's next refusal: the user's own oldest if at the limit, otherwise the oldest of all. */
 static size_t choose_slot(const struct refusals *refusals, uid_t user)
@@ -33,20 +30,7 @@ static size_t choose_slot(const struct refusals *refusals, uid_t user)
 /* Appends escaped text to a line of `size` bytes, leaves room for a newline and a NUL, and returns the new size. */
 static size_t add_escaped(char line[static REFUSALS_LINE_SIZE], size_t size, const char *text)
 {
-	for (size_t left = strlen(text); left > 0 && size + ESCAPE_SIZE + sizeof "\n" <= REFUSALS_LINE_SIZE;) {
-		uint32_t character = 0;
-		size_t length = parse_utf8(text, left, &character);
-		if (length > 0 && service_character_is_printable(character)) {
-			memcpy(line + size, text, length);
-			size += length;
-		} else {
-			size += (size_t)snprintf(line + size, ESCAPE_SIZE + 1, "\\x%02x", (unsigned char)*text);
-			length = 1;
-		}
-		text += length;
-		left -= length;
-	}
-	return size;
+	return size + service_printable_copy(line + size, REFUSALS_LINE_SIZE - 1 - size, text);
 }
 
 void refusals_note(struct refusals *refusals, uid_t user, const char *path, const char *format, ...)

@@ -21,6 +21,7 @@ static void destroy(struct guest *guest)
 	observe_connections(OBSERVE_PEER, --transport->guest_count);
 	channel_destroy(guest->channel);
 	wire_reader_finish(&guest->reader);
+	service_mount_remove(&guest->report);
 	free(guest);
 }
 
@@ -156,6 +157,7 @@ static int greet(struct guest *guest, const void *header, size_t header_size, si
 	struct wire_hello hello, welcome;
 	unsigned char head[WIRE_HEAD_SIZE_MAX];
 	transport_self(guest->transport, &welcome);
+	welcome.takes_reports = true;
 	int rc = data_size > 0 ? -EBADMSG : wire_decode_hello(header, header_size, &hello);
 	if (rc == -EPROTONOSUPPORT) {
 		snprintf(welcome.refused, sizeof welcome.refused,
@@ -215,7 +217,8 @@ static int take_unit(void *arg, const void *header, size_t header_size, const vo
 		return greet(guest, header, header_size, data_size);
 	int rc = wire_decode_message(header, header_size, &message);
 	if (rc != 0)
-		return rc;
+		return wire_is_report(header, header_size) ? service_mount_add_report(&guest->report, data, data_size)
+		                                           : rc;
 	message.from = guest->member;
 	message.version = guest->release[0] != '\0' ? guest->release : NULL;
 	message.data = data;

@@ -78,6 +78,9 @@ static void take_open(struct link *link, const struct wire_hello *welcome)
 {
 	link->state = LINK_OPEN;
 	link->backoff_ms = 0;
+	link->takes_reports = welcome->takes_reports && link->member != 0;
+	link->reported_changes = link->report_ms = 0;
+	report_send(link);
 	if (link->early_size > 0)
 		channel_write(link->channel, link->early, link->early_size);
 	free(link->early);
@@ -348,8 +351,10 @@ static void tick(struct link *link, uint64_t now_ms)
 		if (now_ms >= link->at_ms)
 			fail(link, "connected, but timed out waiting for the handshake");
 		break;
-	case LINK_RESOLVING: /* the resolver has a time-out of its own */
 	case LINK_OPEN:
+		report_send(link);
+		break;
+	case LINK_RESOLVING: /* the resolver has a time-out of its own */
 		break;
 	}
 }

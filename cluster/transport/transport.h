@@ -4,7 +4,8 @@
  *
  *   transport.c  its life, and certificates      link.c    connections that were dialled
  *   notice.c     events, no more than are useful greet.c   connections that came, and who may stay
- *   listen.c     where it listens               stray.c   whether the join list is another cluster */
+ *   listen.c     where it listens               stray.c   whether the join list is another cluster
+ *   report.c     tells the others of mounts that cannot lock for the cluster */
 #ifndef CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 #define CLOG_CLUSTER_TRANSPORT_TRANSPORT_H
 

@@ -6,6 +6,7 @@
 #include "base/error/error.h"
 #include "base/tls/tls.h"
 #include "cluster/transport/transport.h"
+#include "service/mounts.h"
 
 #include <uv.h>
 
@@ -33,6 +34,9 @@ struct link {
 	size_t early_size;
 	bool only_asks;   /* for stray.c: it greets each of its addresses once, reports no failure, and never opens */
 	unsigned answers; /* that it has got so */
+	bool takes_reports;        /* the other member accepts reports of mounts */
+	uint64_t reported_changes; /* service_mounts_changes at the last report */
+	uint64_t report_ms;        /* the earliest time for the next report */
 };
 
 /* A connection that came. It only receives, so the kernel acknowledges each segment at once. That must stay so: a
@@ -54,6 +58,7 @@ struct guest {
 	char kafka_address[SERVICE_ADDRESS_SIZE]; /* where it serves Kafka */
 	char release[SERVICE_VERSION_SIZE];
 	char from[CHANNEL_ADDRESS_SIZE];
+	struct service_mount report; /* its latest report of mounts */
 };
 
 /* A process that was kept out. */
@@ -146,6 +151,11 @@ void links_stop_asking(struct transport *transport);
 /* Looks at the times of all. */
 void links_tick(struct transport *transport, uint64_t now_ms);
 void links_close(struct transport *transport);
+
+/* ---- report.c ---- */
+
+/* Sends the report on an open link, if one is due. */
+void report_send(struct link *link);
 
 /* ---- stray.c ---- */
 

@@ -79,6 +79,7 @@ size_t wire_encode_welcome(const struct wire_hello *welcome, unsigned char head[
 	body.name = (char *)welcome->name;
 	body.refused = (char *)welcome->refused;
 	body.twin = (char *)welcome->twin;
+	body.takes_reports = welcome->takes_reports;
 	return pack(&body.base, 0, head);
 }
 
@@ -135,12 +136,29 @@ int wire_decode_welcome(const void *header, size_t size, struct wire_hello *welc
 		return -EPROTONOSUPPORT;
 	welcome->cluster = body->cluster;
 	welcome->member = body->member;
+	welcome->takes_reports = body->takes_reports;
 	bool right = take_text(welcome->cluster_name, sizeof welcome->cluster_name, body->cluster_name) &&
 	             take_text(welcome->name, sizeof welcome->name, body->name);
 	if (welcome->refused[0] == '\0')
 		right = right && identity_name_ok(welcome->name) && identity_name_ok(welcome->cluster_name) &&
 		        welcome->member != 0 && welcome->member >> 48 == 0;
 	return right ? 0 : -EBADMSG;
+}
+
+/* ---- Reports ---- */
+
+size_t wire_encode_report(size_t size, unsigned char head[WIRE_HEAD_SIZE_MAX])
+{
+	Peer__Header header = PEER__HEADER__INIT;
+	header.is_report = true;
+	return pack(&header.base, size, head);
+}
+
+bool wire_is_report(const void *header, size_t size)
+{
+	struct arena arena;
+	const Peer__Header *body = unpack(&peer__header__descriptor, &arena, header, size);
+	return body != NULL && body->is_report;
 }
 
 /* ---- Messages ---- */

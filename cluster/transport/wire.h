@@ -29,6 +29,7 @@ struct wire_hello {
 	uint32_t level; /* of a hello: the sender's WIRE_LEVEL */
 	char release[SERVICE_VERSION_SIZE]; /* of a hello: the sender's version of clog; empty before 0.4.0 */
 	uint32_t needed_level; /* of this member's own, and not sent: the level that its cluster was raised to, or 0 */
+	bool takes_reports;    /* of a welcome: the sender accepts units of wire_encode_report */
 	char refused[WIRE_REFUSAL_SIZE]; /* of a welcome: why not; empty: welcome */
 	char twin[SERVICE_ADDRESS_SIZE]; /* of a welcome: where another process listens that is here as the same member */
 };
@@ -38,6 +39,8 @@ struct wire_hello {
 size_t wire_encode_hello(const struct wire_hello *hello, unsigned char head[WIRE_HEAD_SIZE_MAX]);
 size_t wire_encode_welcome(const struct wire_hello *welcome, unsigned char head[WIRE_HEAD_SIZE_MAX]);
 size_t wire_encode_message(const struct message *message, unsigned char head[WIRE_HEAD_SIZE_MAX]);
+/* The same for a report of mounts (report.c), whose `size` bytes follow. */
+size_t wire_encode_report(size_t size, unsigned char head[WIRE_HEAD_SIZE_MAX]);
 
 /* Decode a header. -EBADMSG for what is none: not protobuf, a text that is too long or no name, a body that does not fit
  * the type. -EPROTONOSUPPORT for a hello or welcome of another version: of that, nothing but the version, and a welcome's
@@ -45,6 +48,8 @@ size_t wire_encode_message(const struct message *message, unsigned char head[WIR
 int wire_decode_hello(const void *header, size_t size, struct wire_hello *hello);
 int wire_decode_welcome(const void *header, size_t size, struct wire_hello *welcome);
 int wire_decode_message(const void *header, size_t size, struct message *message);
+/* Whether a header that is no message's begins a report. */
+bool wire_is_report(const void *header, size_t size);
 
 /* Takes units out of a stream of bytes that come in pieces. */
 struct wire_reader {

@@ -1,11 +1,13 @@
 /* clog cluster raise: raises the cluster's format level, which enables newer features and rules out a downgrade. */
 #include "cmd/tool/clog.h"
 
+#include "cmd/commands/mount_caveats.h"
 #include "cmd/tool/numbers.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/remote.h"
 #include "cmd/tool/report.h"
 #include "cmd/tool/syntax.h"
+#include "cmd/tool/target.h"
 
 #include <inttypes.h>
 
@@ -33,7 +35,9 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	if (optind < argc && (!numbers_read(argv[optind], SERVICE_LEVEL_MAX, &command.level) || command.level == 0))
 		return clog_refuse(err, "invalid format level '%s': clog " CLOG_VERSION " supports levels 1 to %u",
 		                   argv[optind], SERVICE_LEVEL_MAX);
-	int status = remote_open(&remote, target, 1, err);
+	struct target asking = *target;
+	asking.with_mounts = true;
+	int status = remote_open(&remote, &asking, 1, err);
 	if (status != CLOG_OK)
 		return status;
 	struct service_state before;
@@ -47,6 +51,7 @@ int clog_raise(const struct target *target, int argc, char *argv[], struct clog_
 	if (rc == 0 && before.level != 0 && command.cluster_level > before.level)
 		report_change("raised the cluster's format level from %u to %" PRIu64, before.level,
 		              command.cluster_level);
+	mount_caveats_warn(&remote, rc == 0 ? command.cluster_level : before.level);
 	remote_close(&remote);
 	return status;
 }

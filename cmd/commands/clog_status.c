@@ -2,6 +2,7 @@
 #include "base/error/error.h"
 #include "client/client.h"
 #include "cmd/commands/members_text.h"
+#include "cmd/commands/mount_caveats.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
@@ -13,6 +14,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define FOUNDING_MS 5000u
@@ -96,7 +98,7 @@ static void add_compaction(struct json_out *json, const struct service_log *log,
 	}
 }
 
-static int print(struct remote *remote, bool json, struct clog_error *err)
+static int print(struct remote *remote, const char *caveats, bool json, struct clog_error *err)
 {
 	const bool withheld = remote_withholds_log(remote);
 	struct service_member members[SERVICE_MEMBERS_MAX];
@@ -122,7 +124,7 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 		members_text_array(&all, remote);
 		add_figure(&all, "level", state.level, state.level != 0);
 		json_line_optional(&all, "level_text", outlook);
-		json_line_lines(&all, "mount_caveats", client_mount_caveats(remote->clients[0]));
+		json_line_lines(&all, "mount_caveats", caveats);
 		add_compaction(&all, &log, withheld);
 		return json_line_finish(&all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 	}
@@ -136,13 +138,33 @@ static int print(struct remote *remote, bool json, struct clog_error *err)
 	if (status == CLOG_OK)
 		status = print_compaction(&log, err);
 	if (status == CLOG_OK)
-		status = print_caveats(client_mount_caveats(remote->clients[0]), err);
+		status = print_caveats(caveats, err);
 	if (status == CLOG_OK)
 		status = print_level(state.level, outlook, err);
 	if (status == CLOG_OK)
 		status = members_text_print(remote, err);
 	if (status == CLOG_OK)
 		status = output_flush(err);
+	return status;
+}
+
+/* Prints the status with the caveats of the server's mount, and of all mounts that cannot lock for the cluster. */
+static int print_with_caveats(struct remote *remote, bool json, struct clog_error *err)
+{
+	struct service_state state;
+	char *caveats = NULL;
+	size_t size;
+	FILE *const stream = open_memstream(&caveats, &size);
+	if (stream == NULL)
+		return clog_fail(err, -ENOMEM, "out of memory");
+	service_state(remote->service, &state);
+	(void)fputs(client_mount_caveats(remote->clients[0]), stream);
+	mount_caveats_print(remote, state.level, stream);
+	const int status = fclose(stream) == 0 ? print(remote, caveats, json, err)
+	                                       : clog_fail(err, -ENOMEM, "out of memory");
+	free(caveats);
+	if (!json && !output_is_for_people())
+		mount_caveats_warn(remote, state.level);
 	return status;
 }
 
@@ -183,6 +205,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		if (found != OPTION_STATUS_JSON)
 			return clog_refuse_option(found, argv, err);
 	struct target named = *target;
+	named.with_mounts = true;
 	struct remote remote;
 	int status = target_take_log(&named, argc - optind, argv + optind, err);
 	if (status == CLOG_OK)
@@ -192,7 +215,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 	if (!json)
 		await_founding(&remote);
 	topics_hint(&remote, &named, TOPICS_STATUS);
-	status = print(&remote, json, err);
+	status = print_with_caveats(&remote, json, err);
 	if (status == CLOG_OK && !json && remote.log == SERVICE_DEFAULT_LOG) /* the lines on compaction are missing */
 		remote_say_withheld(&remote, SERVICE_WITHHELD_DEFAULT_LOG);
 	if (status == CLOG_OK && output_errors_are_for_people())

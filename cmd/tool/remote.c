@@ -38,6 +38,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 	                                       .token_file = target->token_file,
 	                                       .log = target->log,
 	                                       .all_logs = target->all_logs,
+	                                       .with_mounts = target->with_mounts,
 	                                       .pace = target->pace,
 	                                       .impatient = !target->patient,
 	                                       .traceparent = getenv("TRACEPARENT")};

@@ -10,6 +10,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,10 +34,15 @@ static void report_local(const struct lock *lock)
 	struct locks *const locks = lock->fs->locks;
 	const uint64_t now_ms = uv_now(lock->fs->poll.loop);
 	struct label label;
-	if (lock->claim.mode == SERVICE_LOCK_CREATION ||
-	    !observe_limit_allows(&locks->lock_local, now_ms, REPORT_LOCAL_MS))
+	char path[FS_PATH_SIZE];
+	if (lock->claim.mode == SERVICE_LOCK_CREATION)
 		return;
 	label_lock(lock, &label);
+	(void)snprintf(path, sizeof path, "%s/keys/%s", label.log.name, label.key);
+	refusals_note(&lock->fs->refusals, lock->user.uid, path, "flock has locked the key only on this mount: %s",
+	              service_mount_cause_advice(SERVICE_MOUNT_LOW_LEVEL));
+	if (!observe_limit_allows(&locks->lock_local, now_ms, REPORT_LOCAL_MS))
+		return;
 	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", label.log.name),
 	              OBSERVE_TEXT("key", label.key), OBSERVE_NUMBER("uid", lock->user.uid),
 	              OBSERVE_TEXT("advice", "upgrade all members, then run 'clog cluster raise'"));

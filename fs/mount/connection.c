@@ -288,8 +288,7 @@ void connection_resume(struct fs *fs)
 	job_resume(fs);
 	if (!fs->keep.head->sends_flock)
 		observe_event(OBSERVE_WARNING, "mount_without_flock", OBSERVE_TEXT("folder", fs->folder.path),
-		              OBSERVE_TEXT("advice", "flock locks on key files apply only to this mount; to make them "
-		                                     "cluster-wide, restart clogd (a reload is not enough)"));
+		              OBSERVE_TEXT("advice", service_mount_cause_advice(SERVICE_MOUNT_OLD_MOUNT)));
 	waits_load(fs, inquiry_serve);
 	keep_clear(&fs->keep);
 	follow_wake_all(fs);

@@ -97,6 +97,7 @@ static void release(struct fs *fs)
 	locks_clear(fs);
 	handle_destroy_all(fs);
 	locks_destroy(fs);
+	service_mount_remove(&fs->caveats.listed);
 	keys_table_destroy(fs);
 	movers_clear(fs);
 	acl_forget(fs);
@@ -200,7 +201,7 @@ static bool go_on(struct fs *fs, const struct fs_options *options)
 static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 {
 	timers_start(&fs->timers);
-	caveats_note_mount(options->allow_other);
+	caveats_note_mount(fs, options->allow_other);
 	answers_open(fs);
 	stream_inode_start(fs);
 	mapped_start(fs);

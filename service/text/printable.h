@@ -15,4 +15,8 @@ size_t service_character_border(const char *text, size_t most);
  * direction of text. */
 bool service_character_is_printable(uint32_t character);
 
+/* Copies text, with \xNN for each byte of an unprintable character or of invalid UTF-8. Cuts it so that it fits with
+ * its NUL into `capacity` bytes, at least 1. Returns the size of the copy. */
+size_t service_printable_copy(char *to, size_t capacity, const char *text);
+
 #endif

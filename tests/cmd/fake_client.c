@@ -351,6 +351,11 @@ const char *client_mount_caveats(const struct client *client)
 	return "";
 }
 
+const char *client_local_mounts(const struct client *client)
+{
+	return "";
+}
+
 const char *client_backup_warning(const struct client *client)
 {
 	return "";

@@ -32,3 +32,5 @@ test('service_lock_text', executable('service_lock_text_test', 'lock_text_test.c
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('service_due', executable('service_due_test', 'due_test.c', include_directories: root,
   dependencies: [service_dep, error_dep, dependency('cmocka')]), suite: 'service')
+test('service_mounts', executable('service_mounts_test', 'mounts_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')

@@ -126,6 +126,7 @@ folders = {
   'locks': {
     'clog_mount_locks': 240,
     'grpc_locks': 120,
+    'local_mounts': 120,
     'mount_locks': 240,
   },
   'monitoring': {

@@ -2,11 +2,14 @@
  * request's pace, all else with the door's tick; and nothing before the client has taken what it was told last. */
 #include "net/rpc/methods/methods.h"
 
+#include "base/buffer/buffer.h"
 #include "net/rpc/methods/changes.h"
 #include "proto/clog.pb-c.h"
+#include "service/mounts.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define QUIET_MS 1000u /* between two reports of appends: see WatchRequest.Pace */
 #define IDLE_MS 250u
@@ -22,6 +25,8 @@ struct watch {
 	unsigned withheld;           /* as it was told */
 	uint64_t members; /* the version that was told; 0: nothing was told yet */
 	struct changes changes;
+	bool with_mounts;           /* the client has asked for State.local_mounts */
+	struct service_mount mount; /* the client's own, if it cannot lock for the cluster */
 };
 
 /* ---- What has changed ---- */
@@ -113,6 +118,19 @@ static void put_members(struct call *call, Clog__V1__State *told, Clog__V1__Memb
 	told->n_members = known->count;
 }
 
+/* Gathers State.local_mounts in `reports`. Returns 0 or -ENOMEM. */
+static int put_mounts(const struct watch_members *known, Clog__V1__State *told, struct buffer *reports)
+{
+	const char *name = "?"; /* until this member has joined */
+	for (size_t i = 0; i < known->count; i++)
+		if (known->all[i].id == told->self)
+			name = known->all[i].name;
+	const int rc = service_mounts_gather(name, reports);
+	if (rc == 0)
+		told->local_mounts = reports->data;
+	return rc;
+}
+
 static void put_state(const struct service_state *state, const struct service_log *log, Clog__V1__State *told)
 {
 	told->first_offset = log->first_offset;
@@ -162,6 +180,19 @@ static unsigned find_withheld(const struct call *call)
 	return gate_withheld(&call->caller, parts) | (watch->withheld & SERVICE_WITHHELD_OF_LISTS);
 }
 
+/* Sends a State. Its members come with the mounts, if the client wants these and may see them. */
+static void send_state(struct call *call, Clog__V1__State *told)
+{
+	const struct watch *watch = call->state;
+	struct buffer reports = {0};
+	if (watch->with_mounts && told->n_members > 0 && !(told->withheld & SERVICE_WITHHELD_MEMBERS) &&
+	    put_mounts(&call->rpc->members, told, &reports) != 0)
+		call_fail(call, -ENOMEM);
+	else
+		call_reply(call, &told->base);
+	buffer_finish(&reports);
+}
+
 static void on_more(void *arg);
 
 /* Tells what has changed, if the client has taken what it was told before. */
@@ -209,7 +240,7 @@ static void tell(struct call *call)
 	watch->told.duplicate = has_duplicate(&state) ? "some" : NULL; /* the address was borrowed */
 	watch->members = call->rpc->members.version;
 	watch->told_ms = rpc_now(call->rpc);
-	call_reply(call, &told.base);
+	send_state(call, &told);
 }
 
 static bool is_due(const struct call *call)
@@ -256,6 +287,25 @@ static void begin(struct call *call)
 	call->unconfirmed = true;
 }
 
+/* Lists the caller if it is a `clog mount` that cannot lock for the cluster. Those of 0.5.0 and older do not say what
+ * they are, but no other command of clog watches all logs, except a backup of a damaged cluster. 0 or -ENOMEM. */
+static int list_mount(struct call *call, const Clog__V1__WatchRequest *request)
+{
+	struct watch *watch = call->state;
+	const bool is_old = request->all_logs && !request->describes_mount && !call->request.has_agent;
+	if (!is_old && request->mount.len == 0)
+		return 0;
+	char user[AUTH_TEXT_SIZE];
+	char place[SERVICE_MOUNT_PLACE_SIZE];
+	/* The caller's own words come last, so that they cannot displace its identity. */
+	(void)snprintf(place, sizeof place, "the 'clog mount' of %s from %s%s%.*s",
+	               auth_text(&call->caller.principal, user), call->connection->client.address,
+	               request->mount.len > 0 ? " at " : "", (int)MIN(request->mount.len, sizeof place),
+	               request->mount.len > 0 ? (char *)request->mount.data : "");
+	const enum service_mount_cause cause = request->old_mount ? SERVICE_MOUNT_OLD_MOUNT : SERVICE_MOUNT_LOW_LEVEL;
+	return service_mount_add(&watch->mount, call->rpc->service, is_old ? SERVICE_MOUNT_OLD_CLIENT : cause, place);
+}
+
 static bool message(struct call *call, const void *data, size_t size)
 {
 	struct watch *watch = call->state;
@@ -264,11 +314,15 @@ static bool message(struct call *call, const void *data, size_t size)
 		return true;
 	watch->watching = true;
 	watch->pace = request->pace;
+	watch->with_mounts = request->with_mounts;
 	call->rpc->followed_count++;
 	service_watch_log(call->rpc->service, &watch->watch, SERVICE_DEFAULT_LOG, on_more, call);
 	call_wait(call, &call->rpc->followed);
 	look(call->rpc);
-	tell(call);
+	if (list_mount(call, request) == 0)
+		tell(call);
+	else
+		call_fail(call, -ENOMEM);
 	return true;
 }
 
@@ -286,6 +340,7 @@ static void stop(struct call *call)
 		return;
 	service_unwatch(call->rpc->service, &watch->watch);
 	changes_stop(&watch->changes, call->rpc);
+	service_mount_remove(&watch->mount);
 	watch->watching = false;
 	call->rpc->followed_count--;
 }
