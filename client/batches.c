@@ -36,7 +36,6 @@ struct batch {
 	struct batch *next; /* in waiting, or under way */
 	unsigned char *body;
 	size_t size, capacity; /* of the head and the values; the numbers come behind */
-	size_t counted;
 	size_t stream_size; /* bytes that its records take in the log's stream */
 	uint32_t count;     /* records */
 	enum content content;
@@ -209,14 +208,13 @@ static struct batch *create(const struct service_append *append, enum content co
 static void answer(struct client *client, struct batch *batch, int status, uint64_t first_offset)
 {
 	struct batches *batches = &client->batches;
+	service_backlog_remove(batch->first);
 	for (struct service_append *append = batch->first, *next; append != NULL; append = next) {
 		next = append->next;
 		append->status = status;
 		append->first_offset = first_offset + append->place;
-		batches->queue_count--;
 		append->cb(append, append->arg);
 	}
-	batches->queue_size -= batch->counted;
 	batches->answered_ms = client_now(client);
 	exchange_finish(&batch->task.exchange);
 	free(batch->body);
@@ -269,7 +267,7 @@ static void measure(const uint32_t *sizes, uint32_t count, size_t *size, size_t 
 static void forget_idle_session(struct client *client, const struct service_append *append)
 {
 	const uint64_t idle_ms = client_now(client) - client->batches.answered_ms;
-	if (append->patience != NULL && client->batches.queue_count == 0 &&
+	if (append->patience != NULL && client->batches.backlog.count.total == 0 &&
 	    idle_ms >= (uint64_t)IDLE_DEADLINES * client->deadline_ms)
 		client->numbers.session = 0;
 }
@@ -293,7 +291,7 @@ int batches_append(struct service *service, struct service_append *append, const
 	if (count > CLIENT_BATCH_COUNT || message_size + NUMBERS_SIZE > CLIENT_MESSAGE_SIZE_MAX)
 		return -EMSGSIZE;
 	const size_t counted = size + (size_t)count * RECORD_OVERHEAD;
-	if (batches->queue_count >= CLIENT_QUEUE_COUNT_MAX || batches->queue_size + counted > CLIENT_QUEUE_SIZE_MAX)
+	if (service_backlog_admit(&batches->backlog, append, counted) != 0)
 		return -EAGAIN;
 	append->deadline = service_deadline(append->patience, client_now(client), client->deadline_ms);
 	forget_idle_session(client, append);
@@ -317,9 +315,7 @@ int batches_append(struct service *service, struct service_append *append, const
 	add_records(batch, records);
 	*batch->last = append;
 	batch->last = &append->next;
-	batch->counted += counted;
-	batches->queue_count++;
-	batches->queue_size += counted;
+	service_backlog_add(&batches->backlog, append, counted);
 	if (made)
 		push(&batches->waiting_last, batch);
 	client_soon(client);

@@ -29,6 +29,7 @@ enum claim_state { CLAIM_RENEWING, CLAIM_RETRYING, CLAIM_ENDED };
 struct claim {
 	struct task task; /* first, so that a task can be cast to its claim */
 	struct claim *next, **place;
+	struct pool_charge charge;
 	struct service_hold *hold; /* NULL once the caller has released the hold */
 	Clog__V1__HoldRequest request;
 	struct service_log log;
@@ -91,7 +92,7 @@ static void destroy(struct client *client, struct claim *claim)
 	task_cancel(&claim->task);
 	exchange_finish(&claim->task.exchange);
 	CHAIN_LEAVE(claim, next, place);
-	client->claims.count--;
+	pool_release(&claim->charge);
 	free(claim->handled);
 	free(claim);
 }
@@ -198,8 +199,8 @@ int claims_hold(struct service *service, struct service_hold *hold)
 		return client_refusal(client);
 	if (reader == NULL)
 		return -EIDRM;
-	if (claims->count >= CLIENT_HOLDS_MAX)
-		return -EAGAIN;
+	if (!pool_allows(&claims->pool, &hold->user, 1))
+		return pool_refuse(&claims->pool, &hold->user);
 	struct claim *claim = malloc(sizeof *claim);
 	if (claim == NULL)
 		return -ENOMEM;
@@ -212,7 +213,7 @@ int claims_hold(struct service *service, struct service_hold *hold)
 	claim->request.pauses = claim->request.pages = true;
 	CHAIN_JOIN(claims->first, claim, next, place);
 	hold->state = claim;
-	claims->count++;
+	pool_force(&claims->pool, &hold->user, &claim->charge, 1);
 	ask(client, claim);
 	return 0;
 }

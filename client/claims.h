@@ -8,7 +8,7 @@ struct client;
 
 struct claims {
 	struct claim *first;
-	size_t count;
+	struct pool pool;  /* one unit for each claim */
 	uint64_t close_ms; /* until when a closing client waits for its releases; 0: it is not closing */
 };
 

@@ -24,11 +24,13 @@ int client_refusal(const struct client *client)
 	return client->closing ? -ESHUTDOWN : client->binding.replaced ? -EREMCHG : 0;
 }
 
-int client_task_refusal(const struct client *client)
+const struct pool_user client_itself = {0};
+
+int client_task_refusal(const struct client *client, const struct pool_user *user)
 {
 	if (client_refusal(client) != 0)
 		return client_refusal(client);
-	return client->task_count >= CLIENT_TASKS_MAX ? -EAGAIN : 0;
+	return pool_allows(&client->task_pool, user, 1) ? 0 : pool_refuse(&client->task_pool, user);
 }
 
 void client_say(struct client *client, const struct server *server, const char *sentence)
@@ -114,9 +116,7 @@ static void turn(struct client *client)
 	locker_turn(client);
 	look_ready(client);
 	view_tell(client);
-	const struct batches *batches = &client->batches;
-	if (service_awaits_room(&client->service) && batches->queue_count < CLIENT_QUEUE_COUNT_MAX / 2 &&
-	    batches->queue_size < CLIENT_QUEUE_SIZE_MAX / 2)
+	if (service_awaits_room(&client->service) && service_backlog_has_drained(&client->batches.backlog))
 		service_tell_ready(&client->service);
 }
 
@@ -262,6 +262,26 @@ static int choose_logs(struct client *client, const struct client_options *optio
 	return 0;
 }
 
+static void init_requests(struct client *client)
+{
+	client->ripe_last = &client->ripe;
+	client->tasks_last = &client->tasks;
+	batches_init(client);
+#define RULE(name, text, limit) ((struct pool_rule){(name), (text), -EAGAIN, POOL_SIZES(limit)})
+	client->batches.backlog.count.rule = RULE("client_appends", "too many unanswered appends (at most 65,536)",
+	                                          CLIENT_QUEUE_COUNT_MAX);
+	client->batches.backlog.size.rule = RULE(
+		"client_append_bytes", "too much data in unanswered appends (at most 64 MiB)", CLIENT_QUEUE_SIZE_MAX);
+	client->task_pool.rule = RULE("client_requests", "too many unanswered reads and commands (at most 4,096)",
+	                              CLIENT_TASKS_MAX);
+	client->claims.pool.rule = RULE("client_holds", "too many readers held or awaited (at most 2,048)",
+	                                CLIENT_HOLDS_MAX);
+	client->takes.pool.rule = RULE("client_takes", "too many takes in progress (at most 4,096)", CLIENT_TAKES_MAX);
+	client->takes.queue_pool.rule = RULE("client_take_readers",
+	                                     "too many readers with takes in progress (at most 64)", CLIENT_QUEUES_MAX);
+#undef RULE
+}
+
 int client_open(struct client **made, struct uv_loop_s *loop, const struct client_options *options,
                 struct clog_error *err)
 {
@@ -275,10 +295,8 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 	if (options->traceparent != NULL &&
 	    trace_parse(options->traceparent, strlen(options->traceparent), &caller) == 0)
 		trace_print(&caller, client->traceparent);
-	client->ripe_last = &client->ripe;
-	client->tasks_last = &client->tasks;
 	client_say(client, NULL, "no server has responded yet");
-	batches_init(client);
+	init_requests(client);
 	if (getrandom(&client->dice, sizeof client->dice, 0) != sizeof client->dice || client->dice == 0)
 		client->dice = uv_hrtime() | 1;
 	int rc = choose_logs(client, options, err);

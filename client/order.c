@@ -53,6 +53,7 @@ static void begin(struct order *order, struct client *client, size_t size, const
 {
 	framing_head((uint32_t)size, order->body);
 	order->task.body_size = FRAMING_HEAD_SIZE + size;
+	order->task.user = order->command != NULL ? &order->command->user : &client_itself;
 	task_begin(&order->task, client, kind);
 }
 
@@ -296,8 +297,9 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 int order_command(struct service *service, struct service_command *command)
 {
 	struct client *client = client_of(service);
-	if (client_task_refusal(client) != 0)
-		return client_task_refusal(client);
+	const int refusal = client_task_refusal(client, &command->user);
+	if (refusal != 0)
+		return refusal;
 	struct service_log log = {0};
 	const int rc = find_subject(service, command, &log);
 	if (rc != 0)
@@ -361,8 +363,9 @@ int client_settings(struct client *client, client_settings_cb cb, void *arg)
 	                                      .leader = true,
 	                                      .reads = true,
 	                                      .done = on_settings};
-	if (client_task_refusal(client) != 0)
-		return client_task_refusal(client);
+	const int refusal = client_task_refusal(client, &client_itself);
+	if (refusal != 0)
+		return refusal;
 	struct order *order = create(FRAMING_HEAD_SIZE);
 	if (order == NULL)
 		return -ENOMEM;
@@ -417,8 +420,9 @@ static int ask_for_logs(struct client *client, uint32_t page, bool with_readers,
 	                                      .reads = true,
 	                                      .done = on_logs};
 	Clog__V1__ListLogsRequest request = CLOG__V1__LIST_LOGS_REQUEST__INIT;
-	if (client_task_refusal(client) != 0)
-		return client_task_refusal(client);
+	const int refusal = client_task_refusal(client, &client_itself);
+	if (refusal != 0)
+		return refusal;
 	struct order *order = create(FRAMING_HEAD_SIZE + REQUEST_SIZE);
 	if (order == NULL)
 		return -ENOMEM;

@@ -20,6 +20,7 @@
 #include "client/outcome.h"
 #include "client/refresh.h"
 #include "client/takes.h"
+#include "service/backlog.h"
 #include "service/mounts.h"
 #include "service/readers/readers.h"
 
@@ -229,6 +230,8 @@ struct task {
 	struct exchange exchange; /* first */
 	const struct task_kind *kind;
 	struct task *next, **place; /* in client->tasks */
+	const struct pool_user *user; /* whose read or command it is; NULL: it does not count as either */
+	struct pool_charge charge;
 	const unsigned char *body;
 	size_t body_size;
 	uint64_t deadline_ms, again_ms, wait_ms;
@@ -274,7 +277,7 @@ struct batches {
 	struct batch *waiting, **waiting_last;
 	struct batch *under_way, **under_way_last; /* oldest first */
 	size_t under_way_count;
-	size_t queue_count, queue_size;
+	struct service_backlog backlog;
 	uint64_t answered_ms; /* when the last one was */
 	struct batch *newest[SERVICE_LOG_SLOTS]; /* by its log's slot, while it waits and was never sent */
 };
@@ -447,7 +450,7 @@ struct client {
 	struct roster roster;
 	struct exchange *ripe, **ripe_last; /* of which something is to be told */
 	struct task *tasks, **tasks_last;   /* oldest first */
-	size_t task_count;
+	struct pool task_pool;              /* the tasks that have a user */
 	struct numbers numbers;
 	struct batches batches;
 	struct view view;
@@ -476,8 +479,9 @@ struct client *client_of(struct service *service);
 uint64_t client_now(const struct client *client);
 /* The error with which every new call is refused: -ESHUTDOWN, -EREMCHG; or 0. */
 int client_refusal(const struct client *client);
-/* The same for a new read or command; also -EAGAIN if CLIENT_TASKS_MAX are not yet answered. */
-int client_task_refusal(const struct client *client);
+/* The same for a new read or command; also -EAGAIN if the user's share of CLIENT_TASKS_MAX is used up. */
+int client_task_refusal(const struct client *client, const struct pool_user *user);
+extern const struct pool_user client_itself; /* the user of requests that name no principal */
 /* Has tasks and the like looked at, once the loop goes round. */
 void client_soon(struct client *client);
 /* What went wrong, at a server or, with NULL, here. */

@@ -68,6 +68,7 @@ static void begin(struct reading *reading, struct client *client, struct service
 	framing_head((uint32_t)size, reading->body);
 	reading->task.body = reading->body;
 	reading->task.body_size = FRAMING_HEAD_SIZE + size;
+	reading->task.user = &read->user;
 	task_begin(&reading->task, client, kind_of(read));
 }
 
@@ -173,8 +174,9 @@ static void done(struct task *task, int status)
 int reading_read(struct service *service, struct service_read *read)
 {
 	struct client *client = client_of(service);
-	if (client_task_refusal(client) != 0)
-		return client_task_refusal(client);
+	const int refusal = client_task_refusal(client, &read->user);
+	if (refusal != 0)
+		return refusal;
 	struct service_log log;
 	if (service_log(service, read->log, &log) != 0)
 		return -EIDRM;

@@ -154,7 +154,7 @@ static void destroy_queue(struct queue *queue)
 	exchange_cancel(&queue->exchange);
 	exchange_finish(&queue->exchange);
 	CHAIN_LEAVE(queue, next, place);
-	queue->exchange.client->takes.queue_count--;
+	pool_release(&queue->charge);
 	free(queue);
 }
 
@@ -190,10 +190,10 @@ void takes_tick(struct client *client, uint64_t now_ms)
 		}
 		takes_jobs_finish_doomed(queue);
 		next = queue->next;
+		const bool crowded = client->takes.queue_pool.total > CLIENT_QUEUES_MAX / 2;
 		if (queue->jobs != NULL)
 			move(queue, now_ms, confirming);
-		else if (now_ms >= queue->used_ms + (client->takes.queue_count > CLIENT_QUEUES_MAX / 2 ? CLIENT_TICK_MS
-		                                                                                       : IDLE_MS))
+		else if (now_ms >= queue->used_ms + (crowded ? CLIENT_TICK_MS : IDLE_MS))
 			destroy_queue(queue);
 	}
 }
@@ -219,21 +219,22 @@ bool takes_close(struct client *client)
 
 /* ---- The service ---- */
 
-static int find_queue(struct client *client, const struct service_reader *reader, struct queue **found)
+static int find_queue(struct client *client, const struct service_reader *reader, const struct pool_user *user,
+                      struct queue **found)
 {
 	struct takes *takes = &client->takes;
 	for (*found = takes->queues; *found != NULL; *found = (*found)->next)
 		if ((*found)->reader == reader->id)
 			return 0;
-	if (takes->queue_count == CLIENT_QUEUES_MAX)
-		return -EAGAIN;
+	if (!pool_allows(&takes->queue_pool, user, 1))
+		return pool_refuse(&takes->queue_pool, user);
 	struct queue *queue = *found = malloc(sizeof *queue);
 	if (queue == NULL)
 		return -ENOMEM;
 	*queue = (struct queue){.exchange.client = client, .reader = reader->id};
 	service_log(&client->service, reader->log, &queue->log);
 	CHAIN_JOIN(takes->queues, queue, next, place);
-	takes->queue_count++;
+	pool_force(&takes->queue_pool, user, &queue->charge, 1);
 	return 0;
 }
 
@@ -246,7 +247,9 @@ static int begin(struct service *service, struct service_take *take)
 		return client_refusal(client);
 	if (reader == NULL)
 		return -EIDRM;
-	const int rc = client->takes.count < CLIENT_TAKES_MAX ? find_queue(client, reader, &queue) : -EAGAIN;
+	if (!pool_allows(&client->takes.pool, &take->user, 1))
+		return pool_refuse(&client->takes.pool, &take->user);
+	const int rc = find_queue(client, reader, &take->user, &queue);
 	if (rc != 0)
 		return rc;
 	queue->relays = take->relayed;

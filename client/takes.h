@@ -9,7 +9,8 @@ struct client;
 /* All zero at first. */
 struct takes {
 	struct queue *queues;
-	size_t queue_count, count;
+	struct pool pool;       /* one unit for each job */
+	struct pool queue_pool; /* one unit for each queue, charged to the user of its first take */
 	void *arrival; /* during a worker's callback: the WorkResponse that carries its record; else NULL */
 	uint32_t arrival_log;
 	uint64_t close_ms; /* until when a closing client waits for the servers; 0: it is not closing */

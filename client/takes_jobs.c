@@ -35,7 +35,7 @@ int takes_jobs_create(struct queue *queue, struct service_take *take)
 		return -ENOMEM;
 	}
 	CHAIN_JOIN(queue->jobs, job, next, place);
-	queue->exchange.client->takes.count++;
+	pool_force(&queue->exchange.client->takes.pool, &take->user, &job->charge, 1);
 	take->inner = job;
 	return 0;
 }
@@ -49,7 +49,7 @@ void takes_jobs_destroy(struct job *job)
 		queue->walk = job->next;
 	tdelete(job, &queue->tree, compare);
 	CHAIN_LEAVE(job, next, place);
-	queue->exchange.client->takes.count--;
+	pool_release(&job->charge);
 	queue->used_ms = client_now(queue->exchange.client);
 	free(job);
 }

@@ -15,6 +15,7 @@ struct job {
 	uint32_t attempt; /* 0: it has no record yet */
 	struct queue *queue;
 	struct job *next, **place;
+	struct pool_charge charge;
 	struct service_take *take; /* NULL once the caller has ended the take */
 	uint64_t deadline_ms;      /* UINT64_MAX: none */
 	int doom;                  /* the error with which takes_jobs_finish_doomed will end it, or 0 */
@@ -37,6 +38,7 @@ enum words {
 struct queue {
 	struct exchange exchange; /* first, so that an exchange can be cast to its queue */
 	struct queue *next, **place;
+	struct pool_charge charge;
 	uint32_t reader;
 	struct service_log log;
 	struct job *jobs, *walk; /* walk: a loop's next job, kept valid when callbacks remove jobs */

@@ -17,7 +17,8 @@ static void add(struct task *task)
 	task->place = client->tasks_last;
 	*client->tasks_last = task;
 	client->tasks_last = &task->next;
-	client->task_count++;
+	if (task->user != NULL)
+		pool_force(&client->task_pool, task->user, &task->charge, 1);
 }
 
 static void leave(struct task *task)
@@ -31,7 +32,7 @@ static void leave(struct task *task)
 	else
 		client->tasks_last = task->place;
 	task->place = NULL;
-	client->task_count--;
+	pool_release(&task->charge);
 }
 
 void task_begin(struct task *task, struct client *client, const struct task_kind *kind)

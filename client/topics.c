@@ -58,8 +58,9 @@ int client_topics(struct client *client, const struct service_topic_request *req
 	const bool changes = service_topic_changes(request), counts = request->kind == SERVICE_TOPIC_COUNT;
 	const Clog__V1__TopicRequest message = lay_out(request);
 	const size_t size = protobuf_c_message_get_packed_size(&message.base);
-	if (client_task_refusal(client) != 0)
-		return client_task_refusal(client);
+	const int refusal = client_task_refusal(client, &client_itself);
+	if (refusal != 0)
+		return refusal;
 	struct question *question = calloc(1, sizeof *question + FRAMING_HEAD_SIZE + size);
 	if (question == NULL)
 		return -ENOMEM;
@@ -73,6 +74,7 @@ int client_topics(struct client *client, const struct service_topic_request *req
 		.once = changes,
 		.reads = !changes,
 		.done = on_answer};
+	question->task.user = &client_itself;
 	question->cb = cb;
 	question->arg = arg;
 	framing_head((uint32_t)size, question->body);

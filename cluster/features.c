@@ -74,12 +74,17 @@ static const struct hooks hooks = {
 void features_init(struct cluster *cluster)
 {
 	cluster->hooks = &hooks;
+	ask_init(cluster);
+	append_init(cluster);
+	hold_init(cluster);
+	index_room_init(&cluster->keys.indexes);
 	queues_init(cluster);
 	locking_init(cluster);
 }
 
 void features_finish(struct cluster *cluster)
 {
+	pool_finish(&cluster->requests.pool);
 	append_finish(cluster);
 	hold_finish(cluster);
 	lease_finish(cluster);

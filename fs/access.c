@@ -115,6 +115,11 @@ struct pool_user access_user(const struct fs *fs, uid_t uid)
 	return auth_pool_user(fs->auth, &(struct auth_principal){.kind = AUTH_USER, .uid = uid}, NULL);
 }
 
+struct pool_user access_requester(const struct fs *fs, fuse_req_t req)
+{
+	return req != NULL ? access_user(fs, fuse_req_ctx(req)->uid) : (struct pool_user){0};
+}
+
 const char *access_limit(const struct fs *fs, struct auth_principal principal, int status, char text[POOL_REASON_SIZE])
 {
 	struct gate_caller caller;

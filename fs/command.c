@@ -14,6 +14,7 @@ void command_start(struct command *command, struct fs *fs, fuse_req_t req)
 {
 	int rc = -ESHUTDOWN;
 	command->wait.fs = fs;
+	command->command.user = access_requester(fs, req);
 	if (!fs->draining)
 		rc = service_command(fs->service, &command->command, command_answered, command);
 	if (rc < 0) {

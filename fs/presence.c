@@ -119,6 +119,7 @@ static int ask_for_readers(struct fs *fs, struct stranger *stranger)
 {
 	stranger->question.kind = SERVICE_FIND_READERS;
 	stranger->question.log = node_log(&fs->keep, stranger->node);
+	stranger->question.user = access_requester(fs, stranger->wait.req);
 	stranger->asking = true;
 	return service_command(fs->service, &stranger->question, readers_found, stranger);
 }

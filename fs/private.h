@@ -188,6 +188,8 @@ int access_take(const struct fs *fs, struct auth_principal principal, uint64_t n
 void access_worker(const struct handle *handle, struct service_worker *worker);
 /* A local user as a user of pools (base/pool/pool.h). */
 struct pool_user access_user(const struct fs *fs, uid_t uid);
+/* Likewise the user who has made a request; without one, the mount itself. */
+struct pool_user access_requester(const struct fs *fs, fuse_req_t req);
 /* As gate_limit: the reason for status/errors if a pool of the mount or of the service has just refused, or NULL. */
 const char *access_limit(const struct fs *fs, struct auth_principal principal, int status, char text[POOL_REASON_SIZE]);
 /* The st_mode of nodes of that kind: what access_ask lets each class of users do. */

@@ -67,6 +67,7 @@ bool settle_first(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	/* Ask for the record just past the end: the service answers once it knows whether that record is committed. */
 	settling->settle = *settle;
 	settling->read = (struct service_read){.kind = SERVICE_STAT, .log = log.id, .offset = log.next_offset};
+	settling->read.user = access_requester(fs, req);
 	const int rc = service_read(fs->service, &settling->read, decided, settling);
 	if (rc == SERVICE_PENDING) {
 		wait_for_service(&settling->wait, fs, req);

@@ -110,6 +110,7 @@ int submit_start(struct submit *submit, struct fs *fs, fuse_req_t req, const voi
 	                                    attributes->size > 0 ? &attributes->size : NULL};
 	const struct service_target target = {.log = node_log(&fs->keep, submit->handle->kept->node),
 	                                      .expected = submit->expected,
+	                                      .user = access_user(fs, submit->handle->opener.uid),
 	                                      .patience = fs->patience.timeout_ms != 0 ? &fs->patience : NULL};
 	int rc = service_append_to(fs->service, &submit->append, &target, &batch, append_answered, submit);
 	explain(fs, submit->handle, rc);

@@ -77,7 +77,6 @@ struct service_append {
 	const struct service_patience *patience;
 	uint32_t log;
 	const struct pool_user *user; /* the target's; valid only during service_append_to */
-	bool waits;
 	struct pool_charge count_charge, size_charge;
 	uint32_t run, place; /* its run of records in the batch, and its index in that run */
 };
@@ -111,7 +110,6 @@ struct service_target {
 	 * still held. Cannot be combined with a producer. */
 	uint64_t locks[SERVICE_APPEND_LOCKS];
 	struct pool_user user; /* the principal whose share of the queue the append takes */
-	bool waits;            /* after -EAGAIN the caller waits for service_ready, so no refusal is reported */
 };
 /* The records of an append. */
 struct service_batch {

@@ -111,7 +111,6 @@ int service_append_to(struct service *service, struct service_append *append, co
 	*append = (struct service_append){.log = target->log, .expected = target->expected, .cb = cb, .arg = arg};
 	append->patience = target->patience;
 	append->user = &target->user;
-	append->waits = target->waits;
 	append->by_key = target->by_key && target->expected != SERVICE_ANYWHERE;
 	memcpy(append->locks, target->locks, sizeof append->locks);
 	if (session != NULL) {

@@ -146,9 +146,11 @@ static int judge_target(const struct service_key_change *change)
 
 static int begin_try(struct service_key_change *change)
 {
+	static const struct pool_rule rule = {
+		"key_retries", "the key keeps changing (gave up after 256 attempts); try again", -EAGAIN};
 	change->at_target = change->action == SERVICE_KEY_RENAME && change->to_version != SERVICE_VERSION_ANY;
 	change->as_of = UINT64_MAX;
-	return change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : -EAGAIN;
+	return change->tries < SERVICE_KEY_TRIES_MAX ? AGAIN : pool_refuse_fixed(&rule, &change->user);
 }
 
 /* Handles a lookup's result. A rename looks up its target first, but reports a conflict at its source first. */

@@ -1,5 +1,6 @@
 service_lib = static_library('service',
-  'attributes.c', 'batch.c', 'budget.c', 'change.c', 'command.c', 'cursor.c', 'errors.c', 'figures.c', 'health.c',
+  'attributes.c', 'backlog.c',
+  'batch.c', 'budget.c', 'change.c', 'command.c', 'cursor.c', 'errors.c', 'figures.c', 'health.c',
   'keys.c', 'levels.c', 'locks.c', 'logs.c', 'mounts.c', 'range.c', 'refresh.c', 'service.c', 'times.c', 'withheld.c',
   'readers/activity.c', 'readers/delivery.c', 'readers/letters.c', 'readers/queue.c', 'readers/readers.c',
   'readers/due.c', 'readers/slip.c', 'readers/words.c',

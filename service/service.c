@@ -73,6 +73,25 @@ const char *service_member_reason(enum service_command_kind kind, int status)
 	}
 }
 
+void service_command_report(struct service *service, const struct service_command *command)
+{
+	char unused[SERVICE_REASON_SIZE]; /* the sentences for these errors are static */
+	const bool of_readers = service_command_has_readers(service_command_row(command->kind));
+	struct pool_rule rule = {.error = command->status};
+	if (rule.error == -EMLINK || rule.error == -EOVERFLOW) {
+		if (rule.error == -EMLINK)
+			rule.name = of_readers ? "readers" : "logs";
+		else
+			rule.name = of_readers ? "marks" : "topic_settings";
+		rule.text = service_log_reason(service, command, rule.error, unused);
+	} else if (rule.error == -ENOSPC && command->kind == SERVICE_SET &&
+	           strcmp(service_full_sentence(service, command), SERVICE_SETTINGS_FULL) == 0) {
+		rule = (struct pool_rule){"settings", SERVICE_SETTINGS_FULL, -ENOSPC};
+	}
+	if (rule.text != NULL)
+		pool_refuse_fixed(&rule, &command->user);
+}
+
 static bool has_valid_configs(const struct service_command *command)
 {
 	struct service_configs configs;

@@ -288,6 +288,8 @@ void service_tell_members(struct service *service);
 /* Its part that finds kafka_fault. */
 void service_judge_brokers(struct service *service, const struct service_member *members, size_t count);
 
+/* If an answered command has failed at a limit of the cluster's replicated state, reports that (pool_refuse_fixed). */
+void service_command_report(struct service *service, const struct service_command *command);
 /* Whether so many bytes are the key of a setting. */
 bool service_is_key(const char *key, size_t size);
 /* Whether somebody waits for room in the queue; and tells those who do. */

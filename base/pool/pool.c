@@ -77,6 +77,13 @@ void pool_force(struct pool *pool, const struct pool_user *user, struct pool_cha
 	charge->size = size;
 }
 
+void pool_finish(struct pool *pool)
+{
+	for (size_t i = 0; i < POOL_BUCKETS; i++)
+		while (pool->others[i] != NULL)
+			close_account(pool->others[i]);
+}
+
 size_t pool_held(const struct pool *pool, const struct pool_user *user)
 {
 	const struct pool_account *const account = find(pool, user);

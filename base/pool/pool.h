@@ -82,6 +82,9 @@ void pool_force(struct pool *pool, const struct pool_user *user, struct pool_cha
 /* Returns all units of a charge. Safe to call twice. */
 void pool_release(struct pool_charge *charge);
 
+/* Frees the memory of a pool that may still have charges. Nobody may use those charges afterwards. */
+void pool_finish(struct pool *pool);
+
 /* Whether the rule allows the user `more` units. Reports nothing, so it suits callers that wait instead of failing. */
 bool pool_allows(const struct pool *pool, const struct pool_user *user, size_t more);
 /* The units that the user holds. */

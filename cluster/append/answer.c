@@ -196,8 +196,12 @@ void append_abandon(struct cluster *cluster)
 void append_finish(struct cluster *cluster)
 {
 	for (enum batch_state state = BATCH_WAITING; state < BATCH_STATES; state++)
-		while (BATCH_FIRST(cluster, state) != NULL)
-			batch_destroy(cluster, BATCH_FIRST(cluster, state));
+		for (struct batch *batch; (batch = BATCH_FIRST(cluster, state)) != NULL;) {
+			batch->first = NULL; /* the callers may have freed their appends */
+			batch_destroy(cluster, batch);
+		}
+	pool_finish(&cluster->appends.backlog.count);
+	pool_finish(&cluster->appends.backlog.size);
 	producers_finish(&cluster->appends.gathered);
 }
 
@@ -216,5 +220,5 @@ void append_fail(struct cluster *cluster)
 
 bool append_idle(const struct cluster *cluster)
 {
-	return cluster->appends.queue_count == 0;
+	return cluster->appends.backlog.count.total == 0;
 }

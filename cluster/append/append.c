@@ -149,6 +149,15 @@ static int judge(struct cluster *cluster, const struct service_append *append, c
 	return due_is_overtaken(&cluster->logs.served, &log, load->dues) ? -ERANGE : 0;
 }
 
+void append_init(struct cluster *cluster)
+{
+	cluster->appends.backlog = (struct service_backlog){
+		.count.rule = {"appends", "too many appends waiting at this member (at most 65,536)", -EAGAIN,
+	                       POOL_SIZES(CLUSTER_QUEUE_COUNT_MAX)},
+		.size.rule = {"append_bytes", "too much data waiting to be appended at this member (at most 64 MiB)",
+	                      -EAGAIN, POOL_SIZES(CLUSTER_QUEUE_SIZE_MAX)}};
+}
+
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records)
 {
 	struct cluster *cluster = cluster_of(service);
@@ -166,9 +175,9 @@ int append_op(struct service *service, struct service_append *append, const stru
 	if (rc != 0)
 		return refused(rc);
 	const size_t counted = load.size + load.attributes_size + (size_t)load.count * RECORD_OVERHEAD;
-	if (cluster->appends.queue_count >= CLUSTER_QUEUE_COUNT_MAX ||
-	    (cluster->appends.queue_count > 0 && cluster->appends.queue_size + counted > CLUSTER_QUEUE_SIZE_MAX))
-		return refused(-EAGAIN);
+	rc = service_backlog_admit(&cluster->appends.backlog, append, counted);
+	if (rc != 0)
+		return refused(rc);
 	append->deadline = service_deadline(append->patience, cluster_now(cluster), cluster->deadline_ms);
 	struct batch *batch = open_batch(cluster, append, &load);
 	if (batch == NULL || place_reserve(batch, append) != 0)
@@ -194,8 +203,7 @@ int append_op(struct service *service, struct service_append *append, const stru
 	batch->last = &append->next;
 	batch->append_count++;
 	batch->size += counted;
-	cluster->appends.queue_count++;
-	cluster->appends.queue_size += counted;
+	service_backlog_add(&cluster->appends.backlog, append, counted);
 	cluster->host->wake_soon(cluster->host);
 	return SERVICE_PENDING;
 }
@@ -209,7 +217,6 @@ void append_ready_op(struct service *service)
 
 void append_tell_ready(struct cluster *cluster)
 {
-	if (cluster->appends.queue_count < CLUSTER_QUEUE_COUNT_MAX / 2 &&
-	    cluster->appends.queue_size < CLUSTER_QUEUE_SIZE_MAX / 2 && service_awaits_room(&cluster->service))
+	if (service_awaits_room(&cluster->service) && service_backlog_has_drained(&cluster->appends.backlog))
 		service_tell_ready(&cluster->service);
 }

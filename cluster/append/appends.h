@@ -17,6 +17,7 @@
 #include "cluster/machine/control.h"
 #include "cluster/machine/producers.h"
 #include "cluster/message.h"
+#include "service/backlog.h"
 #include "service/readers/due.h"
 
 #define FORWARD_SENT_MAX 8u /* unanswered batches forwarded in the member's session; then the next one grows */
@@ -35,8 +36,7 @@ struct session {
 
 struct appends {
 	struct batch_list lists[BATCH_STATES];
-	size_t queue_size;
-	uint32_t queue_count;
+	struct service_backlog backlog; /* its size includes the batches that other members have forwarded */
 	struct rounds rounds; /* the latest entries with traced appends */
 	struct session session;
 	uint64_t produced_count;      /* counts the batches of producers, to number them */
@@ -48,6 +48,7 @@ struct appends {
 
 /* ---- append.c ---- */
 
+void append_init(struct cluster *cluster);
 int append_op(struct service *service, struct service_append *append, const struct service_batch *records);
 void append_ready_op(struct service *service);
 /* Wakes the writers that wait for room in the queue, once it is half empty. */

@@ -113,9 +113,8 @@ void batch_move(struct cluster *cluster, struct batch *batch, enum batch_state s
 	if (batch->state != BATCH_NONE)
 		join(&appends->lists[batch->state], batch->previous, batch->next);
 	if (STATE_IN(batch->state, QUEUED) && !STATE_IN(state, QUEUED)) {
-		assert(appends->queue_count >= batch->append_count && appends->queue_size >= batch->size);
-		appends->queue_count -= batch->append_count;
-		appends->queue_size -= batch->size;
+		service_backlog_remove(batch->first);
+		pool_release(&batch->forwarded);
 	}
 	STATE_MOVE(moves, batch->state, state);
 	if (state == BATCH_NONE)

@@ -62,6 +62,7 @@ struct batch {
 	struct part *parts;                   /* the producer of each run, if `produced` is set */
 	uint32_t append_count, run_count, run_capacity, part_capacity;
 	size_t size;       /* the bytes that it counts for in the limit of the append queue */
+	struct pool_charge forwarded; /* those bytes, if another member has forwarded the batch */
 	bool frame_closed; /* the frame takes no more records */
 	bool produced;     /* its appends are from idempotent producers (produce.c), so it needs no session */
 

@@ -340,10 +340,12 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	const struct message_request *request = &message->request;
 	struct log_frame *frame;
 	size_t used;
+	/* The leader does not know the principals at other members, so each member counts as one. */
+	const struct pool_user sender = {.id = UINT64_C(1) << 62 | message->from, .name = "another member"};
 	/* One that was sent in another term may have been refused by that term's leader since: its sender asks again. */
 	if (!cluster_leads(cluster) || message->term != core_term(cluster->core) ||
 	    (request->session == 0) != (request->sequence == 0) || cluster->stopping ||
-	    cluster->appends.queue_size + message->size > CLUSTER_QUEUE_SIZE_MAX)
+	    !pool_allows(&cluster->appends.backlog.size, &sender, message->size))
 		return;
 	for (enum batch_state state = BATCH_WAITING; state < BATCH_DONE; state++)
 		if (is_known(BATCH_FIRST(cluster, state), message->from, request))
@@ -381,7 +383,7 @@ void forward_receive(struct cluster *cluster, const struct message *message)
 	batch->size = message->size;
 	if (trace_on())
 		batch->traced = spans_take(request, cluster->host->time_ns(cluster->host));
-	cluster->appends.queue_size += batch->size;
+	pool_force(&cluster->appends.backlog.size, &sender, &batch->forwarded, batch->size);
 	batch_move(cluster, batch, BATCH_WAITING, NULL);
 	cluster->host->wake_soon(cluster->host);
 }

@@ -7,6 +7,13 @@
 
 /* ---- This member's users ---- */
 
+void ask_init(struct cluster *cluster)
+{
+	cluster->requests.pool.rule = (struct pool_rule){"commands",
+	                                                 "too many commands in progress at this member (at most 1,024)",
+	                                                 -EAGAIN, POOL_SIZES(COMMANDS_MAX)};
+}
+
 int ask_op(struct service *service, struct service_command *command)
 {
 	struct cluster *cluster = (struct cluster *)service;
@@ -14,8 +21,8 @@ int ask_op(struct service *service, struct service_command *command)
 		return -ESHUTDOWN;
 	if (cluster->members.removed)
 		return join_refuse(cluster);
-	if (cluster->requests.command_count >= COMMANDS_MAX)
-		return -EAGAIN;
+	if (!pool_allows(&cluster->requests.pool, &command->user, 1))
+		return pool_refuse(&cluster->requests.pool, &command->user);
 	if (command->log != SERVICE_DEFAULT_LOG && !service_command_row(command->kind)->read_only &&
 	    catalog_shown(&cluster->logs.served, command->log) == NULL)
 		return served_absence(cluster, command->log);
@@ -28,6 +35,7 @@ int ask_op(struct service *service, struct service_command *command)
 	if (command->kind == SERVICE_SET && command->set.level <= catalog_level(&cluster->logs.served))
 		command->set.level = 0;
 	request_add(cluster, command, cluster->deadline_ms);
+	pool_force(&cluster->requests.pool, &command->user, &command->transit.charge, 1);
 	if (request_is_local(command))
 		groups_add(cluster, command);
 	return SERVICE_PENDING;
@@ -45,16 +53,20 @@ static void answer(struct cluster *cluster, struct service_command *command, int
 	/* That was only the raise. It is a request of its own, because an older leader would store any setting. */
 	if (status == 0 && command->kind == SERVICE_SET && command->set.level != 0) {
 		const uint64_t deadline_ms = command->transit.deadline_ms;
+		const struct pool_charge charge = command->transit.charge;
 		command->set.level = 0;
 		request_add(cluster, command, 0);
+		command->transit.charge = charge;
 		command->transit.deadline_ms = deadline_ms;
 		return;
 	}
+	pool_release(&command->transit.charge);
 	command->status = status;
 	command->value = value;
 	effect_finish(cluster, command);
 	command_finish(cluster, command);
 	change_finish(cluster, command);
+	service_command_report(&cluster->service, command);
 	command->cb(command, command->arg);
 }
 

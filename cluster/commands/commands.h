@@ -19,6 +19,7 @@
 
 /* ---- ask.c ---- */
 
+void ask_init(struct cluster *cluster);
 int ask_op(struct service *service, struct service_command *command);
 /* Whether the result is a stale refusal of a command that has since been resent to another leader. */
 bool ask_is_overtaken(const struct cluster *cluster, const struct message *message);

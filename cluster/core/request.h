@@ -45,6 +45,7 @@ struct request {
 struct requests {
 	struct service_command *commands; /* the pending commands of this member's users */
 	uint32_t command_count;
+	struct pool pool;         /* of those commands, except the ones that the member itself sends */
 	struct request *promised; /* as leader: accepted requests that wait until their entries are applied */
 	struct parked *parked;    /* as leader: requests that wait for a disk read */
 	struct parked *changes;   /* as leader: changes of membership that wait for an earlier one */

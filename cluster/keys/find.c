@@ -106,6 +106,9 @@ static int list(struct find *find, const struct index *index)
 
 static int take_index(struct find *find, const struct index *index, int status)
 {
+	if (status == -ENOBUFS)
+		pool_refuse_fixed(&(struct pool_rule){"indexed_keys", service_error(status)->message, status},
+		                  &find->asked->user);
 	if (index == NULL)
 		return status == SERVICE_PENDING ? status : answer(find, status);
 	find->asked->as_of = index->offset;
@@ -154,7 +157,7 @@ static int take_refresh(struct find *find)
 {
 	if (find->asked->refresh.freshness == SERVICE_CONFIRMED || MUTANT(KEY_READ_UNCONFIRMED))
 		return AGAIN;
-	find->end = (struct service_command){.kind = SERVICE_END, .log = find->asked->log};
+	find->end = (struct service_command){.kind = SERVICE_END, .log = find->asked->log, .user = find->asked->user};
 	const int rc = service_command(&find->cluster->service, &find->end, end_found, find);
 	return rc == SERVICE_PENDING ? rc : answer(find, rc);
 }

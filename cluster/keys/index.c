@@ -94,29 +94,10 @@ static void move(struct index *index, enum index_state state, int status)
 
 /* ---- Memory ---- */
 
-static void assert_totals(const struct indexes *indexes)
-{
-	size_t count = 0, size = 0;
-	for (const struct index *index = LIST_FIRST(&indexes->all); index != NULL; index = LIST_NEXT(index, link)) {
-		count += is_narrow(index) ? 0 : index->table.count;
-		size += is_narrow(index) ? 0 : index->table.size;
-	}
-	assert(indexes->count == count && indexes->size == size);
-}
-
-/* Subtracts an index's table from the totals of all indexes before a change, or with `counts` adds it back. */
-static void count_table(const struct index *index, bool counts)
-{
-	struct indexes *const indexes = &index->cluster->keys.indexes;
-	if (is_narrow(index))
-		return;
-	indexes->count += counts ? index->table.count : -index->table.count;
-	indexes->size += counts ? index->table.size : -index->table.size;
-}
-
 static void empty(struct index *index)
 {
-	count_table(index, false);
+	index_room_leave_reserve(index);
+	index_room_count(index, false);
 	table_finish(&index->table);
 	index->offset = index->located = 0;
 }
@@ -126,16 +107,11 @@ static bool is_busy(const struct index *index)
 	return index->state == INDEX_READING || index->state == INDEX_LOCATING || !TAILQ_EMPTY(&index->waits);
 }
 
-static bool is_over_limit(const struct indexes *indexes)
-{
-	return indexes->count > SERVICE_KEYS_MAX || indexes->size > SERVICE_KEYS_SIZE_MAX;
-}
-
 /* Evicts the least recently used other indexes until the memory limits hold. False if no more can be evicted. */
 static bool make_room(const struct index *needy)
 {
 	struct cluster *const cluster = needy->cluster;
-	while (is_over_limit(&cluster->keys.indexes)) {
+	while (index_room_is_exceeded(&cluster->keys.indexes)) {
 		struct index *oldest = NULL;
 		for (struct index *index = LIST_FIRST(&cluster->keys.indexes.all); index != NULL;
 		     index = LIST_NEXT(index, link))
@@ -158,9 +134,9 @@ static void follow_trims(struct index *index)
 	if (kept->forgotten != index->forgotten && kept->forgotten > index->offset && !MUTANT(INDEX_MISSES_TOMBSTONES))
 		empty(index);
 	if (kept->start != index->start) {
-		count_table(index, false);
+		index_room_count(index, false);
 		table_remove_below(&index->table, kept->start);
-		count_table(index, true);
+		index_room_count(index, true);
 		/* A key that was just removed may have a newer value, so the index must reach the log's end first. */
 		index->right_offset = row_of(index)->log.next_offset;
 	}
@@ -202,7 +178,7 @@ static int take_range(struct index *index)
 	/* A read can end inside a batch, but half a batch must not be visible. The log's end is between batches. */
 	if (index->offset >= index->right_offset)
 		index->right_offset = end;
-	count_table(index, false);
+	index_room_count(index, false);
 	for (uint32_t position = 0; rc == 0 && service_read_next(&index->read, &position, &record, &data);) {
 		if (record.offset != index->offset)
 			index->right_offset = end;
@@ -215,15 +191,16 @@ static int take_range(struct index *index)
 		if (index->offset == index->right_offset)
 			break;
 	}
-	count_table(index, true);
+	index_room_count(index, true);
 	index->moved_ms = cluster_now(index->cluster);
 	return rc;
 }
 
-/* If the indexes exceed their memory limits, evicts other indexes, or failing that this one. */
+/* If the indexes exceed their memory limits, evicts idle ones, or moves this one to the reserve, or evicts it. */
 static void keep_limits(struct index *index)
 {
-	if (is_narrow(index) || make_room(index))
+	index_room_leave_reserve(index);
+	if (is_narrow(index) || make_room(index) || index_room_enter_reserve(index))
 		return;
 	empty(index);
 	index->refused_ms = cluster_now(index->cluster);
@@ -470,7 +447,7 @@ void index_turn(struct cluster *cluster)
 		if (is_needless(index) && !is_busy(index))
 			destroy(index);
 	}
-	assert_totals(indexes);
+	index_room_assert(indexes);
 }
 
 void index_look(struct cluster *cluster)

@@ -28,6 +28,7 @@ struct index;
 /* An index of keys is not evicted for another within this time of its last use. One that was too large is not rebuilt
  * within this time either, unless its log's first offset moves. */
 #define INDEX_HOLD_MS 60000U
+#define INDEX_RESERVE_SIZE (16U << 20) /* bytes above the limits, for small indexes */
 
 /* A request to be called back when a log's index of keys has caught up. The caller owns its memory. */
 struct index_wait {
@@ -54,12 +55,14 @@ enum index_state {
  * - An eviction leaves no key, and sets `offset` back to 0. An index with a pending read is never evicted.
  * - A narrow index, which covers only the keys in `only`, is never evicted. No other index is `replaced`.
  *
- * And after each turn: the totals in struct indexes are the sums over the indexes that are not narrow. */
+ * And after each turn: the totals in struct indexes are the sums over the indexes that are neither narrow nor in the
+ * reserve. */
 struct index {
 	struct table table;
 	uint64_t offset; /* the next record of the log to add to the index */
-	/* Private to index.c. */
+	/* Private to index.c and index_room.c. */
 	struct cluster *cluster;
+	struct pool_charge reserved; /* its part of the reserve; if it has one, it does not count towards the limits */
 	uint32_t log;
 	struct table only;         /* if not empty, the index is *narrow*: it covers only these keys */
 	bool replaced;             /* a newer narrow index has replaced this one */
@@ -76,10 +79,11 @@ struct index {
 	LIST_ENTRY(index) link;
 };
 
-/* This member's indexes of keys. All zeros at first. */
+/* This member's indexes of keys. */
 struct indexes {
 	LIST_HEAD(, index) all; /* the most recently used first */
-	size_t count, size;     /* the keys and bytes of all indexes, except narrow ones */
+	size_t count, size;     /* the keys and bytes of all indexes that count towards the limits */
+	struct pool reserve;
 	bool due;               /* some index has work for the next turn of the event loop */
 };
 
@@ -98,5 +102,18 @@ void index_turn(struct cluster *cluster);
 /* Answers all callers that wait for an index with -ESHUTDOWN. */
 void index_stop(struct cluster *cluster);
 void index_finish(struct cluster *cluster);
+
+/* ---- index_room.c ---- */
+
+void index_room_init(struct indexes *indexes);
+/* Subtracts an index's table from the totals of all indexes before a change, or with `counts` adds it back. */
+void index_room_count(const struct index *index, bool counts);
+/* Asserts that the totals are right. */
+void index_room_assert(const struct indexes *indexes);
+bool index_room_is_exceeded(const struct indexes *indexes);
+/* Moves an index from the totals to the reserve. False if it needs more than half of what the others leave there. */
+bool index_room_enter_reserve(struct index *index);
+/* Moves an index back to the totals, if it is in the reserve. */
+void index_room_leave_reserve(struct index *index);
 
 #endif

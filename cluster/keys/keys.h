@@ -6,7 +6,7 @@
  *   turns.c     pauses a long pass, so that other logs get their turn
  *   newest.c    finds the newest record of each key, for a pass (newest.h)
  *   gaps.c      reads that include kept records, whose offsets have gaps
- *   index.c     each member's index of a log's keys (index.h)
+ *   index.c     each member's index of a log's keys (index.h); index_room.c counts their memory
  *   find.c      reads by key
  *   table.c     a sorted table of keys, for estimates and indexes (table.h) */
 #ifndef CLOG_CLUSTER_KEYS_KEYS_H

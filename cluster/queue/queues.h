@@ -61,6 +61,12 @@ struct message;
  * (as UPDATE_HAS, UPDATE_STAYS, UPDATE_UNSEEN), and keeps its id until then or until the epoch ends. So only a faulty
  * member gets this far. The leader then demands a new epoch, which describes each take once and so loses nothing. */
 #define DISPATCH_DEFERRED_MAX (4U * SERVICE_TAKES_MAX)
+_Static_assert(3 * POOL_CAPACITY(SERVICE_TAKES_MAX) <= DISPATCH_DEFERRED_MAX, "also with the reserve of takes");
+
+/* The ids of a member's takes differ modulo this number. A leader before version 0.6.0 has only SERVICE_TAKES_MAX
+ * slots. So the member uses the upper half only for *extra* takes, which come while the lower half is full, and never
+ * reports an extra take to such a leader. */
+#define TAKE_SLOTS (2U * SERVICE_TAKES_MAX)
 
 TAILQ_HEAD(take_list, take);
 TAILQ_HEAD(ticket_list, ticket);
@@ -68,9 +74,11 @@ TAILQ_HEAD(queue_list, queue);
 
 /* This member's takes. A take is one worker's request for a record, and lasts until the worker's answer counts. */
 struct takes {
-	struct take **slots; /* the takes, indexed by id modulo SERVICE_TAKES_MAX */
+	struct take **slots; /* the takes, indexed by id modulo TAKE_SLOTS */
 	struct take_list all, changed, arriving;
-	uint32_t count, confirming, last_id;
+	struct pool pool;     /* one unit for each take */
+	uint32_t extra_count; /* the takes in the upper half of `slots` */
+	uint32_t confirming, last_id;
 	struct session_member session;
 	uint64_t asked_ms, looked_ms;
 	bool asks;    /* the next report to the leader asks for an answer, which renews the lease */
@@ -85,7 +93,7 @@ struct queue_session {
 	struct session_leader end;
 	bool asked;                   /* the member waits for an answer */
 	bool owed;                    /* the leader owes the member a lease renewal, once its term is confirmed */
-	struct ticket **slots;        /* the tickets, indexed by the take's id modulo SERVICE_TAKES_MAX */
+	struct ticket **slots;        /* the tickets, indexed by the take's id modulo TAKE_SLOTS */
 	uint32_t count;               /* the number of tickets in `slots` */
 	struct session_rows deferred; /* the member's updates for queues whose agendas are still loading */
 	uint32_t deferred_count;      /* the number of updates in `deferred`; at most DISPATCH_DEFERRED_MAX */

@@ -67,7 +67,7 @@ static int status_of(const struct takes *takes, const struct take *take, int sta
 /* Applies an update from the leader to its take, unless it does not fit the take's state. */
 static void apply_update(struct takes *takes, const struct update *update)
 {
-	struct take *take = takes->slots == NULL ? NULL : takes->slots[update->id % SERVICE_TAKES_MAX];
+	struct take *take = takes->slots == NULL ? NULL : takes->slots[update->id % TAKE_SLOTS];
 	if (take == NULL || take->update.id != update->id)
 		return;
 	if (update->kind == UPDATE_OVER) {
@@ -185,6 +185,7 @@ static void tell_leader(struct cluster *cluster)
 void report_advance(struct cluster *cluster)
 {
 	deliver(cluster);
+	take_drop_extra(cluster);
 	tell_leader(cluster);
 	if (cluster->queues.takes.session.epoch == 0)
 		tell_leader(cluster);

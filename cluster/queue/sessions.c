@@ -11,7 +11,7 @@
 
 static struct ticket *in_slot(const struct queue_session *session, uint32_t id)
 {
-	return session->slots == NULL ? NULL : session->slots[id % SERVICE_TAKES_MAX];
+	return session->slots == NULL ? NULL : session->slots[id % TAKE_SLOTS];
 }
 
 static void tell_over(struct queue_session *session, uint32_t id, int status)
@@ -21,7 +21,7 @@ static void tell_over(struct queue_session *session, uint32_t id, int status)
 
 static void part(struct ticket *ticket)
 {
-	ticket->session->slots[ticket->id % SERVICE_TAKES_MAX] = NULL;
+	ticket->session->slots[ticket->id % TAKE_SLOTS] = NULL;
 	ticket->session->count--;
 	ticket->session = NULL;
 }
@@ -64,7 +64,7 @@ static void attach(struct queue_session *session, struct ticket *ticket, const s
 {
 	assert(in_slot(session, update->id) == NULL);
 	sessions_answer(ticket, -ECANCELED);
-	session->slots[update->id % SERVICE_TAKES_MAX] = ticket;
+	session->slots[update->id % TAKE_SLOTS] = ticket;
 	session->count++;
 	ticket->session = session;
 	ticket->member = session->end.member;
@@ -140,7 +140,7 @@ static void end_epoch(struct cluster *cluster, struct queue_session *session)
 {
 	if (session->deferred_count > 0)
 		drop_deferred(cluster, session);
-	for (uint32_t i = 0; session->count > 0 && i < SERVICE_TAKES_MAX; i++)
+	for (uint32_t i = 0; session->count > 0 && i < TAKE_SLOTS; i++)
 		if (session->slots[i] != NULL)
 			orphan(session->slots[i]);
 	session_leader_forget(&session->end);
@@ -238,7 +238,7 @@ static int meet(struct cluster *cluster, struct queue_session *session, const st
 	if (served == NULL)
 		return update->reader <= cluster->logs.served.readers.last_id ? -EIDRM : -EHOSTUNREACH;
 	if (session->slots == NULL)
-		session->slots = calloc(SERVICE_TAKES_MAX, sizeof(struct ticket *));
+		session->slots = calloc(TAKE_SLOTS, sizeof(struct ticket *));
 	struct queue *queue = session->slots == NULL ? NULL : queue_find(cluster, update->reader, served);
 	if (queue == NULL)
 		return -ENOMEM;

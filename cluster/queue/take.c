@@ -15,6 +15,9 @@ void queues_init(struct cluster *cluster)
 {
 	struct queues *queues = &cluster->queues;
 	queues->takes.session.kind = queues->dispatch.ends.kind = &queues_session_kind;
+	queues->takes.pool.rule = (struct pool_rule){"takes",
+	                                             "too many takes in progress at this member (at most 16,384)",
+	                                             -EAGAIN, POOL_SIZES(SERVICE_TAKES_MAX)};
 	sessions_reset(&queues->dispatch);
 	TAILQ_INIT(&queues->takes.all);
 	TAILQ_INIT(&queues->takes.changed);
@@ -105,10 +108,11 @@ void take_destroy(struct takes *takes, struct take *take, int status)
 	assert(caller == NULL || status != 0 || take->state == TAKE_CONFIRMING || take->state == TAKE_IN_DOUBT);
 	take_enlist(take, NULL);
 	TAILQ_REMOVE(&takes->all, take, link);
-	takes->slots[take->update.id % SERVICE_TAKES_MAX] = NULL;
-	takes->count--;
+	takes->slots[take->update.id % TAKE_SLOTS] = NULL;
+	takes->extra_count -= take->update.id % TAKE_SLOTS >= SERVICE_TAKES_MAX;
+	pool_release(&take->charge);
 	takes->confirming -= STATE_IN(take->state, ANSWERED);
-	assert(takes->confirming <= takes->count);
+	assert(takes->confirming <= takes->pool.total);
 	free(take);
 	tell_over(caller, status);
 }
@@ -137,28 +141,64 @@ void take_cancel(struct cluster *cluster, struct take *take, enum take_state nex
 	tell_over(caller, status);
 }
 
+/* ---- Slots ---- */
+
+static bool leader_lacks_extra_slots(struct cluster *cluster)
+{
+	if (cluster->leader == 0 || cluster->leader == cluster->identity.id)
+		return false;
+	const struct peer *leader = peer_find(cluster, cluster->leader, false);
+	return leader == NULL || strverscmp(leader->version, "0.6") < 0;
+}
+
+void take_drop_extra(struct cluster *cluster)
+{
+	struct takes *takes = &cluster->queues.takes;
+	if (takes->extra_count == 0 || !leader_lacks_extra_slots(cluster))
+		return;
+	for (uint32_t slot = SERVICE_TAKES_MAX; slot < TAKE_SLOTS; slot++) {
+		struct take *take = takes->slots[slot];
+		if (take == NULL)
+			continue;
+		const int unanswered = STATE_IN(take->state, UNDELIVERED) ? -EHOSTUNREACH : -ECANCELED;
+		take_destroy(takes, take, STATE_IN(take->state, ANSWERED) ? -ETIMEDOUT : unanswered);
+	}
+}
+
+/* Returns a new id with a vacant slot in the upper half if `extra`, else in the lower half. */
+static uint32_t next_id(struct takes *takes, bool extra)
+{
+	uint32_t id;
+	do {
+		const uint32_t number = ++takes->last_id;
+		id = number / SERVICE_TAKES_MAX * TAKE_SLOTS + number % SERVICE_TAKES_MAX +
+		     (extra ? SERVICE_TAKES_MAX : 0);
+	} while (takes->slots[id % TAKE_SLOTS] != NULL);
+	return id;
+}
+
 /* ---- The service ---- */
 
 int take_op(struct service *service, struct service_take *caller)
 {
 	struct cluster *cluster = cluster_of(service);
 	struct takes *takes = &cluster->queues.takes;
-	const int rc = takes->count >= SERVICE_TAKES_MAX ? -EAGAIN : served_reader_status(cluster, caller->reader);
+	const bool extra = takes->pool.total - takes->extra_count == SERVICE_TAKES_MAX;
+	if (!pool_allows(&takes->pool, &caller->user, 1) || (extra && leader_lacks_extra_slots(cluster)))
+		return pool_refuse(&takes->pool, &caller->user);
+	const int rc = served_reader_status(cluster, caller->reader);
 	if (rc != 0)
 		return rc;
 	if (takes->slots == NULL)
-		takes->slots = calloc(SERVICE_TAKES_MAX, sizeof(struct take *));
+		takes->slots = calloc(TAKE_SLOTS, sizeof(struct take *));
 	struct take *take = takes->slots == NULL ? NULL : malloc(sizeof *take);
 	if (take == NULL)
 		return -ENOMEM;
-	do
-		takes->last_id++;
-	while (takes->slots[takes->last_id % SERVICE_TAKES_MAX] != NULL);
 	const enum update_kind wants = caller->at_once ? UPDATE_WANTS_NOW : UPDATE_WANTS;
 	*take = (struct take){.state = TAKE_WAITING,
 	                      .caller = caller,
 	                      .update = {.kind = caller->attempt != 0 ? UPDATE_HAS : wants,
-	                                 .id = takes->last_id,
+	                                 .id = next_id(takes, extra),
 	                                 .reader = caller->reader,
 	                                 .attempt = caller->attempt,
 	                                 .token = caller->token,
@@ -166,8 +206,9 @@ int take_op(struct service *service, struct service_take *caller)
 	                                 .since_ns = caller->attempt == 0 ? 0 : cluster->host->time_ns(cluster->host),
 	                                 .status = hold_trusts(cluster, caller->proof) ? 0 : -ESTALE,
 	                                 .worker = caller->worker}};
-	caller->inner = takes->slots[takes->last_id % SERVICE_TAKES_MAX] = take;
-	takes->count++;
+	caller->inner = takes->slots[take->update.id % TAKE_SLOTS] = take;
+	takes->extra_count += extra;
+	pool_force(&takes->pool, &caller->user, &take->charge, 1);
 	TAILQ_INSERT_TAIL(&takes->all, take, link);
 	mark_changed(cluster, take);
 	cluster->host->wake_soon(cluster->host);
@@ -357,19 +398,19 @@ void queues_look(struct cluster *cluster)
 	const bool stalled = !progress_keeps_up(cluster) && !is_stranded;
 	if (takes->confirming == 0 && (stalled != takes->stalled || (is_stranded && begin_rests(cluster, now_ms)))) {
 		takes->stalled = stalled;
-		if (takes->count > 0)
+		if (takes->pool.total > 0)
 			session_member_end(&takes->session);
 	}
 	/* Keep asking until the leader answers, since a new leader drops reports that come before it is ready. */
 	takes->asks = takes->asks || (takes->session.epoch != 0 && takes->session.received == 0) ||
-	              (takes->count > 0 && now_ms >= takes->asked_ms + cluster->election_ms);
+	              (takes->pool.total > 0 && now_ms >= takes->asked_ms + cluster->election_ms);
 	dispatch_look(cluster);
 }
 
 bool queues_busy(const struct cluster *cluster)
 {
 	const struct queues *queues = &cluster->queues;
-	return queues->takes.count > 0 || !TAILQ_EMPTY(&queues->dispatch.all) || queues->dispatch.recheck ||
+	return queues->takes.pool.total > 0 || !TAILQ_EMPTY(&queues->dispatch.all) || queues->dispatch.recheck ||
 	       (cluster->machine.logs.level >= SERVICE_QUEUE_LEVEL && !queues->dispatch.adopted);
 }
 
@@ -382,6 +423,7 @@ void queues_finish(struct cluster *cluster)
 		next = TAILQ_NEXT(take, link);
 		free(take);
 	}
+	pool_finish(&takes->pool);
 	free(takes->slots);
 	session_rows_finish(&takes->session.rows);
 }

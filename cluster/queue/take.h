@@ -39,6 +39,7 @@ struct take {
 	struct take_list *list; /* the list of struct takes that it is in: `changed`, `arriving`, or NULL */
 	enum take_state state;
 	struct service_take *caller; /* NULL after service_take_end */
+	struct pool_charge charge;
 	struct update update;        /* describes the take to the leader */
 	bool reported;               /* the take was reported to the leader in this epoch of the session */
 	uint64_t since_ms;           /* when its current timeout began */
@@ -61,6 +62,8 @@ void take_restart_timeout(struct cluster *cluster, struct take *take);
 void take_cancel(struct cluster *cluster, struct take *take, enum take_state next, int status);
 /* Frees a take. If it still has a caller, calls that back with the status. */
 void take_destroy(struct takes *takes, struct take *take, int status);
+/* Ends the extra takes (see TAKE_SLOTS) if the leader's version has no slots for them. */
+void take_drop_extra(struct cluster *cluster);
 
 /* ---- report.c ---- */
 

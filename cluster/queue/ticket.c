@@ -96,7 +96,7 @@ void ticket_move(struct ticket *ticket, enum ticket_state next)
 	if (next == TICKET_PROPOSED || next == TICKET_SET_ASIDE)
 		ticket->entry = queue->cluster->machine.entry;
 	assert(!STATE_IN(next, ticket->session == NULL ? WITH_TAKE : WITHOUT_TAKE));
-	assert(ticket->session == NULL || ticket->session->slots[ticket->id % SERVICE_TAKES_MAX] == ticket);
+	assert(ticket->session == NULL || ticket->session->slots[ticket->id % TAKE_SLOTS] == ticket);
 	assert(!STATE_IN(next, IN_WINDOW) || queue->grant != 0);
 	assert(!STATE_IN(next, IN_WINDOW) || queue->agenda.loaded);
 	/* In an entry, a mark with 0 failures means an acknowledgement, so a failed attempt must not have number 0. */

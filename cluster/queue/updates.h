@@ -29,7 +29,7 @@ _Static_assert(UPDATE_FAILING == 11, "other versions use these numbers: add new 
 
 struct update {
 	enum update_kind kind;
-	uint32_t id; /* the take's id at its member; the ids of live takes differ modulo SERVICE_TAKES_MAX */
+	uint32_t id; /* the take's id at its member; the ids of live takes differ modulo TAKE_SLOTS */
 	uint32_t reader, attempt;
 	uint64_t token, offset;
 	uint64_t grant; /* the reader's grant (readers_row) at the time when the record was given; 0: unknown */

@@ -2,7 +2,12 @@
 
 #include "base/chain/chain.h"
 
+#include <errno.h>
 #include <stdlib.h>
+
+const struct pool_rule claims_rule = {"holds",
+                                      "too many consumers hold or await a reader at this member (at most 16,384)",
+                                      -EAGAIN, POOL_SIZES(SERVICE_HOLDS_MAX)};
 
 void claims_move(struct hold_claim *claim, enum claim_state state, enum claim_part part)
 {
@@ -51,16 +56,17 @@ static struct claims_queue *queue_of(struct claims *table, const struct hold_cla
 	return claim->urgent ? &table->urgent : &table->resting;
 }
 
-struct hold_claim *claims_add(struct claims *table, struct service_hold *hold)
+struct hold_claim *claims_add(struct claims *table, struct service_hold *hold, struct pool *pool)
 {
 	struct hold_claim *claim = TAILQ_FIRST(&table->unused);
-	assert(claim != NULL || table->pool_count < SERVICE_HOLDS_MAX);
+	assert(claim != NULL || table->pool_count < POOL_CAPACITY(SERVICE_HOLDS_MAX));
 	if (claim != NULL)
 		TAILQ_REMOVE(&table->unused, claim, link);
 	else
 		claim = &table->pool[table->pool_count++];
 	*claim = (struct hold_claim){
 		.hold = hold, .reader = hold->reader, .token = hold->token, .urgent = true, .due_ms = table->looked_ms};
+	pool_force(pool, &hold->user, &claim->charge, 1);
 	TAILQ_INSERT_TAIL(&table->urgent, claim, link);
 	CHAIN_JOIN(table->slots[claim->reader % SERVICE_READER_SLOTS], claim, next_in_slot, place_in_slot);
 	return claim;
@@ -72,6 +78,7 @@ void claims_remove(struct claims *table, struct hold_claim *claim)
 	TAILQ_REMOVE(queue_of(table, claim), claim, link);
 	CHAIN_LEAVE(claim, next_in_slot, place_in_slot);
 	CHAIN_LEAVE(claim, next_moved, place_moved);
+	pool_release(&claim->charge);
 	TAILQ_INSERT_HEAD(&table->unused, claim, link);
 }
 

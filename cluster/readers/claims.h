@@ -40,6 +40,7 @@ enum claims_request { CLAIMS_IDLE, CLAIMS_SENT, CLAIMS_FAILED };
 struct hold_claim {
 	TAILQ_ENTRY(hold_claim) link; /* in one of the lists `urgent`, `resting` and `unused` of struct claims */
 	struct service_hold *hold;    /* NULL once the process has released the hold */
+	struct pool_charge charge;
 	uint32_t reader;
 	enum claim_state state;
 	enum claim_part part;
@@ -82,13 +83,15 @@ struct claims {
 	/* Claims come from `pool`, since renewals visit all of them every second and an array has few cache misses. */
 	struct claims_queue unused;
 	size_t pool_count; /* the number of claims in `pool` that were ever used */
-	struct hold_claim pool[SERVICE_HOLDS_MAX];
+	struct hold_claim pool[POOL_CAPACITY(SERVICE_HOLDS_MAX)];
 };
+
+extern const struct pool_rule claims_rule;
 
 /* Creates an empty table of claims, or returns NULL without memory. The caller frees it with free(). */
 struct claims *claims_create(void);
-/* Adds a claim for the hold, waiting and due at once. The table must have fewer than SERVICE_HOLDS_MAX claims. */
-struct hold_claim *claims_add(struct claims *table, struct service_hold *hold);
+/* Adds a claim for the hold, waiting and due at once. Charges it to `pool`, which must allow that. */
+struct hold_claim *claims_add(struct claims *table, struct service_hold *hold, struct pool *pool);
 /* Removes a released claim. It must be neither in the list `noted` nor in the pending request. */
 void claims_remove(struct claims *table, struct hold_claim *claim);
 /* Sets a claim's state and its part in the pending request, and checks both. Set the state's other fields first. */

@@ -284,7 +284,7 @@ static bool take(struct cluster *cluster, struct service_command *command)
 bool groups_advance(struct cluster *cluster)
 {
 	struct groups *groups = &cluster->readers.groups;
-	struct service_command *waiting[COMMANDS_MAX];
+	struct service_command *waiting[POOL_CAPACITY(COMMANDS_MAX)];
 	size_t count = 0;
 	bool over = false;
 	propose_check(cluster, groups_rosters_renew(cluster));
@@ -298,7 +298,7 @@ bool groups_advance(struct cluster *cluster)
 		const uint64_t term = command->kind == SERVICE_COMMIT ? command->commit.term : command->rosters.term;
 		if (!cluster_leads(cluster) || term != core_term(cluster->core))
 			command->transit.deadline_ms = 0;
-		else if (command->transit.state == COMMAND_LOCAL && count < COMMANDS_MAX)
+		else if (command->transit.state == COMMAND_LOCAL && count < POOL_CAPACITY(COMMANDS_MAX))
 			waiting[count++] = command;
 		over = over || command->transit.deadline_ms == 0;
 	}

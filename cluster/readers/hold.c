@@ -41,11 +41,18 @@ bool hold_trusts(const struct cluster *cluster, enum service_proof proof)
 	                                       unused_ids < (proof == SERVICE_PROOF_READER ? READERS_IDS_APART : 1));
 }
 
+void hold_init(struct cluster *cluster)
+{
+	cluster->readers.holds.pool.rule = claims_rule;
+}
+
 int hold_op(struct service *service, struct service_hold *hold)
 {
 	struct cluster *cluster = cluster_of(service);
 	struct holds *holds = &cluster->readers.holds;
-	const int rc = holds->count >= SERVICE_HOLDS_MAX ? -EAGAIN : served_reader_status(cluster, hold->reader);
+	if (!pool_allows(&holds->pool, &hold->user, 1))
+		return pool_refuse(&holds->pool, &hold->user);
+	const int rc = served_reader_status(cluster, hold->reader);
 	if (rc != 0)
 		return rc;
 	if (!hold_trusts(cluster, hold->proof))
@@ -53,9 +60,8 @@ int hold_op(struct service *service, struct service_hold *hold)
 	struct claims *table = holds->table = holds->table != NULL ? holds->table : claims_create();
 	if (table == NULL)
 		return -ENOMEM;
-	hold->state = claims_add(table, hold);
-	holds->count++;
-	if (holds->count == 1)
+	hold->state = claims_add(table, hold, &holds->pool);
+	if (holds->pool.total == 1)
 		table->status = member_status(cluster);
 	wake(cluster);
 	return 0;
@@ -366,7 +372,8 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 {
 	struct claims *table = cluster->readers.holds.table;
 	const uint64_t time_ns = cluster->host->time_ns(cluster->host);
-	const uint64_t rest_ms = (cluster->readers.holds.count > READERS_PLACES_MAX ? 2ull : 1) * cluster->election_ms;
+	const uint64_t rest_ms = (cluster->readers.holds.pool.total > READERS_PLACES_MAX ? 2ull : 1) *
+	                         cluster->election_ms;
 	size_t count = 0, labels = 0;
 	for (struct hold_claim *claim; count < READERS_PLACES_MAX && (claim = claims_first_due(table)) != NULL;) {
 		const bool renews = claim->state == CLAIM_HELD && claim->offered == 0;
@@ -374,7 +381,6 @@ static size_t gather(struct cluster *cluster, uint64_t now_ms)
 		const enum readers_wish wish = renews ? READERS_WANT : wish_of(claim, row, true);
 		if (claim->hold == NULL && (wish == READERS_SET || now_ms >= claim->given_up_ms)) {
 			claims_remove(table, claim);
-			cluster->readers.holds.count--;
 			continue;
 		}
 		claims_requeue(table, claim, false, now_ms + rest_ms);
@@ -431,7 +437,7 @@ static void note_overdue(struct cluster *cluster, uint64_t now_ms)
 
 bool hold_any(const struct cluster *cluster)
 {
-	return cluster->readers.holds.count > 0;
+	return cluster->readers.holds.pool.total > 0;
 }
 
 void hold_look(struct cluster *cluster)
@@ -453,7 +459,7 @@ void hold_look(struct cluster *cluster)
 void hold_advance(struct cluster *cluster)
 {
 	struct claims *table = cluster->readers.holds.table;
-	if (cluster->readers.holds.count == 0) {
+	if (cluster->readers.holds.pool.total == 0) {
 		stranded_drop_table(cluster);
 		return;
 	}
@@ -488,5 +494,6 @@ void hold_advance(struct cluster *cluster)
 void hold_finish(struct cluster *cluster)
 {
 	stranded_drop_table(cluster);
+	pool_finish(&cluster->readers.holds.pool);
 	free(cluster->readers.holds.table);
 }

@@ -39,7 +39,7 @@ struct lease {
 
 struct holds {
 	struct claims *table; /* NULL before the first hold */
-	uint32_t count;
+	struct pool pool;     /* one unit for each claim */
 	struct stranded stranded;
 };
 
@@ -66,6 +66,7 @@ bool lease_spends_reserve(struct cluster *cluster, struct readers_row *row);
 
 /* Whether a receipt with that proof surely belongs to this cluster and reader, not a restored or recreated one. */
 bool hold_trusts(const struct cluster *cluster, enum service_proof proof);
+void hold_init(struct cluster *cluster);
 int hold_op(struct service *service, struct service_hold *hold);
 void hold_acknowledge_op(struct service *service, struct service_hold *hold, uint64_t offset);
 void hold_commit_place_op(struct service *service, struct service_hold *hold);

@@ -65,6 +65,7 @@ static void ask(struct cursor *cursor)
 	struct fs *fs = cursor->handle->fs;
 	cursor->hold.reader = (uint32_t)node_log_number(&fs->keep, cursor->handle->kept->node);
 	cursor->hold.token = place_of(cursor)->token;
+	cursor->hold.user = access_user(fs, cursor->handle->opener.uid);
 	access_worker(cursor->handle, &cursor->hold.worker);
 	const int rc = service_hold(fs->service, &cursor->hold, hold_changed, cursor);
 	cursor->asked = rc == 0;

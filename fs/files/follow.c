@@ -234,6 +234,7 @@ static void serve(struct follow_handle *handle)
 		}
 		handle->asked = read;
 		wait_for_service(&handle->asking, fs, NULL);
+		read->read.user = access_user(fs, handle->handle.opener.uid);
 		rc = service_read(fs->service, &read->read, read_answered, read);
 		if (rc != SERVICE_PENDING)
 			taken(read, rc < 0 ? rc : read->read.status, rc == SERVICE_DONE);

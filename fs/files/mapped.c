@@ -190,6 +190,7 @@ static void fill(struct filling *filling)
 {
 	struct fs *const fs = filling->wait.fs;
 	while (next_piece(fs, find(fs, filling->settle.node), &filling->read)) {
+		filling->read.user = access_requester(fs, filling->wait.req);
 		const int rc = service_read(fs->service, &filling->read, piece_answered, filling);
 		if (rc == SERVICE_PENDING)
 			return;

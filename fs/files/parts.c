@@ -196,6 +196,7 @@ static bool ask(const struct parts_query *query, enum question question, uint64_
 	                                       .log = query->log.id,
 	                                       .position = position,
 	                                       .time_ns = time_ns};
+	locating->read.user = access_requester(fs, query->req);
 	int rc = service_read(fs->service, &locating->read, located, locating);
 	if (rc == SERVICE_PENDING) {
 		if (query->waiter != NULL)

@@ -120,6 +120,7 @@ static void ask(struct fs *fs, fuse_req_t req, const struct record_request *ques
 	request->fs = fs;
 	request->req = req;
 	request->read.kind = request->purpose == READ || request->purpose == XATTR ? SERVICE_RECORD : SERVICE_STAT;
+	request->read.user = access_requester(fs, req);
 	int rc = service_read(fs->service, &request->read, read_answered, request);
 	if (rc == SERVICE_PENDING)
 		wait_for_service(&request->wait, fs, req);

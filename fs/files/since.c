@@ -44,6 +44,7 @@ static void seek(struct fs *fs, fuse_req_t req, const struct settle *settle)
 	}
 	seeking->read = (struct service_read){
 		.kind = SERVICE_SEEK, .log = node_log(&fs->keep, settle->node), .time_ns = settle->time_ns};
+	seeking->read.user = access_requester(fs, req);
 	const int rc = service_read(fs->service, &seeking->read, found, seeking);
 	if (rc == SERVICE_PENDING) {
 		wait_for_service(&seeking->wait, fs, req);

@@ -175,6 +175,7 @@ static void step(struct stream_request *request)
 	while (!answered) {
 		struct service_read *read = &request->read;
 		read->size = request->size - request->found;
+		read->user = access_requester(request->fs, request->req);
 		int rc = service_read(service, read, read_answered, request);
 		if (rc == SERVICE_PENDING) {
 			wait_for_service(&request->wait, request->fs, request->req);

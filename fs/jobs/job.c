@@ -60,6 +60,7 @@ int job_ask(struct job *job, struct service_read read, int (*on_read)(struct job
 		return job->error;
 	job->read = read;
 	job->read.log = node_log(&fs->keep, job->handle.kept->node);
+	job->read.user = access_user(fs, job->handle.opener.uid);
 	const int rc = service_read(fs->service, &job->read, read_answered, job);
 	if (rc < 0)
 		return rc;

@@ -88,6 +88,7 @@ static int ask(struct pending_job *job)
 		arc4random_buf(&kept->token, sizeof kept->token);
 	job->hold.reader = (uint32_t)node_log_number(&handle->fs->keep, handle->kept->node);
 	job->hold.token = kept->token;
+	job->hold.user = access_user(handle->fs, handle->opener.uid);
 	access_worker(handle, &job->hold.worker);
 	job_watch(&job->job);
 	const int rc = service_hold(handle->fs->service, &job->hold, changed, job);

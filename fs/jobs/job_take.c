@@ -129,6 +129,7 @@ static int ask(struct take_job *job, bool at_once)
 	                                  .at_once = at_once,
 	                                  .offset = kept->offset,
 	                                  .attempt = kept->attempt};
+	job->take.user = access_user(handle->fs, handle->opener.uid);
 	access_worker(handle, &job->take.worker);
 	const int rc = service_take(handle->fs->service, &job->take, changed, job);
 	job->asked = rc == 0;

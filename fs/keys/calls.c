@@ -100,6 +100,7 @@ static void read_answered(struct service_read *read, void *arg)
 static void send_read(struct fs *fs, struct key_query *query)
 {
 	int rc = -ESHUTDOWN;
+	query->read.user = access_requester(fs, query->wait.req);
 	if (query->reads && !fs->draining && query->wait.req != NULL)
 		rc = service_read(fs->service, &query->read, read_answered, query);
 	if (rc != SERVICE_PENDING)
@@ -255,6 +256,8 @@ static void changed(struct service_key_change *service_change, void *arg)
 
 static void send_change(struct fs *fs, struct key_change *change)
 {
+	change->change.user = change->handle != NULL ? access_user(fs, change->handle->opener.uid)
+	                                             : access_requester(fs, change->wait.req);
 	const int rc = fs->draining ? -ESHUTDOWN : service_key_change(fs->service, &change->change, changed, change);
 	if (rc != SERVICE_PENDING)
 		finish_attempt(fs, change, rc == SERVICE_DONE ? change->change.status : rc);

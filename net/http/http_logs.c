@@ -62,6 +62,7 @@ void http_logs_find(struct http_request *request)
 	struct http_admin *admin = http_admin_create(request, SERVICE_FIND_LOG);
 	if (admin == NULL)
 		return;
+	admin->command.user = gate_user(&request->caller);
 	const int rc = service_command(service, &admin->command, found, request);
 	request->pending = rc == SERVICE_PENDING;
 	if (rc < 0)

@@ -119,8 +119,10 @@ static bool ask_leader(struct call *call, const struct service_command *command)
 	struct lookup *lookup = &call->log;
 	if (lookup->command == NULL)
 		lookup->command = malloc(sizeof *command);
-	if (lookup->command != NULL)
+	if (lookup->command != NULL) {
 		*lookup->command = *command;
+		lookup->command->user = gate_user(&call->caller);
+	}
 	const int rc = lookup->command != NULL ? service_command(call->rpc->service, lookup->command, on_found, call)
 	                                       : -ENOMEM;
 	if (rc < 0) {

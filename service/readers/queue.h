@@ -18,7 +18,7 @@
 #define SERVICE_BRAKE_FAILURES 1024u /* after so many new records fail in a row, new ones go out only as probes */
 #define SERVICE_PROBE_MS 10000u      /* the time between probes: new records sent out while all jobs fail */
 #define SERVICE_LATE_MAX 4096U       /* the most waiting records of a reader that still accept a late `ok` */
-#define SERVICE_TAKES_MAX 16384u     /* the most requests for jobs, waiting or running, at one member */
+#define SERVICE_TAKES_MAX 16384u     /* the limit of a member's pool of requests for jobs, waiting or running */
 #define SERVICE_HOLDERS_MAX 1024u    /* the most rows in an answer to SERVICE_FIND_HOLDERS */
 
 /* The state of records at or above a reader's committed offset: an acknowledged range, or one failed record. */

@@ -50,6 +50,7 @@ int service_hold(struct service *service, struct service_hold *hold, void (*cb)(
 	                              .token = hold->token,
 	                              .proof = hold->proof,
 	                              .worker = hold->worker,
+	                              .user = hold->user,
 	                              .checks = hold->checks,
 	                              .cb = cb,
 	                              .arg = arg};

@@ -17,7 +17,7 @@
 
 #define SERVICE_READERS_MAX 10000u  /* the most readers, in all logs together */
 #define SERVICE_READER_SLOTS 16384u /* the ids of the readers that exist at one time differ modulo this */
-#define SERVICE_HOLDS_MAX 16384u    /* the most consumers that hold or wait for a reader at one member */
+#define SERVICE_HOLDS_MAX 16384u    /* the limit of a member's pool of consumers that hold or await a reader */
 
 /* A named reader of a log, as far as its state is committed and has reached this service. */
 struct service_reader {

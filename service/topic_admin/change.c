@@ -47,6 +47,7 @@ static void finish(struct change *change)
 static void ask(struct change *change, struct service_command command, service_command_cb then)
 {
 	change->command = command;
+	change->command.user = gate_user(change->caller);
 	change->command.status = service_command(change->service, &change->command, then, change);
 	if (change->command.status < 0)
 		then(&change->command, change);
@@ -268,7 +269,7 @@ int topic_admin_change(struct gate_caller *caller, const struct service_topic_re
 	                          .request = *request,
 	                          .cb = cb,
 	                          .arg = arg,
-	                          .command.kind = SERVICE_FIND_READERS};
+	                          .command = {.kind = SERVICE_FIND_READERS, .user = gate_user(caller)}};
 	rc = service_command(change->service, &change->command, on_synchronized, change);
 	if (rc == SERVICE_PENDING)
 		return rc;

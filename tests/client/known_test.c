@@ -57,6 +57,8 @@ static void an_answer_that_was_overtaken_undoes_nothing(void **state)
 	assert_int_equal(list(5, "../x", 40, 6), -EPROTO);
 }
 
+static const struct pool_user second_user = {.id = POOL_LOCAL_ID(1000)};
+
 static void ended(struct service_hold *hold, void *arg)
 {
 	assert_int_equal(hold->status, -ESHUTDOWN);
@@ -72,6 +74,8 @@ static void a_hold_too_many_is_refused(void **state)
 		assert_int_equal(service_hold(&client->service, &holds[i], ended, NULL),
 		                 i < CLIENT_HOLDS_MAX ? 0 : -EAGAIN);
 	}
+	holds[CLIENT_HOLDS_MAX].user = second_user;
+	assert_int_equal(service_hold(&client->service, &holds[CLIENT_HOLDS_MAX], ended, NULL), 0);
 }
 
 static void take_ended(struct service_take *take, void *arg)
@@ -92,12 +96,49 @@ static void a_take_or_a_queue_too_many_is_refused(void **state)
 		assert_int_equal(service_take(&client->service, &takes[i], take_ended, NULL),
 		                 i == CLIENT_QUEUES_MAX || i > CLIENT_TAKES_MAX ? -EAGAIN : 0);
 	}
+	takes[CLIENT_QUEUES_MAX].user = second_user; /* it needs the reserves of both pools */
+	assert_int_equal(service_take(&client->service, &takes[CLIENT_QUEUES_MAX], take_ended, NULL), 0);
+}
+
+static void answered(struct service_command *command, void *arg)
+{
+	assert_int_equal(command->status, -ESHUTDOWN);
+}
+
+static void a_command_too_many_is_refused_only_to_its_user(void **state)
+{
+	static struct service_command commands[CLIENT_TASKS_MAX + 2];
+	for (size_t i = 0; i < CLIENT_TASKS_MAX + 2; i++) {
+		commands[i] = (struct service_command){.kind = SERVICE_END};
+		commands[i].user.id = POOL_LOCAL_ID(i <= CLIENT_TASKS_MAX ? 1 : 2);
+		assert_int_equal(service_command(&client->service, &commands[i], answered, NULL),
+		                 i == CLIENT_TASKS_MAX ? -EAGAIN : SERVICE_PENDING);
+	}
+}
+
+static void appended(struct service_append *append, void *arg)
+{
+	assert_int_equal(append->status, -ESHUTDOWN);
+}
+
+static void an_append_too_many_is_refused_only_to_its_user(void **state)
+{
+	static struct service_append appends[CLIENT_QUEUE_COUNT_MAX + 2];
+	const struct service_batch batch = {.data = "x", .sizes = &(uint32_t){1}, .count = 1};
+	for (size_t i = 0; i < CLIENT_QUEUE_COUNT_MAX + 2; i++) {
+		const struct service_target target = {.expected = SERVICE_ANYWHERE,
+		                                      .user.id = POOL_LOCAL_ID(i <= CLIENT_QUEUE_COUNT_MAX ? 1 : 2)};
+		assert_int_equal(service_append_to(&client->service, &appends[i], &target, &batch, appended, NULL),
+		                 i == CLIENT_QUEUE_COUNT_MAX ? -EAGAIN : SERVICE_PENDING);
+	}
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(an_answer_that_was_overtaken_undoes_nothing, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_command_too_many_is_refused_only_to_its_user, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(an_append_too_many_is_refused_only_to_its_user, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_hold_too_many_is_refused, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_take_or_a_queue_too_many_is_refused, set_up, tear_down)};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,7 +22,7 @@ several_lib = static_library('several', 'several.c', 'several_ask.c', 'several_f
 small_rounds_dep = declare_dependency(link_whole: static_library('small_rounds', '../../cluster/keys/newest.c',
   include_directories: root, c_args: '-DCLOG_SIMULATED'))
 foreach place, more : {'several_allocation': [test_allocation_dep], 'members/join': [], 'several_failure': [], 'awaited': [],
-    'peers/sender': [], 'append/deadline': [], 'commands/commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'peers/mend': [],
+    'peers/sender': [], 'append/deadline': [], 'commands/commands': [], 'machine/settings': [], 'append/under': [], 'peers/malformed': [], 'limits': [], 'pools': [], 'peers/mend': [],
     'storage/full': [], 'peers/catchup': [], 'append/conditional': [], 'append/forward': [], 'append/produce': [], 'members/roles': [],
     'core/clock_others': [], 'append/due': [],
     'peers/validate': [], 'peers/flow': [], 'peers/slow_link': [], 'peers/refresh': [], 'members/transfer': [], 'members/presence': [],

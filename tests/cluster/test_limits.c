@@ -185,17 +185,17 @@ static void forwarded_batches_count_in_the_leaders_queue(void **state)
 			member_send_one(several_member(&several, i), &sent[i][k], data, sizeof data);
 			refused += sent[i][k].refused == -EAGAIN;
 			several_settle(&several);
-			assert_true(leader->appends.queue_size <= CLUSTER_QUEUE_SIZE_MAX);
+			assert_true(leader->appends.backlog.size.total <= POOL_CAPACITY(CLUSTER_QUEUE_SIZE_MAX));
 		}
 	}
 	several_pass(&several, 2000);
-	assert_true(leader->appends.queue_size > 40u << 20);
+	assert_true(leader->appends.backlog.size.total > 40u << 20);
 	several.stalled[0] = false;
 	for (size_t i = 0; i < 3; i++)
 		for (unsigned k = 0; k < 25; k++)
 			if (sent[i][k].refused == 0)
 				assert_int_equal(several_answer(&several, &sent[i][k]), 0);
-	assert_int_equal(leader->appends.queue_size, 0);
+	assert_int_equal(leader->appends.backlog.size.total, 0);
 	assert_int_equal(several_end(&several, 0), 3 + 75 - refused);
 	several_expect_equal(&several);
 }
@@ -205,11 +205,11 @@ static void a_batch_for_which_the_leaders_queue_has_no_room_comes_again(void **s
 	struct sent sent = {0};
 	several_found_warm(&several, 3);
 	struct cluster *leader = several_cluster(&several, 0);
-	leader->appends.queue_size += CLUSTER_QUEUE_SIZE_MAX;
+	leader->appends.backlog.size.total += POOL_CAPACITY(CLUSTER_QUEUE_SIZE_MAX);
 	member_send_text(several_member(&several, 1), &sent, "x");
 	several_pass(&several, 1000);
 	member_expect_pending(&sent);
-	leader->appends.queue_size -= CLUSTER_QUEUE_SIZE_MAX;
+	leader->appends.backlog.size.total -= POOL_CAPACITY(CLUSTER_QUEUE_SIZE_MAX);
 	assert_int_equal(several_answer(&several, &sent), 0);
 }
 

@@ -101,8 +101,8 @@ void look_damage(const struct cluster *cluster, uint64_t *count, bool *broken, u
 
 void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size)
 {
-	*count = cluster->appends.queue_count;
-	*size = cluster->appends.queue_size;
+	*count = cluster->appends.backlog.count.total;
+	*size = cluster->appends.backlog.size.total;
 }
 
 uint64_t look_session(const struct cluster *cluster)

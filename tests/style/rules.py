@@ -109,8 +109,8 @@ SECOND_DOORS = {
         "base/observe": "durations limit",
         "client": "keeper",
         "log": "blocks crc disk scrub space views",
-        "service": "append attributes budget change command compression cursor errors flags health keys levels locks logs "
-                   "mounts read refresh times withheld topics/configs topics/topics "
+        "service": "append attributes backlog budget change command compression cursor errors flags health keys levels "
+                   "locks logs mounts read refresh times withheld topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/due readers/slip readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
                    "text/lock_text text/text text/typed",

@@ -204,6 +204,7 @@ void http_admin_start(struct http_request *request, char *text)
 
 void http_admin_ask(struct http_request *request, service_command_cb answered)
 {
+	request->admin->command.user = gate_user(&request->caller);
 	const int rc = service_command(request->http->service, &request->admin->command, answered, request);
 	request->pending = rc == SERVICE_PENDING;
 	if (rc < 0)

@@ -179,6 +179,7 @@ static int create(struct http_request *request, uint32_t reader)
 	                                   .since_ms = uv_now(http->loop),
 	                                   .stay = known};
 	consumer->hold.proof = service_token_proof(http->service, reader, token);
+	consumer->hold.user = gate_user(&request->caller);
 	gate_worker(&request->caller, 0, &consumer->hold.worker);
 	const int rc = service_hold(http->service, &consumer->hold, changed, consumer);
 	if (rc != 0) {

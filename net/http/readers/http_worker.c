@@ -194,6 +194,7 @@ static int create(struct http_request *request, const struct service_reader *rea
 	if (word != NULL)
 		worker->word = *word;
 	gate_init(&worker->caller, "http", http->service, http->auth, &request->caller.principal, NULL);
+	worker->take.user = gate_user(&worker->caller);
 	gate_worker(&worker->caller, 0, &worker->take.worker);
 	snprintf(worker->log, sizeof worker->log, "%s", http_request_log(request));
 	const int rc = service_take(http->service, &worker->take, changed, worker);

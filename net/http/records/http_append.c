@@ -89,7 +89,8 @@ static void appended(struct service_append *append, void *arg)
 static void start(struct http_request *request, const struct service_batch *batch)
 {
 	const struct trace_scope span = trace_enter(&request->trace);
-	const struct service_target target = {.log = request->log, .expected = request->expected};
+	const struct service_target target = {
+		.log = request->log, .expected = request->expected, .user = gate_user(&request->caller)};
 	request->pending = true;
 	const int rc = service_append_to(request->http->service, &request->append, &target, batch, appended, request);
 	if (rc == 0) {

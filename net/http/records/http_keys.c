@@ -257,6 +257,7 @@ static void start_change(struct http_request *request, uint64_t version)
 	                                      .to_version = request->target.replace ? SERVICE_VERSION_ANY
 	                                                                            : SERVICE_VERSION_NONE};
 	request->pending = true;
+	change->user = gate_user(&request->caller);
 	const int rc = service_key_change(request->http->service, change, changed, request);
 	if (rc < 0)
 		change->status = rc;
@@ -343,6 +344,7 @@ static void look_up(struct http_request *request)
 	                                      .log = request->log,
 	                                      .key = request->target.key,
 	                                      .fresh = request->keys->tries > 0};
+	request->read.user = gate_user(&request->caller);
 	const int rc = service_read(request->http->service, &request->read, looked_up, request);
 	request->pending = rc >= 0;
 	if (rc == SERVICE_DONE)

@@ -99,6 +99,7 @@ void http_record_read(struct http_request *request)
 		return;
 	}
 	request->pending = true;
+	request->read.user = gate_user(&request->caller);
 	const int rc = service_read(request->http->service, &request->read, read_done, request);
 	if (rc == SERVICE_PENDING)
 		return;

@@ -232,9 +232,9 @@ static int append_part(struct request *request, struct part *part)
 		*part->stat = (struct service_read){.kind = SERVICE_STAT, .log = log.id};
 	const bool idempotent = unpacker->producer.id != 0;
 	unpacker->producer.oldest = part->oldest;
-	const struct service_target target = {log.id, SERVICE_ANYWHERE,
-	                                      .patience = idempotent ? &kafka->patience : NULL,
-	                                      .producer = idempotent ? &unpacker->producer : NULL};
+	const struct service_target target = {
+		log.id, SERVICE_ANYWHERE, .patience = idempotent ? &kafka->patience : NULL,
+		.producer = idempotent ? &unpacker->producer : NULL, .user = gate_user(&request->connection->caller)};
 	const int rc = service_append_to(kafka->service, &part->append, &target, &unpacker->records.batch, on_appended,
 	                                 request);
 	if (rc == -EAGAIN)
@@ -437,6 +437,7 @@ static void start_init(struct request *request)
 	}
 	/* A producer serves all logs, so the right on any one is enough. */
 	int rc = gate_check(&request->connection->caller, AUTH_PRODUCE, NULL);
+	request->command.user = gate_user(&request->connection->caller);
 	request->command.kind = SERVICE_NEW_PRODUCER;
 	if (rc == 0)
 		rc = service_command(request->kafka->service, &request->command, on_issued, request);

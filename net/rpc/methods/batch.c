@@ -96,7 +96,7 @@ int batch_add(struct batch *batch, const Log__V1__ProduceRequest *request)
 	return 0;
 }
 
-int batch_append(const struct batch *batch, struct service *service, struct service_append *append,
+int batch_append(const struct batch *batch, const struct gate_caller *caller, struct service_append *append,
                  service_append_cb cb, void *arg)
 {
 	const struct service_target target = {.log = batch->log,
@@ -104,8 +104,9 @@ int batch_append(const struct batch *batch, struct service *service, struct serv
 	                                      .session = batch->session.id != 0 ? &batch->session : NULL,
 	                                      .sequence = batch->sequence,
 	                                      .by_key = batch->by_key,
-	                                      .locks = {batch->locks[0], batch->locks[1]}};
-	return service_append_to(service, append, &target, &batch->records.batch, cb, arg);
+	                                      .locks = {batch->locks[0], batch->locks[1]},
+	                                      .user = gate_user(caller)};
+	return service_append_to(caller->service, append, &target, &batch->records.batch, cb, arg);
 }
 
 void batch_clear(struct batch *batch)

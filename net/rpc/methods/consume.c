@@ -62,6 +62,7 @@ static void ask_end(struct call *call)
 {
 	struct consume *consume = call->state;
 	consume->command = (struct service_command){.kind = SERVICE_END, .log = call->log.id};
+	consume->command.user = gate_user(&call->caller);
 	int rc = service_command(call->rpc->service, &consume->command, on_end, call);
 	if (rc < 0) {
 		call_fail(call, rc);

@@ -147,6 +147,7 @@ static int create(struct hold **made, struct rpc *rpc, const struct service_hold
 static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 {
 	struct service_hold key = {.reader = request->reader_id, .token = request->token};
+	key.user = gate_user(&call->caller);
 	gate_worker(&call->caller, request->pid, &key.worker);
 	struct hold *const *found = tfind(&key, &call->rpc->hold_tree, compare);
 	struct hold *hold = found != NULL ? *found : NULL;

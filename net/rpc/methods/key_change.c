@@ -108,6 +108,7 @@ static void start(struct call *call, ProtobufCBinaryData key, const Log__V1__Key
 	}
 	if (!call_save(call, fields, count))
 		return;
+	change->user = gate_user(&call->caller);
 	const int rc = service_key_change(call->rpc->service, change, on_changed, call);
 	own->waits = rc == SERVICE_PENDING;
 	if (own->waits)

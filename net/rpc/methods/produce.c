@@ -182,7 +182,7 @@ static void append(struct call *call)
 		produce->span = trace_enter(&call->request.trace);
 	struct sent *sent = make_sent(call);
 	int rc = sent == NULL ? -ENOMEM
-	                      : batch_append(&produce->batch, call->rpc->service, &sent->append, on_appended, sent);
+	                      : batch_append(&produce->batch, &call->caller, &sent->append, on_appended, sent);
 	if (rc == -EAGAIN) {
 		recycler_free(sent, &call->rpc->recycler);
 		block(call);

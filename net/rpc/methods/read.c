@@ -49,6 +49,7 @@ static bool is_here(struct call *call)
 		return true;
 	if (!read->told_end) {
 		read->command = (struct service_command){.kind = SERVICE_END, .log = call->log.id};
+		read->command.user = gate_user(&call->caller);
 		int rc = service_command(call->rpc->service, &read->command, on_end, call);
 		read->waits = rc == SERVICE_PENDING;
 		if (rc < 0)
@@ -134,6 +135,7 @@ void read_serve(struct call *call)
 	if (call->done || read->waits || !is_here(call) || !call_may_read(call))
 		return;
 	read_stop(call);
+	read->read.user = gate_user(&call->caller);
 	int rc = service_read(call->rpc->service, &read->read, on_read, call);
 	if (rc == SERVICE_PENDING) {
 		read->waits = true;

@@ -33,6 +33,7 @@ static bool ask_next(struct retries *retries)
 	retries->find = (struct service_command){.kind = SERVICE_FIND_FAILING,
 	                                         .log = reader->log,
 	                                         .reader = reader->id,
+	                                         .user = gate_user(&call->caller),
 	                                         .failing = service_shared_rows()->failing};
 	const bool asked = rpc_now(call->rpc) < retries->until_ms &&
 	                   retries->marks.size < SERVICE_ALL_MARKS_MAX * sizeof(struct service_reader_mark) &&

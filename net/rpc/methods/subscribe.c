@@ -105,6 +105,7 @@ static bool subscribe(struct call *call, const Log__V1__ConsumeReaderRequest *re
 	own->healthy_ms = rpc_now(call->rpc);
 	own->consume.moved = on_moved;
 	own->hold.reader = reader.id;
+	own->hold.user = gate_user(&call->caller);
 	gate_worker(&call->caller, 0, &own->hold.worker);
 	const int rc = getrandom(&own->hold.token, sizeof own->hold.token, 0) < 0
 	                       ? -errno

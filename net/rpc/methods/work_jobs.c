@@ -262,6 +262,7 @@ void work_jobs_begin(struct call *call, const struct service_take *take, const s
 	}
 	*job = (struct job){.take = *take, .call = call, .seen = take->attempt != 0, .action = *action};
 	job->take.reader = work->reader;
+	job->take.user = gate_user(&call->caller);
 	job->take.worker = work->worker;
 	job->take.delayed = !job->seen || work->slow;
 	const int rc = tsearch(job, &call->rpc->job_tree, compare) == NULL

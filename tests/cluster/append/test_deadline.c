@@ -54,7 +54,7 @@ static void an_append_that_was_sent_is_unknown_at_its_deadline(void **state)
 	send(1, &sent[0], "x");
 	several_pass(&several, LATE_MS);
 	member_expect_status(&sent[0], -ETIMEDOUT);
-	assert_int_equal(several_cluster(&several, 1)->appends.queue_count, 0);
+	assert_int_equal(several_cluster(&several, 1)->appends.backlog.count.total, 0);
 	/* Its numbers are not used again, and it is not sent again. */
 	several.lost_count = 0;
 	assert_int_equal(several_append(&several, 1, "y"), 3);

@@ -199,7 +199,7 @@ static void forwarded_batches_of_a_deposed_leader_find_the_next_one(void **state
 		assert_int_equal(several_answer(&several, &sent[i]), 0);
 	several_isolate(&several, 0, false);
 	several_expect_equal(&several);
-	assert_int_equal(several_cluster(&several, 0)->appends.queue_size, 0);
+	assert_int_equal(several_cluster(&several, 0)->appends.backlog.size.total, 0);
 	assert_int_equal(several_end(&several, 0), 5);
 }
 
@@ -429,7 +429,7 @@ static void late_and_repeated_answers_move_no_batch(void **state)
 	assert_int_equal(batch->status, -EEXIST);
 	several_pass(&several, cluster->deadline_ms);
 	assert_int_equal(several_answer(&several, &sent), -ETIMEDOUT);
-	assert_int_equal(cluster->appends.queue_size, 0);
+	assert_int_equal(cluster->appends.backlog.size.total, 0);
 }
 
 static void batches_of_several_sessions_go_into_one_entry(void **state)

@@ -170,8 +170,8 @@ static void on_ready(void *arg)
 {
 	struct ready *ready = arg;
 	ready->calls++;
-	ready->queue_count = ready->member->cluster->appends.queue_count;
-	ready->queue_size = ready->member->cluster->appends.queue_size;
+	ready->queue_count = ready->member->cluster->appends.backlog.count.total;
+	ready->queue_size = ready->member->cluster->appends.backlog.size.total;
 	if (ready->again > 0) {
 		ready->again--;
 		service_ready(ready->member->service, on_ready, ready);
@@ -210,8 +210,8 @@ static void a_queue_that_is_full_of_appends_refuses_until_it_has_drained(void **
 	for (unsigned i = 0; i < CLUSTER_QUEUE_COUNT_MAX; i++)
 		member_expect_done(&sent[i], i);
 	member_expect_done(&refused, CLUSTER_QUEUE_COUNT_MAX);
-	assert_int_equal(member.cluster->appends.queue_count, 0);
-	assert_int_equal(member.cluster->appends.queue_size, 0);
+	assert_int_equal(member.cluster->appends.backlog.count.total, 0);
+	assert_int_equal(member.cluster->appends.backlog.size.total, 0);
 	free(sent);
 	member_finish(&member);
 }
@@ -248,7 +248,7 @@ static void a_queue_that_is_full_of_bytes_refuses_until_it_has_drained(void **st
 	for (unsigned i = 0; i < COUNT; i++)
 		member_expect_done(&sent[i], i);
 	member_expect_done(&small, COUNT);
-	assert_int_equal(member.cluster->appends.queue_size, 0);
+	assert_int_equal(member.cluster->appends.backlog.size.total, 0);
 	free(data);
 	member_finish(&member);
 }

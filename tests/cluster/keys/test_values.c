@@ -203,10 +203,18 @@ static void keys_that_do_not_fit_into_memory_fail_clearly_and_the_log_works_on(v
 	/* The table of a pass is smaller still, so this takes several. */
 	assert_int_equal(keyed_compact(0), many_log(0, keyed_log).next_offset - 1);
 	assert_int_equal(many_read(0, &read), 0);
-	/* An index gives way to another once it has not been used for a while. */
+	/* A small index fits into the reserve, and leaves the large one as it is. */
 	assert_int_equal(MANY(0, COMPACT, .log = other, .on = true), 0);
+	const uint32_t large = keyed_log;
 	read.log = keyed_log = other;
 	put_long_keys(40, false);
+	assert_int_equal(many_read(0, &read), -ENOENT);
+	read.log = keyed_log = large;
+	keyed_put(0, "b", "2");
+	assert_int_equal(many_read(0, &read), 0);
+	/* An index gives way to a larger one once it has not been used for a while. */
+	read.log = keyed_log = other;
+	put_long_keys(INDEX_RESERVE_SIZE / 2 / SERVICE_ATTRIBUTES_SIZE_MAX + 10, false);
 	assert_int_equal(many_read(0, &read), -ENOBUFS);
 	several_pass(&several, INDEX_HOLD_MS);
 	assert_int_equal(many_read(0, &read), -ENOENT);

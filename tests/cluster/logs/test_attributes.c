@@ -340,7 +340,7 @@ static void attributes_count_against_the_queue_and_the_frame(void **state)
 	assert_int_equal(sent.refused, -EMSGSIZE);
 	assert_int_equal(service_builder_add(&builder, "x", 1, &largest), 0);
 	send_built(0, &sent, 0, &builder);
-	assert_true(harm_cluster(0)->appends.queue_size > SERVICE_ATTRIBUTES_SIZE_MAX);
+	assert_true(harm_cluster(0)->appends.backlog.size.total > SERVICE_ATTRIBUTES_SIZE_MAX);
 	assert_int_equal(several_answer(&several, &sent), 0);
 	struct service_read read = {.kind = SERVICE_STAT};
 	assert_int_equal(many_read(0, &read), 0);

@@ -60,7 +60,7 @@ static struct update make_update(const struct takes *takes, bool to_leader)
 {
 	struct update update = kept[below(KEPT)];
 	const struct take *take = TAILQ_FIRST(&takes->all);
-	for (uint64_t skip = below(takes->count + 1); skip > 0; skip--)
+	for (uint64_t skip = below(takes->pool.total + 1); skip > 0; skip--)
 		take = TAILQ_NEXT(take, link);
 	if (take != NULL)
 		update = take->update;

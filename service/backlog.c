@@ -1,0 +1,30 @@
+#include "service/backlog.h"
+
+int service_backlog_admit(const struct service_backlog *backlog, const struct service_append *append, size_t size)
+{
+	if (!pool_allows(&backlog->count, append->user, 1))
+		return pool_refuse(&backlog->count, append->user);
+	if (backlog->count.total > 0 && !pool_allows(&backlog->size, append->user, size))
+		return pool_refuse(&backlog->size, append->user);
+	return 0;
+}
+
+void service_backlog_add(struct service_backlog *backlog, struct service_append *append, size_t size)
+{
+	pool_force(&backlog->count, append->user, &append->count_charge, 1);
+	pool_force(&backlog->size, append->user, &append->size_charge, size);
+}
+
+void service_backlog_remove(struct service_append *first)
+{
+	for (struct service_append *append = first; append != NULL; append = append->next) {
+		pool_release(&append->count_charge);
+		pool_release(&append->size_charge);
+	}
+}
+
+bool service_backlog_has_drained(const struct service_backlog *backlog)
+{
+	return backlog->count.total < backlog->count.rule.limit / 2 &&
+	       backlog->size.total < backlog->size.rule.limit / 2;
+}
