@@ -20,6 +20,10 @@
 #define CLOSE_MS 1000U
 #define ANSWER_SIZE_MAX 1024U
 
+/* Reports here that the server's pool has refused a lock. The server counts all users of this client as one. */
+static const struct pool_rule server_rule = {"server_locks", "too many locks at the server (at most 4,096)",
+                                             -EOVERFLOW};
+
 /* The client's record of a lock. After an unlock it lives on until the leader must have received that. */
 struct wish {
 	uint64_t token; /* first, because the search tree compares by it */
@@ -30,6 +34,7 @@ struct wish {
 	uint64_t safe_ms;          /* until when the leader cannot give the lock to others; 0: it was never held */
 	uint64_t grant, since_ns;  /* as a server last reported them */
 	bool granted;              /* the current gRPC call has reported the lock as held */
+	struct pool_charge charge; /* until the caller unlocks */
 	enum service_lock_mode mode;
 	uint32_t log, key_size;
 	uint8_t key[];
@@ -41,6 +46,7 @@ struct locker {
 	struct exchange exchange;     /* first, so that an exchange can be cast to its locker */
 	struct wishes locks, unlocks; /* oldest first */
 	size_t lock_count, unlock_count;
+	struct pool pool;
 	void *tree;             /* the locks for tsearch, by token */
 	struct wish *walk;      /* the next lock in EACH_LOCK, kept valid when callbacks remove locks */
 	uint64_t requests;      /* how many requests were sent */
@@ -107,7 +113,8 @@ static void forget_unlocks(struct locker *locker, uint64_t number, uint64_t now_
 {
 	for (struct wish *wish = TAILQ_FIRST(&locker->unlocks), *next; wish != NULL; wish = next) {
 		next = TAILQ_NEXT(wish, link);
-		if (wish->number >= number && wish->deadline_ms > now_ms && locker->unlock_count <= SERVICE_LOCKS_MAX)
+		if (wish->number >= number && wish->deadline_ms > now_ms &&
+		    locker->unlock_count <= POOL_CAPACITY(SERVICE_LOCKS_MAX))
 			return;
 		TAILQ_REMOVE(&locker->unlocks, wish, link);
 		locker->unlock_count--;
@@ -209,10 +216,10 @@ static void hear(struct locker *locker, const Clog__V1__LockResponse *response)
 		wish->since_ns = response->since_ns;
 		confirm(locker, wish);
 	} else if (wish != NULL && response->event == EVENT(ENDED)) {
-		const int status = strcmp(response->error, "ECANCELED") == 0
-		                           ? -ECANCELED
-		                           : service_error_named(response->error, strlen(response->error))->code;
+		const int status = service_error_named(response->error, strlen(response->error))->code;
 		const bool resuming = !wish->granted && wish->grant != 0;
+		if (status == -EOVERFLOW && wish->lock->state != SERVICE_LOCK_OVER)
+			pool_refuse_fixed(&server_rule, &wish->lock->user);
 		if (status != -ENOLCK || resuming || wish->lock->state == SERVICE_LOCK_OVER) {
 			finish(wish->lock, status != 0 ? status : -EPROTO);
 			return;
@@ -404,6 +411,7 @@ static int create_locker(struct client *client)
 	if (locker == NULL)
 		return -ENOMEM;
 	locker->exchange.client = client;
+	locker->pool.rule = service_locks_rule;
 	TAILQ_INIT(&locker->locks);
 	TAILQ_INIT(&locker->unlocks);
 	return 0;
@@ -420,8 +428,8 @@ int locker_lock(struct service *service, struct service_lock *lock)
 	if (client->locker == NULL && create_locker(client) != 0)
 		return -ENOMEM;
 	struct locker *locker = client->locker;
-	if (locker->lock_count >= SERVICE_LOCKS_MAX)
-		return -EOVERFLOW;
+	if (!pool_allows(&locker->pool, &lock->user, 1))
+		return pool_refuse(&locker->pool, &lock->user);
 	struct wish *wish = malloc(sizeof *wish + lock->key.size);
 	if (wish == NULL)
 		return -ENOMEM;
@@ -443,6 +451,7 @@ int locker_lock(struct service *service, struct service_lock *lock)
 	}
 	TAILQ_INSERT_TAIL(&locker->locks, wish, link);
 	locker->lock_count++;
+	pool_force(&locker->pool, &lock->user, &wish->charge, 1);
 	lock->inner = wish;
 	say(locker, wish, ACTION(LOCK));
 	client_soon(client);
@@ -468,6 +477,7 @@ void locker_unlock(struct service *service, struct service_lock *lock, bool stay
 		locker->walk = TAILQ_NEXT(wish, link);
 	TAILQ_REMOVE(&locker->locks, wish, link);
 	locker->lock_count--;
+	pool_release(&wish->charge);
 	tdelete(wish, &locker->tree, compare);
 	wish->lock = lock->inner = NULL;
 	stay = stay && lock->grant != 0;

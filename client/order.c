@@ -167,12 +167,15 @@ static struct task_kind kind_of(const struct order *order)
 	const struct service_command_row *row = order->row;
 	const enum service_command_kind kind = order->command->kind;
 	const bool many_logs = row->level > 1 || order->log != SERVICE_DEFAULT_LOG;
-	const bool lists = row->read_only && (service_command_has_readers(row) || kind == SERVICE_FIND_LOCKS);
+	const bool lists = (row->read_only && service_command_has_readers(row)) || kind == SERVICE_FIND_LOCKS ||
+	                   kind == SERVICE_BREAK_LOCKS;
 	const char *const older = kind == SERVICE_DELIVERY || kind == SERVICE_FIND_HOLDERS ? CLIENT_NO_QUEUES
-	                          : kind == SERVICE_RAISE      ? "raising the cluster's format level"
-	                          : kind == SERVICE_COMPRESS   ? "compression"
-	                          : kind == SERVICE_REDRIVE    ? "redriving dead letters"
-	                          : kind == SERVICE_FIND_LOCKS ? CLIENT_NO_LOCKS
+	                          : kind == SERVICE_RAISE       ? "raising the cluster's format level"
+	                          : kind == SERVICE_COMPRESS    ? "compression"
+	                          : kind == SERVICE_REDRIVE     ? "redriving dead letters"
+	                          : kind == SERVICE_FIND_LOCKS  ? CLIENT_NO_LOCKS
+	                          : kind == SERVICE_FENCE       ? "fencing tokens"
+	                          : kind == SERVICE_BREAK_LOCKS ? "breaking locks"
 	                          : kind == SERVICE_FIND_WAITING || kind == SERVICE_WAKE ? NO_AGENDA
 	                          : row->level < SERVICE_JOBS_LEVEL                      ? CLIENT_ONE_LOG
 	                          : row->subject == SERVICE_OF_LOG                       ? CLIENT_NO_COMPACTION
@@ -238,11 +241,28 @@ static size_t lay_out_reader(struct service *service, struct order *order, struc
 	return clog__v1__reader_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
 }
 
+static size_t lay_out_lock(struct order *order, struct service_log *log)
+{
+	const struct service_command *command = order->command;
+	Clog__V1__LockRequest request = CLOG__V1__LOCK_REQUEST__INIT;
+	request.log = log->name;
+	request.log_id = log->id;
+	if (command->kind == SERVICE_FENCE) {
+		request.token = command->lock_token;
+	} else {
+		request.key = (ProtobufCBinaryData){command->lock_key.size, (uint8_t *)command->lock_key.data};
+		request.pid = command->lock_pid;
+	}
+	return clog__v1__lock_request__pack(&request, order->body + FRAMING_HEAD_SIZE);
+}
+
 static size_t lay_out(struct service *service, struct order *order, struct service_log *log)
 {
 	const struct service_command *command = order->command;
 	if (service_command_has_readers(order->row) || order->row->bit > 0)
 		return lay_out_reader(service, order, log);
+	if (command->kind == SERVICE_FENCE || command->kind == SERVICE_BREAK_LOCKS)
+		return lay_out_lock(order, log);
 	if (changes_method(command) != NULL)
 		return changes_pack_retention(command, log, order->body + FRAMING_HEAD_SIZE);
 	if (command->kind == SERVICE_OPEN_SESSION) {

@@ -86,7 +86,7 @@ static int take_locks(struct service_command *command, const Clog__V1__CommandRe
 		if (from->key.len > 0)
 			memcpy(row->key, from->key.data, from->key.len);
 		snprintf(row->holder.name, sizeof row->holder.name, "%s", from->user);
-		snprintf(row->machine, sizeof row->machine, "%s", from->machine);
+		service_machine_copy(row->machine, from->machine, strlen(from->machine));
 	}
 	return 0;
 }

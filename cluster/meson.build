@@ -22,6 +22,7 @@ cluster_sources = files(
   'keys/estimate.c', 'keys/find.c', 'keys/gaps.c', 'keys/index.c', 'keys/index_room.c',
   'keys/newest.c', 'keys/pass.c', 'keys/plan.c',
   'keys/sieve.c', 'keys/table.c', 'keys/turns.c',
+  'locks/lock_break.c', 'locks/lock_fence.c',
   'locks/lock_floor.c', 'locks/lock_leader.c', 'locks/lock_list.c', 'locks/lock_member.c', 'locks/lock_rows.c',
   'locks/lock_table.c',
   'logs/ahead.c', 'logs/border.c', 'logs/groups_rosters.c', 'logs/letters.c', 'logs/reads.c', 'logs/seek.c',

@@ -465,6 +465,14 @@ paths:
       responses:
         "200": {description: "Sorted by key, holders before waiters.", content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}}
         default: {$ref: "#/components/responses/Error"}
+    delete:
+      summary: Breaks the locks that are held on a key. It passes to the next waiter once their leases have run out.
+      parameters:
+        - {name: name, in: query, required: true, schema: {type: string}, description: "The key: any bytes, percent-encoded. + stands for a space."}
+        - {name: pid, in: query, schema: {type: integer, minimum: 1}, description: Breaks only the locks of the holder with this process id.}
+      responses:
+        "200": {description: The locks that were broken., content: {application/json: {schema: {$ref: "#/components/schemas/Locks"}}}}
+        default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/keys:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     get:
@@ -1331,6 +1339,7 @@ components:
               user: {type: string}
               pid: {type: integer, minimum: 0, description: 0 if it is not known.}
               since: {type: string, format: date-time}
+              machine: {type: string, maxLength: 64, description: "The holder's host name, as its client gave it. Absent if it is not known."}
         omitted: {type: integer, minimum: 0, description: "The number of locks after the first 1,024, which are not listed."}
     Readers:
       type: object

@@ -76,6 +76,8 @@ static const struct service_error errors[] = {
          "turn on compaction first: PUT 'true' to the log's /compact"},
 	{CODE(ENOBUFS), 507, 8, "the log has too many keys to index (at most 1,048,576 keys or 128 MiB)",
          "delete some keys and compact the log, or read it by offset"},
+	{CODE(ESRCH), 404, 5, "no such holder of a lock on that key", "see the log's /locks for the current holders"},
+	{CODE(ECANCELED), 0, 0, "an administrator broke the lock", NULL},
 	{CODE(ENOLCK), 0, 9, "the write was rejected because the client no longer holds the lock", NULL},
 	{CODE(EKEYEXPIRED), 0, 10, "the producer session has expired", NULL},
 	{CODE(ENOSYS), 0, 12, "this member does not support the request", NULL},

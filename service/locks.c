@@ -2,18 +2,33 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
+
+static_assert(SERVICE_LOCKS_MAX == 4096, "the rule's text names it");
+const struct pool_rule service_locks_rule = {"locks", "too many locks (at most 4,096)", -EOVERFLOW,
+                                             POOL_SIZES(SERVICE_LOCKS_MAX)};
 
 const char *service_lock_mode_name(enum service_lock_mode mode)
 {
 	return mode == SERVICE_LOCK_SHARED ? "shared" : mode == SERVICE_LOCK_EXCLUSIVE ? "exclusive" : "creation";
 }
 
+void service_machine_copy(char to[SERVICE_MACHINE_SIZE], const void *name, size_t size)
+{
+	const char *const from = name;
+	size = MIN(size, SERVICE_MACHINE_SIZE - 1);
+	for (size_t i = 0; i < size; i++)
+		to[i] = (char)(from[i] > ' ' && from[i] <= '~' && from[i] != '"' && from[i] != '\\' ? from[i] : '?');
+	to[size] = '\0';
+}
+
 const char *service_machine(void)
 {
 	static char name[SERVICE_MACHINE_SIZE];
-	if (name[0] == '\0')
-		gethostname(name, sizeof name);
+	if (name[0] == '\0' && gethostname(name, sizeof name) == 0)
+		service_machine_copy(name, name, strlen(name));
 	return name;
 }
 

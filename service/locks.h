@@ -19,12 +19,13 @@
 #ifndef CLOG_SERVICE_LOCKS_H
 #define CLOG_SERVICE_LOCKS_H
 
+#include "base/pool/pool.h"
 #include "service/readers/readers.h"
 #include "service/service.h"
 
 #define SERVICE_LOCKS_LEVEL 5U      /* the format level that locks need */
 #define SERVICE_LOCK_KEY_MAX 255U   /* the longest key that can be locked, as for a file name; else -ENAMETOOLONG */
-#define SERVICE_LOCKS_MAX 4096U     /* locks that are held or awaited at one member; beyond that -EOVERFLOW */
+#define SERVICE_LOCKS_MAX 4096U     /* the limit of the pool of held and awaited locks, at a member or a client */
 #define SERVICE_LOCK_ROWS_MAX 1024U /* the most rows in an answer to SERVICE_FIND_LOCKS */
 #define SERVICE_MACHINE_SIZE 65U    /* bytes of a holder's host name, its NUL included; a longer one is cut */
 
@@ -86,6 +87,9 @@ struct service_lock {
 	void *inner;
 };
 
+/* The rule of the pool of locks, at a member and at a client. It refuses with -EOVERFLOW. */
+extern const struct pool_rule service_locks_rule;
+
 /* Asks for a lock. Returns 0, and calls cb later whenever the state or the grant has changed; cb may make any call. Or
  * returns an error of service_lock.status. Waiters get the lock in the order in which their requests reach the leader,
  * which gets one service's locks and unlocks in the order of these calls.
@@ -103,8 +107,10 @@ uint32_t service_locks_lease_ms(struct service *service);
  * the caller unlocks it. The time grows while servers renew the lease, without a call of cb. It keeps running down
  * after the lock has ended with -ECANCELED or -EACCES, and is 0 after any other end, before the grant, and at a member. */
 uint32_t service_lock_safe_ms(struct service *service, const struct service_lock *lock);
-/* This machine's host name, as of the first call. Static. */
+/* This machine's host name, as of the first call. Static, and safe to print. */
 const char *service_machine(void);
+/* Copies a host name of `size` bytes. Cuts it to fit, and replaces blanks and other unsafe bytes with '?'. */
+void service_machine_copy(char to[SERVICE_MACHINE_SIZE], const void *name, size_t size);
 
 /* A lock that is held or awaited: a row of the answer to SERVICE_FIND_LOCKS. That command lists a log's locks at the
  * leader, by key, and for each key the holders before the waiters. */
@@ -117,7 +123,7 @@ struct service_lock_row {
 	uint64_t member;   /* the id of the member through which the lock was requested */
 	uint64_t since_ns; /* when it was granted or began to wait, since 1970 */
 	struct service_worker holder;
-	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, as its client gave it; "" if unknown */
+	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, safe to print; "" if unknown */
 };
 
 #endif

@@ -110,6 +110,10 @@ static const char *novelty_of(const struct service_command *command)
 		return "stored topic settings";
 	if (command->kind == SERVICE_RETAIN)
 		return "size caps";
+	if (command->kind == SERVICE_FENCE)
+		return "fencing tokens";
+	if (command->kind == SERVICE_BREAK_LOCKS)
+		return "breaking locks";
 	if (command->kind == SERVICE_REDRIVE)
 		return "dead-letter redrive";
 	if (command->kind == SERVICE_FIND_FAILING && command->failing_from != 0)
@@ -187,6 +191,19 @@ static const char *reader_reason(const struct service_command *command, int stat
 	}
 }
 
+static const char *lock_reason(const struct service_command *command, int status)
+{
+	const bool breaks = command->kind == SERVICE_BREAK_LOCKS;
+	if (command->kind == SERVICE_FENCE && status == -ENOLCK)
+		return "the lock is not held";
+	if (breaks && status == -ESRCH)
+		return command->lock_pid != 0 ? "no process with that pid holds a lock on the key"
+		                              : "nobody holds a lock on the key";
+	if (breaks && status == -EAGAIN)
+		return "the leader is new, or is breaking another lock; try again in a few seconds";
+	return NULL;
+}
+
 const char *service_log_reason(struct service *service, const struct service_command *command, int status,
                                char text[SERVICE_REASON_SIZE])
 {
@@ -240,6 +257,6 @@ const char *service_log_reason(struct service *service, const struct service_com
 			       "anyway, turn on 'expire_keys'";
 		return command->kind == SERVICE_REMOVE_LOG ? "the default log 'log' cannot be removed" : NULL;
 	default:
-		return NULL;
+		return lock_reason(command, status);
 	}
 }

@@ -1,6 +1,7 @@
 #include "service/readers/readers.h"
 
 #include "base/chain/chain.h"
+#include "service/locks.h"
 #include "service/topics/configs.h"
 
 #include <assert.h>
@@ -118,6 +119,8 @@ int service_command(struct service *service, struct service_command *command, se
 		return -EINVAL;
 	if (command->kind == SERVICE_REMOVE_LOG && command->log == SERVICE_DEFAULT_LOG)
 		return -EPERM;
+	if (command->kind == SERVICE_BREAK_LOCKS && command->lock_key.size > SERVICE_LOCK_KEY_MAX)
+		return -ESRCH; /* nobody can lock such a key */
 	command->status = 0;
 	command->value = 0;
 	command->cb = cb;

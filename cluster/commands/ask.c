@@ -126,7 +126,7 @@ static void make_message(struct cluster *cluster, const struct service_command *
 	                            .from = cluster->identity.id};
 	message->request = (struct message_request){
 		.number = command->transit.number, .member = command->member, .expected = MESSAGE_ANYWHERE};
-	if (row->read_only && !lists(command)) {
+	if (row->read_only && !lists(command) && command->kind != SERVICE_FENCE) {
 		message->type = MESSAGE_END;
 	} else if (row->subject == SERVICE_OF_MEMBER) {
 		message->type = MESSAGE_CHANGE;
@@ -140,6 +140,8 @@ static void make_message(struct cluster *cluster, const struct service_command *
 		/* The first try of a forward move may have had effect, so a later one must not take the reader back. */
 		if (command->kind == SERVICE_MOVE_READER)
 			message->request.sequence = command->only_forward || (again && command->transit.forward);
+		if (command->kind == SERVICE_FIND_LOCKS)
+			message->request.sequence = LOCKS_WITH_MACHINES;
 	}
 }
 

@@ -22,8 +22,14 @@ static struct control setting_control(const struct service_command *command)
 	               .value = command->set.value, .value_size = command->set.size);
 }
 
-static struct control listing_control(const struct service_command *command)
+/* The controls that the leader answers from its memory: those about locks, and listings. */
+static struct control memory_control(const struct service_command *command)
 {
+	if (command->kind == SERVICE_FENCE)
+		return CONTROL(FENCE, .log = command->log, .token = command->lock_token);
+	if (command->kind == SERVICE_BREAK_LOCKS)
+		return CONTROL(BREAK, .log = command->log, .key = command->lock_key.data,
+		               .key_size = command->lock_key.size, .token = command->lock_pid);
 	if (command->kind == SERVICE_FIND_LOCKS)
 		return CONTROL(LOCKS, .log = command->log);
 	if (command->kind == SERVICE_FIND_HOLDERS)
@@ -85,8 +91,8 @@ struct control command_control(const struct service_command *command)
 	case SERVICE_PLACES:
 		return CONTROL(PLACES, .value = command->places.rows, .value_size = command->places.size);
 	default:
-		if (row->read_only)
-			return listing_control(command);
+		if (row->read_only || command->kind == SERVICE_BREAK_LOCKS)
+			return memory_control(command);
 		assert(row->flag != NULL);
 		return (struct control){row->subject == SERVICE_OF_LOG ? CONTROL_LOG_FLAG : CONTROL_READER_FLAG,
 		                        .log = log, .reader = reader, .flag = row->bit, .on = command->on};

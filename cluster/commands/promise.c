@@ -58,9 +58,13 @@ static int take_control(struct cluster *cluster, const struct message *message, 
 		return VERDICT_ANSWERED;
 	}
 	if (control.type == CONTROL_LOCKS) {
-		lock_list_answer(cluster, promised->origin, promised->number, control.log);
+		lock_list_answer(cluster, promised, control.log, message->request.sequence == LOCKS_WITH_MACHINES);
 		return VERDICT_ANSWERED;
 	}
+	if (control.type == CONTROL_FENCE)
+		return lock_fence_take(cluster, &control, promised);
+	if (control.type == CONTROL_BREAK)
+		return lock_break_take(cluster, message, &control, promised);
 	if (control.type == CONTROL_CREWS) {
 		crews_answer(cluster, promised->origin, promised->number, control.log);
 		return VERDICT_ANSWERED;
@@ -172,7 +176,8 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 		return;
 	switch (message->type) {
 	case MESSAGE_END:
-		echo_ask(cluster, origin, number);
+		promised.value = REQUEST_AT_THE_END;
+		echo_ask(cluster, &promised);
 		return;
 	case MESSAGE_CONTROL:
 		rc = take_control(cluster, message, &promised);

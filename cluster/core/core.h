@@ -85,8 +85,9 @@ bool disk_lacks_room(const struct cluster *cluster);
 
 /* ---- echo.c ---- */
 
-/* As leader: answers the request with the log's end, once a majority has confirmed that it still leads. */
-void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number);
+/* As leader: answers a copy of the request, once a majority has confirmed that it still leads, and it has applied
+ * the request's entry and all that were committed before. */
+void echo_ask(struct cluster *cluster, const struct request *request);
 /* Requests a round of confirming the leadership, which echo_begin will start. Returns that round's number. */
 uint64_t echo_want(struct cluster *cluster);
 /* Starts a round of confirming the leadership, if one is needed and none is running. */

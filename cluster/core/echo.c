@@ -2,6 +2,8 @@
  * for all that was asked before it began. */
 #include "cluster/state.h"
 
+#include <sys/param.h>
+
 static bool has_majority(const struct cluster *cluster)
 {
 	const struct machine_members *members = &cluster->machine.members;
@@ -29,7 +31,6 @@ static void finish_round(struct cluster *cluster)
 	echo->won = echo->round;
 	echo->asking = NULL;
 	while (asking != NULL) {
-		asking->value = REQUEST_AT_THE_END;
 		request_promise(cluster, asking);
 		request_drop(cluster, &asking);
 	}
@@ -48,7 +49,7 @@ void echo_begin(struct cluster *cluster)
 		echo->next = NULL;
 		cluster->hooks->echo_begun(cluster);
 		for (struct request *request = echo->asking; request != NULL; request = request->next)
-			request->entry = cluster->commit;
+			request->entry = MAX(request->entry, cluster->commit);
 		if (has_majority(cluster) || MUTANT(NO_ECHO))
 			finish_round(cluster);
 		else
@@ -62,9 +63,9 @@ uint64_t echo_want(struct cluster *cluster)
 	return cluster->echo.round + 1;
 }
 
-void echo_ask(struct cluster *cluster, uint64_t origin, uint64_t number)
+void echo_ask(struct cluster *cluster, const struct request *request)
 {
-	if (request_keep(cluster, &cluster->echo.next, &(struct request){.origin = origin, .number = number}))
+	if (request_keep(cluster, &cluster->echo.next, request))
 		echo_begin(cluster);
 }
 

@@ -14,6 +14,7 @@ static const struct session_kind locks_kind = {.report = MESSAGE_LOCKS,
                                                .answer = MESSAGE_LOCKS_RESULT,
                                                .asks_flag = 2,
                                                .complete_flag = 1,
+                                               .fixed_flags = LOCKS_KNOWS_BREAKS,
                                                .lease = LOCKS_LEASE_AT_LEADER,
                                                .waits_when_slow = false,
                                                .receive = locking_receive};
@@ -23,6 +24,9 @@ static const struct session_kind locks_kind = {.report = MESSAGE_LOCKS,
 static void end_term(struct locking *locks)
 {
 	lock_table_finish(&locks->table);
+	session_rows_finish(&locks->breaking.rows);
+	locks->breaking = (struct lock_break){0};
+	locks->fences = (struct lock_fences){0};
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct lock_session *session = &locks->sessions[i];
 		session_leader_reset(&session->end, &locks_kind, 0);
@@ -35,6 +39,7 @@ void locking_init(struct cluster *cluster)
 {
 	struct locking *locks = &cluster->locks;
 	TAILQ_INIT(&locks->member.all);
+	locks->member.pool.rule = service_locks_rule;
 	locks->member.session.kind = locks->ends.kind = &locks_kind;
 	lock_table_init(&locks->table);
 	end_term(locks);
@@ -46,8 +51,7 @@ void locking_finish(struct cluster *cluster)
 	end_term(&cluster->locks);
 }
 
-/* Returns whether this member leads. First empties the leader's state if that or the term has changed. */
-static bool leads(struct cluster *cluster)
+bool lock_leader_leads(struct cluster *cluster)
 {
 	struct locking *locks = &cluster->locks;
 	const bool leading = cluster_leads(cluster) && cluster->role == CORE_LEADER;
@@ -106,6 +110,7 @@ static void attach(struct cluster *cluster, struct lock_session *session, struct
 	item->id = row->id;
 	item->waits = row->kind == LOCK_WANTS;
 	item->holder = row->holder;
+	memcpy(item->machine, row->machine, sizeof item->machine);
 	if (!lock_item_holds(item))
 		lock_table_touch(&locks->table, item->queue);
 	else if (row->kind != LOCK_HAS)
@@ -122,7 +127,8 @@ static struct lock_item *create(struct cluster *cluster, const struct lock_sessi
 	*refusal = claims_grant(row) ? LOCK_LOST : LOCK_DAMAGED;
 	if (claims_grant(row) ? !lock_floor_admits(cluster, row->grant) : lock_floor_is_hidden(cluster))
 		return NULL;
-	struct lock_item *item = session->count < SERVICE_LOCKS_MAX ? lock_table_add(&locks->table, row) : NULL;
+	struct lock_item *item = session->count < POOL_CAPACITY(SERVICE_LOCKS_MAX) ? lock_table_add(&locks->table, row)
+	                                                                           : NULL;
 	if (item == NULL) {
 		*refusal = LOCK_NO_MEMORY;
 	} else if (!claims_grant(row)) {
@@ -166,6 +172,12 @@ static void apply_row(struct cluster *cluster, struct lock_session *session, con
 	if (item == NULL) {
 		item = create(cluster, session, row, &refusal);
 		locks->floor.has_refused = locks->floor.has_refused || (item == NULL && claims_grant(row));
+	} else if (item->broken) {
+		/* A member that has missed the break has also gone on promising the lock to its holder. */
+		if (row->kind == LOCK_HAS)
+			item->due_ms = cluster_now(cluster) + session_lease_ms(cluster, &locks_kind);
+		refusal = session->knows_breaks ? LOCK_BROKEN : LOCK_LOST;
+		item = NULL;
 	} else if (!may_take(session, item, row)) {
 		if (item->session == session) /* the member has only one claim for a token */
 			revoke_item(cluster, item);
@@ -200,7 +212,7 @@ static void end_orphans(struct cluster *cluster)
 		next = TAILQ_NEXT(item, link);
 		if (item->session != NULL || now_ms < item->due_ms)
 			continue;
-		if (item->due_ms != 0) {
+		if (item->due_ms != 0 && !item->broken) {
 			count++;
 			member = item->member;
 		}
@@ -235,7 +247,8 @@ static struct lock_session *session_of(struct cluster *cluster, uint64_t member)
 static void receive_report(struct cluster *cluster, const struct message *message, const struct session_head *head)
 {
 	struct lock_row row;
-	if (!leads(cluster) || message->term != cluster->term || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
+	if (!lock_leader_leads(cluster) || message->term != cluster->term ||
+	    cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
 		return;
 	struct lock_session *session = session_of(cluster, message->from);
 	if (session == NULL)
@@ -251,6 +264,7 @@ static void receive_report(struct cluster *cluster, const struct message *messag
 		close_session(cluster, session, restarted ? session_lease_end_ms(cluster, &session->end) : 0);
 	}
 	const bool asks = session_leader_accept(&session->end, message->round, head, cluster_now(cluster));
+	session->knows_breaks = (head->flags & LOCKS_KNOWS_BREAKS) != 0;
 	for (size_t position = 0; lock_rows_next(message->data, message->size, &position, &row);)
 		apply_row(cluster, session, &row);
 	if (order == SESSION_FIRST)
@@ -290,7 +304,7 @@ static void answer_all(struct cluster *cluster)
 
 void locking_advance(struct cluster *cluster)
 {
-	const bool leading = leads(cluster);
+	const bool leading = lock_leader_leads(cluster);
 	lock_member_advance(cluster);
 	if (!leading || !cluster_ready(cluster) || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
 		return;
@@ -298,12 +312,13 @@ void locking_advance(struct cluster *cluster)
 	lock_table_advance(cluster, lock_floor_is_high_enough(cluster));
 	answer_all(cluster);
 	lock_floor_propose(cluster);
+	lock_break_advance(cluster);
 }
 
 void locking_look(struct cluster *cluster)
 {
 	lock_member_look(cluster);
-	if (!leads(cluster))
+	if (!lock_leader_leads(cluster))
 		return;
 	for (size_t i = 0; i < SERVICE_MEMBERS_MAX; i++) {
 		struct lock_session *session = &cluster->locks.sessions[i];
@@ -323,18 +338,22 @@ bool locking_busy(const struct cluster *cluster)
 
 /* ---- The fence ---- */
 
+bool lock_leader_holds(struct cluster *cluster, uint64_t token, uint32_t log)
+{
+	const struct lock_item *item = lock_leader_leads(cluster) ? lock_table_find(&cluster->locks.table, token)
+	                                                          : NULL;
+	return item != NULL && lock_item_holds(item) && !item->broken && item->queue->log == log;
+}
+
 int locking_judge(struct cluster *cluster, const struct batch *batch)
 {
 	bool held = true;
 	if (!batch_is_fenced(batch) || MUTANT(LOCK_NO_FENCE))
 		return 0;
-	for (size_t i = 0; i < SERVICE_APPEND_LOCKS; i++) {
-		const struct lock_item *item = leads(cluster) ? lock_table_find(&cluster->locks.table, batch->locks[i])
-		                                              : NULL;
+	for (size_t i = 0; i < SERVICE_APPEND_LOCKS; i++)
 		held = held &&
-		       (batch->locks[i] == 0 || (item != NULL && lock_item_holds(item) && batch->run_count == 1 &&
-		                                 item->queue->log == batch->runs[0].log));
-	}
+		       (batch->locks[i] == 0 ||
+		        (batch->run_count == 1 && lock_leader_holds(cluster, batch->locks[i], batch->runs[0].log)));
 	if (held)
 		return 0;
 	/* A copy of the batch may reach a later leader, which must not adopt the lock. */

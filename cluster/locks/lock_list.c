@@ -11,20 +11,31 @@ static int compare(const void *one, const void *other)
 	return order != 0 ? order : (int)a->key_size - (int)b->key_size;
 }
 
-static void add_items(const struct lock_queue *queue, bool held, struct session_rows *rows, uint64_t *count)
+void lock_list_add(struct session_rows *rows, uint64_t *count, const struct lock_item *item, bool with_machine)
+{
+	struct lock_row row = {.kind = lock_item_holds(item) ? LOCK_HOLDER : LOCK_WAITER,
+	                       .mode = item->mode,
+	                       .id = item->member,
+	                       .since_ns = item->since_ns,
+	                       .key = {item->queue->key, item->queue->key_size},
+	                       .holder = item->holder};
+	if (with_machine)
+		memcpy(row.machine, item->machine, sizeof row.machine);
+	if ((*count)++ < SERVICE_LOCK_ROWS_MAX)
+		lock_rows_add(rows, &row);
+}
+
+static void add_items(const struct lock_queue *queue, bool held, bool with_machines, struct session_rows *rows,
+                      uint64_t *count)
 {
 	for (const struct lock_item *item = TAILQ_FIRST(&queue->items); item != NULL; item = TAILQ_NEXT(item, in_queue))
-		if (lock_item_holds(item) == held && (*count)++ < SERVICE_LOCK_ROWS_MAX)
-			lock_rows_add(rows, &(struct lock_row){.kind = held ? LOCK_HOLDER : LOCK_WAITER,
-			                                       .mode = item->mode,
-			                                       .id = item->member,
-			                                       .since_ns = item->since_ns,
-			                                       .key = {queue->key, queue->key_size},
-			                                       .holder = item->holder});
+		if (lock_item_holds(item) == held)
+			lock_list_add(rows, count, item, with_machines);
 }
 
 /* Adds the rows of a log's locks, sorted by key. *count includes those beyond the limit of rows. 0 or -ENOMEM. */
-static int add_all(const struct lock_table *table, uint32_t log, struct session_rows *rows, uint64_t *count)
+static int add_all(const struct lock_table *table, uint32_t log, bool with_machines, struct session_rows *rows,
+                   uint64_t *count)
 {
 	struct buffer sorted = {0};
 	const size_t size = sizeof(struct lock_queue *);
@@ -37,22 +48,22 @@ static int add_all(const struct lock_table *table, uint32_t log, struct session_
 		qsort(sorted.data, sorted.size / size, size, compare);
 	for (size_t i = 0; rc == 0 && i < sorted.size / size; i++) {
 		const struct lock_queue *queue = ((struct lock_queue **)sorted.data)[i];
-		add_items(queue, true, rows, count);
-		add_items(queue, false, rows, count);
+		add_items(queue, true, with_machines, rows, count);
+		add_items(queue, false, with_machines, rows, count);
 	}
 	buffer_finish(&sorted);
 	return rc;
 }
 
-void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log)
+void lock_list_answer(struct cluster *cluster, const struct request *request, uint32_t log, bool with_machines)
 {
-	struct message_result result = {.number = number};
+	struct message_result result = {.number = request->number};
 	struct session_rows rows = {0};
 	if (log != SERVICE_DEFAULT_LOG && catalog_shown(&cluster->logs.served, log) == NULL)
 		result.status = served_absence(cluster, log);
 	else
-		result.status = add_all(&cluster->locks.table, log, &rows, &result.value);
-	session_reply(cluster, origin, &result, &rows);
+		result.status = add_all(&cluster->locks.table, log, with_machines, &rows, &result.value);
+	session_reply(cluster, request->origin, &result, &rows);
 	session_rows_finish(&rows);
 }
 
@@ -63,7 +74,7 @@ bool lock_list_result(struct cluster *cluster, const struct message *message)
 	struct session_head head;
 	struct lock_row row;
 	size_t count = 0, position = 0;
-	if (command == NULL || command->kind != SERVICE_FIND_LOCKS)
+	if (command == NULL || (command->kind != SERVICE_FIND_LOCKS && command->kind != SERVICE_BREAK_LOCKS))
 		return true;
 	/* A result that waited for an entry could have its rows overwritten meanwhile (service_shared_rows). */
 	if (message->result.entry != 0 || lock_rows_open(message->data, message->size, &head) != 0)
@@ -78,6 +89,7 @@ bool lock_list_result(struct cluster *cluster, const struct message *message)
 		                                .since_ns = row.since_ns,
 		                                .holder = row.holder};
 		memcpy(to->key, row.key.data, row.key.size);
+		memcpy(to->machine, row.machine, sizeof to->machine);
 	}
 	return count == MIN(message->result.value, SERVICE_LOCK_ROWS_MAX);
 }

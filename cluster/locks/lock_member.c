@@ -16,6 +16,7 @@ struct lock_claim {
 	struct service_lock *caller; /* NULL: the caller has left the lock for somebody to resume */
 	bool replaced;               /* a later claim has its token */
 	uint64_t due_ms;             /* when it ends unless it is resumed or granted; UINT64_MAX: never */
+	struct pool_charge charge;
 	struct lock_row row;
 	char key[];
 };
@@ -82,6 +83,7 @@ static void destroy(struct lock_member *member, struct lock_claim *claim)
 	LIST_REMOVE(claim, by_token);
 	member->count--;
 	assert((member->count == 0) == TAILQ_EMPTY(&member->all));
+	pool_release(&claim->charge);
 	free(claim);
 }
 
@@ -153,6 +155,7 @@ static void describe(const struct cluster *cluster, struct lock_claim *claim, co
 	                               .since_ns = caller->since_ns,
 	                               .key = {claim->key, caller->key.size},
 	                               .holder = caller->holder};
+	service_machine_copy(claim->row.machine, caller->machine, strlen(caller->machine));
 	if (caller->key.size > 0)
 		memcpy(claim->key, caller->key.data, caller->key.size);
 	claim->due_ms = UINT64_MAX;
@@ -174,13 +177,17 @@ int lock_op(struct service *service, struct service_lock *caller)
 	const int rc = refusal(cluster, caller->log);
 	if (rc != 0)
 		return rc;
-	if (member->count >= SERVICE_LOCKS_MAX && before == NULL)
-		return -EOVERFLOW;
+	if (before == NULL && !pool_allows(&member->pool, &caller->user, 1))
+		return pool_refuse(&member->pool, &caller->user);
 	struct lock_claim *claim = calloc(1, sizeof *claim + caller->key.size);
 	if (claim == NULL)
 		return -ENOMEM;
 	describe(cluster, claim, caller);
-	if (before != NULL) {
+	if (before == NULL) {
+		pool_force(&member->pool, &caller->user, &claim->charge, 1);
+	} else {
+		claim->charge = before->charge;
+		before->charge = (struct pool_charge){0};
 		/* The earlier claim has the latest grant, which the holder may have missed. */
 		if (before->row.kind == LOCK_HAS && caller->grant != 0)
 			claim->row.grant = before->row.grant;
@@ -243,6 +250,7 @@ void lock_member_finish(struct cluster *cluster)
 	struct lock_member *member = &cluster->locks.member;
 	for (struct lock_claim *claim = TAILQ_FIRST(&member->all), *next; claim != NULL; claim = next) {
 		next = TAILQ_NEXT(claim, link);
+		pool_release(&claim->charge);
 		free(claim);
 	}
 	session_rows_finish(&member->session.rows);
@@ -278,16 +286,26 @@ static void apply_grant(struct cluster *cluster, struct lock_claim *claim, const
 
 static void apply_row(struct cluster *cluster, const struct lock_row *row)
 {
-	static const int statuses[LOCK_WAITER + 1] = {
-		[LOCK_BUSY] = -EBUSY, [LOCK_LOST] = -ENOLCK, [LOCK_NO_MEMORY] = -ENOMEM, [LOCK_DAMAGED] = -EUCLEAN};
+	static const int statuses[LOCK_BROKEN + 1] = {[LOCK_BUSY] = -EBUSY,
+	                                              [LOCK_LOST] = -ENOLCK,
+	                                              [LOCK_NO_MEMORY] = -ENOMEM,
+	                                              [LOCK_DAMAGED] = -EUCLEAN,
+	                                              [LOCK_BROKEN] = -ECANCELED};
 	struct lock_member *member = &cluster->locks.member;
 	struct lock_claim *claim = find(member, row->token);
 	if (claim == NULL || claim->row.id != row->id)
 		return;
-	if (row->kind == LOCK_GRANTED || row->kind == LOCK_REGRANTED)
+	if (row->kind == LOCK_GRANTED || row->kind == LOCK_REGRANTED) {
 		apply_grant(cluster, claim, row);
-	else if (statuses[row->kind] != 0)
-		drop(member, claim, claim->row.grant != 0 ? -ENOLCK : statuses[row->kind]);
+		return;
+	}
+	if (statuses[row->kind] == 0)
+		return;
+	/* A holder that is cut off still relies on this member's lease, so the next leader has to wait for its end. */
+	const bool broken = row->kind == LOCK_BROKEN;
+	if ((broken || claim->row.grant != 0) && !MUTANT(LOST_LOCK_FORGOTTEN))
+		member->session.lost_ms = cluster_now(cluster);
+	drop(member, claim, claim->row.grant != 0 && !broken ? -ENOLCK : statuses[row->kind]);
 }
 
 void lock_member_receive(struct cluster *cluster, const struct message *message, const struct session_head *head)

@@ -13,7 +13,7 @@ struct code {
 static_assert(sizeof(struct code) == 44, "no gaps");
 static_assert(SERVICE_LOCK_KEY_MAX == UINT8_MAX, "every size of a key is valid, and fits");
 
-void lock_rows_add(struct session_rows *rows, const struct lock_row *row)
+static void add_one(struct session_rows *rows, const struct lock_row *row)
 {
 	const size_t name_size = strnlen(row->holder.name, sizeof row->holder.name - 1);
 	const struct code code = {.kind = (uint8_t)row->kind,
@@ -31,15 +31,22 @@ void lock_rows_add(struct session_rows *rows, const struct lock_row *row)
 	session_rows_add(rows, row->holder.name, name_size);
 }
 
-static size_t decode(const char *at, size_t size, void *out)
+void lock_rows_add(struct session_rows *rows, const struct lock_row *row)
 {
-	struct lock_row *row = out;
+	add_one(rows, row);
+	if (row->machine[0] != '\0')
+		add_one(rows,
+		        &(struct lock_row){.kind = LOCK_HOLDER, .key = {row->machine, (uint32_t)strlen(row->machine)}});
+}
+
+static size_t decode_one(const char *at, size_t size, struct lock_row *row)
+{
 	struct code code;
 	if (size < sizeof code)
 		return 0;
 	memcpy(&code, at, sizeof code);
 	const size_t used = sizeof code + code.key_size + code.name_size;
-	if (code.kind < LOCK_WANTS || code.kind > LOCK_WAITER || code.mode > SERVICE_LOCK_CREATION ||
+	if (code.kind < LOCK_WANTS || code.kind > LOCK_BROKEN || code.mode > SERVICE_LOCK_CREATION ||
 	    code.name_size >= SERVICE_NAME_SIZE || used > size || (code.kind < LOCK_HOLDER && code.token == 0) ||
 	    ((code.kind == LOCK_GRANTED || code.kind == LOCK_REGRANTED) && code.grant == 0))
 		return 0;
@@ -54,6 +61,18 @@ static size_t decode(const char *at, size_t size, void *out)
 	                         .holder.pid = le32toh(code.pid)};
 	memcpy(row->holder.name, at + sizeof code + code.key_size, code.name_size);
 	return used;
+}
+
+/* Decodes a row, together with the extra row for its machine if one follows. */
+static size_t decode(const char *at, size_t size, void *out)
+{
+	struct lock_row *row = out, extra;
+	const size_t used = decode_one(at, size, row);
+	const size_t more = used > 0 ? decode_one(at + used, size - used, &extra) : 0;
+	if (more == 0 || extra.kind != LOCK_HOLDER || extra.id != 0)
+		return used;
+	service_machine_copy(row->machine, extra.key.data, extra.key.size);
+	return used + more;
 }
 
 int lock_rows_open(const void *data, size_t size, struct session_head *head)

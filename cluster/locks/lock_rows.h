@@ -24,8 +24,10 @@ enum lock_kind {
 	/* In the answer to CONTROL_LOCKS, where `id` is the member's. */
 	LOCK_HOLDER,
 	LOCK_WAITER,
+	/* From the leader, and only to a member that has LOCKS_KNOWS_BREAKS in its reports. */
+	LOCK_BROKEN,
 };
-_Static_assert(LOCK_WAITER == 14, "other versions use these numbers: add new ones at the end");
+_Static_assert(LOCK_BROKEN == 15, "other versions use these numbers: add new ones at the end");
 
 struct lock_row {
 	enum lock_kind kind;
@@ -35,6 +37,9 @@ struct lock_row {
 	uint64_t token, grant, since_ns;
 	struct service_bytes key; /* borrowed */
 	struct service_worker holder;
+	/* The holder's host name, or "". It travels as the key of an extra row, a LOCK_HOLDER with the id 0. Version 0.5.0
+	 * ignores that row in a report, but would count it in a listing. */
+	char machine[SERVICE_MACHINE_SIZE];
 };
 
 /* As session_rows_add, session_rows_open and session_rows_next, for the rows of locks. */

@@ -17,6 +17,7 @@ static void assert_invariants(const struct lock_item *item)
 	assert(holders[SERVICE_LOCK_EXCLUSIVE] <= 1 && holders[SERVICE_LOCK_CREATION] <= 1);
 	assert(holders[SERVICE_LOCK_EXCLUSIVE] == 0 || holders[SERVICE_LOCK_SHARED] == 0);
 	assert(lock_item_holds(item) ? holders[item->mode] > 0 : !item->inherited);
+	assert(!item->broken || (lock_item_holds(item) && item->session == NULL));
 	assert(item->session == NULL || (item->session->count > 0 && item->session->end.member == item->member));
 }
 
@@ -67,24 +68,28 @@ struct lock_item *lock_table_find(const struct lock_table *table, uint64_t token
 	return item;
 }
 
-static bool has_key(const struct lock_queue *queue, const struct lock_row *row)
+static bool has_key(const struct lock_queue *queue, uint32_t log, struct service_bytes key)
 {
-	return queue->log == row->log && queue->key_size == row->key.size &&
-	       memcmp(queue->key, row->key.data, row->key.size) == 0;
+	return queue->log == log && queue->key_size == key.size && memcmp(queue->key, key.data, key.size) == 0;
+}
+
+struct lock_queue *lock_table_queue(const struct lock_table *table, uint32_t log, struct service_bytes key)
+{
+	struct lock_queue *queue = LIST_FIRST(&table->by_key[locks_bucket(log, key.data, key.size)]);
+	while (queue != NULL && !has_key(queue, log, key))
+		queue = LIST_NEXT(queue, by_key);
+	return queue;
 }
 
 bool lock_table_matches(const struct lock_item *item, const struct lock_row *row)
 {
-	return item->mode == row->mode && has_key(item->queue, row);
+	return item->mode == row->mode && has_key(item->queue, row->log, row->key);
 }
 
 /* Finds or creates the queue of a row's key. NULL without memory. */
 static struct lock_queue *queue_of(struct lock_table *table, const struct lock_row *row)
 {
-	const size_t bucket = locks_bucket(row->log, row->key.data, row->key.size);
-	struct lock_queue *queue = LIST_FIRST(&table->by_key[bucket]);
-	while (queue != NULL && !has_key(queue, row))
-		queue = LIST_NEXT(queue, by_key);
+	struct lock_queue *queue = lock_table_queue(table, row->log, row->key);
 	if (queue != NULL)
 		return queue;
 	queue = calloc(1, sizeof *queue + row->key.size);
@@ -94,6 +99,7 @@ static struct lock_queue *queue_of(struct lock_table *table, const struct lock_r
 	queue->log = row->log;
 	queue->key_size = row->key.size;
 	memcpy(queue->key, row->key.data, row->key.size);
+	const size_t bucket = locks_bucket(row->log, row->key.data, row->key.size);
 	LIST_INSERT_HEAD(&table->by_key[bucket], queue, by_key);
 	return queue;
 }

@@ -38,6 +38,8 @@ struct lock_item {
 	uint64_t entry, echo; /* ITEM_CONFIRMING waits until this entry is applied and this echo round is won */
 	uint64_t since_ns;
 	struct service_worker holder;
+	char machine[SERVICE_MACHINE_SIZE];
+	bool broken; /* an administrator has broken it: it is an orphan that blocks the key, and no claim can resume it */
 	struct lock_session *session; /* of its claim. NULL: the item is an *orphan*, which a new claim may resume */
 	uint64_t due_ms;              /* when an orphan ends */
 	uint64_t member, id;          /* of its latest claim */
@@ -52,12 +54,31 @@ static inline bool lock_item_holds(const struct lock_item *item)
 	return item->state != ITEM_WAITING;
 }
 
+/* ---- lock_leader.c ---- */
+
+/* Returns whether this member leads. First empties the leader's state if that or the term has changed. */
+bool lock_leader_leads(struct cluster *cluster);
+/* As leader: whether the token names a lock on one of the log's keys that is held, and not broken. */
+bool lock_leader_holds(struct cluster *cluster, uint64_t token, uint32_t log);
+
+/* ---- lock_list.c ---- */
+
+/* Adds an item's row to a listing and counts it. Beyond SERVICE_LOCK_ROWS_MAX it only counts. */
+void lock_list_add(struct session_rows *rows, uint64_t *count, const struct lock_item *item, bool with_machine);
+
+/* ---- lock_break.c ---- */
+
+/* Answers the waiting SERVICE_BREAK_LOCKS, if that is due. */
+void lock_break_advance(struct cluster *cluster);
+
 /* ---- lock_table.c ---- */
 
 void lock_table_init(struct lock_table *table);
 void lock_table_finish(struct lock_table *table);
 /* Returns the item with that token, or NULL. */
 struct lock_item *lock_table_find(const struct lock_table *table, uint64_t token);
+/* Returns the queue of a log's key, or NULL. */
+struct lock_queue *lock_table_queue(const struct lock_table *table, uint32_t log, struct service_bytes key);
 /* Whether the row has the item's log, key and mode. */
 bool lock_table_matches(const struct lock_item *item, const struct lock_row *row);
 /* Adds a waiter without a session. NULL without memory. */

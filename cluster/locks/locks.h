@@ -5,6 +5,8 @@
  *   lock_table.c    as leader: the holders and waiters of each key (lock_table.h)
  *   lock_floor.c    as leader: which grants a later leader may adopt
  *   lock_list.c     SERVICE_FIND_LOCKS
+ *   lock_fence.c    as leader: SERVICE_FENCE
+ *   lock_break.c    as leader: SERVICE_BREAK_LOCKS
  *
  * Only the leader's memory has the holders of locks. The catalog has one number, the *floor*, which is 0 while no lock
  * exists. A leader that inherits a nonzero floor begins with a *grace*: it adopts the locks that members describe,
@@ -40,12 +42,17 @@
 
 struct batch;
 struct cluster;
+struct control;
 struct message;
+struct request;
 
 /* In election timeouts. A member renews its lease once per election timeout. */
 #define LOCKS_LEASE_AT_MEMBER 10U
 #define LOCKS_LEASE_AT_LEADER 12U
 #define LOCKS_IDLE 12U /* the leader clears the floor after this long without any lock */
+
+#define LOCKS_KNOWS_BREAKS 4U  /* a flag of reports: the member knows LOCK_BROKEN. Version 0.5.0 does not set it */
+#define LOCKS_WITH_MACHINES 1U /* as the sequence of a CONTROL_LOCKS request: the sender can read lock_row.machine */
 
 #define LOCKS_BUCKETS 512U /* of each hash table */
 
@@ -64,6 +71,7 @@ struct lock_member {
 	LIST_HEAD(, lock_claim) by_token[LOCKS_BUCKETS];
 	struct lock_claim *next; /* the next claim of the running scan, in which callbacks may free claims */
 	uint32_t count;
+	struct pool pool; /* has a unit for each claim */
 	uint64_t last_id; /* of the newest claim */
 	bool look_due;    /* the claims need a scan in this turn, without waiting for the next periodic check */
 	struct session_member session;
@@ -80,6 +88,7 @@ struct lock_session {
 	uint64_t echo;     /* the echo round that will confirm the term and renew the lease; 0: no renewal waits */
 	uint64_t stamp_ms; /* the stamp from which that renewed lease will run */
 	uint32_t count;    /* of the items that are attached to the session */
+	bool knows_breaks; /* its last report had LOCKS_KNOWS_BREAKS */
 };
 
 struct lock_table {
@@ -99,6 +108,20 @@ struct lock_floor {
 	uint64_t revoked; /* the floor has to rise above this entry */
 };
 
+/* The range of fencing tokens that this leader has reserved. */
+struct lock_fences {
+	uint64_t next, end; /* the tokens from `next` up to, but not including, `end` are unused */
+	uint64_t entry;     /* the entry that reserves the range */
+};
+
+/* A SERVICE_BREAK_LOCKS that has taken effect in the table. Its answer waits until no later leader can undo that. */
+struct lock_break {
+	uint64_t count;           /* of the broken locks; 0: no answer waits */
+	uint64_t origin, number;  /* as in struct request */
+	uint64_t entry;           /* answer once this entry is applied; 0: the floor has not risen yet */
+	struct session_rows rows; /* the broken locks */
+};
+
 struct locking {
 	struct lock_member member;
 	/* The leader's side. It is emptied when the term ends. */
@@ -107,6 +130,8 @@ struct locking {
 	struct session_table ends; /* of `sessions` */
 	struct lock_table table;
 	struct lock_floor floor;
+	struct lock_fences fences;
+	struct lock_break breaking;
 };
 
 /* ---- lock_member.c ---- */
@@ -139,9 +164,17 @@ int locking_judge(struct cluster *cluster, const struct batch *batch);
 
 /* ---- lock_list.c ---- */
 
-/* As leader: answers a CONTROL_LOCKS; origin 0 is this member. */
-void lock_list_answer(struct cluster *cluster, uint64_t origin, uint64_t number, uint32_t log);
-/* If the message answers a SERVICE_FIND_LOCKS, copies its rows into that command. False if they are invalid. */
+/* As leader: answers a CONTROL_LOCKS. */
+void lock_list_answer(struct cluster *cluster, const struct request *request, uint32_t log, bool with_machines);
+/* If the message answers a command that lists locks, copies its rows into that command. False if they are invalid. */
 bool lock_list_result(struct cluster *cluster, const struct message *message);
+
+/* ---- lock_fence.c and lock_break.c ---- */
+
+/* As leader: these carry out a CONTROL_FENCE and a CONTROL_BREAK. They return a refusal, an error from proposing an
+ * entry, VERDICT_IGNORE, or VERDICT_ANSWERED if they see to the answer. */
+int lock_fence_take(struct cluster *cluster, const struct control *control, struct request *request);
+int lock_break_take(struct cluster *cluster, const struct message *message, const struct control *control,
+                    const struct request *request);
 
 #endif

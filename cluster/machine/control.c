@@ -127,6 +127,8 @@ static void fill(const struct control *control, struct row *row)
 		set(row, control->time_ns, control->offset, control->position);
 		break;
 	case CONTROL_CREATE_LOG:
+	case CONTROL_FENCE:
+	case CONTROL_BREAK:
 		set(row, control->log, control->key_size, control->token);
 		break;
 	case CONTROL_REMOVE_LOG:
@@ -336,6 +338,12 @@ static bool take_newer(const char *at, size_t size, const struct row *row, struc
 		return take_commits(at, size, row, control);
 	case CONTROL_CONFIGS:
 		return take_configs(at, size, row, control);
+	case CONTROL_FENCE:
+	case CONTROL_BREAK:
+		control->key = at;
+		control->key_size = size;
+		control->token = le64toh(row->third);
+		return size <= (control->type == CONTROL_BREAK ? SERVICE_LOCK_KEY_MAX : 0);
 	default:
 		return control->type == CONTROL_HOLDERS && size == 0;
 	}

@@ -73,7 +73,7 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 	                                .term = cluster->term,
 	                                .request = {.number = refresh->number, .expected = MESSAGE_ANYWHERE}};
 	if (here)
-		echo_ask(cluster, 0, refresh->number);
+		echo_ask(cluster, &(struct request){.number = refresh->number, .value = REQUEST_AT_THE_END});
 	else
 		peer_send(cluster, cluster->leader, &message);
 }

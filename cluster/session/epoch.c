@@ -19,7 +19,8 @@ void session_member_begin(struct session_member *session, uint64_t epoch, uint64
 	                                   .epoch = epoch,
 	                                   .term = term,
 	                                   .leader = leader,
-	                                   .renewed_ms = session->renewed_ms};
+	                                   .renewed_ms = session->renewed_ms,
+	                                   .lost_ms = session->lost_ms};
 }
 
 void session_member_end(struct session_member *session)

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 /* ---- Sending ---- */
 
@@ -25,8 +26,8 @@ void session_report(struct cluster *cluster, struct session_member *session, boo
 {
 	const struct session_kind *kind = session->kind;
 	const uint64_t now_ms = cluster_now(cluster);
-	const bool complete = now_ms >= cluster->start_ms + session_lease_ms(cluster, kind);
-	const uint64_t flags = (asks ? kind->asks_flag : 0) | (complete ? kind->complete_flag : 0);
+	const bool complete = now_ms >= MAX(cluster->start_ms, session->lost_ms) + session_lease_ms(cluster, kind);
+	const uint64_t flags = kind->fixed_flags | (asks ? kind->asks_flag : 0) | (complete ? kind->complete_flag : 0);
 	assert(session_member_has_epoch(session, cluster->term, cluster->leader));
 	send_rows(cluster, kind, session->leader, &(struct message){.type = kind->report, .round = session->epoch},
 	          &session->rows, &(struct session_head){++session->sent, now_ms, flags});

@@ -215,8 +215,10 @@ static int take_lines(struct http_request *request, struct http_lines *lines, st
 		rc = take_words(request, lines, err);
 	if (rc == 0 && http_target_appends(&request->target, request->method))
 		rc = http_attributes_take(lines, &request->attributes, &request->attributes_size, err);
-	if (rc == 0 && http_target_is_keys(&request->target))
+	if (rc == 0 && request->target.route->handler == http_keys_run)
 		rc = http_keys_take(request, lines, err);
+	if (rc == 0 && request->target.route->handler == http_locks_break)
+		rc = http_locks_take(&request->target, err);
 	if (rc == 0 && request->target.has_cluster)
 		rc = check_cluster(request, err);
 	return rc == 0 ? take_upgrade(request, lines, err) : rc;

@@ -173,6 +173,7 @@ static void take_text(struct parameter *parameter)
 	take_number(parameter, "below", 0, &target->has_from, &target->from);
 	take_number(parameter, "limit", 1, &target->has_limit, &target->limit);
 	take_number(parameter, "partitions", 1, &target->has_partitions, &target->partitions);
+	take_number(parameter, "pid", 1, &target->has_pid, &target->pid);
 	take_duration(parameter, "wait", &target->has_wait, &target->wait_ms);
 	take_duration(parameter, "lease", &target->has_lease, &target->lease_ms);
 	take_switch(parameter, "force", &target->has_force, &target->force);

@@ -28,8 +28,8 @@ struct http_target {
 	uint64_t cluster; /* the id of the only cluster that may answer */
 	bool has_cluster;
 	bool has_from, has_limit, has_id, has_prefix, has_since, has_ack, has_wait, has_lease, has_partitions;
-	bool has_force, has_stale, has_replace, has_upsert;
-	uint64_t since_ns, wait_ms, lease_ms, partitions;
+	bool has_force, has_stale, has_replace, has_upsert, has_pid;
+	uint64_t since_ns, wait_ms, lease_ms, partitions, pid;
 	struct http_receipt receipt; /* all 0: none */
 	uint64_t id;          /* that the log must have */
 	uint64_t from, limit; /* from: of a trim or a pass, below */
@@ -53,10 +53,12 @@ int http_query_take(struct http_target *target, struct service_bytes text, struc
 /* Does both for a path and a query, which may be NULL, as they were sent. It decodes them in place. */
 int http_target_take(struct http_target *target, enum http_method method, char *path, char *query,
                      struct clog_error *err);
-/* Whether the route is one of http_keys.c. */
+/* Checks the query of a request that breaks locks, and copies its key into `name`. 0 or -EINVAL. */
+int http_locks_take(struct http_target *target, struct clog_error *err);
+/* Whether the query may name keys, which can have any bytes. */
 static inline bool http_target_is_keys(const struct http_target *target)
 {
-	return target->route->handler == http_keys_run;
+	return target->route->handler == http_keys_run || target->route->handler == http_locks_break;
 }
 /* Whether the request appends records. */
 bool http_target_appends(const struct http_target *target, enum http_method method);

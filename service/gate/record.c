@@ -4,6 +4,7 @@
 #include "base/observe/observe.h"
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
+#include "service/text/key_name.h"
 #include "service/topics/topics.h"
 
 #include <string.h>
@@ -43,6 +44,9 @@ static struct observe_field *put_arguments(struct observe_field *next, const str
 		*next++ = OBSERVE_TEXT("dead_letter", gate_dead_letter_name(caller, &source, name));
 		*next++ = OBSERVE_NUMBER("offset", command->redrive->offset);
 		*next++ = OBSERVE_NUMBER("sent", command->redrive->sent);
+	} else if (kind == SERVICE_BREAK_LOCKS) {
+		*next++ = OBSERVE_NUMBER("pid", command->lock_pid);
+		*next++ = OBSERVE_NUMBER("broken", command->status == 0 ? command->lock_count : 0);
 	} else if (kind == SERVICE_RAISE) {
 		*next++ = OBSERVE_NUMBER("to", command->level);
 	} else if (kind == SERVICE_SET) {
@@ -80,8 +84,11 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 	const struct service_command_row *row = service_command_row(command->kind);
 	struct observe_field fields[FIELDS_MAX], *next = fields;
 	char principal[AUTH_TEXT_SIZE], name[SERVICE_LOG_NAME_SIZE], lifted[SERVICE_CHANGE_TEXT_SIZE];
+	char locked[3 * SERVICE_LOCK_KEY_MAX + 1];
 	if (row->read_only || row->right == SERVICE_RIGHT_PRODUCE)
 		return;
+	const bool breaks = command->kind == SERVICE_BREAK_LOCKS &&
+	                    service_key_name_escape(command->lock_key, locked, sizeof locked);
 	if (file != NULL) {
 		*next++ = OBSERVE_TEXT("file", file->path);
 		*next++ = OBSERVE_TEXT("text", file->text);
@@ -94,7 +101,7 @@ void gate_record(const struct gate_caller *caller, const struct service_command 
 	*next++ = OBSERVE_TEXT("door", caller->door);
 	*next++ = OBSERVE_TEXT("principal", auth_text(&caller->principal, principal));
 	*next++ = OBSERVE_TEXT("command", row->name);
-	*next++ = OBSERVE_TEXT("key", caller->key);
+	*next++ = OBSERVE_TEXT("key", breaks ? locked : caller->key);
 	if (status != 0 && file == NULL)
 		*next++ = OBSERVE_TEXT("error", strerror(-status));
 	*next++ = OBSERVE_TEXT("log", caller->log);

@@ -10,7 +10,7 @@
 
 #define NAME_SIZE (3 * SERVICE_LOCK_KEY_MAX + 1)
 
-static_assert(NAME_SIZE + sizeof(struct service_holder_words) + 120 <= SERVICE_LOCK_TEXT_SIZE,
+static_assert(NAME_SIZE + sizeof(struct service_holder_words) + SERVICE_MACHINE_SIZE + 120 <= SERVICE_LOCK_TEXT_SIZE,
               "the other fields and all their names take at most 120 bytes");
 
 static const char *const state_names[] = {
@@ -34,10 +34,10 @@ size_t service_lock_print(struct service *service, const struct service_lock_row
 {
 	char name[NAME_SIZE];
 	const struct service_holder_words words = words_of(service, row, name);
-	return (size_t)snprintf(text, SERVICE_LOCK_TEXT_SIZE,
-	                        "mode=%s state=%s member=%s user=%s pid=%" PRIu32 " since=%s key=%s",
-	                        service_lock_mode_name(row->mode), state_names[row->state], words.member, words.worker,
-	                        row->holder.pid, words.since, name);
+	return (size_t)snprintf(
+		text, SERVICE_LOCK_TEXT_SIZE, "mode=%s state=%s member=%s user=%s pid=%" PRIu32 " since=%s key=%s%s%s",
+		service_lock_mode_name(row->mode), state_names[row->state], words.member, words.worker, row->holder.pid,
+		words.since, name, row->machine[0] != '\0' ? " machine=" : "", row->machine);
 }
 
 void service_lock_json(struct json_out *json, struct service *service, const struct service_lock_row *row)
@@ -52,6 +52,8 @@ void service_lock_json(struct json_out *json, struct service *service, const str
 	json_out_string(json, "user", words.worker);
 	json_out_number(json, "pid", row->holder.pid);
 	json_out_string(json, "since", words.since);
+	if (row->machine[0] != '\0')
+		json_out_string(json, "machine", row->machine);
 	json_out_end(json);
 }
 

@@ -8,15 +8,17 @@
 
 struct json_out;
 
-#define SERVICE_LOCK_TEXT_SIZE 1200U /* bytes of the longest text that is made here, its NUL included */
+#define SERVICE_LOCK_TEXT_SIZE 1280U /* bytes of the longest text that is made here, its NUL included */
 
 /* The number of rows in command->locks after an answer to SERVICE_FIND_LOCKS. */
 size_t service_lock_rows(const struct service_command *command);
 
 /* These write one line without its newline, and return its length. */
 
-/* Prints a lock as: mode=exclusive state=held member=n1 user=user:1000 pid=4711 since=2027-01-04T09:00:00Z key=nightly.
- * The key is last, because it may contain blanks. */
+/* Prints a lock as:
+ *   mode=exclusive state=held member=n1 user=user:1000 pid=4711 since=2027-01-04T09:00:00Z key=nightly machine=web1
+ * Only the key may contain blanks. Scripts cut the fields by position, so the machine comes last. It is left out if it
+ * is unknown. */
 size_t service_lock_print(struct service *service, const struct service_lock_row *row,
                           char text[SERVICE_LOCK_TEXT_SIZE]);
 /* Prints omitted=17, the last line of a listing of locks that was cut short. Returns 0 if no lock was omitted. */

@@ -36,7 +36,8 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],
     'queue/stoppage': [], 'queue/deferred': [], 'session/session': [],
     'readers/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
-    'keys/races': [], 'keys/turns': [], 'commands/effect': [], 'locks/locks': [], 'locks/lock_leases': [], 'readers/places': [], 'durability': [], 'outage': []}
+    'keys/races': [], 'keys/turns': [], 'commands/effect': [], 'locks/locks': [], 'locks/lock_leases': [],
+    'locks/lock_fence': [], 'locks/lock_break': [], 'readers/places': [], 'durability': [], 'outage': []}
   name = paths.name(place)
   program = executable('cluster_test_' + name, paths.parent(place) / 'test_' + name + '.c', '../log/fixture/folder.c',
     include_directories: root, link_with: several_lib, dependencies: [cluster_host_dep] + more)

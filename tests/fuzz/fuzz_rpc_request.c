@@ -68,6 +68,8 @@ static const char *const paths[] = {
 	"/clog.v1.Clog/ListFailing",
 	"/clog.v1.Clog/ListWaiting",
 	"/clog.v1.Clog/WakeRecords",
+	"/clog.v1.Clog/Fence",
+	"/clog.v1.Clog/BreakLocks",
 };
 #define PATHS (sizeof paths / sizeof paths[0])
 

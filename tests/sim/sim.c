@@ -174,7 +174,8 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_KEPT] = "kept",
                                                          [SIM_COMMITTED] = "committed",
                                                          [SIM_IDLED] = "idled",
-	[SIM_ROSTER_STORED] = "roster_stored", [SIM_ROSTER_RENEWED] = "roster_renewed",
+                                                         [SIM_ROSTER_STORED] = "roster_stored",
+                                                         [SIM_ROSTER_RENEWED] = "roster_renewed",
                                                          [SIM_WORKED] = "worked",
                                                          [SIM_PASSED] = "passed",
                                                          [SIM_FAILED] = "failed",
@@ -220,6 +221,8 @@ static const char *const event_names[SIM_EVENT_COUNT] = {[SIM_RAISED] = "raised"
                                                          [SIM_LOCK_BUSY] = "lock_busy",
                                                          [SIM_LOCK_RESUMED] = "lock_resumed",
                                                          [SIM_LOCK_LOST] = "lock_lost",
+                                                         [SIM_LOCK_TOKEN] = "lock_token",
+                                                         [SIM_LOCK_BROKEN] = "lock_broken",
                                                          [SIM_LOCK_FENCED] = "lock_fenced",
                                                          [SIM_CAPPED] = "capped"};
 

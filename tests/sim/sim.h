@@ -42,7 +42,7 @@ enum sim_event {
 	SIM_FETCHED,   /* of the leader's, for its base */
 	SIM_INSTALLED, /* a base with an archive */
 	SIM_PACK_ROT,
-	SIM_NEAR_ROT,  /* of frames that only the near mark covers */
+	SIM_NEAR_ROT, /* of frames that only the near mark covers */
 	SIM_NEAR_LOST,
 	SIM_GRANTED,   /* a reader, to a process */
 	SIM_LAPSED,    /* a lease, and another process got the reader */
@@ -54,13 +54,13 @@ enum sim_event {
 	SIM_IDLED,     /* a group's reader, until it was removed */
 	SIM_ROSTER_STORED,
 	SIM_ROSTER_RENEWED, /* the same one was written again */
-	SIM_WORKED,    /* a worker has acknowledged the record at its reader's place */
-	SIM_PASSED,    /* or one above it */
-	SIM_FAILED,    /* an attempt */
-	SIM_RESUMED,   /* a take, under its token */
-	SIM_POSTPONED, /* a worker's pause was confirmed */
-	SIM_RELEASED,  /* the time of a `release` was */
-	SIM_SLIP,      /* a new one was committed */
+	SIM_WORKED,         /* a worker has acknowledged the record at its reader's place */
+	SIM_PASSED,         /* or one above it */
+	SIM_FAILED,         /* an attempt */
+	SIM_RESUMED,        /* a take, under its token */
+	SIM_POSTPONED,      /* a worker's pause was confirmed */
+	SIM_RELEASED,       /* the time of a `release` was */
+	SIM_SLIP,           /* a new one was committed */
 	SIM_SLIP_COPIED,
 	SIM_SLIPPED, /* a failed mark has made way for its slip */
 	SIM_AGENDA_TRIMMED,
@@ -72,32 +72,34 @@ enum sim_event {
 	SIM_LATE_OK,
 	SIM_SKIPPED_ONE, /* by an operator */
 	SIM_SET_ASIDE,
-	SIM_REDRIVEN,   /* a dead letter went back */
-	SIM_MOVED_PAST, /* a reader was moved forward while records above its place were acknowledged */
-	SIM_PRODUCED,   /* a producer's batch was committed */
-	SIM_REPEATED,   /* one that was acknowledged got its offset again */
-	SIM_TOO_OLD,    /* one was refused as older than what is remembered, */
-	SIM_GAP,        /* for a gap, */
-	SIM_FENCED,     /* or for its epoch */
-	SIM_EVICTED,    /* so many other rows were used that a producer's may be gone */
-	SIM_COMPACTED,   /* a pass has moved a log's beginning */
-	SIM_SELF_BEGUN,  /* further than anybody has asked */
-	SIM_RECOPIED,    /* a copy was copied */
-	SIM_FORGOTTEN,   /* a tombstone was dropped */
-	SIM_KEY_EXPIRED, /* a trim has dropped kept records */
-	SIM_KEPT_VALUE,  /* a key's value was read from its copy */
-	SIM_GAP_READ,    /* a read with `kept` has passed a gap */
-	SIM_SWAPPED,     /* a change that names a version has succeeded */
-	SIM_CONFLICT,    /* one was refused for its condition */
-	SIM_RENAMED,     /* a key */
-	SIM_COMPRESSED,  /* a pack was written beside compressed ones */
-	SIM_CAPPED,      /* an append was refused for its log's cap */
+	SIM_REDRIVEN,       /* a dead letter went back */
+	SIM_MOVED_PAST,     /* a reader was moved forward while records above its place were acknowledged */
+	SIM_PRODUCED,       /* a producer's batch was committed */
+	SIM_REPEATED,       /* one that was acknowledged got its offset again */
+	SIM_TOO_OLD,        /* one was refused as older than what is remembered, */
+	SIM_GAP,            /* for a gap, */
+	SIM_FENCED,         /* or for its epoch */
+	SIM_EVICTED,        /* so many other rows were used that a producer's may be gone */
+	SIM_COMPACTED,      /* a pass has moved a log's beginning */
+	SIM_SELF_BEGUN,     /* further than anybody has asked */
+	SIM_RECOPIED,       /* a copy was copied */
+	SIM_FORGOTTEN,      /* a tombstone was dropped */
+	SIM_KEY_EXPIRED,    /* a trim has dropped kept records */
+	SIM_KEPT_VALUE,     /* a key's value was read from its copy */
+	SIM_GAP_READ,       /* a read with `kept` has passed a gap */
+	SIM_SWAPPED,        /* a change that names a version has succeeded */
+	SIM_CONFLICT,       /* one was refused for its condition */
+	SIM_RENAMED,        /* a key */
+	SIM_COMPRESSED,     /* a pack was written beside compressed ones */
+	SIM_CAPPED,         /* an append was refused for its log's cap */
 	SIM_PART_TRIMMED,   /* a trim has stopped at the beginning of a part */
 	SIM_PART_COMPACTED, /* a pass has */
 	SIM_INCREMENTED,    /* a counter, under a lock */
 	SIM_LOCK_BUSY,
 	SIM_LOCK_RESUMED,
 	SIM_LOCK_LOST,
+	SIM_LOCK_TOKEN, /* a fencing token was compared with that of another holder */
+	SIM_LOCK_BROKEN,
 	SIM_LOCK_FENCED, /* a change was refused for its lock */
 	SIM_EVENT_COUNT
 };

@@ -16,6 +16,8 @@ struct http_admin *http_admin_create(struct http_request *request, enum service_
 void http_admin_start(struct http_request *request, char *text);
 /* Runs the request's read-only command, without an audit event. Answers with an error if it cannot start. */
 void http_admin_ask(struct http_request *request, service_command_cb answered);
+/* Answers with the locks that the request's command has listed or broken. */
+void http_locks_tell(struct http_request *request);
 void http_admin_destroy(struct http_admin *admin);
 /* Fills in up to `capacity` cluster settings whose keys start with `key`, and returns their count. If this member does
  * not have the settings yet, sends an error and returns -EAGAIN. */

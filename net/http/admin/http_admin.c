@@ -172,6 +172,8 @@ static void answer(struct http_request *request, int status)
 		tell_trimmed(request);
 	else if (command->kind == SERVICE_WAKE)
 		tell_woken(request, command->woken_count);
+	else if (command->kind == SERVICE_BREAK_LOCKS)
+		http_locks_tell(request);
 	else if (command->kind == SERVICE_RAISE)
 		tell_level(request, command->cluster_level);
 	else if (command->kind == SERVICE_RETAIN || command->kind == SERVICE_DELIVERY)

@@ -44,7 +44,7 @@ const keyTable = new KeyTable({id: 'keys', thing: 'key', length: KEYS_SHOWN, ord
 function showCompaction(log) {
   compaction = log ?? null;
   at('keys').hidden = !log;
-  at('locks').hidden = !log?.compact;
+  showLockCard();
   announce('first-title', log?.start_offset === undefined ? 'first offset' : 'compacted below');
   if (!log) return;
   keysWanted ||= log.compact && log.next_offset - log.first_offset + log.kept_records <= KEYS_UNASKED;

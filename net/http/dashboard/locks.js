@@ -1,4 +1,4 @@
-// The locks on a compacted log's keys: who holds each one, and who waits for it.
+// The locks on a log's keys: who holds each one, and who waits for it.
 
 // The member lists them by key, with holders before waiters. A row's name is its position in that list.
 const lockTable = new Table({id: 'locks', thing: 'lock', length: 10, order: 0, columns: [
@@ -7,13 +7,23 @@ const lockTable = new Table({id: 'locks', thing: 'lock', length: 10, order: 0, c
   {title: 'Mode', text: lock => lock.mode},
   {title: 'User', text: lock => oneLine(lock.user), more: lock => lock.pid && `pid\u00a0${lock.pid}`},
   {title: 'Member', text: lock => lock.member},
+  {title: 'Machine', text: lock => lock.machine ?? ''},
   {title: 'Since', number: true, text: lock => dayAndClock(new Date(lock.since))},
 ]});
 
+// Few programs lock the keys of a log that is not compacted, so its card appears only while there are locks.
+let plainLocks = false;
+
+function showLockCard() {
+  plainLocks &&= Boolean(compaction);
+  at('locks').hidden = !compaction?.compact && !plainLocks;
+}
+
 async function findLocks(signal) {
-  if (!compaction?.compact) return;
   try {
     const {locks, omitted} = await askJson(logPath('/locks'), signal);
+    plainLocks = locks.length > 0;
+    showLockCard();
     const held = locks.filter(({state}) => state === 'held').length;
     lockTable.total = () => `${count(locks.length, 'lock')}: ${figure(held)} held, ${figure(locks.length - held)} waiting` +
       (omitted ? `. Another ${figure(omitted)} are not listed` : '');

@@ -1,8 +1,11 @@
 #include "net/rpc/methods/change.h"
 
 #include "net/rpc/methods/methods.h"
+#include "service/readers/queue.h"
 
 #include <errno.h>
+#include <string.h>
+#include <sys/param.h>
 
 static bool refuse(struct call *call, const char *sentence)
 {
@@ -68,4 +71,19 @@ bool change_take_delivery(struct call *call, const Clog__V1__ReaderRequest *requ
 	}
 	return !named ||
 	       allow_verdict(call, gate_dead_letter(&call->caller, message->dead_letter, &delivery->dead_letter));
+}
+
+void change_take_lock(const Clog__V1__LockRequest *request, char key[SERVICE_LOCK_KEY_MAX + 1],
+                      struct service_command *command)
+{
+	if (command->kind == SERVICE_FENCE) {
+		command->lock_token = request->token;
+		return;
+	}
+	const size_t size = MIN(request->key.len, SERVICE_LOCK_KEY_MAX + 1); /* if cut, it is still too long */
+	if (size > 0)
+		memcpy(key, request->key.data, size);
+	command->lock_key = (struct service_bytes){key, (uint32_t)size};
+	command->lock_pid = request->pid;
+	command->locks = service_shared_rows()->locks;
 }

@@ -335,6 +335,20 @@ static bool about_log(struct call *call, const void *data, size_t size)
 	return true;
 }
 
+static bool about_lock(struct call *call, const void *data, size_t size)
+{
+	struct command *command = call->state;
+	const Clog__V1__LockRequest *request = call_unpack(call, &clog__v1__lock_request__descriptor, data, size);
+	if (request == NULL)
+		return true;
+	if (!lookup_log(call, request->log, request->log_id))
+		return false;
+	command->command.log = call->log.id;
+	change_take_lock(request, command->key, &command->command);
+	ask(call);
+	return true;
+}
+
 /* False: the call is finished. */
 static bool take_redrive(struct call *call, const Clog__V1__RedriveProgress *given)
 {
@@ -475,5 +489,7 @@ const struct method command_methods[] = {
 	{COMMAND("SkipRecord", about_reader), .leave = METHOD_ANY},
 	{COMMAND("Redrive", about_reader), .leave = METHOD_ANY},
 	{COMMAND("ListLocks", about_log), .leave = METHOD_LOG, .action = AUTH_READ},
+	{COMMAND("Fence", about_lock), .leave = METHOD_LOG, .action = GATE_LOCK},
+	{COMMAND("BreakLocks", about_lock), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{NULL},
 };

@@ -20,6 +20,7 @@ struct claim {
 	struct service_lock lock; /* must be first: it is the key in rpc->lock_tree */
 	struct call *call;
 	struct claim *next, **place;
+	char machine[SERVICE_MACHINE_SIZE];
 	char key[];
 };
 
@@ -74,10 +75,13 @@ static void reply(struct call *call, Clog__V1__LockResponse *response)
 
 static void report_end(struct call *call, uint64_t token, int status)
 {
+	char reason[POOL_REASON_SIZE];
 	Clog__V1__LockResponse response = CLOG__V1__LOCK_RESPONSE__INIT;
 	response.event = EVENT(ENDED);
 	response.token = token;
 	response.error = (char *)strerrorname_np(-status);
+	if (gate_limit(&call->caller, status, reason) != NULL)
+		response.reason = reason;
 	if (status == -ESHUTDOWN) /* fail the whole call, so that the client continues at another member */
 		call_fail(call, status);
 	else
@@ -118,11 +122,14 @@ static int create(struct claim **made, struct call *call, const Clog__V1__LockRe
 		return -ENOMEM;
 	if (request->key.len > 0)
 		memcpy(claim->key, request->key.data, request->key.len);
+	service_machine_copy(claim->machine, request->machine.data, request->machine.len);
 	claim->call = call;
 	claim->lock = (struct service_lock){.log = log,
 	                                    .key = {claim->key, (uint32_t)request->key.len},
 	                                    .mode = (enum service_lock_mode)request->mode,
 	                                    .token = request->token,
+	                                    .machine = claim->machine,
+	                                    .user = gate_user(&call->caller),
 	                                    .waits = request->wait,
 	                                    .grant = request->grant,
 	                                    .since_ns = request->since_ns};

@@ -68,6 +68,11 @@ int locked_put(size_t at, const struct service_lock *lock, const char *value)
 	return offset < 0 ? (int)offset : 0;
 }
 
+int64_t locked_fence(size_t at, const struct service_lock *lock)
+{
+	return MANY(at, FENCE, .log = keyed_log, .lock_token = lock->token);
+}
+
 static bool has_other_leader(struct several *all, void *arg)
 {
 	size_t *node = arg;

@@ -26,6 +26,8 @@ int locked_try(size_t at, const char *key, enum service_lock_mode mode);
 void locked_end(size_t at, struct service_lock *lock);
 /* Sets the key "k" under a lock: 0, or the error. */
 int locked_put(size_t at, const struct service_lock *lock, const char *value);
+/* Asks a member for the lock's fencing token. Returns it, or the error. */
+int64_t locked_fence(size_t at, const struct service_lock *lock);
 /* Cuts a node off, and returns the leader that the others then have. */
 size_t locked_lead_without(size_t node);
 

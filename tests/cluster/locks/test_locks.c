@@ -121,6 +121,8 @@ static void locks_work_on_a_full_disk(void **state)
 	assert_int_equal(locked_try(0, "k", SERVICE_LOCK_SHARED), -EBUSY);
 	service_unlock(many_service(0), &first, true);
 	locked_take(0, &second);
+	const int64_t fence = locked_fence(0, &second);
+	assert_true(fence > 0 && locked_fence(0, &second) > fence);
 }
 
 /* ---- Refusals ---- */
@@ -174,6 +176,10 @@ static void locks_end_with_their_log(void **state)
 	assert_int_equal(MANY(1, FIND_LOCKS, .log = keyed_log, .locks = service_shared_rows()->locks), -EIDRM);
 }
 
+static void ignore(struct service_lock *lock, void *arg)
+{
+}
+
 static void a_member_has_room_for_so_many_locks_and_lists_the_first(void **state)
 {
 	static struct service_lock all[SERVICE_LOCKS_MAX];
@@ -195,13 +201,42 @@ static void a_member_has_room_for_so_many_locks_and_lists_the_first(void **state
 	assert_int_equal(rows[SERVICE_LOCK_ROWS_MAX - 1].key_size, SERVICE_LOCK_KEY_MAX);
 }
 
+static void one_user_cannot_take_all_locks_from_the_others(void **state)
+{
+	static struct service_lock all[POOL_CAPACITY(SERVICE_LOCKS_MAX)];
+	size_t count = 0;
+	locked_found(3);
+	/* Each user takes all that it can get. User 100 is the owner. */
+	for (uint64_t id = 1; id <= 100; id++) {
+		const size_t before = count;
+		for (int rc = 0; rc == 0; count += rc == 0) {
+			all[count] = (struct service_lock){.log = keyed_log,
+			                                   .key = TEXT("k"),
+			                                   .token = count + 1,
+			                                   .user = {id, .owner = id == 100}};
+			rc = service_lock(many_service(1), &all[count], ignore, NULL);
+			assert_true(rc == 0 || rc == -EOVERFLOW);
+		}
+		assert_true(id == 1 ? count == SERVICE_LOCKS_MAX : count > before || (id > 5 && id < 100));
+	}
+	assert_int_equal(locked_answer(&all[count - 1]), 0);
+	several_elect(&several, 2);
+	several_pass(&several, LOCKED_LEASE_MS);
+	for (size_t i = 0; i < count; i++)
+		assert_int_equal(all[i].state, SERVICE_LOCK_HELD);
+	/* A full pool does not keep a holder from resuming its lock, and an unlock returns its unit. */
+	assert_int_equal(locked_resume(1, &first, all[0]), 0);
+	locked_end(1, &first);
+	assert_int_equal(several_cluster(&several, 1)->locks.member.pool.total, count - 1);
+}
+
 /* ---- Listings ---- */
 
 static void the_listing_has_keys_in_order_and_holders_first(void **state)
 {
 	struct service_lock_row *rows = service_shared_rows()->locks;
 	locked_found(3);
-	ASK(1, &first, "kk", EXCLUSIVE, .holder = {"ann", 7});
+	ASK(1, &first, "kk", EXCLUSIVE, .holder = {"ann", 7}, .machine = "web 1\n\xff");
 	several_settle(&several);
 	ASK(2, &second, "kk", SHARED, .waits = true);
 	ASK(2, &third, "kk", CREATION, .waits = true);
@@ -215,11 +250,33 @@ static void the_listing_has_keys_in_order_and_holders_first(void **state)
 		            rows[1].member == several.nodes[1].id);
 		assert_memory_equal(rows[1].key, "kk", 2);
 		assert_string_equal(rows[1].holder.name, "ann");
+		assert_string_equal(rows[1].machine, "web?1??");
+		assert_string_equal(rows[0].machine, service_machine());
 		assert_true(rows[1].holder.pid == 7 && rows[1].since_ns == first.since_ns);
 		assert_true(rows[2].state == SERVICE_LOCK_HELD && rows[2].mode == SERVICE_LOCK_CREATION);
 		assert_true(rows[3].state == SERVICE_LOCK_WAITING && rows[3].mode == SERVICE_LOCK_SHARED);
 		assert_int_equal(MANY(at, FIND_LOCKS, .log = SERVICE_DEFAULT_LOG, .locks = rows), 0);
 	}
+}
+
+/* Makes requests look like those of version 0.5.0, and checks that answers have only the rows that it expects. */
+static bool list_as_older(struct several *all, size_t from, size_t to, struct message *message)
+{
+	if (message->type == MESSAGE_CONTROL)
+		message->request.sequence = 0;
+	if (message->type == MESSAGE_RESULT && message->size > 0)
+		assert_int_equal(message->size, 24 + 44 + 1);
+	return false;
+}
+
+static void a_listing_for_an_older_member_has_no_rows_for_machines(void **state)
+{
+	struct service_lock_row *rows = service_shared_rows()->locks;
+	locked_found(3);
+	locked_take(2, &first);
+	several.filter = list_as_older;
+	assert_int_equal(MANY(1, FIND_LOCKS, .log = keyed_log, .locks = rows), 1);
+	assert_string_equal(rows[0].machine, "");
 }
 
 /* ---- The fence ---- */
@@ -343,7 +400,9 @@ int main(void)
 		several_test(without_a_leader_only_a_lock_that_waits_goes_on),
 		several_test(locks_end_with_their_log),
 		several_test(a_member_has_room_for_so_many_locks_and_lists_the_first),
+		several_test(one_user_cannot_take_all_locks_from_the_others),
 		several_test(the_listing_has_keys_in_order_and_holders_first),
+		several_test(a_listing_for_an_older_member_has_no_rows_for_machines),
 		several_test(only_a_held_lock_lets_a_change_through),
 		several_test(a_refused_change_takes_no_other_append_with_it),
 		several_test(a_repeated_change_succeeds_after_its_lock_has_ended),

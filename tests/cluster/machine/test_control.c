@@ -290,7 +290,8 @@ static void numbers_and_levels_never_change(void **state)
 		{CONTROL_LOCK_FLOOR, 41, 5, true},    {CONTROL_LOCKS, 42, 5, false},
 		{CONTROL_WAITING, 43, 5, false},      {CONTROL_WAKE, 44, 5, false},
 		{CONTROL_AGENDAS, 45, 5, true},       {CONTROL_SLIPPED, 46, 5, true},
-		{CONTROL_HAS_DUE, 47, 5, true},
+		{CONTROL_HAS_DUE, 47, 5, true},       {CONTROL_FENCE, 48, 5, false},
+		{CONTROL_BREAK, 49, 5, false},
 	};
 	for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
 		unsigned char data[2 * CONTROL_SIZE];

@@ -261,11 +261,11 @@ static void locks_ask_with_the_flag_2_and_are_complete_with_1(void **state)
 	locked_found(3);
 	restart_and_overhear();
 	locked_take(1, &lock);
-	expect_flags(MESSAGE_LOCKS, 2);
+	expect_flags(MESSAGE_LOCKS, 4 | 2);
 	several_pass(&several, LOCKED_LEASE_MS + CLUSTER_ELECTION_MS);
-	expect_flags(MESSAGE_LOCKS, 3);
+	expect_flags(MESSAGE_LOCKS, 4 | 3);
 	locked_end(1, &lock);
-	expect_flags(MESSAGE_LOCKS, 1);
+	expect_flags(MESSAGE_LOCKS, 4 | 1);
 }
 
 int main(void)

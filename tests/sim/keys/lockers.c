@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -33,7 +34,7 @@ bool lockers_are_sure(const struct sim *sim, uint64_t token)
 {
 	for (unsigned i = 0; i < sim->locker_count; i++)
 		if (sim->lockers[i].lock.token == token)
-			return is_sure(&sim->lockers[i]);
+			return is_sure(&sim->lockers[i]) && !sim->lockers[i].targeted;
 	return false;
 }
 
@@ -62,11 +63,14 @@ static bool is_well_refused(const struct locker *locker)
 		       excuses_below_since(locker->node, SERVICE_LOCKS_LEVEL, locker->asked_us);
 	case -EIDRM:
 		return check_absence(locker->node, locker->lock.log, -EIDRM);
+	case -ECANCELED:
+		return locker->targeted;
 	case -EUCLEAN:
 		return excuses_broken_since(locker->node, locker->asked_us);
 	default:
-		return locker->lock.status == -ESHUTDOWN || (locker->lock.status == -ENOLCK && locker->has_left) ||
-		       (locker->lock.status == -ENOLCK && !sim->schedule.mild);
+		return locker->lock.status == -ESHUTDOWN ||
+		       (locker->lock.status == -ENOLCK &&
+		        (locker->has_left || locker->targeted || !sim->schedule.mild));
 	}
 }
 
@@ -93,7 +97,100 @@ void lockers_check_count(struct sim *sim, const struct check_log *log, uint64_t 
 	pairs_use(sim, (uint32_t)(log - sim->check.logs), FEATURE_LOCKS);
 }
 
+/* ---- Fencing tokens, and breaking ---- */
+
+/* A command about a locker's lock, with what was true of that lock when the command was given. */
+struct lock_command {
+	struct service_command command;
+	struct locker *locker;
+	struct node *node;
+	uint64_t life;
+	struct locker_fence lock;
+	bool broken;
+};
+
+static void check_fence(struct locker *locker, struct locker_fence fence)
+{
+	struct sim *sim = locker->sim;
+	for (size_t i = 0; i < (size_t)sim->locker_count * LOCKERS_FENCES; i++) {
+		const struct locker_fence *other = &sim->lockers[i / LOCKERS_FENCES].fences[i % LOCKERS_FENCES];
+		if (other->turn == 0 || other->turn == fence.turn || other->log != fence.log ||
+		    !service_locks_conflict(other->mode, fence.mode))
+			continue;
+		sim->counts.events[SIM_LOCK_TOKEN]++;
+		if (other->turn < fence.turn ? other->value >= fence.value : other->value <= fence.value)
+			world_break(&sim->world,
+			            "holder %" PRIu64 " gets the fencing token %" PRIu64 ", and holder %" PRIu64
+			            " has %" PRIu64,
+			            fence.turn, fence.value, other->turn, other->value);
+	}
+	locker->fences[locker->fence_count++ % LOCKERS_FENCES] = fence;
+}
+
+static void on_command(struct service_command *command, void *arg)
+{
+	struct lock_command *asked = arg;
+	struct locker *locker = asked->locker;
+	struct sim *sim = locker->sim;
+	const bool fences = command->kind == SERVICE_FENCE;
+	const bool done = command->status == 0 && !node_mute(asked->node) && asked->node->life == asked->life &&
+	                  sim->check.logs[command->log].removed == 0;
+	world_trace(&sim->world, "%s answers the %s of holder %" PRIu64 " with %d, %" PRIu64, asked->node->name,
+	            fences ? "fence" : "break", asked->lock.turn, command->status, command->value);
+	if (done && fences) {
+		if (asked->broken)
+			world_break(&sim->world, "%s gives a fencing token to a broken lock", asked->node->name);
+		asked->lock.value = command->fence;
+		check_fence(locker, asked->lock);
+	} else if (done) {
+		sim->counts.events[SIM_LOCK_BROKEN]++;
+		locker->broken = locker->broken || (locker->turn != 0 && locker->turn == asked->lock.turn);
+	}
+	free(asked);
+}
+
+static void give_command(struct locker *locker, struct node *node, struct service_command command)
+{
+	struct lock_command *asked = world_allocate(NULL, sizeof *asked);
+	*asked = (struct lock_command){
+		.command = command,
+		.locker = locker,
+		.node = node,
+		.life = node->life,
+		.lock = {.turn = locker->turn, .log = locker->lock.log, .mode = locker->lock.mode},
+		.broken = locker->broken};
+	asked->command.log = locker->lock.log;
+	if (service_command(node->service, &asked->command, on_command, asked) != SERVICE_PENDING)
+		free(asked);
+	node_after(node);
+}
+
+/* Now and then asks for a fencing token, even after the lock has ended, or has an administrator break the lock. */
+static void meddle(struct locker *locker, struct node *node)
+{
+	struct world *world = &locker->sim->world;
+	const struct service_lock *lock = &locker->lock;
+	if (locker->turn != 0 && world_chance(world, 150)) {
+		give_command(locker, node, (struct service_command){.kind = SERVICE_FENCE, .lock_token = lock->token});
+	} else if (locker->step != LOCKER_IDLE && world_chance(world, locker->turn != 0 ? 6 : 1)) {
+		locker->targeted = true;
+		give_command(locker, node,
+		             (struct service_command){.kind = SERVICE_BREAK_LOCKS,
+		                                      .locks = service_shared_rows()->locks,
+		                                      .lock_key = lock->key,
+		                                      .lock_pid = lock->holder.pid});
+	}
+}
+
 /* ---- Locking ---- */
+
+static void note_turn(struct locker *locker)
+{
+	const struct sim *sim = locker->sim;
+	for (unsigned i = 0; i < sim->locker_count; i++)
+		locker->turn = MAX(locker->turn, sim->lockers[i].last_turn + 1);
+	locker->last_turn = locker->turn;
+}
 
 static void note_promise(struct locker *locker)
 {
@@ -120,6 +217,10 @@ static void on_lock(struct service_lock *lock, void *arg)
 	locker->owes = locker->owes && lock->status != 0 && lock->status != -EPROTONOSUPPORT;
 	if (lock->state != SERVICE_LOCK_HELD)
 		return;
+	if (locker->asked_broken)
+		world_break(&sim->world, "%s gives the broken lock %" PRIx64 " back", locker->node->name, lock->token);
+	if (locker->turn == 0)
+		note_turn(locker);
 	check_exclusion(locker);
 	note_promise(locker);
 	sim->counts.events[SIM_LOCK_RESUMED] += locker->resumes;
@@ -154,6 +255,7 @@ static struct node *any_awake(struct sim *sim)
 static void ask(struct locker *locker, struct node *node)
 {
 	locker->resumes = locker->lock.grant != 0;
+	locker->asked_broken = locker->broken;
 	locker->level = catalog_level(&locker->sim->check.machine.logs);
 	locker->life = node->life;
 	locker->asked_us = locker->sim->world.now_us;
@@ -180,11 +282,14 @@ static void begin(struct locker *locker, struct node *node)
 	                                     .key = {"counter", 7},
 	                                     .mode = SERVICE_LOCK_EXCLUSIVE,
 	                                     .token = dice_next(&world->dice) | 1,
+	                                     .holder.pid = (uint32_t)dice_next(&world->dice) | 1,
+	                                     .machine = "machine",
 	                                     .waits = locker->owes || world_chance(world, 700)};
 	if (world_chance(world, 300))
 		locker->lock.mode = world_chance(world, 600) ? SERVICE_LOCK_SHARED : SERVICE_LOCK_CREATION;
 	locker->step = LOCKER_ASKING;
-	locker->has_left = false;
+	locker->has_left = locker->targeted = locker->broken = false;
+	locker->turn = 0;
 	ask(locker, node);
 }
 
@@ -267,6 +372,10 @@ static void fire(void *arg, uint64_t token)
 		locker->step = locker->put->fate == CHECK_DONE ? LOCKER_HOLDING : LOCKER_DONE;
 	struct node *node = any_awake(sim);
 	if (node == NULL || locker->step == LOCKER_READING || (sim->schedule.hushed && !sim->schedule.calm))
+		return;
+	if (!sim->schedule.calm)
+		meddle(locker, node);
+	if (!node_up(node) || node_asleep(node))
 		return;
 	if (locker->step == LOCKER_WRITING) {
 		/* Without waiting for the answer, as when its process is killed. */

@@ -1,7 +1,8 @@
 /* lockers: processes that lock one name in a log at any member, and add to a counter under an exclusive lock.
  *
  * An increment is a fresh read, and a PUT without a condition under the fence. Lockers also do what careless programs
- * do: they write after they were told that their lock is lost, and try to resume it long afterwards. */
+ * do: they write after they were told that their lock is lost, and try to resume it long afterwards.
+ * They ask for fencing tokens at any member, and now and then an administrator breaks their locks. */
 #ifndef CLOG_TESTS_SIM_KEYS_LOCKERS_H
 #define CLOG_TESTS_SIM_KEYS_LOCKERS_H
 
@@ -21,6 +22,15 @@ enum locker_step {
 	LOCKER_DONE, /* it writes no more under this lock: its last change may still be on its way */
 };
 
+#define LOCKERS_FENCES 8U /* a locker remembers its latest fencing tokens */
+
+/* A fencing token, and the lock that it was given for. */
+struct locker_fence {
+	uint64_t turn, value; /* a turn of 0: none */
+	uint32_t log;
+	enum service_lock_mode mode;
+};
+
 struct locker {
 	struct sim *sim;
 	uint64_t pause_us;
@@ -36,6 +46,13 @@ struct locker {
 	uint64_t away_us;  /* until when it does not come back for its lock */
 	uint64_t count;    /* that it has read */
 	const struct keys_change *put;
+	uint64_t turn;      /* the place of its lock in the order of all first grants; 0: it is not granted yet */
+	uint64_t last_turn; /* the highest that it has had */
+	bool targeted;      /* an administrator has asked to break its lock */
+	bool broken;        /* and was told that this has worked */
+	bool asked_broken;  /* it has asked its member for the lock after that */
+	struct locker_fence fences[LOCKERS_FENCES];
+	unsigned fence_count;
 	bool owes; /* the cluster settles, and it has not had a lock since */
 };
 

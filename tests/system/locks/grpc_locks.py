@@ -88,6 +88,15 @@ def fenced(client, *locks, **more):
         log="cfg", records=[record], locks=[lock["token"] for lock in locks], **more), timeout=60).offset
 
 
+def fence(client, lock):
+    return client.clog.Fence(clog_pb2.LockRequest(log="cfg", token=lock["token"]), timeout=60).value
+
+
+def break_locks(client, fields):
+    """Gives the process ids of the holders."""
+    return [row.pid for row in client.clog.BreakLocks(clog_pb2.LockRequest(log="cfg", **fields), timeout=60).locks]
+
+
 def listed(client):
     return [(row.key, row.held) for row in client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"), timeout=60).locks]
 
@@ -180,6 +189,47 @@ class OneMember(Lockers, MemberTest):
             "mode={mode} state={state} member={member} user={user} pid={pid} since={since} key={name}".format(**row)
             for row in rows["locks"]])
 
+    def test_a_holders_machine_is_listed_as_bounded_text(self):
+        one, _ = self.start()
+        one.take(machine=b'web 1\n"\xff' + b"x" * 300)
+        shown = "web?1???" + "x" * 56
+        self.assertEqual(self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg")).locks[0].machine, shown)
+        self.assertEqual(Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json["locks"][0]["machine"], shown)
+        for line in self.clog(), self.shell("cat mnt/cfg/locks"):
+            self.assertEqual(line.decode().split()[6:], ["key=k", "machine=" + shown])
+
+    def test_fencing_tokens_rise_and_append_nothing(self):
+        one, _ = self.start()
+        tokens = []
+        for _ in range(3):
+            lock = one.take(wait=True)
+            tokens.append(fence(self.client, lock))
+            one.send(action="UNLOCK", token=lock["token"])
+        self.assertTrue(0 < tokens[0] < tokens[1] < tokens[2] < 2 ** 63, tokens)
+        one.take(wait=True)
+        self.assertEqual(failure(fence, self.client, lock), (StatusCode.FAILED_PRECONDITION, "ENOLCK"))
+        self.assertEqual(Door(HTTP).ask("GET", "/v1/logs/cfg").json["next_offset"], 0)
+        self.assertNotIn("command=fence", self.member.told())
+
+    def test_an_administrator_breaks_locks(self):
+        one, other = self.start()
+        key, door = b"a b\n\0\xff", Door(HTTP)
+        locks = [one.take(key, mode="SHARED", pid=pid) for pid in (7, 8)]
+        waiter = other.ask(key, wait=True, pid=9)
+        until(lambda: len(listed(self.client)) == 3)
+        for nobody in {"key": b"k"}, {"key": b"k" * 300}, {"key": key, "pid": 9}:
+            self.assertEqual(failure(break_locks, self.client, nobody), (StatusCode.NOT_FOUND, "ESRCH"))
+        for query, status in (("", 400), ("?name=k&pid=4294967296", 400), ("?name=" + "k" * 256, 400), ("?name=", 404),
+                              ("?name=k", 404)):
+            self.assertEqual(door.ask("DELETE", "/v1/logs/cfg/locks" + query).status, status, query)
+        self.assertEqual(break_locks(self.client, {"key": key, "pid": 7}), [7])
+        self.assertEqual([one.outcome(locks[0]), one.attempt(**locks[0])], ["ECANCELED"] * 2)
+        self.assertGreater(fence(self.client, locks[1]), 0)
+        answer = door.ask("DELETE", "/v1/logs/cfg/locks?name=a+b%0A%00%FF&pid=8").json
+        self.assertEqual([row["pid"] for row in answer["locks"]], [8])
+        self.assertEqual([one.outcome(locks[1]), other.outcome(waiter)], ["ECANCELED", "HELD"])
+        self.assertRegex(self.member.told(), r'admin_done .*command=break_locks key="a b%0A%00%FF" .*pid=8 broken=1')
+
     def test_the_limits(self):
         one, other = self.start()
         locks = [one.ask(b"%04d" % number + b"\n" * 251) for number in range(4096)]
@@ -252,6 +302,21 @@ class ThreeMembers(Lockers, ServedTest):
         three.close()
         self.assertEqual(one.attempt(**lock), "ENOLCK")
         self.assertEqual(failure(fenced, self.clients[1], lock)[1], "ENOLCK")
+
+    def test_one_client_cannot_take_all_locks_from_another(self):
+        self.cert("client", self.authority.name + "/ca", "job", "--out", self.folder("job"))
+        self.set("acl", b"p, app, *, *\np, job, cfg, produce\n")
+        client = self.client(1, "job")
+        job, other = self.locker(client), self.locker(self.clients[1])
+        locks = [job.ask(b"%d" % number) for number in range(4097)]
+        answers = [answer for _, answer in zip(locks, job.stream)]
+        refusals = [(answer.token, answer.error, answer.reason) for answer in answers if answer.error]
+        self.assertEqual(refusals, [(locks[-1]["token"], "EOVERFLOW",
+                                     "too many locks (at most 4,096); 'cert:job' uses the most")])
+        self.assertEqual(other.attempt(), "HELD")
+        # The right to lock is enough for a fencing token, and not for breaking a lock.
+        self.assertGreater(fence(client, locks[0]), 0)
+        self.assertEqual(failure(break_locks, client, {"key": b"k"}), (StatusCode.PERMISSION_DENIED, "EACCES"))
 
     def test_revoking_the_right_ends_the_locks_in_that_log(self):
         self.cert("client", self.authority.name + "/ca", "job", "--out", self.folder("job"))

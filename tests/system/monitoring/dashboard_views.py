@@ -233,10 +233,10 @@ class Locks(DashboardTest):
             fcntl.flock(held, fcntl.LOCK_EX)
             waiter = self.spawn(["flock", "--no-fork", "--shared", n2.path("cfg/keys", MARKUP), "sleep", "600"])
             self.shows("#locks", "2 locks: 1 held, 1 waiting")
-            user = f"user:{os.getuid()} pid\u00a0"
-            self.assertEqual([row[:5] for row in self.rows("#locks tbody")],
-                             [[MARKUP, "held", "exclusive", f"{user}{os.getpid()}", "n1"],
-                              [MARKUP, "waiting", "shared", f"{user}{waiter.pid}", "n2"]])
+            user, host = f"user:{os.getuid()} pid\u00a0", os.uname().nodename
+            self.assertEqual([row[:6] for row in self.rows("#locks tbody")],
+                             [[MARKUP, "held", "exclusive", f"{user}{os.getpid()}", "n1", host],
+                              [MARKUP, "waiting", "shared", f"{user}{waiter.pid}", "n2", host]])
             self.assertEqual(self.browser.run("return document.images.length"), 0)
             self.inspect("locks")
         self.shows("#locks", "1 lock: 1 held, 0 waiting", "shared")
