@@ -1,5 +1,5 @@
-/* mount_caveats: tells the user of `clog status` and `clog cluster raise` in which mounts flock(2) does not lock for the
- * cluster. The command's target must have `with_mounts`. */
+/* mount_caveats: tells the user of `clog status` and `clog cluster raise` in which mounts flock(2) does not lock for
+ * the cluster. The command's target must have `with_mounts`. */
 #ifndef CLOG_CMD_COMMANDS_MOUNT_CAVEATS_H
 #define CLOG_CMD_COMMANDS_MOUNT_CAVEATS_H
 

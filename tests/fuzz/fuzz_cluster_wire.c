@@ -89,6 +89,7 @@ static int take(void *arg, const void *header, size_t header_size, const void *d
 	try_hello(header, header_size);
 	try_updates(data, data_size);
 	try_lock_rows(data, data_size);
+	(void)wire_is_report(header, header_size);
 	int rc = wire_decode_message(header, header_size, &message);
 	assert(rc == 0 || rc == -EBADMSG);
 	if (rc == 0) {

@@ -93,8 +93,10 @@ class Members(under_load.Serving):
         for member in self.members:
             self.hand_over(member, NEW)
         self.let_lead(self.member)
-        for words in "log create t --compact", "log create u --compact", "cluster raise":
+        for words in "log create t --compact", "log create u --compact":
             self.clog(self.member, words)
+        self.clog(self.member, "cluster raise", quiet=False)
+        self.assertRegex(self.complaint, r"\A(clog: old-mount: .*\n)+\Z")
         self.assertEqual(warnings_after_backup(OLD, "unset"), 0)
         raw = Raw(f"{self.net}.1")
         self.addCleanup(raw.close)

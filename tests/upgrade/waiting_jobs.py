@@ -203,7 +203,8 @@ class WaitingJobs(under_load.Serving):
                 self.let_lead(member)
                 self.change(member, version)
 
-        self.clog(first, "cluster raise")
+        self.clog(first, "cluster raise", quiet=False)
+        self.assertRegex(self.complaint, r"\A(clog: old-mount: .*\n)+\Z")
         until(lambda: all(read(one.path("status/level")) == b"5\n" for one in self.members), what="all have level 5")
         self.assert_going_on(5)
         self.add_waiters(PAST_LIMIT)

@@ -9,7 +9,7 @@ REMEDIES = {"old-mount": "stop and start", "old-client": "upgrade it", "old-memb
 
 
 def named(text):
-    """The sorted pairs of a cause and a place in clog's output, without clients' addresses. Each must have its remedy."""
+    """Sorted pairs of cause and place from clog's output, without clients' addresses. Each must have its remedy."""
     rows = [found.groups() for found in map(LINE.fullmatch, text.splitlines()) if found]
     assert all(REMEDIES[cause] in advice for cause, _, advice in rows), text
     return sorted((cause, re.sub(r" from [\d.]+:\d+", "", place)) for cause, place, _ in rows)

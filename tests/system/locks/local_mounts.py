@@ -39,7 +39,8 @@ class BelowLevel5(cluster.ClusterTest):
         return expected
 
     def own_places(self):
-        return [own(one, folder) for one in self.members if one.process for folder in (one.mount, one.folder + "/second")]
+        return [own(one, folder) for one in self.members if one.process
+                for folder in (one.mount, one.folder + "/second")]
 
     def test_each_mount_is_named_while_it_lasts_and_until_the_raise(self):
         far = RemoteMount(self, "--server", self.server(self.member), name="far\n\033[2J")
