@@ -3,6 +3,7 @@
 #include "service/service.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <sys/param.h>
 
 #define LOOK_MS 100u /* the shortest time between two periodic checks */
@@ -11,13 +12,18 @@
 void service_share_init(struct service_share *share, struct service *service, enum service_budget_kind kind,
                         const struct service_share_ops *ops, void *arg)
 {
-	static const size_t sizes[] = {[SERVICE_ANSWERS] = SERVICE_ANSWERS_SIZE,
-	                               [SERVICE_REQUESTS] = SERVICE_REQUESTS_SIZE,
-	                               [SERVICE_COPIES] = SERVICE_COPIES_SIZE};
+	static const struct pool_rule rules[] = {
+		[SERVICE_ANSWERS] = {"answers", "too much response data is waiting to be sent (at most 72 MiB)",
+	                             -EAGAIN, SERVICE_ANSWERS_SIZE},
+		[SERVICE_REQUESTS] = {"kafka_requests", "too much request data is in progress (at most 36 MiB)",
+	                              -EAGAIN, SERVICE_REQUESTS_SIZE},
+		[SERVICE_COPIES] = {.limit = SERVICE_COPIES_SIZE}};
 	struct service_budget *budget = &service->budgets[kind];
 	if (budget->holders.tqh_last == NULL) {
-		*budget = (struct service_budget){.kind = kind,
-		                                  .size_max = budget->size_max != 0 ? budget->size_max : sizes[kind]};
+		const size_t size = budget->size_max != 0 ? budget->size_max : rules[kind].limit;
+		*budget = (struct service_budget){.kind = kind, .size_max = size, .users.rule = rules[kind]};
+		budget->reserve.rule.reserve = size / SERVICE_RESERVE_PARTS;
+		budget->reserve.rule.owners = size / SERVICE_RESERVE_PARTS / 2;
 		TAILQ_INIT(&budget->holders);
 		TAILQ_INIT(&budget->queue);
 	}
@@ -34,6 +40,12 @@ static void count(struct service_share *share, size_t size, size_t turn_size)
 	budget->size += size + turn_size - share->size - share->turn_size;
 	share->size = size;
 	share->turn_size = turn_size;
+	if (share->charge.size != size + turn_size)
+		pool_force(&budget->users, &share->user, &share->charge, size + turn_size);
+	if (share->loan.size > size + turn_size) {
+		pool_force(&budget->reserve, &share->user, &share->loan, size + turn_size);
+		budget->may_lend = true;
+	}
 	if (listed && !share->listed) {
 		TAILQ_INSERT_TAIL(&budget->holders, share, holder);
 		share->moved_ms = budget->clock_ms;
@@ -41,6 +53,15 @@ static void count(struct service_share *share, size_t size, size_t turn_size)
 		TAILQ_REMOVE(&budget->holders, share, holder);
 	}
 	share->listed = listed;
+}
+
+void service_share_assign(struct service_share *share, const struct pool_user *user)
+{
+	if (user->id == share->user.id)
+		return;
+	share->user = *user;
+	pool_release(&share->charge);
+	count(share, share->size, share->turn_size);
 }
 
 static void touch(struct service_share *share)
@@ -62,6 +83,25 @@ static bool is_plentiful(const struct service_budget *budget)
 	return TAILQ_EMPTY(&budget->queue) && budget->size < plenty_size(budget);
 }
 
+/* Raises the share's loan to its size plus `more`. False if its user holds too much, or the reserve has no room. */
+static bool borrow(struct service_share *share, size_t more)
+{
+	struct service_budget *budget = share->budget;
+	const size_t size = share->size + share->turn_size + more;
+	if (size <= share->loan.size)
+		return true;
+	if (share->user.id == 0 || pool_held(&budget->users, &share->user) > budget->reserve.rule.reserve ||
+	    !pool_allows(&budget->reserve, &share->user, size - share->loan.size))
+		return false;
+	pool_force(&budget->reserve, &share->user, &share->loan, size);
+	return true;
+}
+
+int service_share_refuse(const struct service_share *share)
+{
+	return pool_refuse(&share->budget->users, &share->user);
+}
+
 /* ---- Turns ---- */
 
 static void stop_waiting(struct service_share *share)
@@ -71,6 +111,17 @@ static void stop_waiting(struct service_share *share)
 		share->budget->queue_size -= share->wanted_size;
 	}
 	share->wait = SHARE_IDLE;
+}
+
+static void give_turn(struct service_share *share, const struct service_share *asking)
+{
+	stop_waiting(share);
+	count(share, share->size, share->wanted_size);
+	touch(share);
+	share->turn = TURN_GIVEN;
+	share->turn_ms = share->budget->clock_ms;
+	if (share != asking)
+		share->ops->wake(share->arg);
 }
 
 /* Moves a waiting share into the queue for memory, once its last reservation is over and it holds almost nothing. */
@@ -85,6 +136,7 @@ static void enqueue_if_drained(struct service_share *share)
 	TAILQ_INSERT_TAIL(&budget->queue, share, waiter);
 	budget->queue_size += share->wanted_size;
 	share->wait = SHARE_QUEUED;
+	budget->may_lend |= pool_held(&budget->users, &share->user) <= budget->reserve.rule.reserve;
 }
 
 static void end_turn(struct service_share *share)
@@ -93,20 +145,21 @@ static void end_turn(struct service_share *share)
 	count(share, share->size, 0);
 }
 
-/* Reserves memory for queued shares, in order, while the budget has room. Wakes each of them except `asking`. */
+/* Reserves memory for queued shares: in order while the budget has room, then for those that get a loan. Wakes each of
+ * them except `asking`. */
 static void give_turns(struct service_budget *budget, const struct service_share *asking)
 {
-	for (struct service_share *share; (share = TAILQ_FIRST(&budget->queue)) != NULL;) {
-		if (budget->size + share->wanted_size > budget->size_max)
-			return;
-		stop_waiting(share);
-		count(share, share->size, share->wanted_size);
-		touch(share);
-		share->turn = TURN_GIVEN;
-		share->turn_ms = budget->turn_ms = budget->clock_ms;
-		if (share != asking)
-			share->ops->wake(share->arg);
+	struct service_share *share, *next;
+	while ((share = TAILQ_FIRST(&budget->queue)) != NULL && budget->size + share->wanted_size <= budget->size_max) {
+		budget->turn_ms = budget->clock_ms;
+		give_turn(share, asking);
 	}
+	for (; budget->may_lend && share != NULL; share = next) {
+		next = TAILQ_NEXT(share, waiter);
+		if (borrow(share, share->wanted_size))
+			give_turn(share, asking);
+	}
+	budget->may_lend = false;
 }
 
 bool service_share_ask(struct service_share *share, size_t size)
@@ -157,11 +210,11 @@ bool service_share_has_turn(const struct service_share *share)
 	return share->turn != TURN_NONE;
 }
 
-bool service_share_fits(const struct service_share *share, size_t size)
+bool service_share_fits(struct service_share *share, size_t size)
 {
 	const struct service_budget *budget = share->budget;
 	return size <= SERVICE_SHARE_SMALL_SIZE || share->turn == TURN_USED ||
-	       budget->size + size <= budget->size_max + SERVICE_OVERDRAFT_SIZE;
+	       budget->size + size <= budget->size_max + SERVICE_OVERDRAFT_SIZE || borrow(share, size);
 }
 
 bool service_share_is_overdrawn(const struct service_share *share)
@@ -180,8 +233,14 @@ static void evict(struct service_budget *budget, uint64_t still_ms, size_t size_
 	     share != NULL && size > size_max && budget->clock_ms - share->moved_ms >= still_ms; share = next) {
 		const size_t held = share->size;
 		next = TAILQ_NEXT(share, holder);
-		if (share != spared && held > harmless_size && share->ops->evict(share->arg))
-			size -= MIN(held, size);
+		if (share == spared || held <= harmless_size)
+			continue;
+		const struct pool_user user = share->user;
+		if (!share->ops->evict(share->arg))
+			continue;
+		size -= MIN(held, size);
+		if (budget->kind != SERVICE_COPIES)
+			pool_note(&budget->users, &user);
 	}
 }
 
@@ -224,6 +283,7 @@ void service_budget_look(struct service *service, enum service_budget_kind kind,
 		enqueue_if_drained(share);
 		budget->demanded = budget->demanded || share->wait == SHARE_DRAINING;
 	}
+	budget->may_lend = true;
 	give_turns(budget, NULL);
 	if (!TAILQ_EMPTY(&budget->queue))
 		evict(budget, budget->clock_ms - budget->turn_ms >= SERVICE_JAM_MS ? SERVICE_JAM_MS : SERVICE_STALL_MS,

@@ -11,6 +11,10 @@
  *     are those that have not moved for SERVICE_STALL_MS while others wait, or for SERVICE_PAUSE_MS while others need
  *     turns. Without demand nobody is evicted: a slow consumer of gRPC may pause its stream for as long as it likes.
  *
+ * One principal with many connections could still keep the queue long and the overdraft full. So a principal that holds
+ * little need not wait: its shares get a *loan* from a reserve, which is a pool (base/pool/pool.h). A loan is
+ * permission for a turn, or for memory beyond the overdraft, and shrinks as the share drains.
+ *
  * There is no deadlock, because memory in a budget never waits for that budget: a request waits for room for its
  * answer, and an answer only for its client. Copies wait for nothing: the least recently used ones are evicted at once,
  * and are read again.
@@ -21,6 +25,8 @@
  * copy. */
 #ifndef CLOG_SERVICE_BUDGET_H
 #define CLOG_SERVICE_BUDGET_H
+
+#include "base/pool/pool.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -41,6 +47,8 @@
 #define SERVICE_STALL_MS 20000u       /* while others wait for memory, evict clients stalled this long */
 #define SERVICE_PAUSE_MS 300000u      /* while memory is short, evict clients stalled this long */
 
+#define SERVICE_RESERVE_PARTS 6u /* a budget's reserve is its size divided by this, and half as much for the owner */
+
 /* Why an evicted connection is closed. */
 #define SERVICE_EVICTED "the client stalled and was disconnected to free memory for other clients"
 
@@ -56,6 +64,9 @@ struct service_budget {
 	size_t size;     /* bytes that shares hold or have reserved */
 	/* Private. */
 	enum service_budget_kind kind;
+	struct pool users;             /* divides `size` by user; it never refuses */
+	struct pool reserve;           /* of the loans */
+	bool may_lend;                 /* a queued share may qualify for a loan since the queue was last searched */
 	struct service_shares holders; /* shares that hold or reserve memory, the longest stalled first */
 	struct service_shares queue;
 	size_t queue_size; /* bytes that the queued shares ask for, in total */
@@ -78,6 +89,8 @@ struct service_share_ops {
 /* A connection's or open file's part of a memory budget. The owner keeps it until service_share_finish. */
 struct service_share {
 	/* Private. */
+	struct pool_user user;
+	struct pool_charge charge, loan;
 	struct service_budget *budget;
 	const struct service_share_ops *ops;
 	void *arg;
@@ -94,6 +107,8 @@ struct service;
 /* Initialises a share of the service's budget of that kind. It holds no memory yet. */
 void service_share_init(struct service_share *share, struct service *service, enum service_budget_kind kind,
                         const struct service_share_ops *ops, void *arg);
+/* Counts the share's memory for that user from now on. A share gets no loans before this is called. */
+void service_share_assign(struct service_share *share, const struct pool_user *user);
 /* Returns all of the share's memory to its budget. Safe to call twice, and on a share that is all zero. */
 void service_share_finish(struct service_share *share);
 
@@ -111,8 +126,10 @@ void service_share_moved(struct service_share *share, uint64_t total);
 
 /* Whether the share runs on a reservation (turn). Memory is short then, so its owner should read little. */
 bool service_share_has_turn(const struct service_share *share);
-/* Whether `size` more bytes that cannot wait fit into the budget plus its overdraft. Tiny sizes always fit. */
-bool service_share_fits(const struct service_share *share, size_t size);
+/* Whether `size` more bytes that cannot wait fit into the budget plus its overdraft, or a loan. Tiny sizes always fit. */
+bool service_share_fits(struct service_share *share, size_t size);
+/* Call when refusing a request for lack of memory in the share's budget. Returns -EAGAIN, as pool_refuse does. */
+int service_share_refuse(const struct service_share *share);
 /* Whether the share's budget is over its limit. Owners should then buffer as little as they can. */
 bool service_share_is_overdrawn(const struct service_share *share);
 

@@ -38,6 +38,13 @@ void channels_destroy(struct channels *channels, void (*closed)(void *arg), void
  * files leaves less than CHANNELS_DESCRIPTORS besides. */
 #define CHANNELS_DESCRIPTORS 64u
 void channels_spare(struct channels *channels, unsigned descriptors);
+/* Lets these channels use the lowest CHANNELS_LENT_DESCRIPTORS of the descriptors that channels_spare keeps free. Their
+ * owner must limit the number of such channels, which channel_is_spare identifies right after channel_accept. If it
+ * closes one for that reason, it calls channels_count_refusal. */
+#define CHANNELS_LENT_DESCRIPTORS 64u
+void channels_lend(struct channels *channels);
+bool channel_is_spare(const struct channel *channel);
+void channels_count_refusal(struct channels *channels);
 /* When connections were refused for that, told(count) is called with how many, at most once a second. */
 void channels_tell_refused(void (*told)(uint64_t count));
 

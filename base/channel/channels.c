@@ -92,22 +92,41 @@ void channels_tell_refused(void (*told)(uint64_t count))
 
 /* The kernel gives the lowest descriptor that is free. So while sockets keep to those below a limit, what is past it can only
  * be taken by others. */
-int channels_admit(struct channels *channels, int socket)
+static bool is_among_last(const struct channels *channels, int socket, unsigned count)
 {
 	struct rlimit limit;
-	if (channels->spare == 0 || getrlimit(RLIMIT_NOFILE, &limit) != 0 ||
-	    limit.rlim_cur < channels->spare + CHANNELS_DESCRIPTORS ||
-	    (rlim_t)socket + channels->spare < limit.rlim_cur)
+	return channels->spare != 0 && getrlimit(RLIMIT_NOFILE, &limit) == 0 &&
+	       limit.rlim_cur >= channels->spare + CHANNELS_DESCRIPTORS && (rlim_t)socket + count >= limit.rlim_cur;
+}
+
+int channels_admit(struct channels *channels, int socket)
+{
+	if (!is_among_last(channels, socket, channels->spare - channels->lent))
 		return 0;
+	channels_count_refusal(channels);
+	return -EMFILE;
+}
+
+void channels_lend(struct channels *channels)
+{
+	channels->lent = channels->spare > CHANNELS_LENT_DESCRIPTORS ? CHANNELS_LENT_DESCRIPTORS : 0;
+}
+
+bool channel_is_spare(const struct channel *channel)
+{
+	return is_among_last(channel->channels, channel_socket(channel), channel->channels->spare);
+}
+
+void channels_count_refusal(struct channels *channels)
+{
 	const uint64_t now_ms = uv_now(channels->loop);
 	channels->refused++;
 	if (now_ms < channels->refuse_ms)
-		return -EMFILE;
+		return;
 	if (tell_refused != NULL)
 		tell_refused(channels->refused);
 	channels->refused = 0;
 	channels->refuse_ms = now_ms + REFUSED_AGAIN_MS;
-	return -EMFILE;
 }
 
 void channels_end(struct channels *channels)

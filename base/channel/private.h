@@ -31,6 +31,7 @@ struct channels {
 	struct channel *touched;
 	unsigned silence_ms;
 	unsigned spare;              /* descriptors that are left to others */
+	unsigned lent;               /* how many of those these channels may use all the same */
 	uint64_t refused, refuse_ms; /* connections for want of one, since that was last told; and when to tell again */
 	unsigned char *input;
 	void (*closed)(void *arg); /* not NULL: destroyed */

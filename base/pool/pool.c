@@ -181,6 +181,12 @@ int pool_refuse(const struct pool *pool, const struct pool_user *user)
 	return refuse(&pool->rule, user, largest);
 }
 
+void pool_note(const struct pool *pool, const struct pool_user *user)
+{
+	pool_refuse(pool, user);
+	last.text = NULL;
+}
+
 int pool_refuse_fixed(const struct pool_rule *rule, const struct pool_user *user)
 {
 	return refuse(rule, user, NULL);

@@ -3,6 +3,7 @@
 #include "base/chain/chain.h"
 #include "base/channel/local.h"
 #include "base/error/error.h"
+#include "net/acceptor/admission.h"
 #include "net/acceptor/vetting.h"
 
 #include <arpa/inet.h>
@@ -18,7 +19,7 @@
 
 /* ---- Refusing ---- */
 
-static void refuse(struct acceptor_client *client, enum observe_refusal refusal, const char *reason)
+void acceptor_refuse(struct acceptor_client *client, enum observe_refusal refusal, const char *reason)
 {
 	const struct acceptor_protocol *protocol = client->acceptor->protocol;
 	observe_refused_connection(protocol->label, refusal);
@@ -31,7 +32,7 @@ bool acceptor_refuse_failed(struct acceptor_client *client, int status, const ch
 		return false;
 	if (client->acceptor->options.plaintext.count == 0 && strcmp(sentence, CHANNEL_NO_TLS) == 0)
 		sentence = CHANNEL_NO_TLS ", and clogd was started without --plaintext-from";
-	refuse(client, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
+	acceptor_refuse(client, status == -EACCES ? OBSERVE_UNTRUSTED : OBSERVE_MALFORMED, sentence);
 	return true;
 }
 
@@ -101,8 +102,8 @@ bool acceptor_identify(struct acceptor_client *client, const struct channel *cha
 	assert(client->principal.kind == AUTH_NOBODY);
 	const char *reason = identify(client, channel);
 	if (reason == NULL || client->acceptor->protocol->keeps_unidentified)
-		return true;
-	refuse(client, OBSERVE_UNTRUSTED, reason);
+		return admission_identify(client);
+	acceptor_refuse(client, OBSERVE_UNTRUSTED, reason);
 	return false;
 }
 
@@ -149,6 +150,16 @@ static enum acceptor_transport judge_address(const struct acceptor_options *opti
 	return options->tls != NULL ? ACCEPTOR_TLS : ACCEPTOR_UNLISTED;
 }
 
+/* The stranger to close when there are too many. acceptor.h has the rule. */
+static struct acceptor_client *choose_stranger(const struct acceptor *acceptor)
+{
+	struct acceptor_client *oldest = acceptor->strangers, *repeated = NULL;
+	for (; oldest->next != NULL; oldest = oldest->next)
+		if (oldest->next->user.id == oldest->user.id)
+			repeated = oldest->next;
+	return repeated != NULL ? repeated : oldest;
+}
+
 static void admit(struct acceptor *acceptor, struct acceptor_client *client, struct channel *channel)
 {
 	const struct acceptor_protocol *protocol = acceptor->protocol;
@@ -156,16 +167,12 @@ static void admit(struct acceptor *acceptor, struct acceptor_client *client, str
 	CHAIN_JOIN(acceptor->strangers, client, next, place);
 	acceptor->stranger_count++;
 	observe_connections(protocol->label, ++acceptor->connection_count);
+	admission_start(client, channel);
 	vetting_start(client, channel);
 	protocol->accepted(acceptor->owner, client, channel);
-	if (acceptor->connection_count > protocol->connections_max) {
-		refuse(client, OBSERVE_CROWDED, "too many connections");
-	} else if (acceptor->stranger_count > protocol->strangers_max) {
-		struct acceptor_client *oldest = acceptor->strangers;
-		while (oldest->next != NULL)
-			oldest = oldest->next;
-		refuse(oldest, OBSERVE_CROWDED, "too many connections are waiting to log in; closing the oldest");
-	}
+	if (acceptor->stranger_count > protocol->strangers_max)
+		acceptor_refuse(choose_stranger(acceptor), OBSERVE_CROWDED,
+		                "too many connections are waiting to log in; closing the oldest");
 }
 
 /* Accepts one connection, or sets `waiting` to retry later: libuv reports no more until this one is accepted. */
@@ -181,8 +188,7 @@ static void accept_at(struct acceptor *acceptor, uv_stream_t *socket)
 	if (transport == ACCEPTOR_TLS)
 		tls = options->tls_now != NULL ? options->tls_now(options->tls_arg) : options->tls;
 	assert((tls != NULL) == (transport == ACCEPTOR_TLS));
-	const bool full = protocol->queues && acceptor->connection_count >= protocol->connections_max;
-	struct acceptor_client *client = full ? NULL : calloc(1, protocol->connection_size);
+	struct acceptor_client *client = admission_is_paused(acceptor) ? NULL : calloc(1, protocol->connection_size);
 	struct channel *channel;
 	const int rc = client == NULL
 	                       ? -ENOMEM
@@ -234,7 +240,9 @@ void acceptor_leave(struct acceptor_client *client)
 	acceptor_welcome(client);
 	assert(acceptor->connection_count > acceptor->stranger_count);
 	observe_connections(acceptor->protocol->label, --acceptor->connection_count);
-	if (acceptor->protocol->queues)
+	admission_stop(client);
+	/* The caller may be iterating over its connections, so none may be displaced now. */
+	if (acceptor->protocol->admitted != NULL && admission_has_room(acceptor))
 		accept_waiting(acceptor);
 }
 
@@ -243,8 +251,9 @@ void acceptor_tick(struct acceptor *acceptor)
 	for (struct acceptor_client *client = acceptor->strangers, *next; client != NULL; client = next) {
 		next = client->next;
 		if (uv_now(acceptor->loop) >= client->since_ms + acceptor->protocol->stranger_ms)
-			refuse(client, OBSERVE_LATE, "timed out waiting for the client's handshake or login");
+			acceptor_refuse(client, OBSERVE_LATE, "timed out waiting for the client's handshake or login");
 	}
+	admission_tick(acceptor);
 	accept_waiting(acceptor);
 }
 
@@ -285,7 +294,10 @@ int acceptor_start(struct acceptor *acceptor, uv_loop_t *loop, const struct acce
 	*acceptor = (struct acceptor){.protocol = protocol, .owner = owner, .loop = loop, .options = *options};
 	if (options->tls != NULL)
 		tls_context_ref(options->tls);
+	admission_init(acceptor);
 	int rc = channels_create(&acceptor->channels, loop, protocol->silence_ms, err);
+	if (rc == 0)
+		channels_lend(acceptor->channels);
 	if (rc == 0 && options->listen != NULL)
 		rc = listen_at(acceptor, options, err);
 	if (rc != 0)

@@ -4,6 +4,21 @@
  * A client is a *stranger* until it has completed its protocol's handshake. Anybody can open a connection, so the
  * acceptor limits the number of strangers and the time that they may stay.
  *
+ * A listener's connections form a pool (base/pool/pool.h). A connection counts for the principal of its first request,
+ * which is not known when it arrives:
+ *
+ *   - Below the limit, it is counted at once.
+ *   - Above the limit, it joins the *overflow*, where it has the time of a handshake to make that request. The pool
+ *     then admits it to the reserve, or refuses it. With HTTP, a refused connection waits in the overflow instead.
+ *   - When the overflow is full, a new connection displaces an old one, so the listener always gets to see the next
+ *     client. HTTP leaves new connections in the kernel's backlog instead, but only while the overflow moves quickly.
+ *
+ * Among too many strangers, or in a full overflow, the acceptor closes the oldest connection whose successor has the
+ * same user, or else the oldest of all. So a flood from one user or host displaces only its own connections.
+ *
+ * The sockets of all listeners form another pool, for a process that runs out of open files first. Its reserve and its
+ * overflow are a few of the descriptors that are otherwise kept for the other members.
+ *
  * The identity of a TCP client without TLS, before it sends a token:
  *
  *   plaintext networks     its address             the member has TLS    the member has none
@@ -22,8 +37,16 @@
 #include "base/observe/observe.h"
 #include "service/service.h"
 
+#include <sys/queue.h>
+
 #define ACCEPTOR_DRAIN_MS 5000u   /* how long connections may stay open after acceptor_stop */
 #define ACCEPTOR_NETWORKS_MAX 32u /* the most networks in one list */
+#define ACCEPTOR_QUEUE_MS 2000U   /* the overflow moves quickly while its connections wait less than this */
+#define ACCEPTOR_WAIT 1           /* a result of acceptor_claim */
+/* The connections that may use spare descriptors: in the reserve, of the owner, and before their first request. */
+#define ACCEPTOR_SPARE_RESERVE 12U
+#define ACCEPTOR_SPARE_OWNERS 4U
+#define ACCEPTOR_SPARE_NEWCOMERS 8U
 
 /* Networks whose clients may connect without TLS. */
 struct acceptor_networks {
@@ -64,6 +87,14 @@ enum acceptor_transport {
 	ACCEPTOR_UNLISTED, /* without TLS, from outside the plaintext networks: only a token identifies it */
 };
 
+/* A connection's place in the listener's pool. */
+enum acceptor_standing {
+	ACCEPTOR_PRESUMED, /* below the limit, before its first request */
+	ACCEPTOR_ADMITTED, /* counted for the principal of its first request */
+	ACCEPTOR_UNKNOWN,  /* in the overflow, before its first request */
+	ACCEPTOR_QUEUED,   /* in the overflow, with a request that waits for room in the pool */
+};
+
 /* The acceptor's state for one client. An interface makes it the first member of its connection, and only reads it. */
 struct acceptor_client {
 	struct acceptor *acceptor;
@@ -75,7 +106,19 @@ struct acceptor_client {
 	struct vetting *vetting; /* set while the channel is held back for checks of a local user */
 	int sight;               /* local socket only: 0 if the client's process sees the data folder (local_sees) */
 	struct acceptor_client *next, **place; /* in the list of strangers; place is NULL after the handshake */
+	enum acceptor_standing standing;
+	struct pool_user user;     /* the user that the connection counts for */
+	struct pool_charge charge; /* in the listener's pool of connections */
+	struct pool_charge socket; /* in the process's pool of sockets */
+	bool spare;                /* its socket has a spare descriptor (channel_is_spare) */
+	TAILQ_ENTRY(acceptor_client) overflow;
 };
+
+/* Whether the connection is above the listener's limit, and not admitted. */
+static inline bool acceptor_is_overflow(const struct acceptor_client *client)
+{
+	return client->standing == ACCEPTOR_UNKNOWN || client->standing == ACCEPTOR_QUEUED;
+}
 
 /* The limits and callbacks of one interface: HTTP, gRPC or Kafka. */
 struct acceptor_protocol {
@@ -83,9 +126,9 @@ struct acceptor_protocol {
 	enum observe_listener label;
 	int backlog;
 	unsigned silence_ms; /* the timeout for a peer that makes no progress; see channels_create */
-	unsigned connections_max;
-	bool queues;             /* at connections_max, leave new ones in the backlog instead of closing them */
-	unsigned strangers_max;  /* the most clients before their handshake; beyond it the oldest is closed */
+	struct pool_rule connections;
+	unsigned overflow_max;   /* the most connections in the overflow; fewer if the limit on open files is low */
+	unsigned strangers_max;  /* the most clients before their handshake; beyond it an old one is closed */
 	unsigned stranger_ms;    /* the time allowed for the handshake */
 	bool keeps_unidentified; /* do not refuse a client that cannot be identified: it may still send a token */
 	size_t connection_size;
@@ -97,6 +140,8 @@ struct acceptor_protocol {
 	void (*accepted)(void *owner, void *connection, struct channel *channel);
 	/* Tells the interface to close the connection now, and call acceptor_leave. The refusal is already counted. */
 	void (*refused)(void *connection, enum observe_refusal refusal, const char *reason);
+	/* Ends the wait after ACCEPTOR_WAIT. It must not close a connection. NULL: refuse instead of waiting. */
+	void (*admitted)(void *connection);
 };
 
 /* One interface's listener. The interface provides the memory, zeroed, and afterwards only reads it. */
@@ -109,9 +154,13 @@ struct acceptor {
 	char *folder; /* the real path of the data folder, which local callers must be able to see */
 	struct channels *channels;
 	struct uv_stream_s *tcp, *local; /* the listening sockets, or NULL */
-	bool waiting; /* a connection was left in a backlog, because of connections_max or lack of memory */
+	bool waiting; /* a connection was left in a backlog, because the overflow is full or memory is short */
 	struct acceptor_client *strangers; /* clients that have not completed their handshake, newest first */
 	unsigned connection_count, stranger_count;
+	struct pool pool;                       /* of the connections that are not in the overflow */
+	TAILQ_HEAD(, acceptor_client) overflow; /* oldest first */
+	unsigned overflow_count, overflow_max;
+	uint64_t moved_ms;    /* when the last connection that was admitted from the overflow's front had arrived */
 	unsigned event_count; /* refusal events in the second that ends at events_until_ms */
 	uint64_t events_until_ms;
 	uint64_t stop_ms; /* when acceptor_stop was called */
@@ -122,7 +171,7 @@ int acceptor_start(struct acceptor *acceptor, struct uv_loop_s *loop, const stru
                    const struct acceptor_options *options, void *owner, struct clog_error *err);
 /* Also listens on the member's Unix socket. Call errand_open first. Returns 0 or a negative errno. Blocks. */
 int acceptor_listen_locally(struct acceptor *acceptor, const char *member, const char *folder);
-/* Refuses clients whose handshake has timed out, and accepts a connection that was left in a backlog. */
+/* Refuses clients whose time is up, and accepts a connection that was left in a backlog. */
 void acceptor_tick(struct acceptor *acceptor);
 /* Whether the interface may emit one more event about a refusal: at most 10 a second are allowed. */
 bool acceptor_may_report(struct acceptor *acceptor);
@@ -132,13 +181,19 @@ void acceptor_stop(struct acceptor *acceptor);
 void acceptor_finish(struct acceptor *acceptor, void (*done)(void *arg), void *arg);
 
 /* Identifies a client whose channel has opened, and sets its principal. If that fails, the principal stays nobody;
- * then, unless the protocol has keeps_unidentified, this refuses the connection and returns false. */
+ * then, unless the protocol has keeps_unidentified, this refuses the connection and returns false. It does the same if
+ * the pool has no room for the client's certificate, unless the protocol lets connections wait. */
 bool acceptor_identify(struct acceptor_client *client, const struct channel *channel);
 /* Returns the form of a member's advertised HOST:PORT to give to this identified client: `address` itself, or `text`.
  * With any_host, an anonymous client gets the host by which it has reached this member, because it may not know this
  * machine's name and has its own loopback, as in a container. */
 const char *acceptor_address_for(const struct acceptor_client *client, const struct channel *channel,
                                  const char *address, char text[SERVICE_ADDRESS_SIZE]);
+/* Call before serving a request of `user`. Only the first success on a connection has an effect. Returns:
+ *   0              serve the request
+ *   ACCEPTOR_WAIT  stop reading, and begin the request again after the protocol's `admitted` is called
+ *   -EAGAIN        refuse the request with gate_limit's sentence, and close the connection. The refusal is counted */
+int acceptor_claim(struct acceptor_client *client, const struct pool_user *user);
 /* Notes that the client has completed its protocol's handshake. Does nothing if that was noted before. */
 void acceptor_welcome(struct acceptor_client *client);
 /* Call this with the arguments of the channel's `closed`. If TLS failed, refuses the connection and returns true. */

@@ -84,6 +84,7 @@ void vetting_start(struct acceptor_client *client, struct channel *channel)
 		return;
 	*vetting = (struct vetting){.channel = channel, .user = peer.uid, .question.pid = peer.pid};
 	client->vetting = vetting;
+	client->user = (struct pool_user){.id = POOL_LOCAL_ID(peer.uid)};
 	channel_hold(channel, true);
 	if (client->transport != ACCEPTOR_LOCAL) {
 		await_name(client);

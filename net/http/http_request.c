@@ -33,7 +33,7 @@ struct http_request *http_request_create(struct http_connection *connection)
 
 static void release(struct http_request *request)
 {
-	request->http->bodies_size -= request->body_capacity;
+	pool_release(&request->body_room);
 	request->http->request_count--;
 	service_cursor_drop(&request->cursor);
 	http_admin_destroy(request->admin);
@@ -93,6 +93,15 @@ static void take_caller(struct http_request *request, const struct http_lines *l
 	          client->address);
 	if (rc != -ENOENT)
 		gate_token(&request->caller, rc == 0 ? token : NULL, rc == 0 ? strlen(token) : 0);
+	request->user = gate_user(&request->caller);
+	service_share_assign(&connection->share, &request->user);
+}
+
+/* Answers with the sentence of the pool that has just refused the request, if there is one. */
+static void refuse_limit(struct http_request *request, int status)
+{
+	char reason[POOL_REASON_SIZE];
+	http_answer_error(request, status, gate_limit(&request->caller, status, reason));
 }
 
 bool http_allow_verdict(struct http_request *request, int status)
@@ -150,18 +159,15 @@ bool http_request_is_type(const struct http_request *request, const char *type)
 /* Makes room for so many bytes of body. */
 static int make_room(struct http_request *request, size_t size)
 {
-	struct http *http = request->http;
 	if (size > request->body_max)
 		return -EMSGSIZE;
-	if (http->bodies_size - request->body_capacity + size > HTTP_BODIES_SIZE_MAX)
+	if (pool_take(&request->http->bodies, &request->user, &request->body_room, size) != 0)
 		return -EAGAIN;
 	char *body = realloc(request->body, size + 1);
 	if (body == NULL)
 		return -EAGAIN;
-	http->bodies_size += size - request->body_capacity;
 	request->body = body;
 	request->body[request->body_size] = '\0';
-	request->body_capacity = size;
 	/* It has to come at a pace. */
 	request->deadline_ms = request->begun_ms + HTTP_BODY_MS + 1000 * (uint64_t)size / HTTP_BODY_RATE;
 	return 0;
@@ -169,13 +175,9 @@ static int make_room(struct http_request *request, size_t size)
 
 bool http_request_count(struct http_request *request, size_t size)
 {
-	const size_t more = size > request->body_capacity ? size - request->body_capacity : 0;
 	assert(request->whole);
-	if (request->http->bodies_size + more > HTTP_BODIES_SIZE_MAX)
-		return false;
-	request->http->bodies_size += more;
-	request->body_capacity += more;
-	return true;
+	return size <= request->body_room.size ||
+	       pool_take(&request->http->bodies, &request->user, &request->body_room, size) == 0;
 }
 
 /* Tells of a body that has no room: more than it may have, or than there is. */
@@ -183,7 +185,7 @@ static void refuse_size(struct http_request *request, int rc)
 {
 	char sentence[96];
 	if (rc != -EMSGSIZE) {
-		http_answer_error(request, rc, NULL);
+		refuse_limit(request, rc);
 		return;
 	}
 	snprintf(sentence, sizeof sentence, "the request body is too large (at most %zu bytes)", request->body_max);
@@ -236,7 +238,14 @@ void http_request_begin(struct http_request *request, const struct http_lines *l
 {
 	const struct http_route *const route = request->target.route;
 	take_caller(request, lines);
-	if (request->caller.token_status != 0)
+	const int claim = acceptor_claim(&request->connection->client, &request->user);
+	request->connection->queued = claim == ACCEPTOR_WAIT;
+	request->close |= claim < 0;
+	if (claim == ACCEPTOR_WAIT)
+		return;
+	if (claim < 0)
+		refuse_limit(request, claim);
+	else if (request->caller.token_status != 0)
 		allow_route(request); /* an invalid token fails every request */
 	else if (!http_route_serves(route, request->method))
 		tell_methods(request);
@@ -248,8 +257,8 @@ void http_request_begin(struct http_request *request, const struct http_lines *l
 
 bool http_request_take(struct http_request *request, const void *data, size_t size)
 {
-	if (!request->answered && size > request->body_capacity - request->body_size) {
-		const size_t wanted = request->body_size + size, twice = 2 * request->body_capacity;
+	if (!request->answered && size > request->body_room.size - request->body_size) {
+		const size_t wanted = request->body_size + size, twice = 2 * request->body_room.size;
 		const size_t room = twice < request->body_max ? twice : request->body_max;
 		const int rc = make_room(request, wanted > room ? wanted : room);
 		if (rc != 0)

@@ -39,7 +39,9 @@
 	"to compact the log, POST to /v1/logs/NAME/compaction; to allow trimming, PUT true to "                        \
 	"/v1/logs/NAME/expire_keys"
 
-#define HTTP_CONNECTIONS_MAX 1024         /* at a time; others wait to be accepted */
+#define HTTP_CONNECTIONS_MAX 1024        /* at a time; others wait, */
+#define HTTP_QUEUED_MAX 1024             /* and so many of those are accepted to learn their principal */
+#define HTTP_QUEUED_READ_SIZE (4u << 10) /* bytes read at once from such a connection */
 #define HTTP_BODY_SIZE_MAX (12u << 20)    /* bytes of the body of a batch */
 #define HTTP_ONE_SIZE_MAX (1536u << 10)   /* bytes of the body of one record in JSON */
 #define HTTP_ASK_SIZE_MAX 4096u           /* bytes of the body of a GET */
@@ -84,7 +86,7 @@ struct http {
 	struct http_consumer *consumers;
 	struct http_worker *workers;
 	unsigned request_count; /* those without a connection, too */
-	size_t bodies_size;
+	struct pool bodies;     /* bytes */
 	struct observe_limit ambiguous_limit; /* of the event input_ambiguous */
 	struct observe_limit lines_limit;     /* of the event lines_refused */
 	bool split_long_lines;
@@ -118,6 +120,7 @@ struct http_connection {
 	char *kept; /* bytes that have come and could not be taken yet */
 	size_t kept_size, kept_capacity;
 	bool ended;              /* its client sends no more */
+	bool queued;             /* its request stays in `kept`, and reading is paused, until the acceptor admits it */
 	bool leaving;            /* nothing more is taken; it closes once its bytes have gone */
 	bool ending;             /* it closes now */
 	bool unmeasured;         /* the end of an answer is the connection's: HTTP/1.0 has no chunks */
@@ -139,6 +142,7 @@ struct http_request {
 	/* Who asks. */
 	bool tls; /* its connection has it */
 	struct gate_caller caller;
+	struct pool_user user;
 	uint64_t again_ms; /* when that it may was looked at last */
 	char content_type[HTTP_WORD_SIZE];
 	char accept[HTTP_WORD_SIZE];
@@ -156,7 +160,7 @@ struct http_request {
 	char *body; /* a NUL behind it */
 	size_t body_size;
 	size_t body_max;      /* bytes that it may have */
-	size_t body_capacity; /* bytes that there is room for, and that are counted */
+	struct pool_charge body_room; /* its size is the bytes that there is room for */
 	bool in_chunks;       /* it says itself where it ends; */
 	struct http_chunks chunks;
 	uint64_t announced;   /* or it was told: bytes that are still to come */
@@ -220,7 +224,8 @@ struct http_request *http_request_create(struct http_connection *connection);
 void http_request_end(struct http_request *request);
 /* What the service's callbacks call first: false when nobody waits for the answer any more, and the request is freed. */
 bool http_request_answered(struct http_request *request);
-/* Judges a request whose headers are taken; answers where it is refused. */
+/* Judges a request whose headers are taken; answers where it is refused. Sets connection->queued instead if the
+ * connection has to wait. */
 void http_request_begin(struct http_request *request, const struct http_lines *lines);
 /* Whether a status of the gate is 0. If not, answers the request, unless its answer has begun. */
 bool http_allow_verdict(struct http_request *request, int status);

@@ -7,6 +7,7 @@
 #include "net/kafka/records/gather.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -83,6 +84,20 @@ void conn_close(struct connection *connection, enum observe_refusal refusal, con
 	drop_channel(connection);
 	if (connection->state != CONNECTION_CLOSED)
 		move(connection, CONNECTION_CLOSED);
+}
+
+bool conn_claim(struct connection *connection)
+{
+	char reason[POOL_REASON_SIZE];
+	const struct pool_user user = gate_user(&connection->caller);
+	service_share_assign(&connection->requests, &user);
+	service_share_assign(&connection->answers, &user);
+	const int rc = connection->channel != NULL ? acceptor_claim(&connection->client, &user) : 0;
+	if (rc == 0)
+		return true;
+	conn_tell(connection, NULL, pool_reason(&user, rc, true, reason));
+	conn_close(connection, OBSERVE_CROWDED, NULL);
+	return false;
 }
 
 /* ---- Memory ---- */
@@ -185,6 +200,9 @@ static bool admit(struct connection *connection)
 		conn_close(connection, OBSERVE_MALFORMED, flaw);
 		return false;
 	}
+	/* No request that comes before a login is this large. */
+	if (size > KAFKA_SMALL_SIZE && connection->client.standing != ACCEPTOR_ADMITTED && !conn_claim(connection))
+		return false;
 	if (connection->request_count >= KAFKA_PIPELINE_COUNT || connection->request_size >= KAFKA_PIPELINE_SIZE ||
 	    !has_room(connection, (size_t)size))
 		return false;
@@ -288,6 +306,8 @@ static void set_caller(struct connection *connection)
 	const struct kafka *kafka = connection->kafka;
 	gate_init(&connection->caller, "kafka", kafka->service, kafka->options.acceptor.auth,
 	          &connection->client.principal, connection->client.address);
+	service_share_assign(&connection->requests, &connection->client.user);
+	service_share_assign(&connection->answers, &connection->client.user);
 }
 
 static void on_opened(void *arg)
@@ -355,7 +375,9 @@ const struct acceptor_protocol conn_protocol = {
 	.label = OBSERVE_KAFKA,
 	.backlog = 1024,
 	.silence_ms = KAFKA_SILENCE_MS,
-	.connections_max = KAFKA_CONNECTIONS_MAX,
+	.connections = {"kafka_connections", "too many Kafka connections (at most 4,096)", -EAGAIN,
+                        POOL_SIZES(KAFKA_CONNECTIONS_MAX)},
+	.overflow_max = KAFKA_STRANGERS_MAX,
 	.strangers_max = KAFKA_STRANGERS_MAX,
 	.stranger_ms = KAFKA_LOGIN_MS,
 	.connection_size = sizeof(struct connection),

@@ -73,7 +73,8 @@ static const struct login_mechanism {
 } mechanisms[] = {{"PLAIN", read_plain}, {"OAUTHBEARER", read_bearer}};
 #define MECHANISM_COUNT (sizeof mechanisms / sizeof mechanisms[0])
 
-/* Returns why the login has failed, or NULL. */
+/* Returns why the login has failed, or NULL. If the principal has too many connections, this closes the connection and
+ * returns NULL, because clients give up after a failed login. */
 static const char *log_in(struct connection *connection, struct service_bytes message)
 {
 	struct service_bytes token;
@@ -84,7 +85,8 @@ static const char *log_in(struct connection *connection, struct service_bytes me
 		return flaw;
 	if (gate_login(&connection->caller, token.data, token.size) != 0)
 		return connection->caller.refusal;
-	acceptor_welcome(&connection->client);
+	if (conn_claim(connection))
+		acceptor_welcome(&connection->client);
 	return NULL;
 }
 

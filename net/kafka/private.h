@@ -31,7 +31,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#define KAFKA_CONNECTIONS_MAX 4096u        /* further connections are closed at once */
+#define KAFKA_CONNECTIONS_MAX 4096u        /* further connections are closed, except for the pool's reserve */
 #define KAFKA_STRANGERS_MAX 256u           /* connections that have not logged in; then the oldest is closed */
 #define KAFKA_LOGIN_MS 10000u              /* time allowed for the TLS handshake and the login */
 #define KAFKA_IDLE_MS 600000u              /* a connection without requests for that long is closed */
@@ -74,6 +74,7 @@ struct kafka {
 	struct batch_unpacker unpacker;
 	struct service_patience patience; /* the timeout for idempotent producers' appends */
 	STAILQ_HEAD(, request) stalled;   /* Produce requests waiting for queue space or the next tick */
+	struct request *last_stalled;     /* the tail of `stalled`; invalid while that is empty */
 	bool awaits_room;                 /* a callback of service_ready is pending */
 	struct rewind_table rewinds;
 	/* Set by kafka_stop. */
@@ -166,6 +167,7 @@ struct request {
 	void *owned;                     /* memory from the handler, to be freed with the request */
 	struct topic_creation *creation; /* topic.c */
 	STAILQ_ENTRY(request) stalled;   /* produce.c: its link in kafka->stalled */
+	uint64_t round;                  /* produce.c: the key by which that list is sorted */
 	/* Private to request.c and conn.c. */
 	struct request *next;
 	struct schema_memory memory;
@@ -199,6 +201,9 @@ bool listener_is_starting(struct kafka *kafka);
 extern const struct acceptor_protocol conn_protocol;
 /* Schedules the connection to process pending input and resume a due request before the loop sleeps. */
 void conn_soon(struct connection *connection);
+/* Counts the connection and its memory for the caller's principal, at a login or a request that needs one. If the pool
+ * of connections refuses, closes the connection and returns false. */
+bool conn_claim(struct connection *connection);
 /* Reports the memory of the connection's unsent answers, and the client's progress, to the budgets. */
 void conn_count(struct connection *connection);
 /* Emits the event kafka_refused, subject to a rate limit. topic may be NULL. */

@@ -99,7 +99,7 @@ const char *request_copy(struct request *request, const char *string)
 
 bool request_may_start(const struct request *request)
 {
-	const struct connection *connection = request->connection;
+	struct connection *connection = request->connection;
 	const struct request *last = connection->last;
 	if (connection->channel != NULL && (channel_busy(connection->channel) || listener_is_starting(request->kafka)))
 		return false;
@@ -175,6 +175,10 @@ void request_start(struct request *request)
 		request_destroy(request);
 		return;
 	}
+	if (!request->api->open && connection->client.standing != ACCEPTOR_ADMITTED && !conn_claim(connection)) {
+		request_destroy(request);
+		return;
+	}
 	/* A client would stay with a broker that answers, although the other members may have a leader. */
 	if (listener_is_cut_off(request->kafka)) {
 		conn_tell(connection, NULL,
@@ -216,7 +220,9 @@ static void send_answer(const struct request *request, struct channel *channel)
 	const size_t size = schema_encode(request->api->response, version, request->answer, NULL, NULL);
 	/* A Fetch has already asked the budget before it read its records. */
 	if (request->api != &fetch_api && !service_share_fits(&connection->answers, size)) {
-		conn_close(connection, OBSERVE_CROWDED, "out of memory while building a response");
+		char reason[POOL_REASON_SIZE];
+		const int rc = service_share_refuse(&connection->answers);
+		conn_close(connection, OBSERVE_CROWDED, gate_limit(&connection->caller, rc, reason));
 		return;
 	}
 	schema_store(head, 4, (int64_t)(size + head_size - 4));

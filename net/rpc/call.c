@@ -47,7 +47,8 @@ void call_release(struct call *call)
 			call->method->finish(call);
 		recycler_free(call->state, &rpc->recycler);
 	}
-	rpc->input_size -= call->saved_size;
+	pool_release(&call->charge);
+	pool_release(&call->input_charge);
 	recycler_free(call->saved, &rpc->recycler);
 	free(call->message);
 	free(call->log.command);
@@ -74,15 +75,6 @@ static void set_deadline(struct call *call)
 	CHAIN_JOIN(rpc->timed, call, timed_next, timed_place);
 }
 
-/* Counts what its input holds, in the connection and in all. */
-static void count_input(struct call *call)
-{
-	const size_t size = call->done ? 0 : call->input.capacity + call->kept_size + call->saved_size;
-	call->connection->input_size += size - call->input_size;
-	call->rpc->input_size += size - call->input_size;
-	call->input_size = size;
-}
-
 /* Nothing is taken in and waited for any more. */
 static void stop(struct call *call)
 {
@@ -92,8 +84,7 @@ static void stop(struct call *call)
 		call->method->stop(call);
 	call_leave(call);
 	framing_finish(&call->input);
-	count_input(call);
-	call->rpc->input_size += call->saved_size; /* the service may still need it */
+	call_count_input(call);
 }
 
 void call_closed(struct call *call)
@@ -215,7 +206,7 @@ static unsigned char *extend(struct call *call, size_t size)
 unsigned char *call_reply_begin(struct call *call, size_t size)
 {
 	if (!call->done && !service_share_fits(&call->connection->share, size))
-		call_refuse(call, -EAGAIN, "too much response data is waiting to be sent; try again");
+		call_refuse_answer(call);
 	unsigned char *head = call->done ? NULL : extend(call, FRAMING_HEAD_SIZE + size);
 	if (head == NULL)
 		call_fail(call, -ENOMEM);
@@ -316,9 +307,7 @@ void call_begin(struct call *call)
 		call_refuse(call, -EINVAL, "malformed grpc-timeout header");
 	} else if (rpc_stopping(call->rpc)) {
 		call_fail(call, -ESHUTDOWN);
-	} else if (call->rpc->call_count > RPC_CALLS_MAX && call->connection->call_count > RPC_CALLS_SURE) {
-		call_refuse(call, -EAGAIN, "too many calls in progress; try again");
-	} else if (is_ours(call)) {
+	} else if (call_admit(call) && is_ours(call)) {
 		call->method = method;
 		if (!allow_call(call))
 			return;
@@ -393,7 +382,7 @@ static void take_messages(struct call *call)
 	if (!call->done && method->gap != NULL)
 		method->gap(call);
 	if (!call->done)
-		count_input(call);
+		call_count_input(call);
 	if (!call->done && call->ended && !call->paused && !call->told_ended) {
 		call->told_ended = true;
 		if (!framing_empty(&call->input))
@@ -417,16 +406,11 @@ static void consume(struct call *call)
 
 void call_data(struct call *call, const void *data, size_t size)
 {
-	struct rpc *rpc = call->rpc;
 	call->unconsumed += size;
 	if (!call->done && framing_add(&call->input, data, size) != 0)
 		call_fail(call, -ENOMEM);
 	if (!call->done)
-		count_input(call);
-	if (rpc->input_size + rpc->call_count * RPC_CALL_SIZE > RPC_INPUT_SIZE_MAX ||
-	    call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX)
-		call_finish(call, STATUS_RESOURCE_EXHAUSTED,
-		            "too much request data is waiting to be processed; try again");
+		call_check_input(call);
 	if (!call->done && !call->paused)
 		take_messages(call);
 	if (call->done || !call->paused)

@@ -259,7 +259,9 @@ const struct acceptor_protocol connection_protocol = {
 	.label = OBSERVE_GRPC,
 	.backlog = RPC_STRANGERS_MAX, /* a longer burst would push its own first connections out */
 	.silence_ms = RPC_SILENCE_MS,
-	.connections_max = RPC_CONNECTIONS_MAX,
+	.connections = {"grpc_connections", "too many gRPC connections (at most 2,048)", -EAGAIN,
+                        POOL_SIZES(RPC_CONNECTIONS_MAX)},
+	.overflow_max = RPC_STRANGERS_MAX,
 	.strangers_max = RPC_STRANGERS_MAX,
 	.stranger_ms = RPC_GREET_MS,
 	.connection_size = sizeof(struct connection),
@@ -306,6 +308,17 @@ static void go_away(struct connection *connection)
 	nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
 	                      nghttp2_session_get_last_proc_stream_id(connection->session), NGHTTP2_NO_ERROR, NULL, 0);
 	connection_soon(connection);
+}
+
+int connection_claim(struct connection *connection, const struct pool_user *user)
+{
+	const int rc = acceptor_claim(&connection->client, user);
+	service_share_assign(&connection->share, user);
+	if (rc != 0) {
+		connection->rpc->refusals++;
+		go_away(connection);
+	}
+	return rc;
 }
 
 static void tick(struct connection *connection, uint64_t now_ms)

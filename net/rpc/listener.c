@@ -121,6 +121,7 @@ int rpc_start(struct rpc **made, uv_loop_t *loop, const struct rpc_options *opti
 	rpc->service = options->service;
 	rpc->mount_caveats = options->mount_caveats;
 	rpc->auth = options->acceptor.auth;
+	calls_init(rpc);
 	if (http2_init(rpc) != 0 || arena_init(&rpc->arena) != 0) {
 		on_finished(rpc);
 		return clog_error_set(err, -ENOMEM, "out of memory");

@@ -2,7 +2,7 @@ nghttp2_dep = dependency('libnghttp2', version: '>=1.52')
 described = custom_target('described', input: ['descriptors.py', descriptors], output: 'descriptors.h',
   command: [find_program('python3'), '-B', '@INPUT0@', '@INPUT1@', '@OUTPUT@'])
 rpc_lib = static_library('rpc', described,
-  'arena.c', 'call.c', 'connection.c', 'http2.c', 'listener.c', 'lookup.c', 'recycler.c', 'request.c', 'room.c', 'sending.c', 'status.c',
+  'arena.c', 'call.c', 'connection.c', 'http2.c', 'limits.c', 'listener.c', 'lookup.c', 'recycler.c', 'request.c', 'room.c', 'sending.c', 'status.c',
   'methods/batch.c', 'methods/change.c', 'methods/changes.c', 'methods/command.c', 'methods/consume.c',
   'methods/health.c', 'methods/hold.c', 'methods/key_change.c', 'methods/keys.c', 'methods/list.c',
   'methods/lock.c', 'methods/methods.c',

@@ -24,7 +24,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#define RPC_CONNECTIONS_MAX 2048u  /* past it those that come are closed at once */
+#define RPC_CONNECTIONS_MAX 2048u /* past it those that come are closed, except for the pool's reserve */
 #define RPC_STRANGERS_MAX 128u     /* that have not said anything useful yet; past it the oldest is closed */
 #define RPC_GREET_MS 5000u         /* until which TLS and the greeting of HTTP/2 have to be over */
 #define RPC_IDLE_MS 600000u        /* a connection without calls for that long is closed */
@@ -102,7 +102,8 @@ struct rpc {
 	void *job_tree;              /* their takes for tsearch, by reader and token */
 	struct call *locking;        /* of Lock */
 	void *lock_tree;             /* their locks for tsearch, by token */
-	size_t input_size;
+	struct pool calls;           /* the calls that RPC_CALLS_MAX has allowed */
+	struct pool input;           /* bytes, for RPC_INPUT_SIZE_MAX */
 	uint64_t refusals; /* of the last second or so */
 	uint64_t tell_ms;
 	struct observe_limit backup_limit; /* of the event backup_incomplete */
@@ -183,6 +184,9 @@ void connection_reset(struct connection *connection);
 bool connection_silent(struct connection *connection, uint64_t now_ms);
 /* Whether bulk data holds its other messages up, in either direction. Ask at each tick. */
 bool connection_slow(struct connection *connection, uint64_t now_ms);
+/* Counts the connection for the user of its first call, and its answers for that of its latest. If the pool of
+ * connections refuses, returns its errno, and the connection ends once the call has its answer. */
+int connection_claim(struct connection *connection, const struct pool_user *user);
 /* Tells the client to go elsewhere. */
 void connection_drain(struct connection *connection);
 void connections_tick(struct rpc *rpc, uint64_t now_ms);
@@ -258,7 +262,10 @@ struct call {
 	struct lookup log;
 	uint64_t deadline_ms;
 	struct framing input;
-	size_t input_size; /* as it is counted */
+	struct pool_user user;           /* set when its headers are there */
+	struct pool_charge charge;       /* in rpc->calls */
+	struct pool_charge input_charge; /* in rpc->input; empty if the call was refused before it began */
+	size_t input_size;               /* as it is counted in its connection */
 	size_t kept_size;  /* bytes of messages that the method keeps, which count as input */
 	void *saved;       /* call_save's memory, */
 	size_t saved_size; /* which counts as input until the call is freed */
@@ -335,6 +342,19 @@ void calls_tick(struct rpc *rpc, uint64_t now_ms);
 /* Adds a call to a list of waiting ones, and takes it from where it is. */
 void call_wait(struct call *call, struct call **list);
 void call_leave(struct call *call);
+
+/* ---- limits.c: a call's part of the pools that all clients share ---- */
+
+/* Sets the rules of the pools. */
+void calls_init(struct rpc *rpc);
+/* Counts a call whose headers have arrived, and its connection. False: a pool has refused, and the call is finished. */
+bool call_admit(struct call *call);
+/* Counts the memory of the call's input. False if the pool has no room for an increase, which then stays uncounted. */
+bool call_count_input(struct call *call);
+/* Counts it after more bytes have arrived, and finishes the call if they exceed a limit. */
+void call_check_input(struct call *call);
+/* Finishes a call whose answer does not fit into the budget for answers. */
+void call_refuse_answer(struct call *call);
 
 /* ---- lookup.c: the log that a message names; an empty name is the default log's, and id 0 is any ---- */
 

@@ -84,7 +84,7 @@ LIMITS = {
         "events": "OBSERVE_BACKLOG_SIZE",
     },
     "HTTP": {
-        "connections": "HTTP_CONNECTIONS_MAX",
+        "[connections]": "HTTP_CONNECTIONS_MAX",
         "request line": "HTTP_HEADER_SIZE_MAX HTTP_HEADERS_MAX HTTP_HEADER_MS",
         "batch": "HTTP_BATCH_COUNT_MAX HTTP_BATCH_SIZE_MAX HTTP_BODY_SIZE_MAX",
         "`POST /v1/lines`": "HTTP_LINES_COUNT_MAX HTTP_BODY_SIZE_MAX SERVICE_BATCH_SIZE_MAX",
@@ -100,7 +100,7 @@ LIMITS = {
         "a consumer's": "HTTP_CONSUMER_S_MAX*1000",
     },
     "gRPC": {
-        "connections": "RPC_CONNECTIONS_MAX RPC_STRANGERS_MAX",
+        "[connections]": "RPC_CONNECTIONS_MAX RPC_STRANGERS_MAX",
         "handshake": "RPC_GREET_MS",
         "calls at once": "RPC_STREAMS_MAX RPC_CALLS_MAX RPC_CALLS_SURE",
         "message": "FRAMING_SIZE_MAX REQUEST_HEADERS_SIZE_MAX",
@@ -118,7 +118,7 @@ LIMITS = {
         "bearer": "AUTH_BEARER_SIZE_MAX",
     },
     "Kafka": {
-        "connections": "KAFKA_CONNECTIONS_MAX KAFKA_STRANGERS_MAX",
+        "[connections]": "KAFKA_CONNECTIONS_MAX KAFKA_STRANGERS_MAX",
         "handshake": "KAFKA_LOGIN_MS",
         "a topic": "SERVICE_PARTITIONS_MAX SERVICE_TOPIC_SIZE_MAX",
         "a topic's": "SERVICE_CONFIG_SIZE_MAX SERVICE_CONFIG_LIST_SIZE_MAX LIST_EDITS_MAX",
@@ -161,6 +161,8 @@ LIMITS = {
         "gRPC's": "RPC_INPUT_SIZE_MAX>>20 ARENA_SIZE>>20",
         "Kafka's requests": "SERVICE_REQUESTS_SIZE>>20 SERVICE_OVERDRAFT_SIZE>>20 KAFKA_UNREAD_SIZE>>20",
         "Kafka's consumer": "GROUP_ALL_DATA_SIZE>>20 SERVICE_ROSTERS_SIZE_MAX>>20 GROUP_ROSTER_SIZE_MAX>>20",
+        "reserves for answers": "SERVICE_ANSWERS_SIZE*3/2/SERVICE_RESERVE_PARTS/2**20 HTTP_BODIES_SIZE_MAX*5>>25 "
+                                "RPC_INPUT_SIZE_MAX*5>>25 SERVICE_REQUESTS_SIZE*3/2/SERVICE_RESERVE_PARTS/2**20",
         "appends": "CLUSTER_QUEUE_SIZE_MAX>>20",
         "writes": "WAIT_WRITES_SIZE_MAX>>20 WAIT_PARKED_SIZE_MAX>>20",
         "entries": "FLOW_WINDOW_SIZE>>20",

@@ -31,6 +31,19 @@ int channels_create(struct channels **channels, uv_loop_t *loop, unsigned silenc
 	return 0;
 }
 
+void channels_lend(struct channels *channels)
+{
+}
+
+bool channel_is_spare(const struct channel *channel)
+{
+	return false;
+}
+
+void channels_count_refusal(struct channels *channels)
+{
+}
+
 void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg)
 {
 	closed(arg);

@@ -31,10 +31,11 @@ static struct service_bytes pass_on(struct service_bytes roster)
 {
 	static struct group_table table;
 	struct service_bytes next = {0};
+	group_table_init(&table);
 	if (group_decode(&table, "g", roster, 1) == 0)
 		assert(group_encode(group_find(&table, "g"), &next) == 0);
 	group_clear(&table);
-	assert(table.member_count == 0 && table.data_size == 0);
+	assert(table.members.total == 0 && table.data.total == 0);
 	free((void *)roster.data);
 	return next;
 }

@@ -83,6 +83,44 @@ static void pass(uint64_t time_ms)
 		service_budget_look(&service, SERVICE_ANSWERS, now_ms += 100);
 }
 
+static void assign(unsigned i, uint64_t id, bool owner)
+{
+	service_share_assign(&clients[i].share, &(struct pool_user){.id = id, .owner = owner});
+}
+
+/* The reserve is 4/3 units and the owner's part 2/3, so the first other user can borrow 2/3. */
+static void users_that_hold_little_pass_the_queue_on_a_loan(void **state)
+{
+	for (unsigned i = 0; i <= UNITS; i++)
+		assign(i, 1, false);
+	assign(9, 2, false);
+	assign(10, 2, false);
+	assign(11, 3, true);
+	fill(UNITS);
+	assert_false(service_share_ask(&clients[8].share, UNIT / 2));
+	assert_true(service_share_ask(&clients[9].share, UNIT / 2));
+	assert_false(service_share_ask(&clients[10].share, UNIT / 2));
+	assert_true(service_share_ask(&clients[11].share, UNIT / 2));
+	assert_true(service_share_keep(&clients[9].share));
+	service_share_hold(&clients[9].share, UNIT / 2);
+	service_share_finish(&clients[11].share);
+	assert_int_equal(clients[10].woken, 0);
+	service_share_hold(&clients[9].share, 0);
+	assert_int_equal(clients[10].woken, 1);
+	assert_int_equal(clients[8].woken, 0);
+}
+
+static void a_full_overdraft_leaves_room_for_other_users(void **state)
+{
+	assign(0, 1, false);
+	assign(1, 1, false);
+	assign(2, 2, false);
+	service_share_hold(&clients[0].share, 4 * SERVICE_OVERDRAFT_SIZE);
+	assert_false(service_share_fits(&clients[1].share, UNIT / 2));
+	assert_false(service_share_fits(&clients[2].share, UNIT));
+	assert_true(service_share_fits(&clients[2].share, UNIT / 2));
+}
+
 static void turns_go_out_in_the_order_of_asking(void **state)
 {
 	fill(UNITS);
@@ -221,6 +259,8 @@ static void the_least_recently_used_copy_goes_at_once(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(users_that_hold_little_pass_the_queue_on_a_loan),
+		TEST(a_full_overdraft_leaves_room_for_other_users),
 		TEST(turns_go_out_in_the_order_of_asking),
 		TEST(a_share_gets_no_turn_before_its_client_has_taken_its_answer),
 		TEST(a_share_that_still_holds_memory_is_woken_when_there_is_plenty),

@@ -70,6 +70,7 @@ folders = {
     'plain_user': 120,
     'refused': 120,
     'reload': 120,
+    'shared_network': 240,
   },
   'grpc': {
     'grpc_alone': 120,

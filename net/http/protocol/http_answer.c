@@ -128,7 +128,9 @@ void http_answer(struct http_request *request, int status, const char *type, con
 	if (status == 200 && request->method == HTTP_GET && request->connection != NULL &&
 	    !service_share_fits(&request->connection->share, size)) {
 		free(body);
-		http_answer_error(request, -EAGAIN, "the server is busy: too much response data is waiting to be sent");
+		char reason[POOL_REASON_SIZE];
+		const int rc = service_share_refuse(&request->connection->share);
+		http_answer_error(request, rc, gate_limit(&request->caller, rc, reason));
 		return;
 	}
 	int rc = put_head(request, status, type, headers);

@@ -118,7 +118,7 @@ static void begin(struct http_request *request, struct http_lines *lines)
 {
 	static const char go_on[] = "HTTP/1.1 100 Continue\r\n\r\n";
 	http_head_take(request, lines);
-	if (request->answered)
+	if (request->answered || request->connection->queued)
 		return;
 	if (request->whole)
 		http_request_run(request);
@@ -146,6 +146,11 @@ static ssize_t take_head(struct http_connection *connection, const char *data, s
 		begin(request, &lines);
 	else
 		lose(request, taken == -EMSGSIZE ? 431 : 400, (int)taken, err.text);
+	if (connection->queued) {
+		http_request_end(request);
+		channel_pause(connection->channel, true);
+		return 0;
+	}
 	return taken > 0 ? taken : (ssize_t)size;
 }
 
@@ -196,7 +201,7 @@ static size_t take(struct http_connection *connection, const char *data, size_t 
 {
 	ssize_t taken = 1;
 	size_t at = 0;
-	while (at < size && taken > 0 && !connection->leaving && !connection->ending) {
+	while (at < size && taken > 0 && !connection->leaving && !connection->ending && !connection->queued) {
 		struct http_request *request = connection->request;
 		taken = request == NULL      ? take_head(connection, data + at, size - at)
 		        : request->websocket ? http_websocket_take(request, data + at, size - at)
@@ -254,6 +259,21 @@ static void on_bytes(void *arg, const void *data, size_t size)
 	else if (connection->kept_size > 0 && (waited || connection->kept_size > HTTP_EARLY_SIZE_MAX))
 		take_kept(connection);
 	settle(connection);
+}
+
+/* A connection that may have to wait keeps its input, so read little of it. */
+static size_t input_room(void *arg)
+{
+	return acceptor_is_overflow(arg) ? HTTP_QUEUED_READ_SIZE : CHANNEL_INPUT_SIZE;
+}
+
+/* Begins the request of a connection that the acceptor has admitted after a wait. */
+static void resume(struct http_connection *connection)
+{
+	connection->queued = false;
+	connection->deadline_ms = uv_now(connection->http->loop) + HTTP_HEADER_MS;
+	channel_pause(connection->channel, false);
+	take_kept(connection);
 }
 
 /* ---- Writing ---- */
@@ -325,6 +345,8 @@ static bool write_some(struct http_connection *connection)
 static void on_turn(void *arg)
 {
 	struct http_connection *connection = arg;
+	if (connection->queued && !acceptor_is_overflow(&connection->client))
+		resume(connection);
 	struct http_request *request = connection->request;
 	if (request != NULL && request->retry != NULL && !request->answered && !connection->ending) {
 		void (*retry)(struct http_request * request) = request->retry;
@@ -371,6 +393,7 @@ static const struct channel_ops channel_ops = {.opened = on_opened,
                                                .soon = on_turn,
                                                .drained = on_turn,
                                                .flushed = on_flushed,
+                                               .room = input_room,
                                                .ended = on_ended,
                                                .closed = on_closed};
 
@@ -388,7 +411,13 @@ static void on_accepted(void *owner, void *arg, struct channel *channel)
 
 static void on_refused(void *arg, enum observe_refusal refusal, const char *reason)
 {
-	struct acceptor_client *client = arg;
+	struct http_connection *connection = arg;
+	const struct acceptor_client *client = &connection->client;
+	struct http_request *request = connection->queued ? http_request_create(connection) : NULL;
+	if (request != NULL) {
+		http_answer_error(request, -EAGAIN, reason);
+		write_some(connection);
+	}
 	if ((refusal == OBSERVE_UNTRUSTED || refusal == OBSERVE_MALFORMED) && acceptor_may_report(client->acceptor))
 		observe_event(OBSERVE_WARNING, "http_refused", OBSERVE_TEXT("address", client->address),
 		              OBSERVE_TEXT("reason", reason));
@@ -401,15 +430,17 @@ const struct acceptor_protocol http_wire_protocol = {
 	.label = OBSERVE_HTTP,
 	.backlog = 1024,
 	.silence_ms = HTTP_STALL_MS,
-	.connections_max = HTTP_CONNECTIONS_MAX,
-	.queues = true, /* connections are short, and many clients do not try again */
-	.strangers_max = HTTP_CONNECTIONS_MAX,
+	.connections = {"http_connections", "too many HTTP connections (at most 1,024)", -EAGAIN,
+                        POOL_SIZES(HTTP_CONNECTIONS_MAX)},
+	.overflow_max = HTTP_QUEUED_MAX,
+	.strangers_max = HTTP_CONNECTIONS_MAX + HTTP_QUEUED_MAX,
 	.stranger_ms = HTTP_HEADER_MS,
 	.keeps_unidentified = true,
 	.connection_size = sizeof(struct http_connection),
 	.ops = &channel_ops,
 	.accepted = on_accepted,
 	.refused = on_refused,
+	.admitted = on_woken, /* connections are short, and many clients do not try again */
 };
 
 /* Whether the client takes nothing of what waits for it. */
@@ -428,7 +459,7 @@ static bool is_late(const struct http_connection *connection, uint64_t now_ms)
 	const struct http *http = connection->http;
 	const uint64_t deadline_ms = connection->request != NULL ? connection->request->deadline_ms
 	                                                         : connection->deadline_ms;
-	return (deadline_ms != 0 && now_ms >= deadline_ms) ||
+	return (deadline_ms != 0 && !connection->queued && now_ms >= deadline_ms) ||
 	       (http->stopping && now_ms >= http->acceptor.stop_ms + ACCEPTOR_DRAIN_MS);
 }
 

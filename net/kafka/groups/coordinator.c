@@ -43,6 +43,7 @@ static bool create(struct kafka *kafka)
 	service_state(kafka->service, &state);
 	kafka->coordinator->table.serial = state.start_ns;
 	kafka->coordinator->table.answer = membership_answer;
+	group_table_init(&kafka->coordinator->table);
 	service_coordinate(kafka->service, has_members, kafka->coordinator);
 	return true;
 }

@@ -17,6 +17,9 @@
  * ids, with their protocols and assignments. group_code.c encodes it. The table's *owner*, the coordinator, stores
  * `unsaved` groups.
  *
+ * Groups, members and their data are pools (base/pool/pool.h). A group counts for the user whose join created it, and a
+ * member with its data for the user that first joined as it. Rosters store no users, so loaded groups share one.
+ *
  * Calls return Kafka's error codes. A `name` is that of the group's readers (group_name_encode). */
 #ifndef CLOG_NET_KAFKA_GROUPS_GROUP_H
 #define CLOG_NET_KAFKA_GROUPS_GROUP_H
@@ -86,6 +89,9 @@ struct group_member {
 	uint32_t protocol_count;
 	size_t protocols_size;
 	struct service_bytes assignment;
+	struct pool_user user;
+	struct pool_charge charge; /* in the table's `members` */
+	struct pool_charge data;   /* in the table's `data`: the sizes of its protocols and assignment */
 };
 
 /* Invariants between two calls, which are asserted after each accepted join, sync or leave, and at each tick:
@@ -96,7 +102,7 @@ struct group_member {
  * - `returned` is set only while it is REASSIGNING.
  *
  * And at each move: all waiters have their answers. Unless it gathers, it has a generation, and a protocol that all
- * members offer. And at each tick: the table's `member_count` and `data_size` are the sums over its groups.
+ * members offer. And at each tick: the totals of the table's pools are the sums over its groups.
  *
  * A roster may have assignments in any state, so no invariant covers them. */
 struct group {
@@ -119,20 +125,21 @@ struct group {
 	} leader;
 	struct group_member **members; /* the leader first */
 	uint32_t count;
+	struct pool_charge charge; /* in the table's `pool` */
 };
 
 /* Answers a waiter, exactly once. On an error, group and member are NULL. It may call only this module's look-ups. */
 typedef void (*group_answer_cb)(void *waiter, int16_t code, const struct group *group,
                                 const struct group_member *member);
 
-/* The owner sets the first three fields, and zeroes the others. */
+/* The owner sets the first three fields, zeroes the others, and calls group_table_init. */
 struct group_table {
 	group_answer_cb answer;
 	uint64_t term, serial; /* both go into the members' ids; serial differs from process to process */
-	uint32_t count, member_count;
-	size_t data_size;
+	uint32_t count;
+	struct pool pool, members, data;       /* of groups, of their members, and of the members' bytes */
 	bool unsaved;                          /* a roster has changed or gone; the owner clears it */
-	struct group *groups[GROUP_COUNT_MAX]; /* by name */
+	struct group *groups[POOL_CAPACITY(GROUP_COUNT_MAX)]; /* by name */
 };
 
 /* The identity that a member claims in a request. */
@@ -149,7 +156,11 @@ struct group_join {
 	const struct group_item *protocols; /* copied */
 	uint32_t protocol_count;
 	const char *instance; /* NULL: none */
+	struct pool_user user;
 };
+
+/* Sets the rules of the table's pools. */
+void group_table_init(struct group_table *table);
 
 /* Writes the readers' name for a group's id: %XX stands for each byte that a name cannot have. False if the id is empty
  * or the name would be too long. */

@@ -11,7 +11,8 @@ struct group_member *group_find_member(const struct group *group, const char *id
 struct group_member *group_find_instance(const struct group *group, const char *instance);
 /* Finds the member that a request names. With KAFKA_UNKNOWN_MEMBER_ID or KAFKA_FENCED_INSTANCE_ID, *member is NULL. */
 int16_t group_identify(const struct group *group, const char *id, const char *instance, struct group_member **member);
-/* Checks a join against the limits and the other members' protocols. group and member are NULL if they are new. */
+/* Checks a join against the limits and the other members' protocols, and reports a refusal by a pool. group and member
+ * are NULL if they are new. */
 int16_t group_judge_join(const struct group_table *table, const struct group *group, const struct group_member *member,
                          const struct group_join *join);
 

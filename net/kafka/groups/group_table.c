@@ -5,10 +5,23 @@
 #include "net/kafka/codes.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+void group_table_init(struct group_table *table)
+{
+	table->pool.rule = (struct pool_rule){"kafka_groups", "too many consumer groups with members (at most 4,096)",
+	                                      -EUSERS, POOL_SIZES(GROUP_COUNT_MAX)};
+	table->members.rule = (struct pool_rule){"kafka_members",
+	                                         "too many members of consumer groups (at most 16,384)", -EUSERS,
+	                                         POOL_SIZES(GROUP_ALL_MEMBERS_MAX)};
+	table->data.rule = (struct pool_rule){
+		"kafka_group_data", "the subscriptions and assignments of all groups are too large (at most 64 MiB)",
+		-EUSERS, POOL_SIZES(GROUP_ALL_DATA_SIZE)};
+}
 
 /* ---- Finding ---- */
 
@@ -172,10 +185,16 @@ void group_offer(struct group_table *table, struct group_member *member, const s
                  struct group_item *protocols)
 {
 	free(member->protocols);
-	table->data_size += protocols_size(join) - member->protocols_size;
 	member->protocols = protocols;
 	member->protocol_count = join->protocol_count;
 	member->protocols_size = protocols_size(join);
+	if (member->user.id == 0) { /* it is new, or was loaded from a roster */
+		member->user = join->user;
+		pool_release(&member->charge);
+		pool_release(&member->data);
+	}
+	pool_force(&table->members, &member->user, &member->charge, 1);
+	pool_force(&table->data, &member->user, &member->data, member->protocols_size + member->assignment.size);
 	snprintf(member->instance, sizeof member->instance, "%s", join->instance != NULL ? join->instance : "");
 	member->session_ms = (uint32_t)join->session_ms;
 	member->rebalance_ms = (uint32_t)(join->rebalance_ms > 0 ? join->rebalance_ms : join->session_ms);
@@ -185,7 +204,7 @@ void group_offer(struct group_table *table, struct group_member *member, const s
 
 void group_drop_assignment(struct group_table *table, struct group_member *member)
 {
-	table->data_size -= member->assignment.size;
+	pool_force(&table->data, &member->user, &member->data, member->protocols_size);
 	free((void *)member->assignment.data);
 	member->assignment = (struct service_bytes){0};
 }
@@ -195,13 +214,14 @@ int16_t group_assign(struct group_table *table, struct group_member *member, str
 	group_drop_assignment(table, member);
 	if (from.size > GROUP_DATA_SIZE_MAX)
 		return KAFKA_MESSAGE_TOO_LARGE;
-	if (table->data_size + from.size > GROUP_ALL_DATA_SIZE)
+	if (pool_take(&table->data, &member->user, &member->data, member->protocols_size + from.size) != 0)
 		return KAFKA_GROUP_MAX_SIZE_REACHED;
 	void *copy = malloc(from.size);
-	if (copy == NULL)
+	if (copy == NULL) {
+		group_drop_assignment(table, member);
 		return KAFKA_COORDINATOR_NOT_AVAILABLE;
+	}
 	member->assignment = (struct service_bytes){memcpy(copy, from.data, from.size), from.size};
-	table->data_size += from.size;
 	return KAFKA_OK;
 }
 
@@ -223,7 +243,6 @@ struct group_member *group_add_member(struct group_table *table, struct group *g
 		return NULL;
 	group_rename_member(table, member, join);
 	member->fresh = true;
-	table->member_count++;
 	return group->members[group->count++] = member;
 }
 
@@ -235,13 +254,19 @@ void group_remove_member(struct group_table *table, struct group *group, struct 
 		i++;
 	memmove(group->members + i, group->members + i + 1, (--group->count - i) * sizeof(struct group_member *));
 	group_drop_assignment(table, member);
-	table->data_size -= member->protocols_size;
-	table->member_count--;
+	pool_release(&member->data);
+	pool_release(&member->charge);
 	free(member->protocols);
 	free(member);
 }
 
 /* ---- Groups ---- */
+
+/* Whether the pool has `more` units for the user. Reports a refusal. */
+static bool has_room(const struct pool *pool, const struct pool_user *user, size_t more)
+{
+	return more == 0 || pool_allows(pool, user, more) || pool_refuse(pool, user) == 0;
+}
 
 int16_t group_judge_join(const struct group_table *table, const struct group *group, const struct group_member *member,
                          const struct group_join *join)
@@ -261,9 +286,11 @@ int16_t group_judge_join(const struct group_table *table, const struct group *gr
 	const size_t size = protocols_size(join);
 	if (size > GROUP_DATA_SIZE_MAX)
 		return KAFKA_MESSAGE_TOO_LARGE;
-	if (table->data_size - (member != NULL ? member->protocols_size : 0) + size > GROUP_ALL_DATA_SIZE ||
-	    (member == NULL && table->member_count == GROUP_ALL_MEMBERS_MAX) ||
-	    (group == NULL ? table->count == GROUP_COUNT_MAX : member == NULL && group->count == GROUP_MEMBERS_MAX))
+	const size_t before = member != NULL ? member->protocols_size : 0;
+	const struct pool_user *const user = member != NULL && member->user.id != 0 ? &member->user : &join->user;
+	if ((group != NULL && member == NULL && group->count == GROUP_MEMBERS_MAX) ||
+	    !has_room(&table->data, user, size > before ? size - before : 0) ||
+	    !has_room(&table->members, user, member == NULL) || !has_room(&table->pool, user, group == NULL))
 		return KAFKA_GROUP_MAX_SIZE_REACHED;
 	return KAFKA_OK;
 }
@@ -277,6 +304,7 @@ struct group *group_add(struct group_table *table, const struct group_join *join
 	snprintf(group->name, sizeof group->name, "%s", join->name);
 	snprintf(group->protocol_type, sizeof group->protocol_type, "%s", join->protocol_type);
 	group->since_ms = now_ms;
+	pool_force(&table->pool, &join->user, &group->charge, 1);
 	memmove(table->groups + i + 1, table->groups + i, (table->count++ - i) * sizeof(struct group *));
 	return table->groups[i] = group;
 }
@@ -287,9 +315,10 @@ void group_remove(struct group_table *table, struct group *group)
 	while (group->count > 0)
 		group_remove_member(table, group, group->members[0]);
 	memmove(table->groups + i, table->groups + i + 1, (--table->count - i) * sizeof(struct group *));
+	pool_release(&group->charge);
 	free(group->members);
 	free(group);
-	assert(table->count > 0 || (table->member_count == 0 && table->data_size == 0));
+	assert(table->count > 0 || (table->members.total == 0 && table->data.total == 0));
 }
 
 /* ---- Invariants ---- */
@@ -327,5 +356,6 @@ void group_check_totals(const struct group_table *table)
 		for (uint32_t k = 0; k < group->count; k++)
 			data_size += group->members[k]->protocols_size + group->members[k]->assignment.size;
 	}
-	assert(table->member_count == member_count && table->data_size == data_size);
+	assert(table->pool.total == table->count && table->members.total == member_count &&
+	       table->data.total == data_size);
 }

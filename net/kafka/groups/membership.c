@@ -242,7 +242,8 @@ static void start_join(struct request *request)
 	                                .rebalance_ms = asked->rebalance_ms,
 	                                .protocols = asked->protocols.items,
 	                                .protocol_count = asked->protocols.count,
-	                                .instance = asked->instance};
+	                                .instance = asked->instance,
+	                                .user = gate_user(&request->connection->caller)};
 	if (!admit(request, asked->group))
 		return;
 	/* A newcomer is refused before it can disturb the others. */

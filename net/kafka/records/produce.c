@@ -312,12 +312,35 @@ static void on_room(void *arg)
 	resume_stalled(kafka);
 }
 
+/* Queues a request so that users take turns: its round follows that of its user's last one, and rounds go in order. */
+static void stall(struct request *request)
+{
+	struct kafka *kafka = request->kafka;
+	struct request *before = STAILQ_FIRST(&kafka->stalled), *next;
+	const uint64_t user = request->connection->client.user.id;
+	if (before == NULL || kafka->last_stalled->connection->client.user.id == user) {
+		request->round = before != NULL ? kafka->last_stalled->round + 1 : 0;
+		STAILQ_INSERT_TAIL(&kafka->stalled, request, stalled);
+		kafka->last_stalled = request;
+		return;
+	}
+	request->round = before->round;
+	for (next = before; next != NULL; next = STAILQ_NEXT(next, stalled))
+		if (next->connection->client.user.id == user)
+			request->round = next->round + 1;
+	while ((next = STAILQ_NEXT(before, stalled)) != NULL && next->round <= request->round)
+		before = next;
+	STAILQ_INSERT_AFTER(&kafka->stalled, before, request, stalled);
+	if (next == NULL)
+		kafka->last_stalled = request;
+}
+
 static void append_in_turn(struct request *request)
 {
 	struct kafka *kafka = request->kafka;
 	if (STAILQ_EMPTY(&kafka->stalled) && append_parts(request))
 		return;
-	STAILQ_INSERT_TAIL(&kafka->stalled, request, stalled);
+	stall(request);
 	ask_for_room(kafka);
 }
 

@@ -314,8 +314,9 @@ static void gap(struct call *call)
 {
 	struct produce *produce = call->state;
 	append(call);
-	if (batch_count(&produce->batch) == 0 && (call->rpc->input_size > RPC_INPUT_SIZE_MAX / 8 ||
-	                                          call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX / 4))
+	const size_t plenty_size = RPC_INPUT_SIZE_MAX / 8 + call->rpc->call_count * RPC_CALL_SIZE;
+	if (batch_count(&produce->batch) == 0 &&
+	    (call->rpc->input.total > plenty_size || call->connection->input_size > RPC_CONNECTION_INPUT_SIZE_MAX / 4))
 		batch_finish(&produce->batch);
 	call->kept_size = batch_memory(&produce->batch);
 }

@@ -113,6 +113,7 @@ static void any_requests_reach_every_move_and_no_assertion(void **state)
 	bool waits[CLIENTS] = {false};
 	uint32_t seen[GROUP_REASSIGNING + 1] = {0};
 	table.answer = on_answer;
+	group_table_init(&table);
 	dice_init(&dice, dice_seed("group moves"));
 	for (int step = 0; step < STEPS; step++) {
 		const struct group *group = group_find(&table, "g");

@@ -52,13 +52,14 @@ static void on_answer(void *waiter, int16_t code, const struct group *group, con
 static int set_up(void **state)
 {
 	table = (struct group_table){.answer = on_answer, .term = 7};
+	group_table_init(&table);
 	now_ms = 1000;
 	return 0;
 }
 
 static int tear_down(void **state)
 {
-	assert_int_equal(table.count + table.member_count + table.data_size, 0);
+	assert_int_equal(table.count + table.members.total + table.data.total, 0);
 	return 0;
 }
 
@@ -272,33 +273,6 @@ static void joins_that_do_not_fit_are_refused(void **state)
 	group_clear(&table);
 }
 
-/* Joins until one is refused. Returns how many were taken. */
-static uint32_t crowd(uint32_t per_group, uint32_t size)
-{
-	static struct client clients[GROUP_ALL_MEMBERS_MAX + 1];
-	char name[16];
-	uint32_t count = 0;
-	for (;; count++) {
-		snprintf(name, sizeof name, "%05u", count / per_group);
-		clients[count] = (struct client){.group = name};
-		const int16_t code = join_large(&clients[count], size);
-		clients[count].group = NULL;
-		if (code != WAITS)
-			break;
-	}
-	assert_int_equal(clients[count].code, KAFKA_GROUP_MAX_SIZE_REACHED);
-	group_clear(&table);
-	return count;
-}
-
-static void groups_members_and_bytes_are_bounded(void **state)
-{
-	assert_int_equal(crowd(1, 0), GROUP_COUNT_MAX);
-	assert_int_equal(crowd(UINT32_MAX, 0), GROUP_MEMBERS_MAX);
-	assert_int_equal(crowd(8, 0), GROUP_ALL_MEMBERS_MAX);
-	assert_int_equal(crowd(8, GROUP_DATA_SIZE_MAX - 100), GROUP_ALL_DATA_SIZE / GROUP_DATA_SIZE_MAX);
-}
-
 /* The next coordinator takes over from the roster. */
 static void fail_over(void)
 {
@@ -471,7 +445,7 @@ static void a_static_member_that_misses_rebalances_stays_until_its_session_ends(
 	assert_int_equal(sync_with(&back, NULL, 0), KAFKA_OK);
 	assert_string_equal(back.assignment, "its");
 	pass(600000 - 1);
-	assert_int_equal(table.member_count, 1);
+	assert_int_equal(table.members.total, 1);
 	pass(1);
 }
 
@@ -488,7 +462,6 @@ int main(void)
 		TEST(a_member_that_goes_before_it_has_an_id_leaves_no_trace),
 		TEST(a_static_member_that_misses_rebalances_stays_until_its_session_ends),
 		TEST(joins_that_do_not_fit_are_refused),
-		TEST(groups_members_and_bytes_are_bounded),
 		TEST(a_stable_group_goes_on_under_the_next_coordinator),
 		TEST(a_leader_that_joins_the_next_coordinator_rebalances_only_with_new_assignments),
 		TEST(a_rebalance_goes_on_under_the_next_coordinator),

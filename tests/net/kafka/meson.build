@@ -7,7 +7,7 @@ test('kafka_rewind', executable('kafka_rewind_test', 'rewind_test.c', include_di
   implicit_include_directories: false, dependencies: [kafka_dep, dependency('cmocka')]), suite: 'kafka')
 kafka_tables = executable('tables', 'tables.c', include_directories: root, implicit_include_directories: false,
   dependencies: kafka_dep)
-foreach name : ['batch', 'cleanup']
+foreach name : ['batch', 'cleanup', 'group_limits']
   test('kafka_' + name, executable('kafka_' + name + '_test', name + '_test.c', include_directories: root,
     implicit_include_directories: false, dependencies: [kafka_dep, dependency('cmocka')]), suite: 'kafka')
 endforeach

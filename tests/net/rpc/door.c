@@ -29,6 +29,19 @@ int channels_create(struct channels **channels, struct uv_loop_s *loop, unsigned
 	return 0;
 }
 
+void channels_lend(struct channels *channels)
+{
+}
+
+bool channel_is_spare(const struct channel *channel)
+{
+	return false;
+}
+
+void channels_count_refusal(struct channels *channels)
+{
+}
+
 void channels_destroy(struct channels *channels, void (*closed)(void *arg), void *arg)
 {
 }
@@ -428,6 +441,7 @@ void door_open(struct door *door)
 	rc = arena_init(&rpc->arena);
 	assert(rc == 0);
 	uv_timer_init(&door->loop, &rpc->timer);
+	calls_init(rpc);
 	const struct acceptor_options options = {.listen = "", .auth = rpc->auth};
 	rc = acceptor_start(&rpc->acceptor, rpc->loop, &connection_protocol, &options, rpc, NULL);
 	assert(rc == 0);
@@ -468,7 +482,7 @@ void door_close(struct door *door)
 	door_make_room(door);
 	const struct rpc *rpc = &door->rpc;
 	assert(rpc->connections == NULL && rpc->acceptor.connection_count == 0 && rpc->acceptor.stranger_count == 0);
-	assert(rpc->call_count == 0 && rpc->input_size == 0 && !rpc->awaits_room);
+	assert(rpc->call_count == 0 && rpc->calls.total == 0 && rpc->input.total == 0 && !rpc->awaits_room);
 	assert(rpc->timed == NULL && rpc->blocked == NULL && rpc->watched == NULL);
 	assert(door->service.watches == NULL && door->take_count == 0 && rpc->working == NULL && rpc->job_tree == NULL);
 	assert(door->lock_count == 0 && rpc->locking == NULL && rpc->lock_tree == NULL);

@@ -119,7 +119,7 @@ static void no_more_is_taken_from_a_stream_than_may_be_under_way(void **state)
 	client->door.full = UINT32_MAX;
 	client_exchange(client);
 	/* What the window lets through, and nothing else: it is not given back. */
-	assert_true(client->door.rpc.input_size <= 4 * RPC_WINDOW_SIZE);
+	assert_true(client->door.rpc.input.total <= 4 * RPC_WINDOW_SIZE);
 	assert_int_equal(client->door.count, 0);
 	client->door.full = 0;
 	door_make_room(&client->door);

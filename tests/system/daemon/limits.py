@@ -9,6 +9,7 @@ import urllib.request
 
 import search_path  # noqa: F401
 import member
+from http_client import read_all
 from wait import until
 
 LARGEST = 1044480          # bytes of a record
@@ -78,10 +79,11 @@ class Limits(member.MemberTest):
         self.member.options = ("--grpc", "%s:%d" % SERVED)
         self.member.start()
         with contextlib.ExitStack() as stack:
-            for _ in range(400):
-                connection = stack.enter_context(socket.create_connection(SERVED, 20))
+            crowd = [stack.enter_context(socket.create_connection(SERVED, 20)) for _ in range(400)]
             until(lambda: "event=connections_refused" in self.member.told(), what="connections are refused")
-            self.assertEqual(connection.recv(1), b"")
+            read_all(crowd[-9])  # it is closed; only the last 8 may still show that they belong to another user
+            descriptors = [int(file.name) for file in os.scandir(f"/proc/{self.member.process.pid}/fd")]
+            self.assertLess(max(descriptors), 300 - 128)
             with open(self.member.path("append"), "ab", buffering=0) as log:
                 for _ in range(SEGMENT // LARGEST + 2):  # into the next segment
                     self.assertEqual(log.write(bytes(LARGEST)), LARGEST)

@@ -99,6 +99,13 @@ class Listeners(MemberTest):
             self.assertEqual(crowd[0].recv(1), b"")
         self.assertEqual(self.refused("crowded"), {"grpc": 1, "kafka": 1})
 
+    def test_a_crowd_spares_a_stranger_from_another_host(self):
+        for name, limit in ("grpc", 128), ("kafka", 256):
+            with socket.create_connection((HOST, PORTS[name]), 30, ("127.0.0.2", 0)) as other:
+                crowd = [self.connect(name) for _ in range(limit)]
+                self.assertEqual(crowd[0].recv(1), b"")
+                client_context(self.folder("test-app")).wrap_socket(other, server_hostname=HOST).close()
+
     def test_http_lets_further_connections_wait(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
         crowd = [self.connect("http") for _ in range(1024)]

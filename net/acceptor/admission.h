@@ -1,0 +1,26 @@
+/* admission: counts the connections of a listener, and the sockets of the process, in their pools. acceptor.h has the
+ * rules. */
+#ifndef CLOG_NET_ACCEPTOR_ADMISSION_H
+#define CLOG_NET_ACCEPTOR_ADMISSION_H
+
+#include "net/acceptor/acceptor.h"
+
+/* Sets up the pool and the overflow of a new acceptor. */
+void admission_init(struct acceptor *acceptor);
+/* Whether new connections should stay in the kernel's backlog for now. */
+bool admission_is_paused(const struct acceptor *acceptor);
+/* Whether a new connection would displace no other. */
+bool admission_has_room(const struct acceptor *acceptor);
+/* Counts a new connection, or adds it to the overflow. May refuse other connections, also of other listeners. */
+void admission_start(struct acceptor_client *client, const struct channel *channel);
+/* Call when the client's principal is set. False if the connection was refused. */
+bool admission_identify(struct acceptor_client *client);
+/* Gives up the connection's place, and passes it to a waiting connection. */
+void admission_stop(struct acceptor_client *client);
+/* Admits the waiting connections that fit, and refuses those in the overflow that have made no request in time. */
+void admission_tick(struct acceptor *acceptor);
+
+/* acceptor.c: counts a refusal, and has the interface close the connection. */
+void acceptor_refuse(struct acceptor_client *client, enum observe_refusal refusal, const char *reason);
+
+#endif
