@@ -23,6 +23,11 @@ struct auth_principal access_caller(fuse_req_t req)
 	return caller;
 }
 
+struct auth_principal access_without_groups(uid_t uid)
+{
+	return (struct auth_principal){.kind = AUTH_USER, .uid = uid, .gid = (gid_t)-1};
+}
+
 uint64_t access_pack(struct auth_principal principal)
 {
 	return (uint64_t)principal.gid << 32 | principal.uid;

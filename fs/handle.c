@@ -33,6 +33,14 @@ static int make_room(struct fs *fs, uint32_t number)
 	return 0;
 }
 
+/* A user at any limit must be able to learn why, and the owner to check the cluster and to revoke a right. */
+static enum pools_kind pool_for(struct fs *fs, uint64_t node, uid_t opener)
+{
+	const enum node_kind kind = node_kind(node);
+	const bool is_vital = kind == NODE_ERRORS || kind == NODE_HEALTH || kind == NODE_ACL;
+	return is_vital && pools_allow(fs, POOLS_VITAL_FILES, opener, 1) ? POOLS_VITAL_FILES : POOLS_FILES;
+}
+
 /* Makes the handle of what is kept. */
 static int make(struct fs *fs, uint32_t number, const struct handle_type *type, struct handle **made)
 {
@@ -44,6 +52,9 @@ static int make(struct fs *fs, uint32_t number, const struct handle_type *type, 
 	handle->type = type;
 	handle->kept = &fs->keep.files[number];
 	handle->opener = access_unpack(handle->kept->opener);
+	handle->charge = (struct pools_charge){.kind = pool_for(fs, handle->kept->node, handle->opener.uid),
+	                                       .uid = handle->opener.uid};
+	pools_set(fs, &handle->charge, 1);
 	handle->uses = 1;
 	fs->handles[number] = handle;
 	*made = handle;
@@ -54,8 +65,10 @@ void *handle_create(fuse_req_t req, const struct handle_type *type, uint64_t nod
 {
 	struct fs *const fs = fuse_req_userdata(req);
 	struct handle *handle = NULL;
-	uint32_t number;
-	int rc = keep_take(&fs->keep, &number);
+	uint32_t number = 0;
+	int rc = pools_check(fs, pool_for(fs, node, opener.uid), opener.uid, 1);
+	if (rc == 0)
+		rc = keep_take(&fs->keep, &number);
 	if (rc == 0) {
 		struct keep_file *const kept = &fs->keep.files[number];
 		kept->type = type->kind;
@@ -81,6 +94,7 @@ static void drop(struct handle *handle)
 	if (handle->type->finish != NULL)
 		handle->type->finish(handle);
 	handle->fs->handles[number_of(handle)] = NULL;
+	pools_set(handle->fs, &handle->charge, 0);
 	free(handle);
 }
 
@@ -105,6 +119,12 @@ void handle_destroy_all(struct fs *fs)
 	free(fs->handles);
 	fs->handles = NULL;
 	fs->handle_capacity = 0;
+}
+
+int handle_explain(const struct handle *handle, int status)
+{
+	pools_explain(handle->fs, handle->opener, handle->kept->node, status);
+	return status;
 }
 
 uint64_t handle_number(const struct handle *handle)

@@ -71,8 +71,10 @@ static bool holds(struct fs *fs, fuse_req_t req, const uint32_t *log, uint64_t d
 	const uid_t user = fuse_req_ctx(req)->uid;
 	if (!binds(fs, fs->late_count, user, log) || wait_was_parked(fs) || fs->draining)
 		return false;
-	const bool fits = raw_size(fs) <= LATE_SMALL_SIZE || wait_has_room(fs, WAIT_PARKED, user, raw_size(fs));
-	struct follower *const follower = fits ? malloc(sizeof *follower) : NULL;
+	const int rc = raw_size(fs) <= LATE_SMALL_SIZE ? 0 : pools_check(fs, POOLS_PARKED_BYTES, user, raw_size(fs));
+	if (rc != 0)
+		pools_explain(fs, access_caller(req), raw_node(req), rc);
+	struct follower *const follower = rc == 0 ? malloc(sizeof *follower) : NULL;
 	if (follower == NULL)
 		return false;
 	*follower = (struct follower){.number = fs->late_count, .deadline_ms = deadline_ms};

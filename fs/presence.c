@@ -146,7 +146,7 @@ static int park(struct fs *fs, fuse_req_t req, uint64_t node, int absence, bool 
 {
 	if (fs->draining)
 		return -ESHUTDOWN;
-	if (!wait_has_room(fs, WAIT_PARKED, fuse_req_ctx(req)->uid, raw_size(fs)))
+	if (pools_check(fs, POOLS_PARKED_BYTES, fuse_req_ctx(req)->uid, raw_size(fs)) != 0)
 		return -EAGAIN;
 	struct stranger *stranger = calloc(1, sizeof *stranger);
 	if (stranger == NULL)

@@ -113,7 +113,8 @@ struct fs {
 	struct follow_handle *follows; /* open ones */
 	struct wait_queue deferred;    /* writes that wait for room in the service's queue */
 	bool awaits_room;              /* the service was asked to tell */
-	uint32_t stalled;              /* deferred writes past the limit: nothing is taken from the kernel meanwhile */
+	bool stalled;                  /* deferred writes are past their limit, so no requests are read (defer.c) */
+	struct timer stall;            /* fires when the stall has lasted too long */
 
 	struct service_patience patience; /* of appends */
 	uint32_t submit_count;            /* appends that the service has not answered, */
@@ -135,7 +136,10 @@ struct fs {
 	bool told_of_child;                              /* an event has said that an exit status is hidden */
 
 	struct stream_ahead aheads[STREAM_AHEAD_COUNT];
-	uint32_t streams[STREAM_OPENS_MAX]; /* of files/stream_inode.c: the numbers of their keep_files */
+	struct {
+		uint32_t number; /* of its keep_file */
+		struct pools_charge charge;
+	} streams[POOL_CAPACITY(STREAM_OPENS_MAX)]; /* of files/stream_inode.c */
 	uint32_t stream_count;
 	uint64_t streams_since; /* caller_ticks_now when the mount was taken from a version without them; else 0 */
 
@@ -148,10 +152,12 @@ struct fs {
 	struct keys *keys;          /* of keys/ */
 	struct locks *locks;        /* of locks/ */
 	struct pool pools[POOLS_KIND_COUNT];
-	struct {
+	/* The request that was last served, or taken from its wait. It is the one that gets an answer next. */
+	struct current {
 		uint64_t node;
 		uid_t uid;
-	} current; /* the request that was last served, or taken from its wait: it is the one that gets an answer next */
+		uint64_t refusals; /* refusals.count at that time */
+	} current;
 
 	char *joined; /* where lines.c joins a carried line and a write; in use until the service has taken them */
 	size_t joined_capacity;
@@ -170,6 +176,8 @@ extern const struct fuse_lowlevel_ops operations;
 
 /* Who makes a request. */
 struct auth_principal access_caller(fuse_req_t req);
+/* A user whose groups are not known, and who therefore has only the rights that need none. */
+struct auth_principal access_without_groups(uid_t uid);
 /* Make a number of a principal, for what is opened and has no handle, and the principal of that. */
 uint64_t access_pack(struct auth_principal principal);
 struct auth_principal access_unpack(uint64_t packed);
@@ -251,6 +259,7 @@ struct handle {
 	const struct handle_type *type;
 	struct keep_file *kept;       /* what the next process gets of it */
 	struct auth_principal opener; /* what is done by the handle is done in that name */
+	struct pools_charge charge;   /* one of the mount's open files */
 	uint32_t uses;                /* the kernel's, and those of requests that wait */
 	uint64_t write_poller;        /* see write_note_poller; 0: none */
 	struct starters starters;     /* of a file that takes effect as a whole */
@@ -280,6 +289,8 @@ void *handle_create(fuse_req_t req, const struct handle_type *type, uint64_t nod
 void handle_keep(struct handle *handle);
 void handle_destroy(struct handle *handle);
 void handle_destroy_all(struct fs *fs);
+/* Calls pools_explain for the file's opener, and returns the status. */
+int handle_explain(const struct handle *handle, int status);
 /* The number that the kernel knows it by. */
 uint64_t handle_number(const struct handle *handle);
 /* Answers an open with the handle, which is destroyed when the kernel has no more use for it. */
@@ -361,6 +372,11 @@ int write_try(struct fs *fs, const struct write *write);
 /* Keeps the write, and tries it when there is room. */
 void defer_start(struct fs *fs, const struct write *write);
 void defer_retry(struct fs *fs);
+/* Whether earlier writes of the same user are waiting, which this one must not overtake. */
+bool defer_has_earlier(struct fs *fs, const struct write *write);
+/* Tells the writer in status/errors why a write finds no room: the service has just refused it (was_tried), or it is
+ * behind earlier writes. */
+void defer_explain(struct fs *fs, const struct write *write, bool was_tried);
 /* The service does not tell the mount of room any more. */
 void defer_finish(struct fs *fs);
 

@@ -1,6 +1,5 @@
 #include "fs/private.h"
 
-#include "fs/core/raw.h"
 #include "fs/file.h"
 
 #include <errno.h>
@@ -22,10 +21,7 @@ void reply_error(fuse_req_t req, int error)
 {
 	if (req == NULL)
 		return;
-	/* Not access_caller, which may read /proc. Without its further groups the user can only learn less. */
-	const struct fuse_ctx *const caller = fuse_req_ctx(req);
-	const struct auth_principal user = {.kind = AUTH_USER, .uid = caller->uid, .gid = caller->gid};
-	pools_explain(fuse_req_userdata(req), user, raw_node(req), error);
+	pools_explain_answer(req, error);
 	fuse_reply_err(req, reply_errno(error));
 }
 

@@ -84,6 +84,8 @@ static void append_answered(struct service_append *append, void *arg)
 	fs->submit_count--;
 	if (status == 0)
 		fs->appended_ms = uv_now(fs->poll.loop);
+	if (status == -EAGAIN)
+		handle_explain(handle, status);
 	explain(fs, handle, status);
 	if (append->span.context.sampled)
 		trace_add(&(struct trace_span){

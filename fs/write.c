@@ -74,8 +74,10 @@ void write_start(struct fs *fs, const struct write *write)
 	}
 	/* One after the other: a later write may continue an earlier one's line. And without a leader there is nothing
 	 * but to wait for one. */
-	bool must_wait = !TAILQ_EMPTY(&fs->deferred) || (!waits(write) && leaderless(fs));
-	int rc = must_wait ? -EAGAIN : write_try(fs, write);
+	const bool lacks_leader = !waits(write) && leaderless(fs), is_behind = defer_has_earlier(fs, write);
+	int rc = lacks_leader || is_behind ? -EAGAIN : write_try(fs, write);
+	if (rc == -EAGAIN && !waits(write) && !lacks_leader)
+		defer_explain(fs, write, !is_behind);
 	if (rc == -EMSGSIZE)
 		observe_refused_appends(rc, 1);
 	if (rc == -EAGAIN && !waits(write) && !timer_is_set(&fs->wakeup))

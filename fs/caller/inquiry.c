@@ -137,7 +137,7 @@ static void named(void *arg)
 		return;
 	}
 	wait_set_deadline(wait, TIMER_NEVER);
-	wait_charge(wait, WAIT_FACTS, inquiry->user, sizeof *inquiry + head->len);
+	wait_charge(wait, POOLS_FACT_BYTES, inquiry->user, sizeof *inquiry + head->len);
 	ask(inquiry);
 }
 
@@ -164,12 +164,23 @@ static void stop_awaiting_name(struct wait *wait)
 
 static const struct wait_type inquiry_wait = {.ending = WAIT_HURRIES, .due = stop_awaiting_name};
 
+/* Whether the user may have `size` more bytes of waiting requests. If not, status/errors says so. */
+static bool has_room(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum pools_kind pool, size_t size)
+{
+	const size_t held = pools_held(fs, POOLS_NAME_BYTES, user) + pools_held(fs, POOLS_FACT_BYTES, user);
+	if (held + size <= WAIT_INQUIRIES_SIZE_MAX && pools_allow(fs, pool, user, size))
+		return true;
+	pools_explain(fs, access_without_groups(user), head != NULL ? head->nodeid : 0, pools_refuse(fs, pool, user));
+	return false;
+}
+
 /* Begins a wait, with a copy of the request unless head is NULL. Returns NULL at a stop, or without memory. */
-static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum wait_pool pool)
+static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum pools_kind pool)
 {
 	const size_t size = sizeof(struct inquiry) + (head != NULL ? head->len : 0);
-	const bool may_wait = !fs->draining && wait_has_room(fs, pool, user, size);
-	struct inquiry *const inquiry = may_wait ? calloc(1, sizeof *inquiry) : NULL;
+	struct inquiry *const inquiry = !fs->draining && has_room(fs, head, user, pool, size)
+	                                        ? calloc(1, sizeof *inquiry)
+	                                        : NULL;
 	if (inquiry == NULL)
 		return NULL;
 	inquiry->user = user;
@@ -185,7 +196,7 @@ static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, 
 static bool await_facts(struct fs *fs, const struct fuse_in_header *head, uid_t user,
                         const struct probe_question *question)
 {
-	struct inquiry *const inquiry = create(fs, head, user, WAIT_FACTS);
+	struct inquiry *const inquiry = create(fs, head, user, POOLS_FACT_BYTES);
 	if (inquiry != NULL) {
 		inquiry->question = *question;
 		ask(inquiry);
@@ -199,7 +210,7 @@ static bool await_facts(struct fs *fs, const struct fuse_in_header *head, uid_t 
 
 static bool await_name(struct fs *fs, const struct fuse_in_header *head, uid_t user)
 {
-	struct inquiry *const inquiry = auth_name_is_awaited(fs->auth, user) ? create(fs, head, user, WAIT_NAMES)
+	struct inquiry *const inquiry = auth_name_is_awaited(fs->auth, user) ? create(fs, head, user, POOLS_NAME_BYTES)
 	                                                                     : NULL;
 	if (inquiry == NULL)
 		return false;

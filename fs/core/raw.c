@@ -17,8 +17,7 @@ void raw_serve(struct fs *fs, const struct fuse_buf *request)
 {
 	const void *const outer = fs->at_hand;
 	fs->at_hand = request->mem;
-	fs->current.node = head_of(fs)->nodeid;
-	fs->current.uid = head_of(fs)->uid;
+	fs->current = (struct current){head_of(fs)->nodeid, head_of(fs)->uid, fs->refusals.count};
 	if (head_of(fs)->opcode == FUSE_SETLK || head_of(fs)->opcode == FUSE_SETLKW)
 		handshake_note_flock(fs);
 	fuse_session_process_buf(fs->session, request);

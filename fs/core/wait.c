@@ -50,10 +50,8 @@ fuse_req_t wait_take(struct wait *wait)
 {
 	fuse_req_t req = wait->req;
 	wait->req = NULL;
-	if (req != NULL) {
-		wait->fs->current.node = wait->node;
-		wait->fs->current.uid = fuse_req_ctx(req)->uid;
-	}
+	if (req != NULL)
+		wait->fs->current = (struct current){wait->node, fuse_req_ctx(req)->uid, wait->fs->refusals.count};
 	return req;
 }
 
@@ -68,7 +66,7 @@ fuse_req_t wait_end(struct wait *wait)
 	TAILQ_REMOVE(&waits->all, wait, in_all);
 	wait_leave(wait);
 	timer_stop(&fs->timers, &wait->timer);
-	wait_charge(wait, WAIT_NO_POOL, 0, 0);
+	pools_set(fs, &wait->charge, 0);
 	free(wait->copy);
 	wait->copy = NULL;
 	/* Not at once: the owner may be about to begin its next wait. */
@@ -220,7 +218,7 @@ void wait_attach(struct wait *wait, fuse_req_t req)
 	wait->node = raw_node(req);
 	if (!wait->any_signal && !timer_is_set(&fs->waits.watch))
 		timer_tick(&fs->timers, &fs->waits.watch, watch);
-	if ((is_open_ended(wait) || wait->pool == WAIT_PARKED) && wait_copy(wait, fs->at_hand) != 0)
+	if ((is_open_ended(wait) || wait->charge.kind == POOLS_PARKED_BYTES) && wait_copy(wait, fs->at_hand) != 0)
 		abort_with(wait, -ENOMEM);
 	/* fuse_req_interrupt_func would call take_signal too, but uses the request after that has answered it. */
 	else if (fuse_req_interrupted(req))
@@ -252,37 +250,11 @@ void wait_leave(struct wait *wait)
 
 /* ---- Copies of requests ---- */
 
-static bool has_inquiry_share(const struct waits *waits, uid_t user, size_t size)
+void wait_charge(struct wait *wait, enum pools_kind kind, uid_t user, size_t size)
 {
-	if (waits->pools[WAIT_NAMES].size + waits->pools[WAIT_FACTS].size + size <= WAIT_INQUIRIES_SIZE_MAX)
-		return true;
-	for (const struct wait *wait = TAILQ_FIRST(&waits->all); wait != NULL; wait = TAILQ_NEXT(wait, in_all))
-		if ((wait->pool == WAIT_NAMES || wait->pool == WAIT_FACTS) && wait->user == user)
-			size += wait->size;
-	return size <= WAIT_INQUIRIES_SIZE_MAX;
-}
-
-bool wait_has_room(const struct fs *fs, enum wait_pool pool, uid_t user, size_t size)
-{
-	const struct wait_usage *const usage = &fs->waits.pools[pool];
-	const size_t factor = fs->patience.timeout_ms > FS_DEADLINE_MS ? WAIT_OUTAGE_FACTOR : 1;
-	if (pool == WAIT_WRITES)
-		return usage->count < WAIT_WRITES_MAX && usage->size + size <= factor * WAIT_WRITES_SIZE_MAX;
-	if (pool == WAIT_PARKED)
-		return usage->size + size <= WAIT_PARKED_SIZE_MAX;
-	return (usage->size + size) / 2 <= WAIT_INQUIRIES_SIZE_MAX && has_inquiry_share(&fs->waits, user, size);
-}
-
-void wait_charge(struct wait *wait, enum wait_pool pool, uid_t user, size_t size)
-{
-	struct wait_usage *const pools = wait->fs->waits.pools;
-	pools[wait->pool].count -= wait->pool != WAIT_NO_POOL;
-	pools[wait->pool].size -= wait->size;
-	wait->pool = pool;
-	wait->user = user;
-	wait->size = size;
-	pools[pool].count += pool != WAIT_NO_POOL;
-	pools[pool].size += size;
+	pools_set(wait->fs, &wait->charge, 0);
+	wait->charge = (struct pools_charge){.kind = kind, .uid = user};
+	pools_set(wait->fs, &wait->charge, size);
 }
 
 int wait_copy(struct wait *wait, const void *request)
@@ -298,7 +270,7 @@ int wait_copy(struct wait *wait, const void *request)
 void wait_park(struct wait *wait, fuse_req_t req)
 {
 	wait->closes = head_of(wait->fs->at_hand)->opcode == FUSE_FLUSH;
-	wait_charge(wait, WAIT_PARKED, fuse_req_ctx(req)->uid, raw_size(wait->fs));
+	wait_charge(wait, POOLS_PARKED_BYTES, fuse_req_ctx(req)->uid, raw_size(wait->fs));
 	wait_attach(wait, req);
 }
 
@@ -306,7 +278,7 @@ void wait_replay(struct wait *wait, fuse_req_t req, void (*serve)(struct fs *fs,
 {
 	struct fs *const fs = wait->fs;
 	char *const copy = wait->copy;
-	const bool is_parked = wait->pool == WAIT_PARKED;
+	const bool is_parked = wait->charge.kind == POOLS_PARKED_BYTES;
 	wait->copy = NULL;
 	wait_end(wait);
 	if (copy == NULL)

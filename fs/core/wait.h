@@ -19,13 +19,14 @@
 #define CLOG_FS_CORE_WAIT_H
 
 #include "fs/core/timer.h"
+#include "fs/pools.h"
 
 #include <sys/queue.h>
 #include <sys/types.h>
 
 #define WAIT_WRITES_MAX (16U << 10)      /* deferred writes */
 #define WAIT_WRITES_SIZE_MAX (32U << 20) /* bytes of their data */
-#define WAIT_OUTAGE_FACTOR 8U            /* on those bytes, if writes are meant to outlast an outage */
+#define WAIT_OUTAGE_FACTOR 8U            /* on those bytes, with several users or a long --append-timeout */
 #define WAIT_PARKED_SIZE_MAX (32U << 20) /* bytes of parked requests */
 /* Bytes of one user's inquiries. All users together have twice that for names, and again for facts. */
 #define WAIT_INQUIRIES_SIZE_MAX (8U << 20)
@@ -34,16 +35,6 @@ struct fs;
 struct fuse_buf;
 struct fuse_req;
 struct wait;
-
-/* The memory that copies of requests are charged to. */
-enum wait_pool {
-	WAIT_NO_POOL,
-	WAIT_WRITES, /* defer.c */
-	WAIT_PARKED, /* late.c and presence.c */
-	WAIT_NAMES,  /* caller/inquiry.c, for a user's name */
-	WAIT_FACTS,  /* caller/inquiry.c, for facts about a process */
-	WAIT_POOLS,
-};
 
 enum wait_ending {
 	/* A stop or a hand-over waits for it. */
@@ -84,10 +75,8 @@ struct wait {
 	TAILQ_ENTRY(wait) in_all;
 	struct wait_queue *queue;
 	struct timer timer;
-	enum wait_pool pool;
-	uid_t user;
-	uint64_t node;     /* that the request is about */
-	size_t size;       /* bytes charged to the pool */
+	struct pools_charge charge; /* for the copy */
+	uint64_t node;              /* that the request is about */
 	uint64_t check_ms; /* when to check next whether the caller is dying */
 	bool is_signalled;
 	bool is_probed; /* inquiry_renew was called for the caller */
@@ -98,11 +87,7 @@ struct waits {
 	struct wait_queue all; /* oldest first */
 	struct wait *next;     /* in the walk over all that is under way */
 	uint32_t finishing;    /* waits that are not open-ended */
-	struct wait_usage {
-		size_t size;
-		uint32_t count;
-	} pools[WAIT_POOLS];
-	const void *unparked; /* the copy from WAIT_PARKED that is being replayed */
+	const void *unparked;  /* the copy from wait_park that is being replayed */
 	struct timer watch;   /* checks for dying callers */
 	uint32_t watched;     /* requests that the last check has covered */
 	struct timer idle;    /* calls on_idle */
@@ -129,18 +114,16 @@ struct fuse_req *wait_end(struct wait *wait);
 
 /* ---- Copies of requests ---- */
 
-/* Whether the pool can take `size` more bytes from that user. */
-bool wait_has_room(const struct fs *fs, enum wait_pool pool, uid_t user, size_t size);
 /* Charges the wait to a pool, whether or not there is room. Replaces an earlier charge. */
-void wait_charge(struct wait *wait, enum wait_pool pool, uid_t user, size_t size);
+void wait_charge(struct wait *wait, enum pools_kind kind, uid_t user, size_t size);
 /* Copies a request as the kernel sent it. -ENOMEM. */
 int wait_copy(struct wait *wait, const void *request);
-/* As wait_attach, but also copies the request at hand and charges WAIT_PARKED. Aborts it if memory runs out. */
+/* As wait_attach, but also copies the request at hand and charges POOLS_PARKED_BYTES. Aborts it without memory. */
 void wait_park(struct wait *wait, struct fuse_req *req);
 /* Ends the wait, and passes its copy to serve() as if the kernel had just sent it. Without a copy it only ends. req is
  * what wait_take has returned. */
 void wait_replay(struct wait *wait, struct fuse_req *req, void (*serve)(struct fs *fs, const struct fuse_buf *request));
-/* Whether the request at hand is being replayed from WAIT_PARKED. */
+/* Whether the request at hand is being replayed after wait_park. */
 bool wait_was_parked(const struct fs *fs);
 
 /* ---- For mount/ ---- */

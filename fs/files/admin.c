@@ -63,7 +63,7 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	const struct gate_file file = {admin->file, admin->text, reply_errno(status),
 	                               reason_for(admin, status, sentence)};
 	gate_record(&admin->caller, &command->command, status, &file);
-	if (status != 0)
+	if (status != 0 && status != -EAGAIN) /* command.c has explained that */
 		note_refusal(admin, file.reason != NULL ? file.reason : submit_reason(status));
 	if (status == 0 && command->command.kind == SERVICE_SET && command->command.set.size > 0)
 		acl_note_set(admin->fs, req);

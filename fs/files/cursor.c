@@ -12,6 +12,8 @@
 #define FETCH_SIZE_MIN (16u << 10)
 #define SEEK_SIZE_MAX (1u << 30) /* a read may begin at most this many bytes past the start of the last answer */
 
+static const struct pool_rule seek_rule = {"mount_seek", "cannot seek that far ahead (at most 1 GiB)", -ESPIPE};
+
 static struct keep_reader *place_of(const struct cursor *cursor)
 {
 	return &cursor->handle->kept->reader;
@@ -55,7 +57,7 @@ static bool has_answer(const struct cursor *cursor)
 static void hold_changed(struct service_hold *hold, void *arg)
 {
 	struct cursor *cursor = arg;
-	(void)hold;
+	handle_explain(cursor->handle, hold->status);
 	report_handled(cursor); /* the previous clogd process may not have committed the acknowledgement */
 	cursor->changed(cursor->handle);
 }
@@ -71,7 +73,7 @@ static void ask(struct cursor *cursor)
 	cursor->asked = rc == 0;
 	/* Just after a restart the member may not know the reader yet. */
 	if (rc != 0 && settle_done(fs))
-		cursor->hold.status = rc;
+		cursor->hold.status = handle_explain(cursor->handle, rc);
 }
 
 void cursor_init(struct cursor *cursor, struct handle *handle, void (*changed)(void *handle))
@@ -138,7 +140,7 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position, size
 	} else if (position == kept->value) {
 		acknowledge(cursor);
 	} else if (position < kept->answer_position || position - kept->answer_position > SEEK_SIZE_MAX) {
-		return -ESPIPE;
+		return position < kept->answer_position ? -ESPIPE : pool_refuse_fixed(&seek_rule, NULL);
 	} else {
 		/* The program has sought. Only the records' sizes tell which record has this position, so cursor_answer
 		 * acknowledges later. The order of the stores lets the next process repeat them after a crash. */
@@ -148,7 +150,7 @@ int cursor_seek(struct cursor *cursor, uint64_t request, uint64_t position, size
 			cursor->range_before = cursor->range_position;
 		}
 		if (place->taken_before > SEEK_SIZE_MAX)
-			return -ESPIPE;
+			return pool_refuse_fixed(&seek_rule, NULL);
 		kept->value = UINT64_MAX;
 		atomic_signal_fence(memory_order_seq_cst);
 		place->offset = place->before;

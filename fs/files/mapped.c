@@ -28,15 +28,15 @@ struct mapped_file {
 	LIST_ENTRY(mapped_file) link;
 	struct state state;
 	char *copy;
+	struct pools_charge slot, bytes; /* its user is the one whose request began the tracking */
 	bool filling;
+	bool is_refused; /* status/errors has said that there is no room for its copy */
 	struct fs *fs;
 	struct timer idle; /* fires at state.idle_ms, and starts the copy */
 };
 
 struct mapped {
 	LIST_HEAD(mapped_bucket, mapped_file) buckets[1U << BUCKET_BITS];
-	uint32_t count;
-	size_t size; /* total bytes of all copies */
 };
 
 /* A copy of a part in progress. Each step looks the file up again, because it may have been closed meanwhile. */
@@ -61,54 +61,68 @@ static struct mapped_file *find(const struct fs *fs, uint64_t node)
 	return file;
 }
 
-/* Starts tracking a file, with an open count of 1. Returns NULL if the table is full, or there is no memory. */
-static struct mapped_file *create(struct fs *fs, uint64_t node)
+/* Starts tracking a file, with an open count of 1. Returns NULL if there is no memory. */
+static struct mapped_file *create(struct fs *fs, uint64_t node, uid_t user)
 {
 	if (fs->mapped == NULL)
 		fs->mapped = calloc(1, sizeof *fs->mapped);
-	if (fs->mapped == NULL || fs->mapped->count == MAPPED_FILES_MAX)
-		return NULL;
-	struct mapped_file *const file = calloc(1, sizeof *file);
+	struct mapped_file *const file = fs->mapped != NULL ? calloc(1, sizeof *file) : NULL;
 	if (file == NULL)
 		return NULL;
 	file->state = (struct state){.node = node, .opens = 1};
 	file->fs = fs;
+	file->slot = (struct pools_charge){.kind = POOLS_MAPPED_FILES, .uid = user};
+	file->bytes = (struct pools_charge){.kind = POOLS_MAPPED_BYTES, .uid = user};
+	pools_set(fs, &file->slot, 1);
 	LIST_INSERT_HEAD(bucket_of(fs->mapped, node), file, link);
-	fs->mapped->count++;
 	return file;
 }
 
-static struct mapped_file *find_or_create(struct fs *fs, uint64_t node)
+/* Also returns NULL if the caller has too many tracked files. */
+static struct mapped_file *find_or_create(struct fs *fs, fuse_req_t req, uint64_t node)
 {
 	struct mapped_file *const file = find(fs, node);
-	return file != NULL ? file : create(fs, node);
+	if (file != NULL)
+		return file;
+	const uid_t user = fuse_req_ctx(req)->uid;
+	const int rc = pools_check(fs, POOLS_MAPPED_FILES, user, 1);
+	pools_explain(fs, access_without_groups(user), node, rc);
+	return rc == 0 ? create(fs, node, user) : NULL;
 }
 
 /* Allocates the buffer for the file's copy, unless it has one. Returns false if its size is unknown or does not fit. */
-static bool reserve(struct mapped *mapped, struct mapped_file *file)
+static bool reserve(struct fs *fs, struct mapped_file *file)
 {
-	if (file->copy != NULL || file->state.size == 0 || file->state.size > MAPPED_SIZE_MAX - mapped->size)
+	const uid_t user = file->bytes.uid;
+	if (file->copy != NULL || file->state.size == 0)
 		return file->copy != NULL;
+	if (!pools_allow(fs, POOLS_MAPPED_BYTES, user, file->state.size)) {
+		if (!file->is_refused)
+			pools_explain(fs, access_without_groups(user), file->state.node,
+			              pools_refuse(fs, POOLS_MAPPED_BYTES, user));
+		file->is_refused = true;
+		return false;
+	}
 	file->copy = calloc(1, file->state.size);
 	file->state.copy_size = file->copy != NULL ? file->state.size : 0;
-	mapped->size += file->state.copy_size;
+	pools_set(fs, &file->bytes, file->state.copy_size);
 	return file->copy != NULL;
 }
 
-static void drop_copy(struct mapped *mapped, struct mapped_file *file)
+static void drop_copy(struct mapped_file *file)
 {
-	mapped->size -= file->state.copy_size;
+	pools_set(file->fs, &file->bytes, 0);
 	free(file->copy);
 	file->copy = NULL;
 	file->state.begin = file->state.end = file->state.copy_size = 0;
 }
 
-static void destroy(struct mapped *mapped, struct mapped_file *file)
+static void destroy(struct mapped_file *file)
 {
-	drop_copy(mapped, file);
+	drop_copy(file);
 	timer_stop(&file->fs->timers, &file->idle);
 	LIST_REMOVE(file, link);
-	mapped->count--;
+	pools_set(file->fs, &file->slot, 0);
 	free(file);
 }
 
@@ -137,7 +151,7 @@ static bool next_piece(struct fs *fs, struct mapped_file *file, struct service_r
 	const uint64_t base = node_log_number(&fs->keep, state->node);
 	/* If a trim has removed the part's beginning, copy the rest: the next trim could remove that too. */
 	const uint64_t position = state->begin == state->end ? MAX(base, log.stream_begin) - base : state->end;
-	if (position >= state->size || base + position < log.stream_begin || !reserve(fs->mapped, file))
+	if (position >= state->size || base + position < log.stream_begin || !reserve(fs, file))
 		return false;
 	if (state->begin == state->end)
 		state->begin = state->end = (uint32_t)position;
@@ -179,7 +193,7 @@ static void end_filling(struct filling *filling)
 	if (file != NULL)
 		file->filling = false;
 	if (file != NULL && file->state.begin == file->state.end)
-		drop_copy(fs->mapped, file);
+		drop_copy(file);
 	serve(fs, wait_end(&filling->wait), &filling->settle);
 	free(filling);
 }
@@ -251,7 +265,7 @@ void mapped_open(struct fs *fs, fuse_req_t req, uint64_t node)
 	if (file != NULL)
 		file->state.opens++;
 	else if (node_kind(node) == NODE_PART)
-		file = create(fs, node);
+		file = find_or_create(fs, req, node);
 	if (file == NULL || node_kind(node) != NODE_PART)
 		return;
 	/* Expire the cached attributes, so that a read(2), unlike a page fault, reveals itself by a getattr. */
@@ -266,7 +280,7 @@ void mapped_close(struct fs *fs, uint64_t node)
 {
 	struct mapped_file *const file = find(fs, node);
 	if (file != NULL && --file->state.opens == 0)
-		destroy(fs->mapped, file);
+		destroy(file);
 }
 
 void mapped_note_size(struct fs *fs, uint64_t node, uint64_t size)
@@ -275,13 +289,13 @@ void mapped_note_size(struct fs *fs, uint64_t node, uint64_t size)
 	if (file == NULL || file->state.size == size)
 		return;
 	/* A new retention may have moved the part's end. */
-	drop_copy(fs->mapped, file);
+	drop_copy(file);
 	file->state.size = size <= MAPPED_SIZE_MAX ? (uint32_t)size : 0;
 }
 
 void mapped_note_reader(struct fs *fs, fuse_req_t req, uint64_t node)
 {
-	struct mapped_file *const file = find_or_create(fs, node);
+	struct mapped_file *const file = find_or_create(fs, req, node);
 	if (file == NULL ||
 	    (file->state.opener != 0 && file->state.opener != (uint32_t)caller_process(fuse_req_ctx(req)->pid)))
 		return;
@@ -289,13 +303,13 @@ void mapped_note_reader(struct fs *fs, fuse_req_t req, uint64_t node)
 	file->state.idle_ms = 0;
 }
 
-void mapped_keep_record(struct fs *fs, uint64_t node, const void *value, uint32_t size)
+void mapped_keep_record(struct fs *fs, fuse_req_t req, uint64_t node, const void *value, uint32_t size)
 {
-	struct mapped_file *const file = find_or_create(fs, node);
+	struct mapped_file *const file = find_or_create(fs, req, node);
 	if (file == NULL || file->copy != NULL)
 		return;
 	file->state.size = size;
-	if (!reserve(fs->mapped, file))
+	if (!reserve(fs, file))
 		return;
 	memcpy(file->copy, value, size);
 	file->state.end = size;
@@ -313,51 +327,94 @@ bool mapped_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, of
 
 void mapped_read(struct fs *fs, fuse_req_t req, const struct settle *settle)
 {
-	struct mapped_file *const file = find_or_create(fs, settle->node);
+	struct mapped_file *const file = find_or_create(fs, req, settle->node);
 	if (file == NULL || uv_now(fs->poll.loop) < file->state.reading_ms || !start_filling(fs, file, req, settle))
 		serve(fs, req, settle);
 }
 
-/* ---- Hand-over to the next process ---- */
+/* ---- Hand-over to the next process ----
+ *
+ * The slot KEEP_MAPPED points to the files, each a state and its copy. The first `rest_size` bytes hold those that fit
+ * into MAPPED_SIZE_MAX, and the first `value` bytes all of them. A uid_t for each file follows. clogd 0.5.0 has no
+ * reserve and no users: it reads only `rest_size` bytes, and leaves `value` 0. */
+
+struct saving {
+	bool saves_reserve; /* this pass saves the files that the first has left out */
+	size_t size;        /* bytes of the copies that the first pass takes, so far */
+	struct buffer users;
+	int rc;
+};
 
 static void save_file(struct fs *fs, struct mapped_file *file, void *arg)
 {
-	int *const rc = arg;
+	struct saving *const saving = arg;
 	uint64_t place;
-	if (*rc == 0)
-		*rc = keep_add(&fs->keep, &file->state, sizeof file->state, &place);
-	if (*rc == 0)
-		*rc = keep_add(&fs->keep, file->copy, file->state.copy_size, &place);
+	const bool fits = saving->size + file->state.copy_size <= MAPPED_SIZE_MAX;
+	saving->size += fits ? file->state.copy_size : 0;
+	if (fits == saving->saves_reserve)
+		return;
+	if (saving->rc == 0)
+		saving->rc = keep_add(&fs->keep, &file->state, sizeof file->state, &place);
+	if (saving->rc == 0)
+		saving->rc = keep_add(&fs->keep, file->copy, file->state.copy_size, &place);
+	if (saving->rc == 0)
+		saving->rc = buffer_add(&saving->users, &file->slot.uid, sizeof file->slot.uid);
 }
 
 void mapped_save(struct fs *fs)
 {
-	const uint64_t place = fs->keep.head->end;
+	struct keep_file slot = {.dirty = KEEP_MAPPED, .rest = fs->keep.head->end};
+	struct saving saving = {0};
+	uint64_t place;
 	uint32_t number;
-	int rc = 0;
-	visit_all(fs, save_file, &rc);
-	if (rc == 0 && fs->keep.head->end > place && keep_take(&fs->keep, &number) == 0)
-		fs->keep.files[number] = (struct keep_file){
-			.dirty = KEEP_MAPPED, .rest = place, .rest_size = fs->keep.head->end - place};
+	visit_all(fs, save_file, &saving);
+	slot.rest_size = fs->keep.head->end - slot.rest;
+	saving.saves_reserve = true;
+	saving.size = 0;
+	visit_all(fs, save_file, &saving);
+	slot.value = fs->keep.head->end - slot.rest;
+	if (saving.rc == 0 && slot.value > 0 &&
+	    keep_add(&fs->keep, saving.users.data, saving.users.size, &place) == 0 &&
+	    keep_take(&fs->keep, &number) == 0)
+		fs->keep.files[number] = slot;
+	buffer_finish(&saving.users);
+}
+
+static bool read_saved(const struct fs *fs, uint64_t place, void *to, size_t size)
+{
+	char *bytes;
+	if (keep_read(&fs->keep, place, size, &bytes) != 0)
+		return false;
+	memcpy(to, bytes, size);
+	free(bytes);
+	return true;
 }
 
 /* Restores one file from the hand-over state at `place`. Returns the bytes that it occupies there, or 0 on failure. */
-static uint64_t load_file(struct fs *fs, uint64_t place)
+static uint64_t load_file(struct fs *fs, uint64_t place, uid_t user)
 {
 	struct state state;
-	char *bytes;
-	if (keep_read(&fs->keep, place, sizeof state, &bytes) != 0)
-		return 0;
-	memcpy(&state, bytes, sizeof state);
-	free(bytes);
-	struct mapped_file *const file = create(fs, state.node);
+	struct mapped_file *const file = read_saved(fs, place, &state, sizeof state) ? create(fs, state.node, user)
+	                                                                             : NULL;
 	if (file == NULL ||
 	    (state.copy_size > 0 && keep_read(&fs->keep, place + sizeof state, state.copy_size, &file->copy) != 0))
 		return 0;
 	file->state = state;
-	fs->mapped->size += state.copy_size;
+	pools_set(fs, &file->bytes, state.copy_size);
 	timer_set(&fs->timers, &file->idle, MAX(state.idle_ms, timers_next_tick_ms(&fs->timers)), idle_for_long);
 	return sizeof state + state.copy_size;
+}
+
+static void load_all(struct fs *fs, const struct keep_file *slot)
+{
+	uint64_t done = 0, step = 1;
+	for (size_t index = 0; step != 0 && done < MAX(slot->rest_size, slot->value); index++) {
+		uid_t user = (uid_t)-1;
+		if (slot->value != 0)
+			read_saved(fs, slot->rest + slot->value + index * sizeof user, &user, sizeof user);
+		step = load_file(fs, slot->rest + done, user);
+		done += step;
+	}
 }
 
 void mapped_start(struct fs *fs)
@@ -366,19 +423,16 @@ void mapped_start(struct fs *fs)
 		const struct keep_file *const kept = &fs->keep.files[number];
 		if (kept->type != 0 || kept->dirty != KEEP_MAPPED)
 			continue;
-		uint64_t done = 0, step = fs->keep.head->ended;
-		while (step != 0 && done < kept->rest_size) {
-			step = load_file(fs, kept->rest + done);
-			done += step;
-		}
+		if (fs->keep.head->ended != 0)
+			load_all(fs, kept);
 		keep_give(&fs->keep, number);
 	}
 }
 
 static void finish_file(struct fs *fs, struct mapped_file *file, void *arg)
 {
-	(void)arg;
-	destroy(fs->mapped, file);
+	(void)fs, (void)arg;
+	destroy(file);
 }
 
 void mapped_finish(struct fs *fs)

@@ -19,7 +19,7 @@
 
 #include "fs/private.h"
 
-#define MAPPED_SIZE_MAX (68U << 20) /* total bytes of a mount's copies: four of the largest parts */
+#define MAPPED_SIZE_MAX (68U << 20) /* total bytes of a mount's copies, without the reserve: four large parts */
 #define MAPPED_FILES_MAX 65536U     /* limit on tracked files; further ones get no copy */
 #define MAPPED_IDLE_MS 100U
 
@@ -40,7 +40,7 @@ void mapped_note_size(struct fs *fs, uint64_t node, uint64_t size);
 /* Notes that the caller uses read(2) or lseek(2) on a part, which suggests that it has not mapped the file. */
 void mapped_note_reader(struct fs *fs, fuse_req_t req, uint64_t node);
 /* Keeps a copy of a record's value until its file is closed, if there is room. */
-void mapped_keep_record(struct fs *fs, uint64_t node, const void *value, uint32_t size);
+void mapped_keep_record(struct fs *fs, fuse_req_t req, uint64_t node, const void *value, uint32_t size);
 
 /* Answers a read from the file's copy. Returns false, without an answer, if the copy lacks some of the bytes. */
 bool mapped_answer(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position);

@@ -10,6 +10,9 @@
 
 #define PARTS_MAX (1u << 24) /* limit on the parts of a log, 256 TiB in all; beyond it -EOVERFLOW */
 
+static const struct pool_rule parts_rule = {"mount_parts", "too many parts in this log (at most 16,777,216)",
+                                            -EOVERFLOW};
+
 /* Cached facts about a part (a rotated file of the stream), to find where its age limit ends it. */
 struct aged {
 	uint64_t position, time_ns; /* stream position and time of the part's first byte */
@@ -58,7 +61,7 @@ static int cover(const struct parts_query *query)
 	const uint32_t log = query->log.id;
 	const uint64_t count = query->last - query->first + 1;
 	if (count > PARTS_MAX)
-		return -EOVERFLOW;
+		return pool_refuse_fixed(&parts_rule, NULL);
 	if (fs->parts == NULL)
 		fs->parts = calloc(SERVICE_LOG_SLOTS, sizeof(struct parts_table *));
 	if (fs->parts == NULL)
@@ -115,7 +118,7 @@ static int add_aged(struct parts_ages *ages, uint64_t position, uint64_t time_ns
 {
 	const size_t index = aged_from(ages, position);
 	if (ages->count == PARTS_MAX)
-		return -EOVERFLOW;
+		return pool_refuse_fixed(&parts_rule, NULL);
 	struct aged *parts = reallocarray(ages->parts, ages->count + 1, sizeof *parts);
 	if (parts == NULL)
 		return -ENOMEM;

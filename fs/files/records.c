@@ -77,7 +77,7 @@ static void answer(struct record_request *request, int status)
 	}
 	if (request->purpose == READ) {
 		if (request->paged && request->size < record->size)
-			mapped_keep_record(request->fs, node, request->read.data, record->size);
+			mapped_keep_record(request->fs, request->req, node, request->read.data, record->size);
 		reply_piece(request->req, request->read.data, record->size, request->size, request->position);
 		return;
 	}

@@ -42,7 +42,7 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	const struct gate_file file = {path, text, reply_errno(status),
 	                               service_log_reason(fs->service, &command->command, status, reason)};
 	gate_record(&skipping->caller, &command->command, status, &file);
-	if (status != 0)
+	if (status != 0 && status != -EAGAIN) /* command.c has explained that */
 		refusals_note(&fs->refusals, skipping->caller.principal.uid, path, "%s",
 		              file.reason != NULL ? file.reason : submit_reason(status));
 	if (status == 0 && req != NULL) {

@@ -8,7 +8,7 @@
 
 static struct keep_file *entry_at(const struct fs *fs, uint32_t index)
 {
-	return &fs->keep.files[fs->streams[index]];
+	return &fs->keep.files[fs->streams[index].number];
 }
 
 /* Returns the index of an open stream in fs->streams, or fs->stream_count if it is not there. */
@@ -21,6 +21,20 @@ static uint32_t find(const struct fs *fs, uint64_t node, uint64_t handle)
 	return index;
 }
 
+static void add(struct fs *fs, uint32_t number)
+{
+	fs->streams[fs->stream_count].number = number;
+	struct pools_charge *const charge = &fs->streams[fs->stream_count++].charge;
+	*charge = (struct pools_charge){.kind = POOLS_STREAMS, .uid = access_unpack(fs->keep.files[number].opener).uid};
+	pools_set(fs, charge, 1);
+}
+
+void stream_inode_finish(struct fs *fs)
+{
+	while (fs->stream_count > 0)
+		pools_set(fs, &fs->streams[--fs->stream_count].charge, 0);
+}
+
 void stream_inode_start(struct fs *fs)
 {
 	const struct keep_file *origin = NULL;
@@ -31,8 +45,8 @@ void stream_inode_start(struct fs *fs)
 			continue;
 		if (file->node == 0)
 			origin = file;
-		else if (fs->stream_count < STREAM_OPENS_MAX)
-			fs->streams[fs->stream_count++] = number;
+		else if (fs->stream_count < POOL_CAPACITY(STREAM_OPENS_MAX))
+			add(fs, number);
 	}
 	fs->streams_since = origin != NULL ? origin->value : fs->taken ? caller_ticks_now() : 0;
 	if (origin == NULL && keep_take(&fs->keep, &number) == 0)
@@ -142,7 +156,9 @@ uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int fla
 		return plain;
 	const pid_t pid = caller_process(fuse_req_ctx(req)->pid);
 	note_questions(fs, req, pid, node, true);
-	if (fs->stream_count == STREAM_OPENS_MAX || keep_take(&fs->keep, &number) != 0)
+	const int rc = pools_check(fs, POOLS_STREAMS, opener.uid, 1);
+	pools_explain(fs, opener, node, rc);
+	if (rc != 0 || keep_take(&fs->keep, &number) != 0)
 		return plain;
 	if (find(fs, node, plain) < fs->stream_count)
 		opener.gid = TAG + number;
@@ -158,7 +174,7 @@ uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int fla
 	                                                       .pid = (uint32_t)pid,
 	                                                       .use = follows ? STREAM_FOLLOWED : unread,
 	                                                       .announced = 1}};
-	fs->streams[fs->stream_count++] = number;
+	add(fs, number);
 	return access_pack(opener);
 }
 
@@ -167,7 +183,8 @@ void stream_inode_close(struct fs *fs, uint64_t node, uint64_t handle)
 	const uint32_t index = find(fs, node, handle);
 	if (index == fs->stream_count)
 		return;
-	keep_give(&fs->keep, fs->streams[index]);
+	keep_give(&fs->keep, fs->streams[index].number);
+	pools_set(fs, &fs->streams[index].charge, 0);
 	fs->streams[index] = fs->streams[--fs->stream_count];
 }
 

@@ -33,6 +33,8 @@ enum stream_use {
 
 /* Restores the open streams that the previous process has tracked. Call it before any request is served. */
 void stream_inode_start(struct fs *fs);
+/* Forgets the open streams in this process. The state for the next process keeps them. */
+void stream_inode_finish(struct fs *fs);
 
 /* Returns the inode number (st_ino) that the request's caller should see for a stream's node. */
 uint64_t stream_inode(const struct fs *fs, fuse_req_t req, uint64_t node);
@@ -44,7 +46,7 @@ void stream_inode_read(struct fs *fs, const struct service_log *log, uint64_t no
                        const struct fuse_file_info *file);
 
 /* Tracks an open of the node, and returns the file handle for the kernel. Parts, files in since/ and opens beyond
- * STREAM_OPENS_MAX are not tracked: their process sees the inode number change at a trim. */
+ * the user's share are not tracked: their process sees the inode number change at a trim. */
 uint64_t stream_inode_open(struct fs *fs, fuse_req_t req, uint64_t node, int flags);
 void stream_inode_close(struct fs *fs, uint64_t node, uint64_t handle);
 /* Returns the user who opened the file with that handle. Also works for other files whose handle is an access_pack. */

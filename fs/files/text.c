@@ -232,7 +232,7 @@ static int load_text(struct handle *handle, const char *bytes, size_t size)
 
 static size_t counted_size(const struct text_handle *text)
 {
-	return text->size > UNCOUNTED_SIZE ? text->size : 0;
+	return text->size > UNCOUNTED_SIZE && text->handle.charge.kind != POOLS_VITAL_FILES ? text->size : 0;
 }
 
 static int load(struct handle *handle, const char *bytes, size_t size)

@@ -157,6 +157,8 @@ static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flag
 	const struct auth_principal opener = access_caller(req);
 	struct service_log log;
 	int rc = logs_of(fs, node, &log) != 0 ? -ESTALE : is_take ? access_take(fs, opener, node) : 0;
+	if (rc == 0)
+		rc = pools_check(fs, POOLS_JOBS, opener.uid, 1);
 	if (rc != 0) {
 		reply_error(req, rc);
 		return NULL;

@@ -30,6 +30,7 @@
 
 #include "fs/private.h"
 
+#define JOB_SLOTS_MAX 16384U /* open take and pending files in one mount, without the reserve (pools.h) */
 #define JOB_NAME_SIZE sizeof ".pending.0000"
 
 /* Gives the target of the link take or pending: a free node with `offer`, else only the right length. -ENFILE,

@@ -7,6 +7,7 @@
 
 #define OFFER_MS 10000u /* how long a slot stays reserved between a process's readlink and its open */
 #define DIGITS 4
+#define SLOT_COUNT POOL_CAPACITY(JOB_SLOTS_MAX)
 
 struct job_slot {
 	struct job *job;
@@ -41,7 +42,7 @@ static int reserve(struct fs *fs, uint32_t *slot)
 			least_ms = fs->job_slots[i].reserved_until_ms;
 			*slot = i;
 		}
-	if (least_ms > now_ms && fs->job_slot_count < JOB_SLOTS_MAX)
+	if (least_ms > now_ms && fs->job_slot_count < SLOT_COUNT)
 		*slot = fs->job_slot_count;
 	else if (least_ms == UINT64_MAX)
 		return -ENFILE;
@@ -53,7 +54,7 @@ static int reserve(struct fs *fs, uint32_t *slot)
 
 static void print_name(enum node_kind link, uint32_t slot, char name[static JOB_NAME_SIZE])
 {
-	snprintf(name, JOB_NAME_SIZE, ".%s.%0*x", node_type(link)->name, DIGITS, slot % JOB_SLOTS_MAX);
+	snprintf(name, JOB_NAME_SIZE, ".%s.%0*x", node_type(link)->name, DIGITS, slot % SLOT_COUNT);
 }
 
 void job_link_name(const struct job *job, char name[static JOB_NAME_SIZE])
@@ -98,14 +99,18 @@ int job_link_enter(struct job *job)
 	struct fs *fs = job->handle.fs;
 	const uint32_t slot = slot_of(fs, job->handle.kept->node);
 	const int rc = make_room(fs, slot);
-	if (rc == 0)
-		fs->job_slots[slot] = (struct job_slot){.job = job};
-	return rc;
+	if (rc != 0)
+		return rc;
+	fs->job_slots[slot] = (struct job_slot){.job = job};
+	job->slot = (struct pools_charge){.kind = POOLS_JOBS, .uid = job->handle.opener.uid};
+	pools_set(fs, &job->slot, 1);
+	return 0;
 }
 
 void job_link_leave(struct job *job)
 {
 	struct fs *fs = job->handle.fs;
+	pools_set(fs, &job->slot, 0);
 	if (job_link_user(fs, job->handle.kept->node) == job)
 		fs->job_slots[slot_of(fs, job->handle.kept->node)].job = NULL;
 }

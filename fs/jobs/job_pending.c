@@ -105,7 +105,7 @@ static int hold_reader(struct pending_job *job)
 	if (rc == 0 && (moved || has_timed_out(job)))
 		rc = -ECANCELED;
 	if (rc < 0) {
-		job->status = rc;
+		job->status = job->status != 0 ? rc : handle_explain(&job->job.handle, rc);
 		end(&job->job);
 	}
 	if (rc != 0 || !job->hold.held)

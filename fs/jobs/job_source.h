@@ -5,8 +5,6 @@
 #include "fs/jobs/job.h"
 #include "service/readers/queue.h"
 
-#define JOB_SLOTS_MAX 16384u /* open take and pending files in one mount; past that -ENFILE */
-
 /* Results of a job_source operation that is not finished yet. The source calls job_changed when it may be. */
 enum {
 	JOB_BUSY = 1, /* a request to the service is under way */
@@ -55,6 +53,7 @@ struct job_callers {
 struct job {
 	struct handle handle;
 	const struct job_source *source;
+	struct pools_charge slot; /* one of the mount's take and pending files, while it has a node */
 	struct job_opening *openings;
 	struct wait_queue waits; /* the kernel's requests that wait for this file */
 	pid_t reopener;          /* 1 + the thread whose open got ESTALE, or 0: see reopens() */

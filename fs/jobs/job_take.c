@@ -136,7 +136,7 @@ static int ask(struct take_job *job, bool at_once)
 	if (rc == 0 && is_shown(job))
 		job_callers_watch(&job->job); /* its handler may have failed before a restart */
 	if (rc == 0 || settle_done(handle->fs))
-		return rc;
+		return handle_explain(handle, rc);
 	job_watch(&job->job); /* just after a restart the member may not know the reader yet */
 	return JOB_IDLE;
 }
@@ -150,7 +150,7 @@ static int find_record(struct take_job *job, bool at_once)
 		end(&job->job);
 		/* Just ask again if the record went to another worker before this one saw it. */
 		if (status == -ENODATA ? at_once : status != -ECANCELED)
-			return status == -ENODATA ? -EAGAIN : status;
+			return status == -ENODATA ? -EAGAIN : handle_explain(&job->job.handle, status);
 	}
 	const int rc = ask(job, at_once);
 	if (rc != 0 || take->state == SERVICE_TAKE_WAITING)

@@ -16,9 +16,8 @@ void calls_report(struct fs *fs, uint32_t log, struct service_bytes key, uid_t u
 {
 	struct service_log known;
 	char name[SERVICE_KEY_NAME_MAX + 1], limit[POOL_REASON_SIZE];
-	const struct auth_principal user = {.kind = AUTH_USER, .uid = uid, .gid = (gid_t)-1};
 	service_key_name_print(key, name); /* truncated if it is too long */
-	reason = reason != NULL ? reason : pools_reason(fs, user, error, limit);
+	reason = reason != NULL ? reason : pools_reason(fs, access_without_groups(uid), error, limit);
 	reason = reason != NULL ? reason : service_key_reason(error);
 	reason = reason != NULL ? reason : submit_reason(error);
 	const char *const folder = service_log(fs->service, log, &known) == 0 ? known.name : "?";
@@ -240,12 +239,19 @@ static void end_change(struct fs *fs, struct key_change *change, int status)
 	free(change);
 }
 
+/* A change that has found the service's queue full is sent again at each tick, until its deadline has passed. */
 static void finish_attempt(struct fs *fs, struct key_change *change, int status)
 {
-	if (status == -EAGAIN)
-		wait_set_deadline(&change->wait, timers_next_tick_ms(&fs->timers));
-	else
+	const uid_t user = (uid_t)(change->change.user.id - POOL_LOCAL_ID(0));
+	if (status != -EAGAIN) {
 		end_change(fs, change, status);
+	} else if (uv_now(fs->timers.loop) < service_deadline(&fs->patience, change->wait.since_ms, FS_DEADLINE_MS)) {
+		pools_forget(fs, user, status);
+		wait_set_deadline(&change->wait, timers_next_tick_ms(&fs->timers));
+	} else {
+		pools_explain(fs, access_without_groups(user), node_in(change->change.log, NODE_KEYS, 0), status);
+		end_change(fs, change, -EHOSTUNREACH);
+	}
 }
 
 static void changed(struct service_key_change *service_change, void *arg)
@@ -263,15 +269,9 @@ static void send_change(struct fs *fs, struct key_change *change)
 		finish_attempt(fs, change, rc == SERVICE_DONE ? change->change.status : rc);
 }
 
-/* Sends a change again that has found the service's queue full, or fails it once its deadline has passed. */
 static void retry(struct wait *wait)
 {
-	struct key_change *const change = CONTAINER_OF(wait, struct key_change, wait);
-	struct fs *const fs = wait->fs;
-	if (service_deadline(&fs->patience, wait->since_ms, FS_DEADLINE_MS) <= uv_now(fs->timers.loop))
-		end_change(fs, change, -EHOSTUNREACH);
-	else
-		send_change(fs, change);
+	send_change(wait->fs, CONTAINER_OF(wait, struct key_change, wait));
 }
 
 static const struct wait_type change_wait = {.due = retry};

@@ -1,28 +1,48 @@
 #include "fs/mount/keep.h"
 
+#include "base/pool/pool.h"
+
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 static const char magic[8] = {'c', 'l', 'o', 'g', 'k', 'e', 'e', 'p'};
+static const struct pool_rule windows_rule = {
+	"mount_offset_ranges", "this mount has used up its 1,048,576 ranges of inode numbers; mount it again",
+	-EOVERFLOW};
 
 /* The file is sized for the maximum of open files, but it is sparse: only written pages use memory. */
 #define MAPPED_SIZE (sizeof(struct keep_head) + KEEP_FILES_MAX * sizeof(struct keep_file))
-#define WINDOWED_SIZE (MAPPED_SIZE + KEEP_WINDOWS_MAX * sizeof(uint64_t))
+#define WINDOWS_SIZE (KEEP_WINDOWS_MAX * sizeof(uint64_t))
+#define WINDOWED_SIZE (MAPPED_SIZE + WINDOWS_SIZE)
+#define EXTENDED_SIZE (WINDOWED_SIZE + (KEEP_SLOTS_MAX - KEEP_FILES_MAX) * sizeof(struct keep_file))
+_Static_assert(EXTENDED_SIZE - WINDOWED_SIZE >= WINDOWS_SIZE, "the two places of the windows do not overlap");
 _Static_assert(sizeof(struct keep_head) % _Alignof(struct keep_file) == 0, "the files follow the head");
+
+static uint32_t slot_count(uint32_t version)
+{
+	return version & KEEP_EXTENDED ? KEEP_SLOTS_MAX : KEEP_FILES_MAX;
+}
+
+/* Bytes of the file without those that keep_add has appended. */
+static uint64_t fixed_size(uint32_t version)
+{
+	return version & KEEP_EXTENDED ? EXTENDED_SIZE : version & KEEP_WINDOWED ? WINDOWED_SIZE : MAPPED_SIZE;
+}
 
 static int map(struct keep *keep, int fd)
 {
-	void *const memory = mmap(NULL, WINDOWED_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	void *const memory = mmap(NULL, EXTENDED_SIZE, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	if (memory == MAP_FAILED)
 		return -errno;
 	*keep = (struct keep){
 		.fd = fd, .head = memory, .files = (struct keep_file *)((char *)memory + sizeof *keep->head)};
-	keep->windows = (uint64_t *)(keep->files + KEEP_FILES_MAX);
+	keep->windows = (uint64_t *)(keep->files + slot_count(keep->head->version));
 	return 0;
 }
 
@@ -45,10 +65,11 @@ int keep_create(struct keep *keep)
 
 static bool is_right(const struct keep_head *head)
 {
-	return memcmp(head->magic, magic, sizeof magic) == 0 && (head->version & ~KEEP_WINDOWED) == KEEP_VERSION &&
-	       head->file_end <= KEEP_FILES_MAX && head->end >= MAPPED_SIZE && head->init_size <= sizeof head->init &&
-	       head->answer_size <= KEEP_REQUEST_SIZE && memchr(head->asked, '\0', KEEP_PATH_SIZE) != NULL &&
-	       memchr(head->path, '\0', KEEP_PATH_SIZE) != NULL;
+	return memcmp(head->magic, magic, sizeof magic) == 0 &&
+	       (head->version & ~(KEEP_WINDOWED | KEEP_EXTENDED)) == KEEP_VERSION &&
+	       head->file_end <= slot_count(head->version) && head->end >= MAPPED_SIZE &&
+	       head->init_size <= sizeof head->init && head->answer_size <= KEEP_REQUEST_SIZE &&
+	       memchr(head->asked, '\0', KEEP_PATH_SIZE) != NULL && memchr(head->path, '\0', KEEP_PATH_SIZE) != NULL;
 }
 
 static bool is_free(const struct keep_file *file)
@@ -73,6 +94,8 @@ int keep_open(struct keep *keep, int fd)
 		keep_close(keep);
 		return -EPROTO;
 	}
+	keep->low.used = MIN(keep->head->file_end, KEEP_FILES_MAX);
+	keep->high.used = keep->head->file_end - keep->low.used;
 	for (uint32_t number = keep->head->file_end; number > 0; number--)
 		if (is_free(&keep->files[number - 1]))
 			keep_give(keep, number - 1);
@@ -82,7 +105,7 @@ int keep_open(struct keep *keep, int fd)
 void keep_clear(struct keep *keep)
 {
 	keep->head->ended = 0;
-	keep->head->end = keep->head->version & KEEP_WINDOWED ? WINDOWED_SIZE : MAPPED_SIZE;
+	keep->head->end = fixed_size(keep->head->version);
 	if (ftruncate(keep->fd, (off_t)keep->head->end) != 0)
 		return; /* harmless: the memory just stays in use for the life of the mount */
 }
@@ -90,29 +113,67 @@ void keep_clear(struct keep *keep)
 void keep_close(struct keep *keep)
 {
 	if (keep->head != NULL)
-		munmap(keep->head, WINDOWED_SIZE);
+		munmap(keep->head, EXTENDED_SIZE);
 	if (keep->fd >= 0)
 		close(keep->fd);
 	*keep = (struct keep){.fd = -1};
 }
 
+/* Sets or clears KEEP_EXTENDED, and moves the windows behind the slots. Fails while bytes from keep_add are stored. */
+static int set_extended(struct keep *keep, bool extended)
+{
+	struct keep_head *const head = keep->head;
+	const uint32_t version = KEEP_VERSION | KEEP_WINDOWED | (extended ? KEEP_EXTENDED : 0);
+	if (head->end != fixed_size(head->version) || ftruncate(keep->fd, (off_t)EXTENDED_SIZE) != 0)
+		return -ENFILE;
+	keep->windows = memcpy(keep->files + slot_count(version), keep->windows, WINDOWS_SIZE);
+	atomic_signal_fence(memory_order_seq_cst); /* the process may die between any two stores */
+	head->version = version;
+	head->end = fixed_size(version);
+	return 0;
+}
+
+void keep_fit(struct keep *keep)
+{
+	const bool extended = keep->high.used > 0 || keep->low.used + KEEP_TABLES_MAX > KEEP_FILES_MAX;
+	if (!extended) {
+		keep->head->file_end = MIN(keep->head->file_end, KEEP_FILES_MAX);
+		keep->high.free = 0;
+	}
+	if (extended != ((keep->head->version & KEEP_EXTENDED) != 0))
+		set_extended(keep, extended);
+}
+
+static struct keep_range *range_of(struct keep *keep, uint32_t number)
+{
+	return number < KEEP_FILES_MAX ? &keep->low : &keep->high;
+}
+
 int keep_take(struct keep *keep, uint32_t *number)
 {
-	if (keep->free == 0 && keep->head->file_end == KEEP_FILES_MAX)
+	struct keep_head *const head = keep->head;
+	const uint32_t free = keep->low.free != 0 ? keep->low.free : keep->high.free;
+	if (free == 0 && head->file_end == slot_count(head->version) &&
+	    (head->file_end == KEEP_SLOTS_MAX || set_extended(keep, true) != 0))
 		return -ENFILE;
-	*number = keep->free != 0 ? keep->free - 1 : keep->head->file_end++;
+	*number = free != 0 ? free - 1 : head->file_end;
 	struct keep_file *const file = &keep->files[*number];
-	if (keep->free != 0)
-		keep->free = (uint32_t)file->value;
+	if (free != 0)
+		range_of(keep, *number)->free = (uint32_t)file->value;
 	*file = (struct keep_file){0};
+	atomic_signal_fence(memory_order_seq_cst); /* a new slot may still hold windows */
+	head->file_end += free == 0;
+	range_of(keep, *number)->used++;
 	return 0;
 }
 
 void keep_give(struct keep *keep, uint32_t number)
 {
+	struct keep_range *const range = range_of(keep, number);
 	/* Free slots form a list: `value` holds the next free number plus one. */
-	keep->files[number] = (struct keep_file){.value = keep->free};
-	keep->free = number + 1;
+	keep->files[number] = (struct keep_file){.value = range->free};
+	range->free = number + 1;
+	range->used--;
 }
 
 int keep_window(struct keep *keep, uint64_t key, uint32_t *index)
@@ -132,7 +193,7 @@ int keep_window(struct keep *keep, uint64_t key, uint32_t *index)
 		if (keep->windows[*index] == key)
 			return 0;
 	}
-	return -EOVERFLOW;
+	return pool_refuse_fixed(&windows_rule, NULL);
 }
 
 int keep_add(struct keep *keep, const void *bytes, size_t size, uint64_t *place)

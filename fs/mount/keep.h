@@ -13,13 +13,19 @@
 #include <stdint.h>
 
 #define KEEP_VERSION 1u             /* version of these structs; a mount with another version is not taken over */
-#define KEEP_FILES_MAX (256u << 10) /* limit on the slots for open files; beyond it opens fail with ENFILE */
+#define KEEP_FILES_MAX (256u << 10) /* limit on open files (pools.h), and the slots that all versions know */
+#define KEEP_SLOTS_MAX (448U << 10) /* slots with KEEP_EXTENDED: for the reserve of open files, locks and the like */
+#define KEEP_TABLES_MAX 16U         /* slots that a hand-over takes for its tables (keep_put) */
+#define KEEP_OTHERS_MAX (33U << 10) /* slots that no pool counts: those tables, and watched files */
 #define KEEP_REQUEST_SIZE 256u      /* bytes reserved for the FUSE_INIT request, and for its answer */
 #define KEEP_PATH_SIZE 4096u
 #define KEEP_WINDOWS_MAX (1u << 20) /* limit on windows (ranges of node numbers, node.h) in a mount's life */
 /* A bit in keep_head.version, set once a table of windows (node.h) follows the files. Until then, a clogd that knows
  * only one log can take over. */
 #define KEEP_WINDOWED 0x100u
+/* A bit in keep_head.version, set while there is room for KEEP_SLOTS_MAX slots before the windows. clogd 0.5.0 then
+ * cannot take over, so only a mount that needs more than KEEP_FILES_MAX slots sets it, and keep_fit clears it again. */
+#define KEEP_EXTENDED 0x200U
 /* Bits of keep_head.flags: mount options that a hand-over cannot change. */
 #define KEEP_ALLOW_OTHER 1u
 #define KEEP_READ_ONLY 2u
@@ -194,7 +200,11 @@ struct keep {
 	struct keep_head *head; /* `head` and `files` point into the shared mapping of fd */
 	struct keep_file *files;
 	uint64_t *windows; /* a hash table whose keys are never moved or removed; 0: a free entry */
-	uint32_t free;     /* the first free slot's number plus one; 0: none is free below file_end */
+	/* The slots below KEEP_FILES_MAX, and the others. */
+	struct keep_range {
+		uint32_t free; /* the first free slot's number plus one; 0: none is free below file_end */
+		uint32_t used; /* slots in use */
+	} low, high;
 };
 
 /* Creates an empty hand-over state in a new memfd. Fails with -ENOMEM, -EMFILE and the like. */
@@ -204,6 +214,9 @@ int keep_create(struct keep *keep);
 int keep_open(struct keep *keep, int fd);
 /* Discards the bytes that the previous process appended with keep_add. Call it once they have been read. */
 void keep_clear(struct keep *keep);
+/* Prepares a hand-over, before any keep_add: makes room for its tables, or returns to the layout that all versions know
+ * if that has enough. */
+void keep_fit(struct keep *keep);
 /* Unmaps the state and closes its descriptor. The memfd survives while another descriptor of it is open. */
 void keep_close(struct keep *keep);
 

@@ -44,6 +44,8 @@ static void timers_closed(uv_handle_t *alarm)
 static void close_session(struct fs *fs)
 {
 	fs->closing = true;
+	if (fs->leaving)
+		keep_fit(&fs->keep);
 	answers_close(fs);
 	inotify_stop(fs);
 	timers_close(&fs->timers, timers_closed);
@@ -105,6 +107,7 @@ static void release(struct fs *fs)
 	parts_finish(fs);
 	mapped_finish(fs);
 	stream_finish(fs);
+	stream_inode_finish(fs);
 	free(fs->job_slots);
 	free(fs->request.mem);
 	free(fs->joined);
@@ -236,7 +239,7 @@ int fs_mount(struct fs **fs_out, struct uv_loop_s *loop, struct service *service
 	fs->poll.data = fs;
 	fs->polled = polled;
 	fs->timers.loop = loop;
-	pools_init(fs);
+	pools_init(fs, options);
 	waits_init(fs);
 	TAILQ_INIT(&fs->deferred);
 	TAILQ_INIT(&fs->lates);

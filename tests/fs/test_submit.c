@@ -1,3 +1,4 @@
+#include "base/auth/auth.h"
 #include "tests/fs/mounted.h"
 
 #include <errno.h>
@@ -6,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -63,6 +65,40 @@ static void others_that_come_meanwhile_are_appended_after_it(void **state)
 	assert_true(fake_has(m->fake, 2, "other", 5));
 }
 
+static bool errors_have(struct mounted *m, const char *line)
+{
+	char text[4096] = "";
+	const int fd = open_at(m, "status/errors", O_RDONLY);
+	assert_true(read(fd, text, sizeof text - 1) >= 0);
+	close(fd);
+	return strstr(text, line) != NULL;
+}
+
+static void another_user_does_not_wait_behind_it(void **state)
+{
+	static const struct auth_policy everybody = {.mode = 0666};
+	struct mounted *m = *state;
+	struct writer first;
+	int status;
+	assert_int_equal(chmod(m->base, 0755), 0);
+	assert_int_equal(mounted_start(m, &(struct fs_options){.auth = &everybody, .allow_other = true}), 0);
+	m->fake->full = 1;
+	writer_start(&first, m, "log/append", O_WRONLY, "first");
+	assert_true(fake_await(m->fake, room_is_awaited));
+	const int fd = open_at(m, "log/append", O_WRONLY | O_NONBLOCK);
+	assert_int_equal(ERRNO(write(fd, "x", 1)), EAGAIN);
+	close(fd);
+	assert_true(errors_have(m, "/append: too many appends in progress: this user's earlier writes are waiting\n"));
+	const pid_t pid = fork();
+	if (pid == 0)
+		_exit(setuid(1) != 0 || write(open(at(m, "log/append"), O_WRONLY | O_NONBLOCK), "other", 5) != 5);
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	let_on(m);
+	assert_int_equal(writer_join(&first), 0);
+	assert_int_equal(status, 0);
+	assert_true(fake_has(m->fake, 0, "other", 5) && fake_has(m->fake, 1, "first", 5));
+}
+
 static void it_waits_again_when_the_room_was_not_enough(void **state)
 {
 	struct mounted *m = *state;
@@ -115,6 +151,7 @@ static void who_does_not_want_to_wait_is_refused(void **state)
 	m->fake->full = 1;
 	assert_int_equal(ERRNO(write(fd, "x", 1)), EAGAIN);
 	assert_false(m->fake->ready_asked);
+	assert_true(errors_have(m, "/append: too many requests in progress\n"));
 	assert_int_equal(write(fd, "x", 1), 1);
 	/* What counts is the flag at the time of the write. */
 	assert_int_equal(fcntl(fd, F_SETFL, 0), 0);
@@ -299,6 +336,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_write_waits_for_room_in_the_queue),
 		TEST(others_that_come_meanwhile_are_appended_after_it),
+		cmocka_unit_test_setup_teardown(another_user_does_not_wait_behind_it, mounted_setup_unmounted,
+	                                        mounted_teardown),
 		TEST(it_waits_again_when_the_room_was_not_enough),
 		TEST(lines_and_their_carry_wait_too),
 		TEST(who_does_not_want_to_wait_is_refused),

@@ -155,6 +155,7 @@ folders = {
     'mount_busy': 120,
     'mount_mapped': 120,
     'mount_parts': 120,
+    'mount_pools': 240,
     'mount_service': 120,
     'mount_threads': 120,
     'odd_calls': 120,

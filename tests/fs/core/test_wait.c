@@ -106,6 +106,7 @@ static int setup(void **state)
 	assert_int_equal(fuse_session_custom_io(fs.session, &io, open("/dev/null", O_RDWR | O_CLOEXEC)), 0);
 	assert_int_equal(keep_create(&fs.keep), 0);
 	raw_serve(&fs, &(struct fuse_buf){.mem = &init, .size = sizeof init});
+	pools_init(&fs, &(struct fs_options){0});
 	waits_init(&fs);
 	timers_start(&fs.timers);
 	return 0;
@@ -120,8 +121,8 @@ static int teardown(void **state)
 	pass_ms(TIMER_TICK_MS);
 	assert_true(waits_are_idle(&fs) && TAILQ_EMPTY(&fs.waits.all));
 	assert_null(fs.timers.first);
-	for (int pool = 0; pool < WAIT_POOLS; pool++)
-		assert_int_equal(fs.waits.pools[pool].size + fs.waits.pools[pool].count, 0);
+	for (int pool = 0; pool < POOLS_KIND_COUNT; pool++)
+		assert_int_equal(fs.pools[pool].total, 0);
 	fuse_session_destroy(fs.session);
 	keep_close(&fs.keep);
 	return 0;
@@ -247,37 +248,23 @@ static void a_parked_request_that_was_aborted_is_not_served_again(void **state)
 	assert_int_equal(slot->served, 1);
 }
 
-static void charge(unsigned node, enum wait_pool pool, uid_t user, size_t size)
+static void each_pool_ends_at_its_limit_but_not_for_other_users(void **state)
 {
-	assert_true(wait_has_room(&fs, pool, user, size));
-	wait_charge(&send_request(node, &finishing)->wait, pool, user, size);
-}
-
-static void each_pool_ends_at_its_limit(void **state)
-{
+	static const struct {
+		enum pools_kind kind;
+		size_t limit;
+	} rows[] = {{POOLS_PARKED_BYTES, WAIT_PARKED_SIZE_MAX},
+	            {POOLS_WRITE_BYTES, WAIT_WRITES_SIZE_MAX},
+	            {POOLS_WRITES, WAIT_WRITES_MAX},
+	            {POOLS_NAME_BYTES, 2 * (size_t)WAIT_INQUIRIES_SIZE_MAX},
+	            {POOLS_FACT_BYTES, 2 * (size_t)WAIT_INQUIRIES_SIZE_MAX}};
 	(void)state;
-	charge(1, WAIT_PARKED, 0, WAIT_PARKED_SIZE_MAX);
-	assert_false(wait_has_room(&fs, WAIT_PARKED, 1, 1));
-	charge(2, WAIT_WRITES, 0, WAIT_WRITES_SIZE_MAX);
-	assert_false(wait_has_room(&fs, WAIT_WRITES, 1, 1));
-	fs.patience.timeout_ms = FS_DEADLINE_MS + 1;
-	charge(3, WAIT_WRITES, 0, (size_t)(WAIT_OUTAGE_FACTOR - 1) * WAIT_WRITES_SIZE_MAX);
-	assert_false(wait_has_room(&fs, WAIT_WRITES, 1, 1));
-	fs.waits.pools[WAIT_WRITES].count += WAIT_WRITES_MAX - 3;
-	charge(4, WAIT_WRITES, 0, 0);
-	assert_false(wait_has_room(&fs, WAIT_WRITES, 1, 0));
-	fs.waits.pools[WAIT_WRITES].count -= WAIT_WRITES_MAX - 3;
-}
-
-static void no_user_takes_all_the_room_for_inquiries(void **state)
-{
-	(void)state;
-	charge(1, WAIT_NAMES, 1000, WAIT_INQUIRIES_SIZE_MAX);
-	assert_false(wait_has_room(&fs, WAIT_NAMES, 1000, 1));
-	assert_false(wait_has_room(&fs, WAIT_FACTS, 1000, 1));
-	charge(2, WAIT_NAMES, 1001, WAIT_INQUIRIES_SIZE_MAX);
-	assert_false(wait_has_room(&fs, WAIT_NAMES, 1002, 2));
-	charge(3, WAIT_FACTS, 1002, WAIT_INQUIRIES_SIZE_MAX);
+	for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+		assert_true(pools_allow(&fs, rows[i].kind, 1000, rows[i].limit));
+		wait_charge(&send_request(i + 1, &finishing)->wait, rows[i].kind, 1000, rows[i].limit);
+		assert_false(pools_allow(&fs, rows[i].kind, 1000, 1));
+		assert_true(pools_allow(&fs, rows[i].kind, 1001, rows[i].limit / 16));
+	}
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -292,8 +279,7 @@ int main(void)
 		TEST(the_next_process_serves_open_ended_requests_in_their_order),
 		TEST(a_parked_request_is_served_again_and_keeps_its_signal),
 		TEST(a_parked_request_that_was_aborted_is_not_served_again),
-		TEST(each_pool_ends_at_its_limit),
-		TEST(no_user_takes_all_the_room_for_inquiries),
+		TEST(each_pool_ends_at_its_limit_but_not_for_other_users),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

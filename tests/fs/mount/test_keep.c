@@ -53,11 +53,56 @@ static void more_files_than_the_limit_are_refused(void **state)
 {
 	struct keep *const keep = *state;
 	uint32_t number;
-	for (uint32_t i = 0; i < KEEP_FILES_MAX; i++)
+	for (uint32_t i = 0; i < KEEP_SLOTS_MAX; i++)
 		take(keep);
 	assert_int_equal(keep_take(keep, &number), -ENFILE);
 	keep_give(keep, 17);
 	assert_int_equal(take(keep), 17);
+}
+
+/* Checks that the next process finds a window, and whether the state has the layout that 0.5.0 knows. */
+static void assert_layout(struct keep *keep, bool is_known, uint32_t window, uint64_t key)
+{
+	struct keep next;
+	assert_int_equal(keep_open(&next, fcntl(keep->fd, F_DUPFD_CLOEXEC, 0)), 0);
+	assert_int_equal(next.windows[window], key);
+	assert_int_equal(next.high.used, keep->high.used);
+	assert_int_equal(next.head->version, KEEP_VERSION | KEEP_WINDOWED | (is_known ? 0 : KEEP_EXTENDED));
+	assert_int_equal(next.windows == (uint64_t *)(next.files + KEEP_FILES_MAX), is_known);
+	assert_true(!is_known || next.head->file_end <= KEEP_FILES_MAX);
+	keep_close(&next);
+}
+
+static void the_layout_changes_only_while_the_reserve_is_needed(void **state)
+{
+	struct keep *const keep = *state;
+	uint32_t early, late;
+	assert_int_equal(keep_window(keep, 1, &early), 0);
+	for (uint32_t i = 0; i < KEEP_FILES_MAX; i++)
+		take(keep);
+	assert_layout(keep, true, early, 1);
+	assert_int_equal(take(keep), KEEP_FILES_MAX);
+	assert_int_equal(keep_window(keep, 2, &late), 0);
+	assert_layout(keep, false, early, 1);
+	for (uint32_t i = 0; i <= KEEP_TABLES_MAX; i++)
+		keep_give(keep, i);
+	keep_fit(keep);
+	assert_layout(keep, false, late, 2);
+	keep_give(keep, KEEP_FILES_MAX);
+	assert_int_equal(take(keep), KEEP_TABLES_MAX);
+	keep_fit(keep);
+	assert_layout(keep, true, early, 1);
+	assert_layout(keep, true, late, 2);
+}
+
+static void a_full_mount_can_save_its_tables(void **state)
+{
+	struct keep *const keep = *state;
+	for (uint32_t i = 0; i < KEEP_FILES_MAX; i++)
+		take(keep);
+	keep_fit(keep);
+	for (uint32_t i = 0; i < KEEP_TABLES_MAX; i++)
+		assert_int_equal(keep_put(keep, KEEP_KEYS, "table", 5), 0);
 }
 
 static void another_process_finds_what_was_kept(void **state)
@@ -109,6 +154,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(numbers_are_given_again_once_they_are_free, begin, end),
 		cmocka_unit_test_setup_teardown(more_files_than_the_limit_are_refused, begin, end),
+		cmocka_unit_test_setup_teardown(the_layout_changes_only_while_the_reserve_is_needed, begin, end),
+		cmocka_unit_test_setup_teardown(a_full_mount_can_save_its_tables, begin, end),
 		cmocka_unit_test_setup_teardown(another_process_finds_what_was_kept, begin, end),
 		cmocka_unit_test_setup_teardown(what_this_version_does_not_know_is_refused, begin, end),
 	};
