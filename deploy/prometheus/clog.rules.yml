@@ -250,6 +250,16 @@ groups:
             name the clients.
           manual: docs/reference/limits.md
 
+      - alert: ClogLimitReached
+        expr: rate(clog_limit_refusals_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing requests at the limit of {{ $labels.pool }}"
+          description: >-
+            The event `limit_reached` names the limit and the principal that uses the most of it.
+          manual: docs/operate/monitoring.md#limits
+
       - alert: ClogKafkaBrokerUnusable
         expr: increase(clog_events_total{event="kafka_broker_unusable"}[10m]) > 0
         for: 15m

@@ -294,6 +294,17 @@ tests:
               reason="untrusted", severity="warning"}
             value: 1
 
+  - name: one pool stays full, and another is full for a moment
+    interval: 10s
+    input_series:
+      - {series: 'clog_limit_refusals_total{cluster="c", instance="n1", pool="takes"}', values: 1+1x200}
+      - {series: 'clog_limit_refusals_total{cluster="c", instance="n1", pool="appends"}', values: 1x5 900x200}
+    promql_expr_test:
+      - expr: count by (alertname, pool) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="ClogLimitReached", pool="takes"}', value: 1}
+
   - name: a member stalls, one cannot repair itself, one copies for long, and a fourth sees that
     interval: 10s
     input_series:

@@ -97,13 +97,6 @@ static void take_caller(struct http_request *request, const struct http_lines *l
 	service_share_assign(&connection->share, &request->user);
 }
 
-/* Answers with the sentence of the pool that has just refused the request, if there is one. */
-static void refuse_limit(struct http_request *request, int status)
-{
-	char reason[POOL_REASON_SIZE];
-	http_answer_error(request, status, gate_limit(&request->caller, status, reason));
-}
-
 bool http_allow_verdict(struct http_request *request, int status)
 {
 	const struct gate_caller *caller = &request->caller;
@@ -185,7 +178,7 @@ static void refuse_size(struct http_request *request, int rc)
 {
 	char sentence[96];
 	if (rc != -EMSGSIZE) {
-		refuse_limit(request, rc);
+		http_answer_error(request, rc, NULL);
 		return;
 	}
 	snprintf(sentence, sizeof sentence, "the request body is too large (at most %zu bytes)", request->body_max);
@@ -244,7 +237,7 @@ void http_request_begin(struct http_request *request, const struct http_lines *l
 	if (claim == ACCEPTOR_WAIT)
 		return;
 	if (claim < 0)
-		refuse_limit(request, claim);
+		http_answer_error(request, claim, NULL);
 	else if (request->caller.token_status != 0)
 		allow_route(request); /* an invalid token fails every request */
 	else if (!http_route_serves(route, request->method))

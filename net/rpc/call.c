@@ -246,13 +246,16 @@ void call_refuse(struct call *call, int error, const char *message)
 {
 	if (call->done)
 		return;
+	char reason[POOL_REASON_SIZE];
+	if (message == NULL)
+		message = gate_limit(&call->caller, error, reason);
 	call->error = error;
-	call_finish(call, status_of(error), message);
+	call_finish(call, status_of(error), message != NULL ? message : status_sentence(error));
 }
 
 void call_fail(struct call *call, int error)
 {
-	call_refuse(call, error, status_sentence(error));
+	call_refuse(call, error, NULL);
 }
 
 void call_shut_down(struct call *call)

@@ -319,7 +319,8 @@ unsigned char *call_reply_begin(struct call *call, size_t size);
 void call_reply_end(struct call *call, size_t size);
 /* The call is done, with that status; message may be NULL. Nothing happens when it was done already. */
 void call_finish(struct call *call, enum status status, const char *message);
-/* The same with what a negative errno of the service comes to; and with a sentence of one's own. */
+/* The same with what a negative errno of the service comes to; and with a sentence of one's own. Without one,
+ * they use gate_limit's or the errno's default. */
 void call_fail(struct call *call, int error);
 void call_refuse(struct call *call, int error, const char *message);
 /* Fails the call with -ESHUTDOWN: the `drain` of a method that has nothing to complete first. */

@@ -340,6 +340,8 @@ struct pool_user gate_user(const struct gate_caller *caller)
 
 const char *gate_limit(const struct gate_caller *caller, int status, char text[POOL_REASON_SIZE])
 {
+	if (caller->policy == NULL) /* the request has failed before gate_init */
+		return NULL;
 	const struct pool_user user = gate_user(caller);
 	const bool names_others = gate_has(caller, AUTH_OBSERVE, SERVICE_DEFAULT_LOG_NAME) ||
 	                          gate_has(caller, AUTH_ADMIN, SERVICE_DEFAULT_LOG_NAME);

@@ -21,6 +21,7 @@ LIMITS = {
         "a member's requests": "REFRESH_BURST 1000/REFRESH_GAP_MS",
     },
     "Keys": {
+        "[indexed]": "SERVICE_KEYS_MAX SERVICE_KEYS_SIZE_MAX INDEX_RESERVE_SIZE",
         "passes of compaction": "PASS_PAUSED_MAX PASS_PAUSED_SIZE_MAX",
         "[locks]": "SERVICE_LOCKS_MAX",
         "the name of a locked key": "SERVICE_LOCK_KEY_MAX",
@@ -163,7 +164,7 @@ LIMITS = {
         "Kafka's consumer": "GROUP_ALL_DATA_SIZE>>20 SERVICE_ROSTERS_SIZE_MAX>>20 GROUP_ROSTER_SIZE_MAX>>20",
         "reserves for answers": "SERVICE_ANSWERS_SIZE*3/2/SERVICE_RESERVE_PARTS/2**20 HTTP_BODIES_SIZE_MAX*5>>25 "
                                 "RPC_INPUT_SIZE_MAX*5>>25 SERVICE_REQUESTS_SIZE*3/2/SERVICE_RESERVE_PARTS/2**20",
-        "appends": "CLUSTER_QUEUE_SIZE_MAX>>20",
+        "appends": "CLUSTER_QUEUE_SIZE_MAX>>20 CLUSTER_QUEUE_SIZE_MAX*5>>25",
         "writes": "WAIT_WRITES_SIZE_MAX>>20 WAIT_PARKED_SIZE_MAX>>20",
         "entries": "FLOW_WINDOW_SIZE>>20",
         "indexes": "LOG_INDEX_MEMORY_MAX>>20",

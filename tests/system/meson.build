@@ -64,6 +64,7 @@ folders = {
     'listeners': 120,
     'loop_calls': 240,
     'loop_waits': 120,
+    'member_pools': 180,
     'memory': 180,
     'memory_full': 240,
     'notify': 120,

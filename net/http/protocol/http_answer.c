@@ -128,9 +128,7 @@ void http_answer(struct http_request *request, int status, const char *type, con
 	if (status == 200 && request->method == HTTP_GET && request->connection != NULL &&
 	    !service_share_fits(&request->connection->share, size)) {
 		free(body);
-		char reason[POOL_REASON_SIZE];
-		const int rc = service_share_refuse(&request->connection->share);
-		http_answer_error(request, rc, gate_limit(&request->caller, rc, reason));
+		http_answer_error(request, service_share_refuse(&request->connection->share), NULL);
 		return;
 	}
 	int rc = put_head(request, status, type, headers);
@@ -232,6 +230,9 @@ void http_answer_error(struct http_request *request, int code, const char *sente
 	const char *headers = known->http == 503 && !service_unknown(code) ? "Retry-After: 1\r\n"
 	                      : known->http == 401 ? "WWW-Authenticate: Bearer realm=\"clog\"\r\n"
 	                                           : NULL;
+	char reason[POOL_REASON_SIZE];
+	if (sentence == NULL)
+		sentence = gate_limit(&request->caller, code, reason);
 	if (code == -EMSGSIZE && http_target_appends(&request->target, request->method))
 		observe_refused_appends(code, 1);
 	http_answer_refusal(request, known->http, headers, code, sentence);

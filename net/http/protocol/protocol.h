@@ -64,7 +64,7 @@ void http_answer_json(struct http_request *request, int status, const char *head
 /* The same with another ending than a newline. Some routes were released without any. */
 void http_answer_json_with(struct http_request *request, int status, const char *headers, struct json_out *json,
                            const char *ending);
-/* Answers with the error for a negative errno. If `sentence` is NULL, the errno's default message is used. */
+/* Answers with the error for a negative errno. If `sentence` is NULL, uses gate_limit's or the errno's default. */
 void http_answer_error(struct http_request *request, int code, const char *sentence);
 /* Like http_answer_error, but with the given HTTP status and extra headers. */
 void http_answer_refusal(struct http_request *request, int status, const char *headers, int code, const char *sentence);

@@ -312,8 +312,10 @@ static void judge(struct http_request *request, uint64_t version, uint32_t size)
 		                   "choose another name, or remove 'replace=false' from the URL to overwrite the "
 		                   "existing key");
 	} else if (keys->tries >= SERVICE_KEY_TRIES_MAX) {
-		http_answer_error(request, -EAGAIN,
-		                  "cannot change the key: too many conflicts with concurrent writers");
+		static const struct pool_rule rule = {
+			"key_retries", "cannot change the key: too many conflicts with concurrent writers", -EAGAIN};
+		const struct pool_user user = gate_user(&request->caller);
+		http_answer_error(request, pool_refuse_fixed(&rule, &user), NULL);
 	} else if (renames && !http_request_count(request, size)) {
 		http_answer_error(request, -EAGAIN, NULL);
 	} else {

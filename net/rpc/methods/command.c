@@ -54,8 +54,10 @@ static void fail(struct call *call, int error)
 	if (!command->only_asks)
 		call->outcome = service_unknown(error) ? "unknown" : "refused";
 	call->error = error;
-	char text[SERVICE_REASON_SIZE];
+	char text[SERVICE_REASON_SIZE], limit[POOL_REASON_SIZE];
 	const char *reason = service_reason(call->rpc->service, error);
+	if (reason == NULL)
+		reason = gate_limit(&call->caller, error, limit);
 	if (reason == NULL)
 		reason = service_log_reason(call->rpc->service, &command->command, error, text);
 	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),

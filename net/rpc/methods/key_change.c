@@ -29,8 +29,11 @@ static void fail(struct call *call, int error)
 		         change->offset);
 		reason = text;
 	}
+	char limit[POOL_REASON_SIZE];
 	if (reason == NULL)
 		reason = service_reason(call->rpc->service, error);
+	if (reason == NULL)
+		reason = gate_limit(&call->caller, error, limit);
 	call->outcome = service_unknown(error) ? "unknown" : "refused";
 	call->error = error;
 	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),

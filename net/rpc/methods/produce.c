@@ -36,7 +36,7 @@ struct produce {
 static void fail(struct call *call, int error, const char *sentence)
 {
 	call->outcome = service_unknown(error) ? "unknown" : "refused";
-	call_refuse(call, error, sentence != NULL ? sentence : status_sentence(error));
+	call_refuse(call, error, sentence);
 }
 
 /* Ends the call where nothing is under way any more that comes before its end. */

@@ -84,7 +84,7 @@ static void report_end(struct call *call, const struct service_take *take, int s
 		response.event = EVENT(REFUSED);
 		response.error = (char *)service_error(status)->name;
 	} else {
-		call_refuse(call, status, status == -EIDRM ? "the reader was removed" : status_sentence(status));
+		call_refuse(call, status, status == -EIDRM ? "the reader was removed" : NULL);
 		return;
 	}
 	reply(call, take, response);
