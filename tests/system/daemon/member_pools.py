@@ -18,6 +18,7 @@ from wait import until
 
 TAKES_MAX, CALL_TAKES_MAX, CLIENT_READERS_MAX = 16384, 4096, 64
 FULL = "too many takes in progress at this member (at most 16,384)"
+OPEN = ("--allow-other", "--mode", "0666")
 ACL = "p, cert:app, *, *\n"
 
 
@@ -42,7 +43,7 @@ class MemberPools(ServedTest):
     count = 2
 
     def add_member(self, number, *more):
-        return super().add_member(number, "--http", f"{self.net}.{number}:7480", "--allow-other", "--mode", "0666", *more)
+        return super().add_member(number, "--http", f"{self.net}.{number}:7480", *OPEN, *more)
 
     def setUp(self):
         super().setUp()
@@ -54,7 +55,7 @@ class MemberPools(ServedTest):
 
     def token_client(self, name):
         token = self.make_token(name, "consume")
-        until(lambda: self.http.get("/v1/logs", Authorization="Bearer " + token).status == 200, 30, "n2 knows the token")
+        until(lambda: self.http.get("/v1/logs", Authorization="Bearer " + token).status == 200, 30, "n2 has the token")
         return self.client(2, token=token)
 
     def work(self, client, *requests):
@@ -113,7 +114,7 @@ class MemberPools(ServedTest):
         self.assert_owner_is_served(self.follower.mount)
 
     def test_takes_of_a_clog_mount(self):
-        far = RemoteMount(self, "--server", self.served(2), "--tls", self.folder("app"), "--allow-other", "--mode", "0666")
+        far = RemoteMount(self, "--server", self.served(2), "--tls", self.folder("app"), *OPEN)
         for number in range(CLIENT_READERS_MAX + 1):
             os.mkdir(f"{far.mount}/log/readers/r{number}")
         with as_stranger():
