@@ -31,6 +31,7 @@ clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', '
   'commands/fstab.c', 'commands/fstab_origin.c', 'commands/mount_wait.c',
   'commands/clog_reader.c', 'commands/log_list.c', 'commands/reader_list.c', 'commands/redrive.c',
   'commands/clog_key.c', 'commands/key_text.c', 'commands/compaction.c',
+  'commands/clog_key_lock.c', 'lock/guard.c', 'lock/locked.c', 'lock/once.c', 'lock/terminal.c', 'tool/descendants.c',
   'commands/clog_group.c', 'commands/topic_text.c', 'tool/topics.c',
   'consume/consume.c', 'consume/dead_letter.c', 'consume/handler.c', 'consume/handler_input.c',
   'consume/input_file.c', 'consume/input_fs.c', 'consume/job_end.c', 'consume/job_hold.c',

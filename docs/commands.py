@@ -21,7 +21,7 @@ from typing import Any, Callable, Iterable
 ROOT = os.path.realpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 TABLE = "cmd/tool/commands.def"
 WIDTH = 100
-SPELLING = r"(?<![\w-])--?[a-z][a-z-]*"
+SPELLING = r"(?<![\w-])(?:--?[a-z][a-z-]*|-[A-Z]\b)"
 LITERAL = r"(?<![\w-])[a-z][a-z_-]*=?"  # a word that is typed as it stands
 BUILT_IN = ("--help", "--version")  # cmd/commands/clog.c handles these before any parser runs
 ALL_LOGS = "include only this log (`CLOG_LOG` is ignored)"
@@ -254,15 +254,18 @@ def help_common(table: Table) -> list[str]:
 def help_page(table: Table, command: Command, verb: Verb | None) -> list[str]:
     """The help of one verb, or of the whole command, which only lists the verbs that have their own."""
     about = verb or command
-    forms = [form for form in command.forms if not verb or form.verbs()[1] == verb.word]
+    apart = [[command.name, each.word] for each in command.verbs]
+    forms = [form for form in command.forms
+             if (form.verbs()[1] == verb.word if verb else form.verbs() not in apart)]
     options = [option for option in command.options if any(option in form.options for form in forms)]
     options += [Option(table.log.spellings, table.log.argument, ALL_LOGS)] if command.logs == "ALL_LOGS" else []
     usage = ["Usage:", *(line for form in forms for line in synopsis(form, "  "))]
-    if command.verbs and not verb:
+    if command.verbs and not verb and forms:
+        usage += [f"  clog {name} {word} ... (see 'clog help {name} {word}')" for name, word in apart]
+    elif command.verbs and not verb:
         usage = [f"Usage: clog {command.name} SUBCOMMAND [ARGUMENT]...",
                  *(f"  {each.word:10}{each.summary}" for each in command.verbs), "",
                  f"See 'clog help {command.name} SUBCOMMAND' for its arguments and options."]
-        options = []
     details = [line for paragraph in about.details.splitlines() for line in wrapped(paragraph, "", "")]
     details += wrapped(command.details.split(". ")[-1], "", "") if verb and "NAME" in forms[0].words else []
     details += [MANUAL] if "docs/" in about.details else []
@@ -296,7 +299,7 @@ def mdoc_words(words: str) -> str:
     """Translates a synopsis into mdoc's macros."""
     macros = []
     joined = False  # whether the next token would touch the last one
-    for space, token in re.findall(r"( ?)(--?[a-z][a-z-]*|\w[\w-]*|\.+|\S)", words):
+    for space, token in re.findall(r"( ?)(--?[a-zA-Z][a-z-]*|\w[\w-]*|\.+|\S)", words):
         macros += ["Ns"] if joined and not space and token != "]" else []
         joined = token != "["
         if token in "[]":

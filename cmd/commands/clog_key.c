@@ -161,23 +161,13 @@ static int list_locks(struct remote *remote, const struct words *words, struct c
 
 /* ---- Changing ---- */
 
-static void take_change(struct service_key_change *change, void *arg)
-{
-	*(bool *)arg = true;
-}
-
 static int change_key(struct remote *remote, const struct words *words, struct service_key_change change,
                       struct clog_error *err)
 {
-	bool done = false;
 	change.log = remote->log;
 	change.key = words->key;
 	change.version = words->version;
-	uv_update_time(&remote->loop);
-	int rc = service_key_change(remote->service, &change, take_change, &done);
-	if (rc == SERVICE_PENDING)
-		remote_wait(remote, &done);
-	rc = rc < 0 ? rc : change.status;
+	const int rc = remote_change_key(remote, &change);
 	if (rc != 0)
 		return explain_change(remote, words, &change, rc, err);
 	const struct service_log log = remote_log(remote);
@@ -273,7 +263,7 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	if (count > 2)
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
-		clog_refuse(err, "expected a subcommand: get, list, locks, put, remove or rename");
+		clog_refuse(err, "expected a subcommand: get, list, lock, locks, put, remove or rename");
 	else if (count - 1 == verb->most + 1 && verb->run != put && !log_told)
 		clog_refuse_log(rest[1], err);
 	else if (count - 1 > verb->most)
@@ -313,6 +303,8 @@ int clog_key(const struct target *target, int argc, char *argv[], struct clog_er
 {
 	struct words words;
 	struct remote remote;
+	if (argc > 1 && strcmp(argv[1], "lock") == 0)
+		return clog_key_lock(target, argc - 1, argv + 1, err);
 	if (take_options(&words, argc, argv, err) != CLOG_OK)
 		return CLOG_USAGE;
 	const struct verb *const verb = take_verb(&words, argc - optind, argv + optind, target->log_told, err);

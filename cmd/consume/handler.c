@@ -1,9 +1,9 @@
 #include "cmd/consume/handler.h"
 
+#include "cmd/tool/descendants.h"
 #include "service/service.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -20,7 +20,6 @@
 
 #define OWN_FILES_MAX 128u /* descriptors that clog needs in addition to two for each handler */
 #define WORDS_VARIABLE_SIZE 40u
-#define GENERATIONS_MAX 64u /* how many levels of a handler's descendants are killed with it */
 
 /* ---- State that all handlers share ---- */
 
@@ -234,37 +233,12 @@ bool handler_ended(struct handler *handler, struct handlers *handlers, bool reap
 	return rc != -EAGAIN;
 }
 
-/* The parent of the process /proc/NAME, or 0. Reads `status`, because reading `stat` blocks during an execve. */
-static pid_t parent_of(const char *name)
-{
-	char text[512];
-	snprintf(text, sizeof text, "/proc/%s/status", name);
-	FILE *file = isdigit((unsigned char)name[0]) ? fopen(text, "re") : NULL;
-	if (file == NULL)
-		return 0;
-	text[fread(text, 1, sizeof text - 1, file)] = '\0';
-	fclose(file);
-	const char *const line = strstr(text, "\nPPid:");
-	return line != NULL ? (pid_t)strtol(line + strlen("\nPPid:"), NULL, 10) : 0;
-}
-
-/* Kills a process and its descendants one by one: handlers share clog's process group, so that they get Ctrl-C and can
- * use the terminal. Each process is stopped first, so that it neither forks nor orphans its children. */
-static void kill_tree(pid_t pid, unsigned generations) /* NOLINT(misc-no-recursion): generations bounds it */
-{
-	kill(pid, SIGSTOP);
-	DIR *processes = generations > 0 ? opendir("/proc") : NULL;
-	if (processes != NULL) {
-		for (const struct dirent *entry; (entry = readdir(processes)) != NULL;)
-			if (parent_of(entry->d_name) == pid)
-				kill_tree((pid_t)strtol(entry->d_name, NULL, 10), generations - 1);
-		closedir(processes);
-	}
-	kill(pid, SIGKILL);
-}
-
+/* Handlers share clog's process group, so that they get Ctrl-C and can use the terminal. */
 void handler_kill(const struct handler *handler)
 {
-	if (handler->child != 0)
-		kill_tree(handler->child, GENERATIONS_MAX);
+	if (handler->child == 0)
+		return;
+	kill(handler->child, SIGSTOP);
+	descendants_kill(handler->child, 0);
+	kill(handler->child, SIGKILL);
 }

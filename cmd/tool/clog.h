@@ -26,6 +26,7 @@ int clog_read(const struct target *target, int argc, char *argv[], struct clog_e
 int clog_reader(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_tail(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_key(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_key_lock(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_log(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_topic(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_group(const struct target *target, int argc, char *argv[], struct clog_error *err);

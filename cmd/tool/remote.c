@@ -5,6 +5,7 @@
 #include "cmd/tool/clog.h"
 #include "cmd/tool/output.h"
 #include "cmd/tool/target.h"
+#include "service/keys.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -406,6 +407,21 @@ int remote_append(struct remote *remote, uint64_t expected, struct service_bytes
 	remote_wait(remote, &done);
 	*offset = append.first_offset;
 	return append.status;
+}
+
+static void on_changed(struct service_key_change *change, void *arg)
+{
+	*(bool *)arg = true;
+}
+
+int remote_change_key(struct remote *remote, struct service_key_change *change)
+{
+	bool done = false;
+	uv_update_time(&remote->loop);
+	const int rc = service_key_change(remote->service, change, on_changed, &done);
+	if (rc == SERVICE_PENDING)
+		remote_wait(remote, &done);
+	return rc < 0 ? rc : change->status;
 }
 
 const char *remote_meaning(int status)

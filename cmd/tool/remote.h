@@ -11,6 +11,7 @@
 
 struct client;
 struct clog_error;
+struct service_key_change;
 struct target;
 
 #define REMOTE_CLIENTS_MAX 64u /* connections that one command has */
@@ -66,6 +67,8 @@ void remote_send(struct remote *remote);
 /* Appends a record to the log, and waits for its offset; attributes may be NULL. Returns the service's status. */
 int remote_append(struct remote *remote, uint64_t expected, struct service_bytes value,
                   const struct service_attributes *attributes, uint64_t *offset);
+/* Changes a key, and waits. Returns the change's status. */
+int remote_change_key(struct remote *remote, struct service_key_change *change);
 
 /* Gives the id of another log. Returns CLOG_OK, or CLOG_FAILED with a sentence. */
 int remote_find_log(struct remote *remote, const char *name, uint32_t *id, struct clog_error *err);

@@ -131,8 +131,8 @@ class Pages(unittest.TestCase):
     def test_the_completion_offers_what_there_is(self):
         offered = set(completed("clog", ""))
         self.assertEqual(offered - options(" ".join(offered)), set(COMMANDS))
-        for command in COMMANDS:
-            offered |= set(completed("clog", command, "")) | set(completed("clog", command, "x", ""))
+        for page in PAGES:
+            offered |= set(completed("clog", *page, "")) | set(completed("clog", *page, "x", ""))
         self.assertEqual({word for word in offered if word.startswith("--")},
                          options("".join(printed("help", *page) for page in PAGES)))
         self.assertEqual(set(completed("clogd", "-")), listed(CLOGD))

@@ -129,6 +129,7 @@ folders = {
     'clog_mount_locks': 240,
     'grpc_locks': 120,
     'local_mounts': 120,
+    'locked_commands': 300,
     'mount_locks': 240,
   },
   'monitoring': {

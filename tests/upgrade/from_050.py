@@ -53,6 +53,13 @@ class Data(Level5, from_040.Data):
 class Clients(Level5, from_040.Clients):
     test_a_new_clog_mount_locks_for_itself_at_an_old_member = None
 
+    def test_a_locked_command_gets_no_fencing_token_from_an_old_member(self):
+        self.start(OLD)
+        self.script(OLD, "clog cluster raise")
+        said = self.script(NEW, "export CLOG_FENCE=1; clog key lock k -- sh -c 'echo ${CLOG_FENCE-unset}'")
+        self.assertEqual(said, b"unset\n")
+        self.assertIn("CLOG_FENCE is not set", self.complaint)
+
 
 class Folders(from_040.From040):
     test_its_folder_is_repaired_and_stays_its_own = backups.Backups.test_its_folder_is_repaired_and_stays_its_own
