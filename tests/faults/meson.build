@@ -27,6 +27,12 @@ test('faults_counter', python,
   suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
 test('faults_counter_all', python, args: [counter_run, '--elsewhere'], suite: ['faults', 'slow'], priority: 2,
   timeout: 1200, depends: [clogd, clog])
+test('locked_check', python, args: ['-B', files('test_locked_check.py')], suite: 'faults')
+locked_run = ['-B', files('locked.py'), meson.project_build_root()]
+test('faults_locked', python, args: [locked_run, '--faults', 'kill_leader,isolate_holder,pause_holder'],
+  suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
+test('faults_locked_all', python, args: locked_run, suite: ['faults', 'slow'], priority: 2, timeout: 1200,
+  depends: [clogd, clog])
 test('jobs_check', python, args: ['-B', files('test_jobs_check.py')], suite: 'faults')
 jobs_run = ['-B', files('jobs.py'), meson.project_build_root()]
 test('faults_jobs', python, args: [jobs_run, '--jobs', '3000', '--spread', '18', '--faults', 'kill_leader,cut_all_power'],
