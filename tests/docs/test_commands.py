@@ -2,14 +2,17 @@
 
 import os
 import re
+import shlex
+import shutil
 
 import machines
 from machines import member
-from pages import PAGES, ROOT, at_a_member, guide
+from pages import PAGES, ROOT, at_a_member, guide, text
 
 from wait import Deadline  # of tests/system, which machines puts on the path
 
 ONLY_LOOKS = re.compile(r"(?!.*(take|pending|follow))(cat|cut|ls|sed|grep) [^<>;&]*")
+LOCKS = "docs/guide/locks.md"
 STORY = ["README.md", *guide()]
 
 
@@ -62,14 +65,28 @@ class Member(member.MemberTest):
         self.assertEqual(self.shell(f"mkdir mnt/cfg; echo 1 > mnt/cfg/compact; {get}; echo theirs > {key}\n"
                                     f"{put} > /dev/null; cat {key}"), b"theirs\n")
 
-    def test_a_fencing_token_is_the_version_of_the_holders_own_write(self):
-        script, = [script for script, _ in at_a_member("docs/guide/keys.md") if "token=" in script]
-        self.member = self.new_member("myhost", "--grpc", "127.0.0.1:8400")
+    def test_a_fencing_token_keeps_a_late_holder_out(self):
+        script, = [script for script, _ in at_a_member(LOCKS) if "CLOG_FENCE" in script]
+        update = script[script.index("sh -c"):]
+        self.member = self.new_member("myhost")
         self.member.start()
-        self.shell("mkdir mnt/config; echo 1 > mnt/config/compact")
-        rival = "echo theirs | clog --log config key put nightly > /dev/null && cat mnt/config/keys/nightly > /dev/null"
-        for token in 0, 2:
-            self.assertIn(b" token = %d " % token, self.shell(script.replace("token=", f"{rival} && token=")))
+        late = int(self.shell("clog key lock report -- printenv CLOG_FENCE"))
+        show = "sqlite3 reports.db 'SELECT token FROM report'"
+        token = self.shell(f"{script}\n{show}")
+        self.assertGreater(int(token), late)
+        self.assertEqual(self.shell(f"CLOG_FENCE={late} {update}\n{show}"), token)
+
+    def test_three_crontabs_make_one_run_each_night(self):
+        """The first attempt of each night fails. One run is so late that it has the date of the night before."""
+        line, = re.findall(r"^0 3 \* \* \* +([^%\n]*)$", text(LOCKS), re.M)  # cron would turn a % into a newline
+        self.member = self.new_member("myhost")
+        self.member.start()
+        self.shell("clog log create config --compact; mkdir bin\n"
+                   "echo 'echo $NOW >> attempts; [ $(($(wc -l < attempts) % 2)) = 0 ]' > backup\n"
+                   f"echo 'exec {shutil.which('date')} -d $NOW $@' > bin/date; chmod +x backup bin/date")
+        for times in "04T00:00:00 04T00:00:01 04T00:01:00", "05T00:00:00 05T00:00:01 05T00:01:00 04T23:59:59":
+            self.shell(f"for t in {times}; do PATH=bin:$PATH NOW=2027-01-$t sh -c {shlex.quote(line)} & done; wait")
+        self.assertEqual(self.shell("cut -c 9-10 attempts"), b"04\n04\n05\n05\n")
 
 
 if __name__ == "__main__":
