@@ -164,23 +164,19 @@ static void stop_awaiting_name(struct wait *wait)
 
 static const struct wait_type inquiry_wait = {.ending = WAIT_HURRIES, .due = stop_awaiting_name};
 
-/* Whether the user may have `size` more bytes of waiting requests. If not, status/errors says so. */
-static bool has_room(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum pools_kind pool, size_t size)
+bool inquiry_has_room(struct fs *fs, enum pools_kind pool, uid_t user, size_t size)
 {
 	const size_t held = pools_held(fs, POOLS_NAME_BYTES, user) + pools_held(fs, POOLS_FACT_BYTES, user);
-	if (held + size <= WAIT_INQUIRIES_SIZE_MAX && pools_allow(fs, pool, user, size))
-		return true;
-	pools_explain(fs, access_without_groups(user), head != NULL ? head->nodeid : 0, pools_refuse(fs, pool, user));
-	return false;
+	return held + size <= WAIT_INQUIRIES_SIZE_MAX && pools_allow(fs, pool, user, size);
 }
 
 /* Begins a wait, with a copy of the request unless head is NULL. Returns NULL at a stop, or without memory. */
 static struct inquiry *create(struct fs *fs, const struct fuse_in_header *head, uid_t user, enum pools_kind pool)
 {
 	const size_t size = sizeof(struct inquiry) + (head != NULL ? head->len : 0);
-	struct inquiry *const inquiry = !fs->draining && has_room(fs, head, user, pool, size)
-	                                        ? calloc(1, sizeof *inquiry)
-	                                        : NULL;
+	const int rc = inquiry_has_room(fs, pool, user, size) ? 0 : pools_refuse(fs, pool, user);
+	pools_explain(fs, access_without_groups(user), head != NULL ? head->nodeid : 0, rc);
+	struct inquiry *const inquiry = rc == 0 && !fs->draining ? calloc(1, sizeof *inquiry) : NULL;
 	if (inquiry == NULL)
 		return NULL;
 	inquiry->user = user;

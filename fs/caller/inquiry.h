@@ -16,5 +16,7 @@ void inquiry_serve(struct fs *fs, const struct fuse_buf *request);
 const struct handle *inquiry_handle(const struct fs *fs, const struct fuse_in_header *head);
 /* Starts a new probe of a caller in /proc, while that caller's request is waiting for something else. */
 void inquiry_renew(struct fs *fs, pid_t caller, uid_t user);
+/* Whether the user's requests may hold `size` more bytes of POOLS_NAME_BYTES or POOLS_FACT_BYTES while they wait. */
+bool inquiry_has_room(struct fs *fs, enum pools_kind pool, uid_t user, size_t size);
 
 #endif

@@ -1,6 +1,7 @@
 /* The test plays the kernel for a session of libfuse, whose only operation makes each request wait. */
 #include "tests/fs/core/clock.h"
 
+#include "fs/caller/inquiry.h"
 #include "fs/core/raw.h"
 
 #include <errno.h>
@@ -255,9 +256,7 @@ static void each_pool_ends_at_its_limit_but_not_for_other_users(void **state)
 		size_t limit;
 	} rows[] = {{POOLS_PARKED_BYTES, WAIT_PARKED_SIZE_MAX},
 	            {POOLS_WRITE_BYTES, WAIT_WRITES_SIZE_MAX},
-	            {POOLS_WRITES, WAIT_WRITES_MAX},
-	            {POOLS_NAME_BYTES, 2 * (size_t)WAIT_INQUIRIES_SIZE_MAX},
-	            {POOLS_FACT_BYTES, 2 * (size_t)WAIT_INQUIRIES_SIZE_MAX}};
+	            {POOLS_WRITES, WAIT_WRITES_MAX}};
 	(void)state;
 	for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
 		assert_true(pools_allow(&fs, rows[i].kind, 1000, rows[i].limit));
@@ -265,6 +264,24 @@ static void each_pool_ends_at_its_limit_but_not_for_other_users(void **state)
 		assert_false(pools_allow(&fs, rows[i].kind, 1000, 1));
 		assert_true(pools_allow(&fs, rows[i].kind, 1001, rows[i].limit / 16));
 	}
+}
+
+static void inquire(unsigned node, enum pools_kind kind, uid_t user)
+{
+	assert_true(inquiry_has_room(&fs, kind, user, WAIT_INQUIRIES_SIZE_MAX));
+	wait_charge(&send_request(node, &finishing)->wait, kind, user, WAIT_INQUIRIES_SIZE_MAX);
+}
+
+static void no_user_takes_all_the_room_for_inquiries(void **state)
+{
+	(void)state;
+	inquire(1, POOLS_NAME_BYTES, 1000);
+	assert_false(inquiry_has_room(&fs, POOLS_NAME_BYTES, 1000, 1));
+	assert_false(inquiry_has_room(&fs, POOLS_FACT_BYTES, 1000, 1));
+	inquire(2, POOLS_NAME_BYTES, 1001);
+	assert_true(inquiry_has_room(&fs, POOLS_NAME_BYTES, 1002, WAIT_INQUIRIES_SIZE_MAX / 8));
+	assert_false(inquiry_has_room(&fs, POOLS_NAME_BYTES, 1002, WAIT_INQUIRIES_SIZE_MAX / 8 + 1));
+	inquire(3, POOLS_FACT_BYTES, 1002);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -280,6 +297,7 @@ int main(void)
 		TEST(a_parked_request_is_served_again_and_keeps_its_signal),
 		TEST(a_parked_request_that_was_aborted_is_not_served_again),
 		TEST(each_pool_ends_at_its_limit_but_not_for_other_users),
+		TEST(no_user_takes_all_the_room_for_inquiries),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

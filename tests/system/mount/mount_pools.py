@@ -170,6 +170,7 @@ class Pools(Alone):
         for _ in range(16):
             self.assertEqual(greedy("fill(opener('status/help'), 1)"), (0, errno.ENOMEM))
         self.assertEqual(greedy("fill(opener('status/errors'), 64)"), (64, 0))
+        self.assertEqual(self.user(GREEDY, "grep -c 'memory quota' status/errors"), "16\n")
 
     def test_copies_of_mapped_files(self):
         count = (68 << 20) // RECORD_MAX
