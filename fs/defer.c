@@ -3,7 +3,10 @@
  *
  * The kernel cannot take a request back. So when a user's copies reach their limit, the mount can only refuse the write
  * or *stall*: read no more requests, from anybody. It stalls while appends succeed, because that only slows the writers
- * down to the disk's pace. An outage must not stop the mount's readers, so then the stall ends and such writes fail. */
+ * down to the disk's pace. An outage must not stop the mount's readers, so then the stall ends and such writes fail.
+ *
+ * With several users that end comes soon. To outlast an election all the same, such a mount has a higher limit, which it
+ * uses only once the queue has been stuck. */
 #include "fs/private.h"
 
 #include <errno.h>
@@ -37,11 +40,17 @@ static uint64_t stuck_ms(const struct fs *fs)
 	       (is_shared ? SHARED_STALL_MS : FS_DEADLINE_MS);
 }
 
+static bool needs_stall(const struct fs *fs)
+{
+	const struct pool *count = &fs->pools[POOLS_WRITES], *bytes = &fs->pools[POOLS_WRITE_BYTES];
+	const bool uses_all = fs->was_stuck || fs->patience.timeout_ms > FS_DEADLINE_MS;
+	return count->total > count->rule.limit || bytes->total > (uses_all ? bytes->rule.limit : WAIT_WRITES_SIZE_MAX);
+}
+
 static void review_stall(struct timer *timer)
 {
 	struct fs *fs = CONTAINER_OF(timer, struct fs, stall);
-	const struct pool *count = &fs->pools[POOLS_WRITES], *bytes = &fs->pools[POOLS_WRITE_BYTES];
-	const bool is_full = count->total > count->rule.limit || bytes->total > bytes->rule.limit;
+	const bool is_full = needs_stall(fs);
 	if (is_full && uv_now(fs->timers.loop) < stuck_ms(fs)) {
 		timer_set(&fs->timers, timer, stuck_ms(fs), review_stall);
 		return;
@@ -54,6 +63,7 @@ static void review_stall(struct timer *timer)
 		deferred_of(newest)->is_excess = false;
 	timer_stop(&fs->timers, timer);
 	fs->stalled = false;
+	fs->was_stuck |= is_full;
 	if (!fs->closing && !fs->over && !fs->leaving)
 		uv_poll_start(&fs->poll, UV_READABLE, fs->polled);
 }
@@ -76,6 +86,7 @@ static void end(struct deferred *deferred)
 	pools_set(fs, &deferred->slot, 0);
 	if (fs->stalled)
 		review_stall(&fs->stall);
+	fs->was_stuck &= !TAILQ_EMPTY(&fs->deferred);
 	free(deferred);
 	handle_destroy(handle);
 }
@@ -234,7 +245,7 @@ void defer_start(struct fs *fs, const struct write *write)
 	pools_set(fs, &deferred->slot, 1);
 	wait_set_deadline(&deferred->wait, deadline_of(&deferred->wait));
 	handle_keep(handle_of(fs, &write->file));
-	if (!fits)
+	if (!fits || (needs_stall(fs) && uv_now(fs->timers.loop) < stuck_ms(fs)))
 		stall(fs);
 	if (write->data != NULL && wait_copy(&deferred->wait, fs->at_hand) != 0) {
 		reply_error(write->req, -ENOMEM);

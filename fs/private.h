@@ -114,6 +114,7 @@ struct fs {
 	struct wait_queue deferred;    /* writes that wait for room in the service's queue */
 	bool awaits_room;              /* the service was asked to tell */
 	bool stalled;                  /* deferred writes are past their limit, so no requests are read (defer.c) */
+	bool was_stuck;                /* a stall has lasted too long since `deferred` was last empty */
 	struct timer stall;            /* fires when the stall has lasted too long */
 
 	struct service_patience patience; /* of appends */
