@@ -5,8 +5,8 @@
  * or *stall*: read no more requests, from anybody. It stalls while appends succeed, because that only slows the writers
  * down to the disk's pace. An outage must not stop the mount's readers, so then the stall ends and such writes fail.
  *
- * With several users that end comes soon. To outlast an election all the same, such a mount has a higher limit, which it
- * uses only once the queue has been stuck. */
+ * With several users that end comes soon. To outlast an election all the same, such a mount has a higher limit, which
+ * it uses only once the queue has been stuck. */
 #include "fs/private.h"
 
 #include <errno.h>
