@@ -48,6 +48,11 @@ static int on_close(nghttp2_session *session, int32_t stream, uint32_t error, vo
 	if (exchange == NULL)
 		return 0;
 	nghttp2_session_set_stream_user_data(session, stream, NULL);
+	/* A server with too many connections refuses the call and then closes. Its reason must outlast the close. */
+	struct server *server = arg;
+	server->refusal[0] = '\0';
+	if (exchange->outcome.error == -EAGAIN)
+		memcpy(server->refusal, exchange->outcome.message, sizeof server->refusal);
 	exchange_closed(exchange, error);
 	return 0;
 }

@@ -154,6 +154,7 @@ struct server {
 	nghttp2_session *session;
 	struct exchange *exchanges;
 	bool going; /* it has said that it takes no more */
+	char refusal[OUTCOME_MESSAGE_SIZE]; /* why it has just refused a call for lack of room; else empty */
 	bool pinged;
 	bool heard;        /* since it was connected */
 	uint64_t since_ms; /* when the connection was begun */

@@ -26,13 +26,14 @@ static void drop(struct server *server, int status, const char *sentence)
 	server->channel = NULL;
 	server->state = SERVER_IDLE;
 	server->going = server->pinged = false;
+	server->refusal[0] = '\0';
 }
 
 /* The connection is over, or there was none: later there may be one. */
 static void fail(struct server *server, int status, const char *sentence)
 {
 	struct client *client = server->client;
-	client_say(client, server, sentence);
+	client_say(client, server, server->going && server->refusal[0] != '\0' ? server->refusal : sentence);
 	server->error = status;
 	client->ready_error = status;
 	drop(server, status, sentence);
