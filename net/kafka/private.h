@@ -74,7 +74,6 @@ struct kafka {
 	struct batch_unpacker unpacker;
 	struct service_patience patience; /* the timeout for idempotent producers' appends */
 	STAILQ_HEAD(, request) stalled;   /* Produce requests waiting for queue space or the next tick */
-	struct request *last_stalled;     /* the tail of `stalled`; invalid while that is empty */
 	bool awaits_room;                 /* a callback of service_ready is pending */
 	struct rewind_table rewinds;
 	/* Set by kafka_stop. */

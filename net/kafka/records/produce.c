@@ -279,7 +279,7 @@ static bool append_parts(struct request *request)
 	return true;
 }
 
-/* ---- Waiting for queue space: first come, first served ---- */
+/* ---- Waiting for queue space or the next tick: users take turns ---- */
 
 static void on_room(void *arg);
 
@@ -292,16 +292,38 @@ static void ask_for_room(struct kafka *kafka)
 	service_ready(kafka->service, on_room, kafka);
 }
 
+/* Queues a request in the round after that of its user's last one. A connection has at most one in the queue. */
+static void stall(struct request *request)
+{
+	struct kafka *kafka = request->kafka;
+	struct request *before = STAILQ_FIRST(&kafka->stalled), *next;
+	request->round = before != NULL ? before->round : 0;
+	for (next = before; next != NULL; next = STAILQ_NEXT(next, stalled))
+		if (next->connection->client.user.id == request->connection->client.user.id)
+			request->round = next->round + 1;
+	while (before != NULL && (next = STAILQ_NEXT(before, stalled)) != NULL && next->round <= request->round)
+		before = next;
+	if (before != NULL)
+		STAILQ_INSERT_AFTER(&kafka->stalled, before, request, stalled);
+	else
+		STAILQ_INSERT_HEAD(&kafka->stalled, request, stalled);
+}
+
 static void resume_stalled(struct kafka *kafka)
 {
 	while (!STAILQ_EMPTY(&kafka->stalled)) {
 		struct request *const request = STAILQ_FIRST(&kafka->stalled);
 		STAILQ_REMOVE_HEAD(&kafka->stalled, stalled); /* append_parts may free it */
-		if (!append_parts(request)) {
+		const struct produce *const produce = request->state;
+		const size_t begun = produce->begun;
+		if (append_parts(request))
+			continue;
+		if (produce->begun > begun) /* it has had its turn */
+			stall(request);
+		else
 			STAILQ_INSERT_HEAD(&kafka->stalled, request, stalled);
-			ask_for_room(kafka);
-			return;
-		}
+		ask_for_room(kafka);
+		return;
 	}
 }
 
@@ -310,29 +332,6 @@ static void on_room(void *arg)
 	struct kafka *kafka = arg;
 	kafka->awaits_room = false;
 	resume_stalled(kafka);
-}
-
-/* Queues a request so that users take turns: its round follows that of its user's last one, and rounds go in order. */
-static void stall(struct request *request)
-{
-	struct kafka *kafka = request->kafka;
-	struct request *before = STAILQ_FIRST(&kafka->stalled), *next;
-	const uint64_t user = request->connection->client.user.id;
-	if (before == NULL || kafka->last_stalled->connection->client.user.id == user) {
-		request->round = before != NULL ? kafka->last_stalled->round + 1 : 0;
-		STAILQ_INSERT_TAIL(&kafka->stalled, request, stalled);
-		kafka->last_stalled = request;
-		return;
-	}
-	request->round = before->round;
-	for (next = before; next != NULL; next = STAILQ_NEXT(next, stalled))
-		if (next->connection->client.user.id == user)
-			request->round = next->round + 1;
-	while ((next = STAILQ_NEXT(before, stalled)) != NULL && next->round <= request->round)
-		before = next;
-	STAILQ_INSERT_AFTER(&kafka->stalled, before, request, stalled);
-	if (next == NULL)
-		kafka->last_stalled = request;
 }
 
 static void append_in_turn(struct request *request)

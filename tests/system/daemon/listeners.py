@@ -1,5 +1,6 @@
 """What HTTP, gRPC and Kafka share (net/acceptor): whom they trust, and how they report those whom they refuse."""
 
+import contextlib
 import os
 import re
 import resource
@@ -12,6 +13,7 @@ import tempfile
 
 import search_path  # noqa: F401
 from cluster import clog
+from crowd import GREETING
 from http_client import Door, client_context
 from member import MemberTest, main, read
 from wait import until
@@ -105,6 +107,21 @@ class Listeners(MemberTest):
                 crowd = [self.connect(name) for _ in range(limit)]
                 self.assertEqual(crowd[0].recv(1), b"")
                 client_context(self.folder("test-app")).wrap_socket(other, server_hostname=HOST).close()
+
+    def test_grpc_closes_a_certificates_connection_above_the_limit_before_it_greets(self):
+        """Only then do gRPC libraries go on to the next member."""
+        def greeted(folder):
+            connection = contexts[folder].wrap_socket(self.connect("grpc"), server_hostname=HOST)
+            self.addCleanup(connection.close)
+            with contextlib.suppress(ConnectionError, ssl.SSLError):
+                connection.sendall(GREETING)
+                return connection.recv(1) != b""
+            return False
+        resource.prlimit(self.member.process.pid, resource.RLIMIT_NOFILE, (300, 300))  # cheaper to reach than 2,048
+        contexts = {folder: client_context(self.folder(folder)) for folder in ("test-app", "test-one")}
+        self.assertIn(next(count for count in range(300) if not greeted("test-app")), range(50, 300 - 192))
+        self.assertEqual((greeted("test-app"), greeted("test-one")), (False, True))
+        self.await_event("event=limit_reached pool=open_files .* holder=cert:app ")
 
     def test_http_lets_further_connections_wait(self):
         resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)

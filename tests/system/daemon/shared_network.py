@@ -11,6 +11,7 @@ import select
 import struct
 
 from kafka.protocol.group import JoinGroupRequest, SyncGroupRequest
+from kafka.protocol.produce import ProduceRequest
 
 import search_path  # noqa: F401
 import http2
@@ -235,12 +236,15 @@ class Memory(Shared):
                         "the others did not wait behind the hog's queue")
 
     def test_kafka_decompression(self):
-        hog, app, count = self.kafka("hog"), self.kafka("app"), 400
-        invalid = batch(bytes(15 << 20), flags=1, pack=gzip.compress)
-        hog.socket.sendall(hog.encode(produce_request("log", invalid)) * count)
-        hog.send(produce_request("log", batch(record(b"last"))))
-        hog.receive(hog.number - 1)
-        self.assertEqual(app.produce("log", batch(record(b"x"))), (0, 1), "before the hog's last record")
+        invalid, app = batch(bytes(15 << 20), flags=1, pack=gzip.compress), self.kafka("app")
+        hogs = [self.kafka("hog") for _ in range(400)]
+        hogs[0].send(ProduceRequest[7](None, -1, 30000, [("log", [(0, invalid)] * 400)]))
+        until(lambda: "event=kafka_refused" in self.member.told())
+        for hog in hogs[1:]:
+            hog.send(produce_request("log", invalid))
+        self.assertEqual(app.produce("log", batch(record(b"x")))[0], 0)
+        self.assertEqual(count_events([hogs[0].socket], select.POLLIN), 0, "it did not wait for the long request")
+        self.assertLess(count_events([hog.socket for hog in hogs], select.POLLIN), 390, "nor for the many short ones")
 
     def test_kafka_groups(self):
         def join(raw, group, size=0):
