@@ -30,7 +30,7 @@ bool call_admit(struct call *call)
 {
 	struct rpc *const rpc = call->rpc;
 	call->user = gate_user(&call->caller);
-	/* A connection's first calls are always allowed. They stay out of a full pool, or they would use its reserve. */
+	/* A connection's first calls always pass. They stay out of a full pool, or they would use its reserve. */
 	const bool counts = call->connection->call_count > RPC_CALLS_SURE || pool_allows(&rpc->calls, &call->user, 1);
 	if (connection_claim(call->connection, &call->user) != 0)
 		refuse(call, STATUS_UNAVAILABLE);

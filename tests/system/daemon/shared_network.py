@@ -197,7 +197,8 @@ class Memory(Shared):
                     return connection
         for _ in range(24576 // 128):
             fill(self.grpc(), 128)
-        self.assert_refused(self.ask(fill(self.grpc(), 2), "hog", 5), "8", "too many calls in progress (at most 24,576)")
+        third = self.ask(fill(self.grpc(), 2), "hog", 5)
+        self.assert_refused(third, "8", "too many calls in progress (at most 24,576)")
         for _ in range(1800):  # the two calls that each connection may always make do not use up the reserve
             fill(self.grpc(), 2)
         self.assert_shared("grpc_calls")
