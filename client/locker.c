@@ -453,6 +453,8 @@ int locker_lock(struct service *service, struct service_lock *lock)
 	locker->lock_count++;
 	pool_force(&locker->pool, &lock->user, &wish->charge, 1);
 	lock->inner = wish;
+	if (lock->machine == NULL)
+		lock->machine = service_machine();
 	say(locker, wish, ACTION(LOCK));
 	client_soon(client);
 	return 0;

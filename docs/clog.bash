@@ -11,9 +11,9 @@ _clog_words() {
     append/*) words='--lines --split --null --key --header --time --due --at --json --server --tls --token-file --quiet' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
-    key/) words='get list locks put remove rename lock --server --tls --token-file' ;;
+    key/) words='get list locks put remove rename unlock lock --server --tls --token-file' ;;
     key/lock) words='-s --shared --once -n --nonblock -w --timeout -E --conflict-exit-code --server --tls --token-file' ;;
-    key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --server --tls --token-file --quiet' ;;
+    key/*) words='--stale --with-version --print-tag --json --text --long --null --append --if-version --if-absent --if-present --no-replace --pid --server --tls --token-file --quiet' ;;
     mount/*) words='--allow-other --owner --mode --guard --read-only --fsname --check --wait --append-timeout --long-lines --inotify --stale-keys --server --tls --token-file --quiet' ;;
     bench/*) words='--records --seconds --size --outstanding --connections --rate --read --progress --json --server --tls --token-file --quiet' ;;
     log/) words='list create compact remove --server --tls --token-file' ;;
@@ -107,7 +107,7 @@ _clog() {
       --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time)
         [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;
       --key | --header | --time | --due | --at | --since | --until | -n | --reader | --exec | --jobs | \
-      --attempts | --dead-letter | --records | --from | --if-version | -w | --timeout | -E | \
+      --attempts | --dead-letter | --records | --from | --if-version | --pid | -w | --timeout | -E | \
       --conflict-exit-code | --once | --owner | --mode | --fsname | --append-timeout | --long-lines | \
       --seconds | --size | --outstanding | --connections | --rate | --bytes | --age | --cap | --partitions \
       | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;

@@ -17,7 +17,8 @@
 
 static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	/* kind, name, method, subject, right, read-only, repeatable, level */
-	ROW(END, "end", NULL, LOG, READ, true, true, 1), ROW(TRIM, "trim", NULL, LOG, ADMIN, false, true, 1),
+	ROW(END, "end", NULL, LOG, READ, true, true, 1),
+	ROW(TRIM, "trim", NULL, LOG, ADMIN, false, true, 1),
 	ROW(RETAIN, "retain", NULL, LOG, ADMIN, false, true, 1),
 	ROW(SET_ROLE, "set_role", NULL, MEMBER, ADMIN, false, true, 1),
 	ROW(REMOVE, "remove_member", NULL, MEMBER, ADMIN, false, true, 1),
@@ -48,7 +49,6 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(CONFIGURE, "configure", "", LOG, ADMIN, false, true, 5),
 	ROW(FIND_LOCKS, "find_locks", RPC "ListLocks", LOG, READ, true, true, 5),
 	ROW(FENCE, "fence", RPC "Fence", LOG, LOCK, true, true, 5),
-	/* A second try could break the lock of the next holder. */
 	ROW(BREAK_LOCKS, "break_locks", RPC "BreakLocks", LOG, ADMIN, false, false, 5),
 	SERVICE_LOG_FLAGS(LOG_FLAG) SERVICE_READER_FLAGS(READER_FLAG)};
 

@@ -39,8 +39,6 @@ int service_lock(struct service *service, struct service_lock *lock, service_loc
 		return -ENAMETOOLONG;
 	if (service->ops->lock == NULL)
 		return -EPROTONOSUPPORT;
-	if (lock->machine == NULL)
-		lock->machine = service_machine();
 	lock->state = SERVICE_LOCK_WAITING;
 	lock->status = 0;
 	lock->cb = cb;

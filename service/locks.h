@@ -12,8 +12,9 @@
  *
  * SERVICE_BREAK_LOCKS ends the locks that are held on a key, and lists them as SERVICE_FIND_LOCKS does. Their callers
  * get -ECANCELED and cannot resume them. The key passes to the next waiter only after their leases have run out. The
- * command fails with -ESRCH if no holder matches, with -EAGAIN while a new leader may not know all holders, and with
- * -EPROTONOSUPPORT if the server, the leader or a holder's member is too old.
+ * command fails with -ESRCH if no holder matches, with -EAGAIN while the leader is breaking another lock, and with
+ * -EPROTONOSUPPORT if the server, the leader or a holder's member is too old. It is never repeated, since a second
+ * try could hit the next holder.
  *
  * Locks need SERVICE_LOCKS_LEVEL, and never raise the cluster to it. */
 #ifndef CLOG_SERVICE_LOCKS_H
@@ -63,8 +64,9 @@ struct service_lock {
 	enum service_lock_mode mode;
 	uint64_t token; /* names this lock: random, not 0 */
 	struct service_worker holder;
-	/* The holder's host name, borrowed until service_unlock; "" if unknown. service_lock replaces NULL with this
-	 * machine's name. */
+	/* The holder's host name, borrowed until service_unlock. If it is NULL, a client gives its own. A member
+	 * then gives none: its name already says where its mount is, and released scripts expect the lines of such
+	 * locks to end with the key. */
 	const char *machine;
 	struct pool_user user; /* the principal whose share of the locks this takes (gate_user) */
 	bool waits; /* wait for the lock without limit, even without a leader. If false, a conflict gives -EBUSY */
@@ -105,7 +107,8 @@ void service_unlock(struct service *service, struct service_lock *lock, bool sta
 uint32_t service_locks_lease_ms(struct service *service);
 /* At a client: for how many ms after the loop's time (uv_now) the leader cannot give this lock to anybody else, unless
  * the caller unlocks it. The time grows while servers renew the lease, without a call of cb. It keeps running down
- * after the lock has ended with -ECANCELED or -EACCES, and is 0 after any other end, before the grant, and at a member. */
+ * after the lock has ended with -ECANCELED or -EACCES. It is 0 after any other end, before the grant, and at a
+ * member. */
 uint32_t service_lock_safe_ms(struct service *service, const struct service_lock *lock);
 /* This machine's host name, as of the first call. Static, and safe to print. */
 const char *service_machine(void);
@@ -123,7 +126,7 @@ struct service_lock_row {
 	uint64_t member;   /* the id of the member through which the lock was requested */
 	uint64_t since_ns; /* when it was granted or began to wait, since 1970 */
 	struct service_worker holder;
-	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, safe to print; "" if unknown */
+	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, safe to print; "" unless a client gave it */
 };
 
 #endif

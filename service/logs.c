@@ -200,7 +200,7 @@ static const char *lock_reason(const struct service_command *command, int status
 		return command->lock_pid != 0 ? "no process with that pid holds a lock on the key"
 		                              : "nobody holds a lock on the key";
 	if (breaks && status == -EAGAIN)
-		return "the leader is new, or is breaking another lock; try again in a few seconds";
+		return "the leader is new, or is breaking another lock; try again";
 	return NULL;
 }
 

@@ -1,11 +1,11 @@
 /* SERVICE_BREAK_LOCKS: the leader takes locks away from their holders.
  *
- * A broken item becomes an orphan that no claim can resume. It blocks its key for a whole lease, since its holder may be
- * cut off and rely on the lock until then. Two rules carry this over an election, though no entry names the lock:
+ * A broken item becomes an orphan that no claim can resume. It blocks its key for a whole lease, since its holder may
+ * be cut off and rely on the lock until then. Two rules carry this over an election, though no entry names the lock:
  *
  * 1. The leader revokes the grant, and answers only after the higher floor is committed. So no later leader adopts it.
- * 2. A later leader's grace lasts for a whole lease. Either the holder's member still describes the lock and is refused,
- *    or it has heard of the break, and its reports are not complete (rule 5 of session/session.h).
+ * 2. A later leader's grace lasts for a whole lease. Either the holder's member still describes the lock and is
+ *    refused, or it has heard of the break, and its reports are not complete (rule 5 of session/session.h).
  *
  * Members of version 0.5.0 do not keep rule 2 for their own locks, so the leader refuses to break those. */
 #include "cluster/locks/lock_table.h"
@@ -38,9 +38,10 @@ int lock_break_take(struct cluster *cluster, const struct message *message, cons
 	if (lock_floor_is_hidden(cluster))
 		return -EUCLEAN;
 	/* A request of an earlier term may have been delayed until after the key has changed hands. */
-	if (!lock_leader_leads(cluster) || message->term != locks->term || locks->floor.grace ||
-	    locks->breaking.count > 0)
+	if (!lock_leader_leads(cluster) || message->term != locks->term || locks->breaking.count > 0)
 		return -EAGAIN;
+	if (locks->floor.grace) /* some holders may be unknown yet, and no key changes hands meanwhile */
+		return VERDICT_WAIT;
 	const struct service_bytes key = {control->key, (uint32_t)control->key_size};
 	const struct lock_queue *queue = lock_table_queue(&locks->table, control->log, key);
 	const uint64_t pid = control->token;

@@ -45,7 +45,7 @@ int lock_fence_take(struct cluster *cluster, const struct control *control, stru
 			return rc;
 		request->value = fences->next++;
 		request->entry = fences->entry;
-	} else if (cluster->locks.floor.grace) {
+	} else if (cluster->locks.floor.grace || !lock_leader_leads(cluster)) {
 		return VERDICT_IGNORE; /* the holder may yet resume its lock, and the sender repeats the request */
 	} else {
 		request->status = -ENOLCK;

@@ -308,11 +308,14 @@ void locking_advance(struct cluster *cluster)
 	lock_member_advance(cluster);
 	if (!leading || !cluster_ready(cluster) || cluster->machine.logs.level < SERVICE_LOCKS_LEVEL)
 		return;
+	const bool had_grace = cluster->locks.floor.grace;
 	lock_floor_advance(cluster);
 	lock_table_advance(cluster, lock_floor_is_high_enough(cluster));
 	answer_all(cluster);
 	lock_floor_propose(cluster);
 	lock_break_advance(cluster);
+	if (had_grace && !cluster->locks.floor.grace) /* requests to break a lock have waited for this */
+		cluster->hooks->retry_requests(cluster);
 }
 
 void locking_look(struct cluster *cluster)

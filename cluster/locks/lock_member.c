@@ -155,7 +155,8 @@ static void describe(const struct cluster *cluster, struct lock_claim *claim, co
 	                               .since_ns = caller->since_ns,
 	                               .key = {claim->key, caller->key.size},
 	                               .holder = caller->holder};
-	service_machine_copy(claim->row.machine, caller->machine, strlen(caller->machine));
+	if (caller->machine != NULL)
+		service_machine_copy(claim->row.machine, caller->machine, strlen(caller->machine));
 	if (caller->key.size > 0)
 		memcpy(claim->key, caller->key.data, caller->key.size);
 	claim->due_ms = UINT64_MAX;

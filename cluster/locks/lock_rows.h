@@ -37,8 +37,8 @@ struct lock_row {
 	uint64_t token, grant, since_ns;
 	struct service_bytes key; /* borrowed */
 	struct service_worker holder;
-	/* The holder's host name, or "". It travels as the key of an extra row, a LOCK_HOLDER with the id 0. Version 0.5.0
-	 * ignores that row in a report, but would count it in a listing. */
+	/* The holder's host name, or "". It travels as the key of an extra row, a LOCK_HOLDER with the id 0.
+	 * Version 0.5.0 ignores that row in a report, but would count it in a listing. */
 	char machine[SERVICE_MACHINE_SIZE];
 };
 

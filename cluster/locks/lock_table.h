@@ -39,7 +39,7 @@ struct lock_item {
 	uint64_t since_ns;
 	struct service_worker holder;
 	char machine[SERVICE_MACHINE_SIZE];
-	bool broken; /* an administrator has broken it: it is an orphan that blocks the key, and no claim can resume it */
+	bool broken; /* by an administrator: it is an orphan that blocks the key, and no claim can resume it */
 	struct lock_session *session; /* of its claim. NULL: the item is an *orphan*, which a new claim may resume */
 	uint64_t due_ms;              /* when an orphan ends */
 	uint64_t member, id;          /* of its latest claim */

@@ -172,7 +172,7 @@ bool lock_list_result(struct cluster *cluster, const struct message *message);
 /* ---- lock_fence.c and lock_break.c ---- */
 
 /* As leader: these carry out a CONTROL_FENCE and a CONTROL_BREAK. They return a refusal, an error from proposing an
- * entry, VERDICT_IGNORE, or VERDICT_ANSWERED if they see to the answer. */
+ * entry, VERDICT_IGNORE, VERDICT_WAIT, or VERDICT_ANSWERED if they see to the answer. */
 int lock_fence_take(struct cluster *cluster, const struct control *control, struct request *request);
 int lock_break_take(struct cluster *cluster, const struct message *message, const struct control *control,
                     const struct request *request);

@@ -1,4 +1,4 @@
-/* Reads, lists and changes the keys of a compacted log, and lists their locks. */
+/* Reads, lists and changes the keys of a compacted log, and lists and breaks their locks. */
 #include "base/error/error.h"
 #include "cmd/commands/key_text.h"
 #include "cmd/tool/clog.h"
@@ -28,6 +28,7 @@ struct words {
 	unsigned given; /* a BIT() for each option on the command line */
 	struct service_bytes key, second;
 	uint64_t version; /* from --if-version, or SERVICE_VERSION_ANY, _NONE or _SOME */
+	uint64_t pid;     /* from --pid, or 0 */
 };
 
 static bool has(const struct words *words, unsigned bits)
@@ -136,16 +137,17 @@ static int list(struct remote *remote, const struct words *words, struct clog_er
 	return status;
 }
 
-static int list_locks(struct remote *remote, const struct words *words, struct clog_error *err)
+/* ---- Locks ---- */
+
+static struct service_lock_row lock_rows[SERVICE_LOCK_ROWS_MAX]; /* large */
+
+static int print_locks(struct remote *remote, const struct words *words, const struct service_command *command,
+                       struct clog_error *err)
 {
-	static struct service_lock_row rows[SERVICE_LOCK_ROWS_MAX]; /* large */
-	struct service_command command = {.kind = SERVICE_FIND_LOCKS, .log = remote->log, .locks = rows};
+	const struct service_lock_row *const rows = command->locks;
+	const size_t count = service_lock_rows(command);
 	char text[SERVICE_LOCK_TEXT_SIZE];
-	const int rc = remote_command(remote, &command);
-	if (rc != 0)
-		return remote_fail(remote, rc, "cannot list the locks", err);
 	int status = CLOG_OK;
-	const size_t count = service_lock_rows(&command);
 	for (size_t i = 0; status == CLOG_OK && i < count; i++) {
 		struct json_out json = {0};
 		if (has(words, BIT(JSON)))
@@ -154,9 +156,42 @@ static int list_locks(struct remote *remote, const struct words *words, struct c
 			service_lock_print(remote->service, &rows[i], text);
 		status = has(words, BIT(JSON)) ? json_line_finish(&json, err) : output_print(err, "%s\n", text);
 	}
-	if (status == CLOG_OK && count < command.lock_count)
-		fprintf(stderr, "clog: showing only the first %zu of %" PRIu64 " locks\n", count, command.lock_count);
+	if (status == CLOG_OK && count < command->lock_count)
+		fprintf(stderr, "clog: showing only the first %zu of %" PRIu64 " locks\n", count, command->lock_count);
 	return status;
+}
+
+static int list_locks(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	struct service_command command = {.kind = SERVICE_FIND_LOCKS, .log = remote->log, .locks = lock_rows};
+	const int rc = remote_command(remote, &command);
+	return rc != 0 ? remote_fail(remote, rc, "cannot list the locks", err)
+	               : print_locks(remote, words, &command, err);
+}
+
+static int break_locks(struct remote *remote, const struct words *words, struct clog_error *err)
+{
+	struct service_command command = {.kind = SERVICE_BREAK_LOCKS,
+	                                  .log = remote->log,
+	                                  .locks = lock_rows,
+	                                  .lock_key = words->key,
+	                                  .lock_pid = (uint32_t)words->pid};
+	char text[SERVICE_REASON_SIZE];
+	const int rc = remote_command(remote, &command);
+	if (rc == -ESRCH) {
+		clog_error_set(err, rc, "cannot break the lock on '%.200s': %s", (const char *)words->key.data,
+		               service_log_reason(remote->service, &command, rc, text));
+		return CLOG_ABSENT;
+	}
+	if (service_unknown(rc)) {
+		remote_fail(remote, rc, "the outcome is unknown (the lock may be broken)", err);
+		return CLOG_UNKNOWN;
+	}
+	if (rc != 0)
+		return remote_fail(remote, rc, "cannot break the lock", err);
+	report_change("broke the lock on '%.200s'; it passes on when its lease has run out",
+	              (const char *)words->key.data);
+	return print_locks(remote, words, &command, err);
 }
 
 /* ---- Changing ---- */
@@ -216,6 +251,7 @@ static const struct verb {
 	{"put", "KEY [VALUE]", 1, 2, CONDITIONS | BIT(APPEND), put},
 	{"remove", "KEY", 1, 1, BIT(IF_VERSION) | BIT(IF_PRESENT), remove_key},
 	{"rename", "KEY NEW", 2, 2, BIT(IF_VERSION) | BIT(NO_REPLACE), rename_key},
+	{"unlock", "KEY", 1, 1, BIT(PID) | BIT(JSON), break_locks},
 };
 
 static const char *first_option(unsigned bits)
@@ -240,6 +276,8 @@ static int take_options(struct words *words, int argc, char *argv[], struct clog
 		words->given |= bit;
 		if (found == OPTION_KEY_IF_VERSION && !numbers_read(optarg, SERVICE_VERSION_SOME - 1, &words->version))
 			return clog_refuse(err, "invalid --if-version '%s': expected a number", optarg);
+		if (found == OPTION_KEY_PID && (!numbers_read(optarg, UINT32_MAX, &words->pid) || words->pid == 0))
+			return clog_refuse(err, "invalid --pid '%s': expected a process id", optarg);
 		if (found == OPTION_KEY_IF_ABSENT || found == OPTION_KEY_IF_PRESENT)
 			words->version = found == OPTION_KEY_IF_ABSENT ? SERVICE_VERSION_NONE : SERVICE_VERSION_SOME;
 	}
@@ -263,7 +301,7 @@ static const struct verb *take_verb(struct words *words, int count, char *const 
 	if (count > 2)
 		words->second = bytes_of(rest[2]);
 	if (verb == NULL)
-		clog_refuse(err, "expected a subcommand: get, list, lock, locks, put, remove or rename");
+		clog_refuse(err, "expected a subcommand: get, list, lock, locks, put, remove, rename or unlock");
 	else if (count - 1 == verb->most + 1 && verb->run != put && !log_told)
 		clog_refuse_log(rest[1], err);
 	else if (count - 1 > verb->most)

@@ -199,6 +199,11 @@ static uint64_t grant_of(const struct mine *mine)
 	return row != NULL ? row->grant : 0;
 }
 
+static uint32_t safe_ms_of(const struct mine *mine)
+{
+	return service_lock_safe_ms(client_service(world->client), &mine->lock);
+}
+
 static void assert_still_held(const struct mine *mine)
 {
 	assert_int_equal(mine->lock.state, SERVICE_LOCK_HELD);
@@ -332,19 +337,43 @@ static void a_lock_that_the_leader_has_given_away_is_not_resumed(void **state)
 	row_count = 0;
 	far_until(world, is_over, &a);
 	assert_int_equal(a.lock.status, -ENOLCK);
+	assert_int_equal(safe_ms_of(&a), 0);
 }
 
-static void take_from_its_server(struct mine *mine)
+static void end_at_its_server(struct mine *mine, int status)
 {
 	for (struct row *row = rows; row < rows + row_count; row++) {
 		if (row->token != mine->lock.token)
 			continue;
 		row->lock->state = SERVICE_LOCK_OVER;
-		row->lock->status = -ENOLCK;
+		row->lock->status = status;
 		row->lock->cb(row->lock, row->lock->arg);
 		break;
 	}
+}
+
+static void take_from_its_server(struct mine *mine)
+{
+	end_at_its_server(mine, -ENOLCK);
 	far_until(world, is_served, mine);
+}
+
+static void a_broken_lock_is_not_asked_for_again_and_is_safe_for_its_lease(void **state)
+{
+	take(&a, 'k');
+	ask(&b, 'k', true);
+	far_until(world, is_served, &b);
+	assert_string_equal(rows[0].lock->machine, service_machine());
+	assert_in_range(safe_ms_of(&a), 1, LONG_MS);
+	assert_int_equal(safe_ms_of(&b), 0);
+	end_at_its_server(&a, -ECANCELED);
+	far_until(world, is_over, &a);
+	assert_int_equal(a.lock.status, -ECANCELED);
+	set_leases(10 * LONG_MS);
+	take(&c, 'l');
+	assert_false(is_served(&a));
+	assert_in_range(safe_ms_of(&a), 1, LONG_MS);
+	assert_in_range(safe_ms_of(&c), LONG_MS + 1, 10 * LONG_MS);
 }
 
 static void locks_that_only_their_server_has_lost_are_asked_for_again(void **state)
@@ -409,6 +438,8 @@ static void many_locks_take_one_call_and_have_a_limit(void **state)
 		ask(&many[i], '*', true);
 	a = (struct mine){.lock.token = ++tokens};
 	assert_int_equal(service_lock(client_service(world->client), &a.lock, on_change, &a), -EOVERFLOW);
+	a.lock.user.id = POOL_LOCAL_ID(1000);
+	resume(&a);
 }
 
 static void on_appended(struct service_append *append, void *arg)
@@ -457,6 +488,7 @@ int main(void)
 		TEST(a_lock_that_nobody_confirms_is_lost),
 		TEST(a_grant_counts_only_with_a_lease),
 		TEST(a_lock_that_the_leader_has_given_away_is_not_resumed),
+		TEST(a_broken_lock_is_not_asked_for_again_and_is_safe_for_its_lease),
 		TEST(locks_that_only_their_server_has_lost_are_asked_for_again),
 		TEST(a_lock_that_stays_is_resumed_by_the_next_client_and_others_end),
 		TEST(only_a_lock_that_does_not_wait_gives_up_without_a_server),

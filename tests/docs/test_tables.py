@@ -25,6 +25,7 @@ LIMITS = {
         "passes of compaction": "PASS_PAUSED_MAX PASS_PAUSED_SIZE_MAX",
         "[locks]": "SERVICE_LOCKS_MAX",
         "the name of a locked key": "SERVICE_LOCK_KEY_MAX",
+        "the host name of a lock's holder": "SERVICE_MACHINE_SIZE-1",
         "rows in a listing of locks": "SERVICE_LOCK_ROWS_MAX",
         "time for which a member keeps its locks": "LOCKS_LEASE_AT_MEMBER LOCKS_LEASE_AT_MEMBER*CLUSTER_ELECTION_MS",
         "wait for a new lock": "LOCKS_LEASE_AT_LEADER LOCKS_LEASE_AT_LEADER*CLUSTER_ELECTION_MS",

@@ -6,8 +6,7 @@ const lockTable = new Table({id: 'locks', thing: 'lock', length: 10, order: 0, c
   {title: 'State', text: lock => lock.state, alarm: lock => lock.state === 'waiting'},
   {title: 'Mode', text: lock => lock.mode},
   {title: 'User', text: lock => oneLine(lock.user), more: lock => lock.pid && `pid\u00a0${lock.pid}`},
-  {title: 'Member', text: lock => lock.member},
-  {title: 'Machine', text: lock => lock.machine ?? ''},
+  {title: 'Member', text: lock => lock.member, more: lock => lock.machine && `for\u00a0${lock.machine}`},
   {title: 'Since', number: true, text: lock => dayAndClock(new Date(lock.since))},
 ]});
 

@@ -9,6 +9,14 @@ static int64_t break_locks(size_t at, uint32_t pid)
 	            .lock_pid = pid);
 }
 
+static struct told break_all(void)
+{
+	return (struct told){.command = {.kind = SERVICE_BREAK_LOCKS,
+	                                 .log = keyed_log,
+	                                 .locks = service_shared_rows()->locks,
+	                                 .lock_key = TEXT("k")}};
+}
+
 static uint64_t now_ms(void)
 {
 	return cluster_now(several_cluster(&several, 2));
@@ -122,15 +130,19 @@ static void only_the_named_holders_are_broken(void **state)
 	assert_int_equal(locked_answer(&third), 0);
 }
 
-static void a_leader_in_its_grace_breaks_nothing(void **state)
+static void a_break_waits_until_a_new_leader_knows_all_holders(void **state)
 {
-	found_with_waiter();
-	several_kill(&several, 0);
-	several_lead(&several);
-	assert_int_equal(break_locks(1, 0), -EAGAIN);
+	locked_found(1);
+	locked_take(0, &first);
+	several_close(&several, 0);
+	several_open(&several, 0);
+	struct told early = break_all();
+	several_tell(&several, 0, &early);
+	several_pass(&several, CLUSTER_ELECTION_MS);
+	assert_int_equal(locked_resume(0, &first, first), 0);
 	several_pass(&several, LOCKED_LEASE_MS);
-	assert_int_equal(first.state, SERVICE_LOCK_HELD);
-	assert_int_equal(break_locks(1, 0), 1);
+	assert_true(early.answers == 1 && early.command.status == 0 && early.command.lock_count == 1);
+	assert_int_equal(first.status, -ECANCELED);
 }
 
 /* Makes the reports of member 0 look like those of version 0.5.0. */
@@ -149,10 +161,7 @@ static void an_older_member_keeps_its_locks_and_gets_only_rows_that_it_knows(voi
 	ASK(0, &first, "k", SHARED, .holder.pid = 1);
 	ASK(1, &second, "k", SHARED, .holder.pid = 2);
 	assert_true(locked_answer(&first) == 0 && locked_answer(&second) == 0);
-	struct told all = {.command = {.kind = SERVICE_BREAK_LOCKS,
-	                               .log = keyed_log,
-	                               .locks = service_shared_rows()->locks,
-	                               .lock_key = TEXT("k")}};
+	struct told all = break_all();
 	assert_int_equal(several_command(&several, 1, &all), -EPROTONOSUPPORT);
 	assert_int_equal(all.command.old_member, several.nodes[0].id);
 	assert_true(first.state == SERVICE_LOCK_HELD && second.state == SERVICE_LOCK_HELD);
@@ -169,7 +178,7 @@ int main(void)
 		several_test(no_later_leader_adopts_a_broken_lock_whose_member_has_missed_the_break),
 		several_test(a_member_that_has_missed_the_break_hears_of_it_in_its_next_epoch),
 		several_test(only_the_named_holders_are_broken),
-		several_test(a_leader_in_its_grace_breaks_nothing),
+		several_test(a_break_waits_until_a_new_leader_knows_all_holders),
 		several_test(an_older_member_keeps_its_locks_and_gets_only_rows_that_it_knows),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -251,7 +251,7 @@ static void the_listing_has_keys_in_order_and_holders_first(void **state)
 		assert_memory_equal(rows[1].key, "kk", 2);
 		assert_string_equal(rows[1].holder.name, "ann");
 		assert_string_equal(rows[1].machine, "web?1??");
-		assert_string_equal(rows[0].machine, service_machine());
+		assert_string_equal(rows[0].machine, "");
 		assert_true(rows[1].holder.pid == 7 && rows[1].since_ns == first.since_ns);
 		assert_true(rows[2].state == SERVICE_LOCK_HELD && rows[2].mode == SERVICE_LOCK_CREATION);
 		assert_true(rows[3].state == SERVICE_LOCK_WAITING && rows[3].mode == SERVICE_LOCK_SHARED);
@@ -273,7 +273,8 @@ static void a_listing_for_an_older_member_has_no_rows_for_machines(void **state)
 {
 	struct service_lock_row *rows = service_shared_rows()->locks;
 	locked_found(3);
-	locked_take(2, &first);
+	ASK(2, &first, "k", EXCLUSIVE, .machine = "web1");
+	assert_int_equal(locked_answer(&first), 0);
 	several.filter = list_as_older;
 	assert_int_equal(MANY(1, FIND_LOCKS, .log = keyed_log, .locks = rows), 1);
 	assert_string_equal(rows[0].machine, "");

@@ -399,8 +399,8 @@ void door_answer(struct door *door)
 	}
 	while (door->command_count > 0) {
 		struct service_command *asked = door->commands[--door->command_count];
-		const bool has_rows = asked->kind == SERVICE_FIND_HOLDERS || asked->kind == SERVICE_FIND_LOCKS;
-		asked->value = has_rows ? 0 : door->count;
+		const bool of_locks = asked->kind == SERVICE_FIND_LOCKS || asked->kind == SERVICE_BREAK_LOCKS;
+		asked->value = of_locks || asked->kind == SERVICE_FIND_HOLDERS ? 0 : door->count;
 		asked->status = door->command_failure;
 		asked->cb(asked, asked->arg);
 	}

@@ -17,7 +17,7 @@ from service_tables import LOG_FLAGS
 #   mount: (VERB, PATH, TEXT), in a member's mount and in clog mount      http: "METHOD PATH BODY"
 #   grpc: (METHOD, FIELDS)      kafka: (a method of Raw or a kind of request, ARGUMENTS...)      clog: its arguments
 Row = collections.namedtuple("Row", "events given mount http grpc kafka clog", defaults=["", "plain"] + [()] * 5)
-GIVEN = ("plain", "empty", "compact", "keep", "paused", "dead_letter")
+GIVEN = ("plain", "empty", "compact", "keep", "paused", "dead_letter", "locked")
 END, TRIM, RETAIN, SET_ROLE, REMOVE, TRANSFER, SET = range(7)
 L, T = "/v1/logs/LOG", "/v1/topics/LOG"
 R, G, FOLDER = L + "/readers/r", T + "/groups/r", "LOG/readers/r/"
@@ -199,7 +199,11 @@ ROWS = {
               log("ProduceByKey", records=[{"attributes": {"key": b"new"}}]),
               log("ProduceFenced", records=[{"attributes": {"key": b"new"}}], by_key=True)],
         clog=on_log("key put new v --if-absent", "key rename k new")),
-    "lock a key": Row(given="compact", mount=[("flock", "LOG/keys/k")], grpc=[log("Lock", token=7, key=b"k")]),
+    "lock a key": Row(given="compact", mount=[("flock", "LOG/keys/k")], grpc=[log("Lock", token=7, key=b"k")],
+                      clog=on_log("key lock k -- true")),
+    "get a fencing token for your lock": Row(given="locked", grpc=[log("Fence", token="TOKEN")]),
+    "break a lock": Row("break_locks", "locked", http=[f"DELETE {L}/locks?name=k"], grpc=[log("BreakLocks", key=b"k")],
+                        clog=on_log("key unlock k")),
     "list the locks": Row(given="compact", mount=cat("LOG/", "locks"), http=get(L, "/locks"), grpc=[log("ListLocks")],
                           clog=on_log("key locks")),
 

@@ -205,6 +205,13 @@ class Rights(member.MemberTest):
             self.call("SetFlag", log=name, reader="" if given == "compact" else words["r"], flag=given, on=True)
         if given == "dead_letter":
             self.call("SetDelivery", log=name, reader=words["r"], delivery={"attempts": 2, "dead_letter": "log"})
+        if given == "locked":
+            words["TOKEN"], requests = 1000 + self.log_count, queue.Queue()
+            requests.put(clog_pb2.LockRequest(log=name, key=b"k", token=words["TOKEN"]))
+            answers = self.client.clog.Lock(iter(requests.get, None))
+            self.addCleanup(answers.cancel)
+            self.addCleanup(requests.put, None)
+            self.assertEqual(next(answers).event, clog_pb2.LockResponse.HELD)
         return words
 
     # ---- The interfaces: each gives "done", "denied" or another outcome ----
@@ -254,7 +261,8 @@ class Rights(member.MemberTest):
     def by_clog(self, grants, call):
         ended = subprocess.run([clog(), "--server", SERVER, "--token-file", grants + ".token", *call.split()],
                                cwd=self.member.folder, input=self.rules.encode(), capture_output=True, check=False)
-        return "done" if ended.returncode == 0 else "denied" if b" lacks the right " in ended.stderr else ended.stderr
+        denied = re.search(rb" lacks the right |locking a key needs the right ", ended.stderr)
+        return "done" if ended.returncode == 0 else "denied" if denied else ended.stderr
 
     # ---- Trying ----
 
@@ -277,7 +285,8 @@ class Rights(member.MemberTest):
         of_cluster = row is OF_MEMBERS or command in ("set", "raise", "compression")
         self.assertRegex(event["log"], "^log$" if of_cluster else f"^{words['LOG']}(-new|@1)?$")
         fields = {"create_reader": {"key": "new"}, "move_reader": {"offset": "0"}, "remove_reader": {"offset": "1"},
-                  "skip": {"offset": "2"}, "raise": {"to": "3"}}.get(command, {})
+                  "skip": {"offset": "2"}, "raise": {"to": "3"},
+                  "break_locks": {"key": "k", "broken": "1"}}.get(command, {})
         if command.endswith("_reader") or command in ("skip", "wake", "delivery", "redrive"):
             fields = {"key": words.get("r")} | fields
         if command == "delivery":

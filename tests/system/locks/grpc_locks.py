@@ -230,6 +230,19 @@ class OneMember(Lockers, MemberTest):
         self.assertEqual([one.outcome(locks[1]), other.outcome(waiter)], ["ECANCELED", "HELD"])
         self.assertRegex(self.member.told(), r'admin_done .*command=break_locks key="a b%0A%00%FF" .*pid=8 broken=1')
 
+    def test_clog_breaks_a_lock_and_says_whose(self):
+        one, _ = self.start()
+        unlock = [clog(), "--server", ADDRESS, "--log", "cfg", "key", "unlock", "k"]
+        self.run_program(unlock, status=3)
+        self.assertEqual(self.complaint, "clog: cannot break the lock on 'k': nobody holds a lock on the key\n")
+        lock = one.take(pid=7, machine=b"web1")
+        self.run_program([*unlock, "--pid", "8"], status=3)
+        self.assertIn("no process with that pid holds a lock on the key", self.complaint)
+        self.run_program([*unlock, "--pid", "0"], status=2)
+        listing = self.clog()
+        self.assertEqual(self.run_program([*unlock, "--pid", "7"]), listing)
+        self.assertEqual(one.outcome(lock), "ECANCELED")
+
     def test_the_limits(self):
         one, other = self.start()
         locks = [one.ask(b"%04d" % number + b"\n" * 251) for number in range(4096)]

@@ -10,6 +10,7 @@ import urllib.parse
 
 import search_path  # noqa: F401
 import member
+from cluster import clog
 from dashboard_case import PORT, DashboardTest
 from http_client import encode
 from users import STRANGER
@@ -223,6 +224,9 @@ class Views(DashboardTest):
 class Locks(DashboardTest):
     """Three members, because the leader only hears of waiters on other machines than the holder's."""
 
+    def add_member(self, number, *more):
+        return super().add_member(number, "--grpc", f"{self.net}.{number}:8400", *more)
+
     def test_locks_are_shown_with_their_holders_and_waiters(self):
         n1, n2, n3 = self.members
         self.shell("mkdir mnt/cfg; echo 1 > mnt/cfg/compact")
@@ -233,16 +237,18 @@ class Locks(DashboardTest):
             fcntl.flock(held, fcntl.LOCK_EX)
             waiter = self.spawn(["flock", "--no-fork", "--shared", n2.path("cfg/keys", MARKUP), "sleep", "600"])
             self.shows("#locks", "2 locks: 1 held, 1 waiting")
-            user, host = f"user:{os.getuid()} pid\u00a0", os.uname().nodename
-            self.assertEqual([row[:6] for row in self.rows("#locks tbody")],
-                             [[MARKUP, "held", "exclusive", f"{user}{os.getpid()}", "n1", host],
-                              [MARKUP, "waiting", "shared", f"{user}{waiter.pid}", "n2", host]])
+            user = f"user:{os.getuid()} pid\u00a0"
+            self.assertEqual([row[:5] for row in self.rows("#locks tbody")],
+                             [[MARKUP, "held", "exclusive", f"{user}{os.getpid()}", "n1"],
+                              [MARKUP, "waiting", "shared", f"{user}{waiter.pid}", "n2"]])
             self.assertEqual(self.browser.run("return document.images.length"), 0)
             self.inspect("locks")
         self.shows("#locks", "1 lock: 1 held, 0 waiting", "shared")
         self.open(n3, "/ui#log=log")
         self.shows("#flags", "compact")
         self.assertNotIn("Locks", self.browser.text("main"))
+        self.spawn([clog(), "--server", f"{self.net}.2:8400", "key", "lock", "k", "--", "sleep", "600"])
+        self.shows("#locks", "1 lock: 1 held", "for\u00a0" + os.uname().nodename)
 
 
 if __name__ == "__main__":
