@@ -123,10 +123,10 @@ static void signal_group(const struct watch *watch, int number)
 		kill(-watch->group, number);
 }
 
-static void signal_all(const struct watch *watch, int number)
+static void terminate_all(const struct watch *watch)
 {
-	signal_group(watch, number);
-	descendants_signal(getpid(), number, watch->strays_ns == 0 ? watch->group : 0, NULL);
+	signal_group(watch, SIGTERM);
+	descendants_signal(getpid(), SIGTERM, watch->strays_ns == 0 ? watch->group : 0, NULL);
 }
 
 /* Daemons take SIGUSR1, SIGUSR2 and SIGHUP as requests to their main process, and their workers might die of them. On a
@@ -167,15 +167,15 @@ static void enforce_deadlines(struct watch *watch, uint64_t now_ns)
 	if (!watch->expired && now_ns >= watch->order.term_ns) {
 		watch->expired = true;
 		report(watch, GUARD_EXPIRED, 0);
-		signal_all(watch, SIGTERM);
+		terminate_all(watch);
 		signal_group(watch, SIGCONT);
 	}
 	if (watch->expired && now_ns >= watch->order.kill_ns) {
 		signal_group(watch, SIGKILL);
 		set_backstop(watch, 0);
-		signal_all(watch, SIGKILL);
+		descendants_kill(getpid(), 0);
 	} else if (watch->strays_ns != 0 && now_ns >= watch->strays_ns) {
-		signal_all(watch, SIGKILL);
+		descendants_kill(getpid(), 0);
 	}
 }
 
@@ -235,7 +235,7 @@ static void end_strays(struct watch *watch, uint64_t now_ns)
 	if (watch->expired)
 		return;
 	report(watch, GUARD_STRAYS, 0);
-	signal_all(watch, SIGTERM);
+	terminate_all(watch);
 }
 
 static void await_event(const struct watch *watch)
@@ -243,7 +243,7 @@ static void await_event(const struct watch *watch)
 	struct pollfd sources[] = {{.fd = watch->socket, .events = POLLIN}, {.fd = watch->children, .events = POLLIN}};
 	const uint64_t now_ns = clock_ns(CLOCK_BOOTTIME);
 	const uint64_t due_ns = watch->expired ? watch->order.kill_ns : watch->order.term_ns;
-	const uint64_t wait_ns = due_ns > now_ns ? MIN(due_ns - now_ns, TICK_NS) : watch->expired ? TICK_NS / 10 : 0;
+	const uint64_t wait_ns = due_ns > now_ns ? MIN(due_ns - now_ns, TICK_NS) : watch->expired ? TICK_NS : 0;
 	poll(sources, 2, (int)howmany(wait_ns, MS));
 }
 

@@ -54,7 +54,7 @@ static void turn(struct run *run)
 
 /* ---- The lock ---- */
 
-/* The loops that call turn() check for these three events themselves. */
+/* These three callbacks only make turn() return. Its callers then check the lock, the time and the guard. */
 static void on_lock(struct service_lock *lock, void *arg)
 {
 	uv_stop(&((struct run *)arg)->remote.loop);

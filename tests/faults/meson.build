@@ -29,7 +29,7 @@ test('faults_counter_all', python, args: [counter_run, '--elsewhere'], suite: ['
   timeout: 1200, depends: [clogd, clog])
 test('locked_check', python, args: ['-B', files('test_locked_check.py')], suite: 'faults')
 locked_run = ['-B', files('locked.py'), meson.project_build_root()]
-test('faults_locked', python, args: [locked_run, '--faults', 'kill_leader,isolate_holder,pause_holder'],
+test('faults_locked', python, args: [locked_run, '--faults', 'kill_leader,isolate_holder'],
   suite: ['faults', 'long'], priority: 2, timeout: 400, depends: [clogd, clog])
 test('faults_locked_all', python, args: locked_run, suite: ['faults', 'slow'], priority: 2, timeout: 1200,
   depends: [clogd, clog])
