@@ -298,6 +298,22 @@ class Losses(AtOneMember):
             self.assertEqual((status, output), (LOST, "TERM\n" if key == "stop_group" else ""), key)
             self.assertIn(f"clog: lost the lock '{key}'", complaint)
 
+    def test_a_broken_lock_ends_the_command_even_if_stderr_is_full(self):
+        unread, full = os.pipe()
+        os.write(full, bytes(fcntl.fcntl(full, fcntl.F_GETPIPE_SZ)))
+        pairs = {"told": self.stubborn("told"), "full": self.stubborn("full", stderr=full)}
+        self.addCleanup(os.close, unread)
+        os.close(full)
+        graceful = self.hold("once", "--once", "a", script=f"{FOR_EVER} & trap 'exit 0' TERM; echo $$ $PPID; wait")
+        for key in *pairs, "once":
+            self.key("unlock", key)
+        for holder, waiter in pairs.values():
+            self.assertEqual((holder.stdout.readline(), self.outcome(waiter)), ("TERM\n", (0, "", "")))
+        self.assertEqual(self.outcome(pairs["told"][0]),
+                         (LOST, "", "clog: lost the lock 'told': an administrator broke it; ending the command\n"))
+        self.assertEqual(self.outcome(graceful)[0], LOST)
+        self.key("get", "once", status=3)
+
 
 class InACluster(Commands, ServedTest):
     def setUp(self):
