@@ -126,6 +126,30 @@ class Service(Container):
             fails logged $unit event=server_lost""")
 
 
+class Leader(Container):
+    def test_one_of_two_units_runs_and_the_other_takes_over(self):
+        for name in "ab":
+            self.write(f"etc/systemd/system/{name}.service", fenced("docs/guide/locks.md", "ini", "mailer"))
+        self.write("usr/local/bin/mailer", '#!/bin/sh\necho "sending $CLOG_FENCE"\nexec tail -f /dev/null\n', 0o755)
+        self.boot(SERVER + """
+            waits() { [[ $(clog key locks) == *waiting* ]]; }
+            systemctl start clogd a
+            await logged a 'sending [1-9]'
+            systemctl start b
+            await waits
+            systemctl reload clogd
+            await waits
+            same "$(property a NRestarts)" 0
+            fails logged b sending
+            kill -9 "$(property a MainPID)"
+            await logged b sending
+            await waits
+            same "$(pgrep -cx tail)" 1
+            systemctl stop b
+            same "$(property b Result)" success
+            await logged a sending 2""")
+
+
 class Fstab(Container):
     def test_after_a_power_cut_an_application_waits_for_the_mount(self):
         self.write("etc/systemd/system/app.service", APPLICATION.format("RequiresMountsFor=/mnt/clog"))
