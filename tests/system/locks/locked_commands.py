@@ -241,28 +241,28 @@ class Terminal(AtOneMember):
         until(shown, what=lambda: f"{expected!r} in {self.screen!r}")
 
     def test_the_command_reads_it_and_cannot_be_suspended(self):
-        ask = "sh -c 'echo $((6 * 7)); read a; echo got $a; read a; echo got $a'"
+        ask = "sh -c 'echo n$((6*7)); read a; echo got $a; read a; echo got $a'"
         for line in f"$LOCK {ask}", f"$LOCK {ask} | cat":
-            self.type(f"sh -c {shlex.quote(line + '; read b; echo then $b')}\n", "42")
+            self.type(f"sh -c {shlex.quote(line + '; read b; echo then $b')}\n", "n42")
             self.type("one\n", "got one")
             self.type("\x1a", "cannot suspend")
             self.type("two\n", "got two")
             self.type("three\n", "then three")
 
     def test_a_pager_keeps_it(self):
-        self.type(f"$LOCK sh -c 'echo $((6 * 7)); {FOR_EVER}' | sh -c 'head -n 1; read a < /dev/tty; echo got $a'\n",
-                  "42")
+        self.type(f"$LOCK sh -c 'echo n$((6*7)); {FOR_EVER}' | sh -c 'head -n 1; read a < /dev/tty; echo got $a'\n",
+                  "n42")
         self.type("one\n", "got one")
         self.type("\x03", "^C")
-        self.type("echo $((7 * 8))\n", "56")
+        self.type("echo n$((7*8))\n", "n56")
 
     def test_a_background_job_gets_it_after_fg(self):
-        self.type("$LOCK sh -c 'echo $$ > pid; echo $((6 * 7)); read a; echo got $a' &\n", "42")
+        self.type("$LOCK sh -c 'echo $$ > pid; echo n$((6*7)); read a; echo got $a' &\n", "n42")
         until(lambda: state(int(read(self.member.folder + "/pid"))) == "T")
         self.type("fg\none\n", "got one")
 
     def test_ctrl_c_ends_the_calling_script(self):
-        self.type(f"bash -c 'while :; do $LOCK sh -c \"echo $((6 * 7)); exec {FOR_EVER}\"; done'\n", "42")
+        self.type(f"bash -c 'while :; do $LOCK sh -c \"echo n$((6*7)); exec {FOR_EVER}\"; done'\n", "n42")
         self.type("\x03", "^C")
         self.type("echo status $?\n", "status 130")
 
