@@ -2,7 +2,11 @@
  *
  * Nobody else sees a new key before its commit. But O_EXCL must decide at the open, so it locks the name until the
  * commit, and looks the key up again once it has the lock. Two callers get an empty value at once instead: a shell
- * under `set -C`, which would not notice if its commit failed, and one that opens only to read, as flock(1) does. */
+ * under `set -C`, which would not notice if its commit failed, and one that opens only to read, as flock(1) does.
+ *
+ * The kernel locks the whole folder during a create, and the lock on a name can take seconds after an election. So the
+ * create succeeds at once. Within the same open(2), the kernel then unlocks the folder and asks for the new file's
+ * attributes, to check its permissions. That request waits for the name, and its error becomes the open's. */
 #include "fs/keys/private.h"
 
 #include "base/clock/clock.h"
@@ -10,16 +14,16 @@
 #include <errno.h>
 #include <fcntl.h>
 
-/* Answers the create. The kernel gets its reference only now, so that the file is freed if the caller dies earlier. */
-static void succeed(struct fs *fs, fuse_req_t req, struct key_file *file)
-{
-	handle_keep(&file->handle);
-	open_reply(fs, req, file, true);
-}
-
 /* ---- An empty value at once ---- */
 
-static void made(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
+static void note_made(struct key_file *file, const struct key_change *change)
+{
+	file->stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME), 0};
+	file->expected = change->change.offset;
+	file->node->state.stamp = file->stamp;
+}
+
+static void made_exclusively(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
 	struct key_file *const file = (struct key_file *)change->handle;
 	locks_end_creation(&file->handle);
@@ -27,19 +31,26 @@ static void made(struct fs *fs, fuse_req_t req, struct key_change *change, int s
 		reply_error(req, status);
 		return;
 	}
-	file->stamp = (struct key_stamp){change->change.offset, clock_ns(CLOCK_REALTIME), 0};
-	file->expected = change->change.offset;
-	file->node->state.stamp = file->stamp;
-	succeed(fs, req, file);
+	note_made(file, change);
+	names_reply_attr(fs, req, file->node, file);
 }
 
-/* Without O_EXCL, open the key instead if somebody else has created it meanwhile. */
+/* Answers a create without O_EXCL. It opens the key instead if somebody else has created it meanwhile. */
 static void made_or_found(struct fs *fs, fuse_req_t req, struct key_change *change, int status)
 {
-	if (req != NULL && status == -EEXIST)
+	struct key_file *const file = (struct key_file *)change->handle;
+	if (req != NULL && status == -EEXIST) {
 		create_key(fs, req, change->change.log, &change->name, 0, &(struct fuse_file_info){.flags = O_CREAT});
-	else
-		made(fs, req, change, status);
+		return;
+	}
+	if (req == NULL || status != 0) {
+		reply_error(req, status);
+		return;
+	}
+	note_made(file, change);
+	/* The kernel gets its reference only now, so that the file is freed if the caller dies earlier. */
+	handle_keep(&file->handle);
+	open_reply(fs, req, file, true);
 }
 
 static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file, bool exclusive)
@@ -52,7 +63,7 @@ static void make_empty(struct fs *fs, fuse_req_t req, struct key_file *file, boo
 	nodes_name(file->node, &change->name);
 	change->change.version = SERVICE_VERSION_NONE;
 	change->handle = &file->handle;
-	change->answered = exclusive ? made : made_or_found;
+	change->answered = exclusive ? made_exclusively : made_or_found;
 	calls_change(fs, req, change);
 }
 
@@ -66,43 +77,38 @@ static void absence_checked(struct fs *fs, fuse_req_t req, struct key_query *que
 		return;
 	}
 	key_file_change(file);
-	succeed(fs, req, file);
-}
-
-/* Whether the O_EXCL open has got the lock on its name, and its caller still waits. If not, replies with the error. */
-static bool has_name(fuse_req_t req, int status)
-{
-	if (req == NULL || status != 0)
-		reply_error(req, status == -EWOULDBLOCK ? -EEXIST : status);
-	return req != NULL && status == 0;
-}
-
-static void claimed_for_empty(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
-{
-	if (has_name(req, status))
-		make_empty(fs, req, (struct key_file *)owner, true);
+	names_reply_attr(fs, req, file->node, file);
 }
 
 static void claimed(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
 {
-	const struct key_file *const file = (struct key_file *)owner;
+	struct key_file *const file = (struct key_file *)owner;
 	struct key_query question = {.read = {.kind = SERVICE_KEY_STAT, .log = file->node->state.log, .fresh = true},
 	                             .answered = absence_checked,
 	                             .handle = owner,
 	                             .may_consume = !file->blind};
 	nodes_name(file->node, &question.name);
-	if (has_name(req, status))
+	if (req == NULL || status != 0)
+		reply_error(req, status == -EWOULDBLOCK ? -EEXIST : status);
+	else if (owner->kept->key.makes_empty)
+		make_empty(fs, req, file, true);
+	else
 		calls_ask(fs, req, &question);
 }
 
-static void claim(struct fs *fs, fuse_req_t req, struct key_file *file, bool makes_empty)
+bool create_claim(struct fs *fs, fuse_req_t req, const struct key_node *node)
 {
+	struct key_file *const file = LIST_FIRST(&node->files);
+	if (file == NULL || !file->handle.kept->key.is_unclaimed)
+		return false;
+	file->handle.kept->key.is_unclaimed = false;
 	locks_take(fs, req,
 	           &(struct locks_request){.owner = &file->handle,
-	                                   .log = file->node->state.log,
-	                                   .key = {file->node->key, file->node->key_size},
+	                                   .log = node->state.log,
+	                                   .key = {node->key, node->key_size},
 	                                   .mode = SERVICE_LOCK_CREATION,
-	                                   .answered = makes_empty ? claimed_for_empty : claimed});
+	                                   .answered = claimed});
+	return true;
 }
 
 /* ---- Creating ---- */
@@ -148,10 +154,13 @@ static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, 
 	key_file_clean(file);
 	if (only_reads)
 		key_file_stop_writing(file);
-	if (exclusive)
-		claim(fs, req, file, only_reads || is_noclobber(req, query));
-	else
-		make_empty(fs, req, file, false);
+	if (exclusive) {
+		file->handle.kept->key.is_unclaimed = true;
+		file->handle.kept->key.makes_empty = only_reads || is_noclobber(req, query);
+		open_reply(fs, req, file, true);
+		return;
+	}
+	make_empty(fs, req, file, false);
 	handle_destroy(&file->handle);
 }
 

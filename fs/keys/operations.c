@@ -133,7 +133,7 @@ static struct key_file *draft_meant(const struct fs *fs, fuse_req_t req, const s
 static void on_file_attr(struct fs *fs, fuse_req_t req, uint64_t id, const struct fuse_file_info *info)
 {
 	struct key_node *const node = node_of(fs, req, id);
-	if (node != NULL)
+	if (node != NULL && !create_claim(fs, req, node))
 		names_stat(fs, req, node, file_meant(fs, req, node, info));
 }
 

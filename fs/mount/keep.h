@@ -134,8 +134,12 @@ FORMAT(keep_lock, 56, AT(token, 0) && AT(grant, 8) && AT(since_ns, 16) && AT(pie
 struct keep_key {
 	uint64_t shown_inos[2]; /* inode numbers that callers have seen for the file (names_note_ino) */
 	bool is_outdated;       /* the file has appended to another writer's value, which its own content lacks */
+	bool was_read_only;     /* it was created by an open that can neither write nor truncate */
+	bool is_unclaimed;      /* it was created with O_EXCL, and has not asked for the lock on its name yet */
+	bool makes_empty;       /* once it has that lock, it stores an empty value */
 };
-FORMAT(keep_key, 24, AT(shown_inos, 0) && AT(is_outdated, 16));
+FORMAT(keep_key, 24, AT(shown_inos, 0) && AT(is_outdated, 16) && AT(was_read_only, 17) && AT(is_unclaimed, 18) &&
+       AT(makes_empty, 19));
 
 /* The slot of an open file. The file handle that the kernel knows is derived from the slot's index. */
 struct keep_file {
