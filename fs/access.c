@@ -54,6 +54,13 @@ bool access_any(const struct fs *fs, struct auth_principal principal, const char
 	return false;
 }
 
+bool access_has(const struct fs *fs, struct auth_principal principal, enum auth_action action, uint32_t log)
+{
+	struct service_log known;
+	return service_log(fs->service, log, &known) == 0 &&
+	       auth_authorize(fs->auth, &principal, action, known.name) == 0;
+}
+
 static bool uses_another_log(const struct fs *fs, struct auth_principal principal)
 {
 	struct service_state state;

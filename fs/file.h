@@ -28,6 +28,7 @@ enum file_skip {
 	FILE_SKIPS_CHECKS_AT_ATTR = 1 << 5,
 	FILE_SKIPS_CALLER_AT_XATTR = 1 << 6,
 	FILE_SKIPS_CUT_AT_WRITE = 1 << 7, /* do not refuse a write that ulimit -f has truncated */
+	FILE_SKIPS_RIGHT_AT_CREATE = 1 << 8,
 };
 
 struct file_ops {

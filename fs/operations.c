@@ -186,7 +186,7 @@ static void on_create(fuse_req_t req, fuse_ino_t folder, const char *name, mode_
 	const struct file_ops *const ops = node_ops(fs_of(req), node);
 	caveats_note_open(fs_of(req), req, node_kind(folder) == NODE_KEYS);
 	if (has(req, ops->create != NULL) && (skips(req, node, FILE_SKIPS_ONCE_AT_CREATE) || may_take_effect(req)) &&
-	    caller_may_change(req, node))
+	    (skips(req, node, FILE_SKIPS_RIGHT_AT_CREATE) ? is_present(req, node) : caller_may_change(req, node)))
 		ops->create(fs_of(req), req, node, name, mode, file);
 }
 

@@ -189,6 +189,8 @@ int access_ask(const struct fs *fs, struct auth_principal principal, uint64_t no
 int access_named(const struct fs *fs, struct auth_principal principal, enum auth_action action, const char *log);
 /* Whether the principal has a right other than admin on that log (NULL: any). No event tells of a refusal. */
 bool access_any(const struct fs *fs, struct auth_principal principal, const char *log);
+/* Whether the principal has that right on the log with this id. No event tells of a refusal. */
+bool access_has(const struct fs *fs, struct auth_principal principal, enum auth_action action, uint32_t log);
 /* Whether the opener of a file has lost the right to read it. No event tells of it. */
 bool access_is_revoked(const struct handle *handle);
 /* As access_named, for a take from the reader of the node. */

@@ -46,6 +46,14 @@ static void print_locks(struct fs *fs, FILE *out, struct service_command *comman
 		fprintf(out, "%s\n", line);
 }
 
+/* Whether the file opens during an outage, with only this mount's locks. The `locks` of a log that is not compacted
+ * does, so that the log's folder can still be copied. */
+static bool opens_in_outage(const struct fs *fs, uint64_t node)
+{
+	struct service_log log;
+	return node_kind(node) == NODE_LOCKS && logs_of(fs, node, &log) == 0 && !log.compact;
+}
+
 static void answered(struct command *command, fuse_req_t req, int status)
 {
 	struct holders_opening *opening = (struct holders_opening *)command;
@@ -53,16 +61,21 @@ static void answered(struct command *command, fuse_req_t req, int status)
 	size_t size = 0;
 	if (req == NULL)
 		return;
+	struct fs *const fs = fuse_req_userdata(req);
 	/* An older leader lacks this query. Succeed anyway, so that copying the folder works during an upgrade. */
-	if (status != 0 && status != -EPROTONOSUPPORT) {
+	const bool is_too_old = status == -EPROTONOSUPPORT;
+	if ((status == -EHOSTUNREACH || status == -ETIMEDOUT) && opens_in_outage(fs, opening->node)) {
+		refusals_note(&fs->refusals, fuse_req_ctx(req)->uid, "locks",
+		              "there is no leader, so the file shows only this mount's locks");
+	} else if (status != 0 && !is_too_old) {
 		reply_error(req, status == -EIDRM ? -ESTALE : status);
 		return;
 	}
 	FILE *out = open_memstream(&text, &size);
 	if (out != NULL && node_kind(opening->node) == NODE_LOCKS)
-		print_locks(fuse_req_userdata(req), out, &command->command, status == 0);
+		print_locks(fs, out, &command->command, status == 0);
 	else if (out != NULL && status == 0)
-		print_rows(fuse_req_userdata(req), out, opening);
+		print_rows(fs, out, opening);
 	if (out != NULL && fclose(out) == 0) {
 		text_show(req, opening->node, access_caller(req), text, size, &opening->file);
 		return;
@@ -90,26 +103,19 @@ static struct service_command question_for(const struct fs *fs, uint64_t node)
 	return command;
 }
 
-/* Only a compacted log has cluster-wide locks, so the `locks` file of any other log needs no leader. */
-static bool needs_leader(const struct fs *fs, uint64_t node)
-{
-	struct service_log log;
-	return node_kind(node) != NODE_LOCKS || logs_of(fs, node, &log) != 0 || log.compact;
-}
-
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file)
 {
 	struct holders_opening model = {
 		.command = {.command = question_for(fs, node), .wait.any_signal = true, .answered = answered},
 		.node = node,
 		.file = *file};
-	if (!needs_leader(fs, node)) {
-		answered(&model.command, req, -EPROTONOSUPPORT);
+	if (settle_leaderless(fs)) {
+		answered(&model.command, req, -EHOSTUNREACH);
 		return;
 	}
-	struct holders_opening *opening = settle_leaderless(fs) ? NULL : malloc(sizeof *opening);
+	struct holders_opening *opening = malloc(sizeof *opening);
 	if (opening == NULL) {
-		reply_error(req, settle_leaderless(fs) ? -EHOSTUNREACH : -ENOMEM);
+		reply_error(req, -ENOMEM);
 		return;
 	}
 	*opening = model;

@@ -4,6 +4,9 @@
  * commit, and looks the key up again once it has the lock. Two callers get an empty value at once instead: a shell
  * under `set -C`, which would not notice if its commit failed, and one that opens only to read, as flock(1) does.
  *
+ * flock(1) needs only the right to lock. If its user may not read the key or may not create it, the open gives a file
+ * that serves for locking and stores nothing.
+ *
  * The kernel locks the whole folder during a create, and the lock on a name can take seconds after an election. So the
  * create succeeds at once. Within the same open(2), the kernel then unlocks the folder and asks for the new file's
  * attributes, to check its permissions. That request waits for the name, and its error becomes the open's. */
@@ -13,6 +16,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+
+static void ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+                int flags);
 
 /* ---- An empty value at once ---- */
 
@@ -40,14 +46,16 @@ static void made_or_found(struct fs *fs, fuse_req_t req, struct key_change *chan
 {
 	struct key_file *const file = (struct key_file *)change->handle;
 	if (req != NULL && status == -EEXIST) {
-		create_key(fs, req, change->change.log, &change->name, 0, &(struct fuse_file_info){.flags = O_CREAT});
+		ask(fs, req, change->change.log, &change->name, 0, O_CREAT);
 		return;
 	}
-	if (req == NULL || status != 0) {
+	/* A `clog mount` may lack the right to produce, and a lost lock fences the key. The file can still be locked. */
+	if (req == NULL || (status != 0 && status != -EACCES && status != -ENOLCK)) {
 		reply_error(req, status);
 		return;
 	}
-	note_made(file, change);
+	if (status == 0)
+		note_made(file, change);
 	/* The kernel gets its reference only now, so that the file is freed if the caller dies earlier. */
 	handle_keep(&file->handle);
 	open_reply(fs, req, file, true);
@@ -138,30 +146,50 @@ static bool is_noclobber(fuse_req_t req, const struct key_query *query)
 	       query->number % 01000 == (0666 & ~fuse_req_ctx(req)->umask) && caller_acts_as_shell(keys_pid(req));
 }
 
+static bool only_reads(int flags)
+{
+	return (flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
+}
+
+/* Whether a create has the flags with which flock(1) opens its file. */
+static bool may_be_for_lock(const struct service_key_name *name, int flags)
+{
+	return only_reads(flags) && !(flags & O_EXCL) && name->version == SERVICE_VERSION_ANY;
+}
+
+static void open_for_lock(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening)
+{
+	struct key_file *const file = new_file(fs, req, query, opening, TEMPORARY_NO);
+	if (file == NULL)
+		return;
+	key_file_stop_writing(file);
+	open_reply(fs, req, file, true);
+}
+
 static void begin(struct fs *fs, fuse_req_t req, const struct key_query *query, struct opening *opening,
                   enum temporary_kind kind, bool exclusive)
 {
 	const bool is_new_key = opening->stamp.version == SERVICE_VERSION_NONE && !opening->blind &&
 	                        kind == TEMPORARY_NO && query->name.version == SERVICE_VERSION_ANY;
-	const bool only_reads = (query->file.flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY;
+	const bool read_only = only_reads(query->file.flags);
 	struct key_file *const file = new_file(fs, req, query, opening, kind);
 	if (file == NULL)
 		return;
-	if (!is_new_key || !(exclusive || only_reads)) {
-		open_reply(fs, req, file, true);
-		return;
-	}
-	key_file_clean(file);
-	if (only_reads)
+	struct keep_key *const kept = &file->handle.kept->key;
+	kept->was_read_only = read_only;
+	if (is_new_key && read_only)
 		key_file_stop_writing(file);
-	if (exclusive) {
-		file->handle.kept->key.is_unclaimed = true;
-		file->handle.kept->key.makes_empty = only_reads || is_noclobber(req, query);
-		open_reply(fs, req, file, true);
-		return;
+	if (is_new_key && exclusive) {
+		key_file_clean(file);
+		kept->is_unclaimed = true;
+		kept->makes_empty = read_only || is_noclobber(req, query);
 	}
-	make_empty(fs, req, file, false);
-	handle_destroy(&file->handle);
+	if (is_new_key && read_only && !exclusive) {
+		make_empty(fs, req, file, false);
+		handle_destroy(&file->handle);
+	} else {
+		open_reply(fs, req, file, true);
+	}
 }
 
 static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int status)
@@ -170,6 +198,11 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 	const int flags = query->file.flags;
 	const bool replaces = move_hides(fs, req, log, &query->name);
 	struct opening opening = open_of(query, status, true);
+	if (may_be_for_lock(&query->name, flags) && (status == 0 || status == -ENOENT || opening.blind) &&
+	    (status == -EACCES || !access_has(fs, access_caller(req), AUTH_PRODUCE, log))) {
+		open_for_lock(fs, req, query, &opening);
+		return;
+	}
 	const enum temporary_kind kind = status == 0 ? TEMPORARY_NO
 	                                             : temporary_judge(keys_pid(req), &query->name, flags,
 	                                                               (mode_t)query->number, opening.blind);
@@ -186,20 +219,43 @@ static void created(struct fs *fs, fuse_req_t req, struct key_query *query, int 
 		             "write it as %40");
 	if (rc == 0 && exclusive && opening.blind && is_noclobber(req, query))
 		rc = -EACCES;
+	if (rc == -EACCES)
+		calls_report(
+			fs, log, keys_key(&query->name), fuse_req_ctx(req)->uid, rc,
+			"without the right 'read', a key can only be replaced as a whole, or locked with flock(1)");
 	if (rc != 0)
 		reply_error(req, rc);
 	else
 		begin(fs, req, query, &opening, kind, exclusive);
 }
 
-void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+static void ask(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+                int flags)
+{
+	struct key_query question = {.answered = created, .name = *name, .file = {.flags = flags}, .number = mode};
+	open_ask(fs, req, log, &question);
+}
+
+/* Returns 0 if the caller may create the name with these flags, or else the error. */
+static int check(struct fs *fs, fuse_req_t req, uint64_t folder, const struct service_key_name *name, int flags)
+{
+	const struct auth_principal caller = access_caller(req);
+	const uint32_t log = node_log(&fs->keep, folder);
+	if (may_be_for_lock(name, flags))
+		return locks_check(fs, caller, log, keys_key(name));
+	const int rc = access_ask(fs, caller, folder, true);
+	if (rc == -EACCES)
+		calls_report(fs, log, keys_key(name), caller.uid, rc, "writing a key needs the right 'produce'");
+	return rc != 0 ? rc : open_check_writer(fs, req, log, name);
+}
+
+void create_key(struct fs *fs, fuse_req_t req, uint64_t folder, const struct service_key_name *name, mode_t mode,
                 struct fuse_file_info *info)
 {
-	struct key_query question = {.answered = created, .name = *name, .file = *info, .number = mode};
-	const int rc = open_check_writer(fs, req, log, name);
+	const int rc = check(fs, req, folder, name, info->flags);
 	visits_end(fs, req, NULL);
 	if (rc != 0)
 		reply_error(req, rc);
 	else
-		open_ask(fs, req, log, &question);
+		ask(fs, req, node_log(&fs->keep, folder), name, mode, info->flags);
 }

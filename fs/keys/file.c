@@ -183,6 +183,7 @@ void key_file_set_unlinked(struct key_file *file, bool unlinked)
 
 void key_file_stop_writing(struct key_file *file)
 {
+	key_file_clean(file);
 	move_way(file, KEY_READS);
 }
 

@@ -136,7 +136,7 @@ void key_file_set_unlinked(struct key_file *file, bool unlinked);
 
 /* ---- What a commit stores ---- */
 
-/* Makes the file read-only, for an open with O_CREAT that only reads. */
+/* Makes the file read-only and unchanged, for an open with O_CREAT that only reads. */
 void key_file_stop_writing(struct key_file *file);
 /* Resizes the content, and marks the file as changed. An error marks it as failed. */
 int key_file_resize(struct key_file *file, uint64_t size);

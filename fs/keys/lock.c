@@ -1,7 +1,8 @@
 /* lock: what flock(2) does to the open file of a key. fs/locks/ has the locks themselves.
  *
  * A program opens the file before it has the lock, and may unlock before it closes. So a file without changes is
- * brought to the current version when it gets the lock, and one with changes is committed before it gives it up. */
+ * brought to the current version when it gets the lock, and one with changes is committed before it gives it up.
+ * A call that fails never ends a lock that the file keeps having: the holder would go on without its fence. */
 #include "fs/keys/private.h"
 
 #include "fs/core/raw.h"
@@ -44,7 +45,7 @@ static void value_read(struct fs *fs, fuse_req_t req, struct key_query *query, i
 	int rc = status == -ENOENT || keys_is_blind(status) ? 0 : status;
 	if (status == 0 && reloads(file))
 		rc = reload(fs, file, &query->read);
-	if (rc != 0)
+	if (rc != 0 && query->number != LOCKS_HAD_IT)
 		locks_unlock(&file->handle);
 	reply_error(req, rc);
 }
@@ -53,28 +54,45 @@ static void taken(struct fs *fs, fuse_req_t req, struct handle *owner, int statu
 {
 	struct key_file *const file = (struct key_file *)owner;
 	const uint32_t log = file->node->state.log;
-	if (req == NULL || status != 0 || !reloads(file)) {
-		reply_error(req, status);
+	if (req == NULL || status < 0 || !reloads(file)) {
+		reply_error(req, status < 0 ? status : 0);
 		return;
 	}
 	struct key_query question = {.read = {.kind = SERVICE_KEY, .log = log, .fresh = true},
 	                             .answered = value_read,
 	                             .handle = owner,
+	                             .number = (uint64_t)status,
 	                             .may_consume = names_may_consume(fs, owner->opener, log)};
 	nodes_name(file->node, &question.name);
 	calls_ask(fs, req, &question);
 }
 
+/* Whether the file was created only to be locked, as by flock(1). In a drop folder it would become an empty record. */
+static bool is_only_for_lock(const struct key_file *file)
+{
+	if (!file->handle.kept->key.was_read_only || !file->blind || !key_file_is_dirty(file) ||
+	    key_file_is_exclusive(file) || file->commit != NULL)
+		return false;
+	for (const struct key_file *other = LIST_FIRST(&file->node->files); other != NULL;
+	     other = LIST_NEXT(other, link))
+		if (other != file && key_file_writes(other))
+			return false;
+	return file->openings == 1 && !file->writers.has_written && file->node->content.size == 0;
+}
+
 static void take(struct fs *fs, fuse_req_t req, struct key_file *file, int operation)
 {
-	const struct key_node *const node = file->node;
+	struct key_node *const node = file->node;
+	if (is_only_for_lock(file) && !key_file_shares(file))
+		key_file_stop_writing(file);
+	else if (is_only_for_lock(file) && node->state.list == KEY_TEMPORARY && !node->is_sent)
+		temporary_remove(fs, node);
 	locks_take(fs, req,
 	           &(struct locks_request){.owner = &file->handle,
 	                                   .log = node->state.log,
 	                                   .key = {node->key, node->key_size},
 	                                   .mode = operation & LOCK_EX ? SERVICE_LOCK_EXCLUSIVE : SERVICE_LOCK_SHARED,
 	                                   .waits = (operation & LOCK_NB) == 0,
-	                                   .local = node->state.list == KEY_TEMPORARY,
 	                                   .answered = taken});
 }
 
@@ -88,7 +106,8 @@ static void committed(struct fs *fs, fuse_req_t req, struct key_query *query, in
 		wait_replay(&query->wait, req, raw_serve);
 		return;
 	}
-	locks_unlock(&file->handle);
+	if (query->number & LOCK_UN)
+		locks_unlock(&file->handle);
 	reply_error(req, key_file_error(file));
 }
 
@@ -100,7 +119,11 @@ void lock_key(struct fs *fs, fuse_req_t req, const struct fuse_file_info *info, 
 	if (file->node != NULL && has_changes && locks_is_owner(&file->handle)) {
 		if (file->commit == NULL)
 			close_commit(fs, NULL, file, false);
-		calls_wait(fs, req, &(struct key_query){.answered = committed, .handle = &file->handle, .copies = true},
+		calls_wait(fs, req,
+		           &(struct key_query){.answered = committed,
+		                               .handle = &file->handle,
+		                               .number = (uint64_t)operation,
+		                               .copies = true},
 		           file->commit);
 	} else if (operation & LOCK_UN) {
 		locks_unlock(&file->handle);

@@ -37,9 +37,7 @@ void names_note_written(struct fs *fs, fuse_req_t req, const struct key_node *no
 
 bool names_may_consume(const struct fs *fs, struct auth_principal principal, uint32_t log)
 {
-	struct service_log known;
-	return service_log(fs->service, log, &known) == 0 &&
-	       auth_authorize(fs->auth, &principal, AUTH_READ, known.name) == 0;
+	return access_has(fs, principal, AUTH_READ, log);
 }
 
 static bool is_inherited(const struct key_file *file, pid_t caller)
@@ -204,6 +202,20 @@ static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const str
 	reply_node(fs, req, node, NULL);
 }
 
+/* The mount's mode can make the kernel refuse to create a file. flock(1) then fails after nothing but this lookup. */
+static void reply_missing(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, int error)
+{
+	const struct auth_principal caller = access_caller(req);
+	const mode_t write_bit = caller.gid == fs->auth->group ? S_IWGRP : S_IWOTH;
+	if (!(access_mode(fs, NODE_KEYS) & write_bit) && !access_has(fs, caller, AUTH_PRODUCE, log) &&
+	    access_has(fs, caller, AUTH_CONSUME, log))
+		locks_note(
+			fs, caller.uid, log, keys_key(name),
+			"no such key; flock(1) cannot create it, since the mount's --mode gives this user no right to "
+			"write; use 'clog key lock'");
+	reply_error(req, error);
+}
+
 /* Answers the lookup of a key that is absent, or `hidden` from the caller. A caller that is writing the name, or has
  * just written a hidden one, still finds it. */
 static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, bool hidden)
@@ -219,7 +231,7 @@ static void reply_absent(struct fs *fs, fuse_req_t req, uint32_t log, const stru
 		reply_version(fs, req, log, name, (struct key_stamp){SERVICE_VERSION_NONE, 0, caller->size},
 		              FROM_MEMORY);
 	else
-		reply_error(req, hidden ? move_absence(fs, req, log, name) : -ENOENT);
+		reply_missing(fs, req, log, name, hidden ? move_absence(fs, req, log, name) : -ENOENT);
 }
 
 static void looked_up(struct fs *fs, fuse_req_t req, struct key_query *query, int status)

@@ -148,7 +148,7 @@ static void opened(struct fs *fs, fuse_req_t req, struct key_query *query, int s
 	struct opening opening = open_of(query, status, false);
 	opening.node = nodes_find(fs, query->node);
 	int rc = opening.node == NULL ? -ESTALE : open_check(query, &opening, status);
-	if (rc == -ENOENT && status == -ENOENT && is_new_lock_file(fs, query))
+	if (rc == -ENOENT && status != -EACCES && is_new_lock_file(fs, query))
 		rc = 0;
 	if (rc == 0)
 		enter(fs, req, &opening);

@@ -60,7 +60,7 @@ static void on_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char
 {
 	struct service_key_name name;
 	if (parses(fs, req, folder, text, &name))
-		create_key(fs, req, node_log(&fs->keep, folder), &name, mode, info);
+		create_key(fs, req, folder, &name, mode, info);
 }
 
 static void on_unlink(struct fs *fs, fuse_req_t req, uint64_t folder, const char *text)
@@ -85,7 +85,9 @@ static void on_folder_setattr(struct fs *fs, fuse_req_t req, uint64_t id, const 
 	tree_attr(fs, req, id);
 }
 
-const struct file_ops ops_keys = {.asks = folder_asks,
+/* create.c checks the rights for a create, since flock(1) needs none to write. */
+const struct file_ops ops_keys = {.skips = FILE_SKIPS_RIGHT_AT_CREATE,
+                                  .asks = folder_asks,
                                   .lookup = on_lookup,
                                   .create = on_create,
                                   .unlink = on_unlink,
@@ -230,9 +232,13 @@ static int before_use(const struct handle *handle, bool *change)
 static void on_read(struct fs *fs, fuse_req_t req, uint64_t id, size_t size, off_t position,
                     const struct fuse_file_info *info)
 {
-	const struct buffer *const content = key_file_content(handle_of(fs, info));
-	(void)id;
-	reply_piece(req, content->data, content->size, size, position);
+	struct key_file *const file = handle_of(fs, info);
+	const struct buffer *const content = key_file_content(file);
+	struct service_log log;
+	/* A user who may only lock the key has this file, and must not take its emptiness for the value. */
+	const bool hides_value = file->blind && file->way == KEY_READS && logs_of(fs, id, &log) == 0 && log.compact;
+	if (passes(req, hides_value ? -EACCES : 0))
+		reply_piece(req, content->data, content->size, size, position);
 }
 
 static void on_release(struct fs *fs, fuse_req_t req, uint64_t id, const struct fuse_file_info *info)

@@ -286,7 +286,7 @@ void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creat
 
 /* ---- create.c ---- */
 
-void create_key(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, mode_t mode,
+void create_key(struct fs *fs, fuse_req_t req, uint64_t folder, const struct service_key_name *name, mode_t mode,
                 struct fuse_file_info *info);
 /* If a request for the node's attributes completes an O_EXCL open, takes the request over and returns true. */
 bool create_claim(struct fs *fs, fuse_req_t req, const struct key_node *node);

@@ -16,17 +16,32 @@
 
 #define REPORT_LOCAL_MS 60000U /* minimum time between two lock_local events */
 #define REVIEW_MS 250U         /* between two checks of all locks */
+#define NEEDS_RIGHT "locking a key needs the right 'consume' or 'produce'"
 
 struct label {
 	struct service_log log;
 	char key[SERVICE_KEY_NAME_MAX + 1];
 };
 
+static void label_key(const struct fs *fs, uint32_t log, struct service_bytes key, struct label *label)
+{
+	if (service_log(fs->service, log, &label->log) != 0)
+		memcpy(label->log.name, "?", sizeof "?");
+	service_key_name_print(key, label->key); /* truncated if it is too long */
+}
+
 static void label_lock(const struct lock *lock, struct label *label)
 {
-	if (service_log(lock->fs->service, lock->claim.log, &label->log) != 0)
-		memcpy(label->log.name, "?", sizeof "?");
-	service_key_name_print(lock->claim.key, label->key); /* truncated if it is too long */
+	label_key(lock->fs, lock->claim.log, lock->claim.key, label);
+}
+
+void locks_note(struct fs *fs, uid_t user, uint32_t log, struct service_bytes key, const char *reason)
+{
+	struct label label;
+	char path[FS_PATH_SIZE];
+	label_key(fs, log, key, &label);
+	(void)snprintf(path, sizeof path, "%s/keys/%s", label.log.name, label.key);
+	refusals_note(&fs->refusals, user, path, "%s", reason);
 }
 
 static void report_local(const struct lock *lock)
@@ -48,13 +63,24 @@ static void report_local(const struct lock *lock)
 	              OBSERVE_TEXT("advice", "upgrade all members, then run 'clog cluster raise'"));
 }
 
+static const char *cause_of_loss(int status)
+{
+	if (status == -ENOLCK)
+		return "the lock's lease expired";
+	return status == -ECANCELED ? "an administrator broke the lock" : strerror(-status);
+}
+
 static void report_lost(const struct lock *lock, int status)
 {
 	struct label label;
+	char reason[REFUSALS_LINE_SIZE];
+	(void)snprintf(reason, sizeof reason, "process %u has lost its lock, and another may hold it: %s",
+	               (unsigned)lock->claim.holder.pid, cause_of_loss(status));
+	locks_note(lock->fs, lock->user.uid, lock->claim.log, lock->claim.key, reason);
 	label_lock(lock, &label);
 	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", label.log.name), OBSERVE_TEXT("key", label.key),
 	              OBSERVE_NUMBER("uid", lock->user.uid), OBSERVE_NUMBER("pid", lock->claim.holder.pid),
-	              OBSERVE_TEXT("reason", status == -ENOLCK ? "the lock's lease expired" : strerror(-status)));
+	              OBSERVE_TEXT("reason", cause_of_loss(status)));
 }
 
 /* `first` found no leader. Refuses the non-blocking requests behind it, which would each wait for the same error. */
@@ -78,6 +104,9 @@ static void refuse(struct lock *lock, int status)
 	}
 	if (status == -EHOSTUNREACH)
 		refuse_followers(lock);
+	if (status == -EACCES)
+		locks_note(lock->fs, lock->user.uid, lock->claim.log, lock->claim.key,
+		           "the server refused this mount: " NEEDS_RIGHT);
 	flock_queue_end(lock, status == -EBUSY ? -EWOULDBLOCK : status == -EOVERFLOW ? -ENOLCK : status);
 }
 
@@ -95,7 +124,9 @@ static void claim_failed(struct lock *lock, int status)
 		flock_keep_update(lock); /* the cluster never granted it, so it stays held in this mount */
 		return;
 	}
+	lock->broken = status == -ECANCELED;
 	flock_queue_move(lock, LOCK_LOST);
+	flock_table_note_change(lock->fs, lock->name);
 	report_lost(lock, status);
 }
 
@@ -105,7 +136,7 @@ static void grant(struct lock *lock)
 	struct lock *const own = flock_table_owned(lock->fs, 0, lock->owner, lock->claim.mode == SERVICE_LOCK_CREATION);
 	flock_table_note_change(lock->fs, lock->name);
 	if (own != NULL && own->name == lock->name)
-		flock_queue_end(lock, own->state == LOCK_LOST ? -ENOLCK : 0);
+		flock_queue_end(lock, own->state == LOCK_LOST ? -ENOLCK : LOCKS_HAD_IT);
 	else
 		flock_queue_grant(lock);
 }
@@ -154,14 +185,17 @@ void flock_claim_withdraw(struct lock *lock, bool stay)
 	lock->reach = LOCK_WANTED;
 }
 
-int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t log)
+int locks_check(struct fs *fs, struct auth_principal user, uint32_t log, struct service_bytes key)
 {
 	struct gate_caller caller;
 	struct service_log known;
 	if (service_log(fs->service, log, &known) != 0)
 		return -EIDRM;
 	gate_init(&caller, "mount", fs->service, fs->auth, &user, NULL);
-	return gate_check(&caller, GATE_LOCK, known.name) != 0 ? -EACCES : 0;
+	if (gate_check(&caller, GATE_LOCK, known.name) == 0)
+		return 0;
+	locks_note(fs, user.uid, log, key, NEEDS_RIGHT);
+	return -EACCES;
 }
 
 /* Whether the user has lost the right to lock. False while rules or user names are unknown, as after a hand-over. */
@@ -198,7 +232,7 @@ static void review_all(struct timer *timer)
 		return;
 	for (struct lock *lock = TAILQ_FIRST(&fs->locks->all), *next; lock != NULL; lock = next) {
 		next = TAILQ_NEXT(lock, in_all);
-		if (lock->reach != LOCK_LOCAL)
+		if (lock->name->node == 0)
 			review(lock);
 	}
 	timer_set(&fs->timers, timer, uv_now(fs->timers.loop) + REVIEW_MS, review_all);

@@ -34,7 +34,7 @@ int flock_keep_add(struct lock *lock)
 	                         .pid = lock->claim.holder.pid,
 	                         .key_size = (uint8_t)name->key_size,
 	                         .mode = (uint8_t)lock->claim.mode,
-	                         .unlisted = lock->unlisted};
+	                         .unlisted = name->node != 0};
 	uint32_t number;
 	size_t count = 0;
 	for (; count < piece_count(name->key_size) && keep_take(keep, &head.pieces[count]) == 0; count++) {
@@ -61,6 +61,7 @@ void flock_keep_update(const struct lock *lock)
 	kept->token = lock->claim.token;
 	kept->since_ns = lock->claim.since_ns;
 	kept->local = lock->reach == LOCK_LOCAL;
+	kept->broken = lock->broken;
 	atomic_signal_fence(memory_order_seq_cst);
 	kept->grant = lock->claim.grant;
 	if (lock->call != NULL || lock->released)
@@ -88,6 +89,8 @@ static int load(struct fs *fs, struct keep_file *file)
 	struct lock *lock;
 	for (size_t i = 0; i < piece_count(kept->key_size); i++)
 		memcpy(key + i * PIECE_SIZE, fs->keep.files[kept->pieces[i]].lock_key, PIECE_SIZE);
+	/* Ask the cluster also for a key's lock that the previous process held only in the mount. */
+	const bool is_local = file->node != 0 || kept->state == KEEP_LOCK_LOST;
 	const struct lock_plan plan = {.node = file->node,
 	                               .log = kept->log,
 	                               .key = {key, kept->key_size},
@@ -95,14 +98,14 @@ static int load(struct fs *fs, struct keep_file *file)
 	                               .user = access_unpack(file->opener),
 	                               .pid = kept->pid,
 	                               .mode = (enum service_lock_mode)kept->mode,
-	                               .reach = kept->local ? LOCK_LOCAL : LOCK_WANTED,
-	                               .unlisted = kept->unlisted};
+	                               .reach = is_local ? LOCK_LOCAL : LOCK_WANTED};
 	const int rc = flock_table_add(fs, &plan, false, &lock);
 	if (rc != 0)
 		return rc;
 	lock->kept = file;
 	flock_table_admit(lock);
 	lock->state = kept->state == KEEP_LOCK_LOST ? LOCK_LOST : LOCK_HELD;
+	lock->broken = kept->broken;
 	lock->claim.token = kept->token;
 	lock->claim.grant = kept->grant;
 	lock->claim.since_ns = kept->since_ns;

@@ -29,7 +29,7 @@ void flock_queue_check(const struct lock *lock)
 	const enum lock_state state = lock->state;
 	assert((lock->call != NULL) == (state == LOCK_QUEUED || state == LOCK_ASKED));
 	assert(state != LOCK_ASKED || lock->reach != LOCK_LOCAL);
-	assert(state != LOCK_LOST || lock->reach == LOCK_LOCAL);
+	assert(state == LOCK_LOST ? lock->reach == LOCK_LOCAL : !lock->broken);
 	assert(lock->reach != LOCK_OFFERED || (state != LOCK_QUEUED && lock->claim.token != 0));
 	/* locks_unfence finds a pinned lock by its token, and takes 0 for no lock. */
 	assert(lock->pins == 0 || (lock->call == NULL && lock->claim.token != 0));
@@ -108,6 +108,13 @@ void flock_queue_end(struct lock *lock, int status)
 	flock_table_remove(lock);
 }
 
+int flock_queue_repeats(const struct lock *own, const struct lock_name *name, enum service_lock_mode mode)
+{
+	if (own->state == LOCK_LOST)
+		return -ENOLCK;
+	return own->name == name && own->claim.mode == mode ? LOCKS_HAD_IT : 0;
+}
+
 void flock_queue_grant(struct lock *lock)
 {
 	if (lock->claim.grant == 0)
@@ -118,6 +125,8 @@ void flock_queue_grant(struct lock *lock)
 
 static void note(struct obstacles *obstacles, const struct lock *lock)
 {
+	if (lock->broken)
+		return;
 	if (lock->released || (lock->call != NULL && !lock->call->waits))
 		obstacles->passing |= STATE(lock->claim.mode);
 	else
@@ -141,9 +150,9 @@ static bool try_lock(struct lock *lock, struct obstacles *obstacles)
 	struct lock *const own = flock_table_owned(fs, lock->name->node, lock->owner,
 	                                           lock->claim.mode == SERVICE_LOCK_CREATION);
 	if (own != NULL) {
-		const bool same = own->name == lock->name && own->claim.mode == lock->claim.mode;
+		const int had = flock_queue_repeats(own, lock->name, lock->claim.mode);
 		flock_table_note_change(lock->fs, lock->name);
-		flock_queue_end(same ? lock : own, own->state == LOCK_LOST ? -ENOLCK : 0);
+		flock_queue_end(had != 0 ? lock : own, had);
 		return false;
 	}
 	if (refused && (!waits || fs->draining)) {

@@ -75,7 +75,6 @@ int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, s
 	if (lock == NULL)
 		return -ENOMEM;
 	*lock = (struct lock){.fs = fs, .owner = plan->owner, .user = plan->user, .reach = plan->reach};
-	lock->unlisted = plan->unlisted || plan->node != 0;
 	const int rc = charge(lock, limited);
 	lock->name = rc == 0 ? name_for(fs, plan) : NULL;
 	if (lock->name == NULL) {
@@ -140,7 +139,7 @@ void locks_list(const struct fs *fs, struct service_command *command, bool from_
 	TAILQ_FOREACH(lock, &fs->locks->all, in_all)
 	{
 		const struct service_lock *const claim = &lock->claim;
-		if (lock->unlisted || claim->log != command->log || lock->state == LOCK_LOST ||
+		if (lock->name->node != 0 || claim->log != command->log ||
 		    (from_leader && lock->reach == LOCK_OFFERED) || command->lock_count++ >= SERVICE_LOCK_ROWS_MAX)
 			continue;
 		struct service_lock_row *const row = &command->locks[command->lock_count - 1];

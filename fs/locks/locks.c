@@ -57,9 +57,11 @@ static void take(struct fs *fs, fuse_req_t req, const struct lock_plan *plan, co
 {
 	struct lock *lock = flock_table_owned(fs, plan->node, plan->owner, plan->mode == SERVICE_LOCK_CREATION);
 	const bool converts = lock != NULL;
-	if (converts && lock->claim.mode == plan->mode &&
-	    lock->name == flock_table_name(fs, plan->node, plan->log, plan->key)) {
-		model->answered(fs, req, model->handle, lock->state == LOCK_LOST ? -ENOLCK : 0);
+	const int had = converts ? flock_queue_repeats(lock, flock_table_name(fs, plan->node, plan->log, plan->key),
+	                                               plan->mode)
+	                         : 0;
+	if (had != 0) {
+		model->answered(fs, req, model->handle, had);
 		return;
 	}
 	if (converts)
@@ -94,13 +96,9 @@ static void end_owned(struct fs *fs, uint64_t node, uint64_t owner, bool creatio
 
 void locks_take(struct fs *fs, fuse_req_t req, const struct locks_request *request)
 {
-	struct service_log log;
 	const struct auth_principal user = request->owner->opener;
-	int rc = request->key.size > SERVICE_LOCK_KEY_MAX ? -ENAMETOOLONG
-	                                                  : service_log(fs->service, request->log, &log);
-	const bool local = rc != 0 || request->local || !log.compact;
-	if (!local)
-		rc = flock_claim_check(fs, user, request->log);
+	const int rc = request->key.size > SERVICE_LOCK_KEY_MAX ? -ENAMETOOLONG
+	                                                        : locks_check(fs, user, request->log, request->key);
 	if (rc != 0) {
 		request->answered(fs, req, request->owner, rc);
 		return;
@@ -111,8 +109,7 @@ void locks_take(struct fs *fs, fuse_req_t req, const struct locks_request *reque
 	                               .user = user,
 	                               .pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid),
 	                               .mode = request->mode,
-	                               .reach = local ? LOCK_LOCAL : LOCK_WANTED,
-	                               .unlisted = request->local};
+	                               .reach = LOCK_WANTED};
 	take(fs, req, &plan,
 	     &(struct lock_call){.handle = request->owner, .answered = request->answered, .waits = request->waits});
 }
@@ -154,6 +151,15 @@ bool locks_is_user(const struct handle *owner)
 	return lock != NULL;
 }
 
+/* Whether changes of the key through this mount depend on the lock. A user who only reads must not block writers. */
+static bool fences(const struct lock *lock)
+{
+	if (lock->ended || lock->claim.mode == SERVICE_LOCK_CREATION)
+		return false;
+	return lock->claim.mode == SERVICE_LOCK_EXCLUSIVE ||
+	       access_has(lock->fs, lock->user, AUTH_PRODUCE, lock->claim.log);
+}
+
 int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t *token)
 {
 	const struct lock_name *const name = flock_table_name(fs, 0, log, key);
@@ -163,7 +169,7 @@ int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uin
 		return 0;
 	TAILQ_FOREACH(lock, &name->admitted, in_name)
 	{
-		if (lock->claim.mode == SERVICE_LOCK_CREATION || lock->ended)
+		if (!fences(lock))
 			continue;
 		if (lock->state == LOCK_LOST)
 			return -ENOLCK;
@@ -193,7 +199,7 @@ void locks_unfence(struct fs *fs, uint64_t token)
 static void reply(struct fs *fs, fuse_req_t req, struct handle *owner, int status)
 {
 	(void)fs, (void)owner;
-	reply_error(req, status);
+	reply_error(req, status == LOCKS_HAD_IT ? 0 : status);
 }
 
 void locks_flock(fuse_req_t req, fuse_ino_t node, struct fuse_file_info *file, int operation)

@@ -1,9 +1,12 @@
 /* locks: flock(2) for all files of the mount, and the locks by which an O_EXCL open reserves a name in keys/.
  *
  * A lock on a key belongs to its name. It is first taken in this mount, and then in the cluster (service/locks.h). If
- * the cluster has no locks, or the log is not compacted, only the first step applies. A lock that the cluster takes
- * back is *lost*: it still excludes others in this mount, and keeps the mount from changing that key, until its owner
- * ends it. A lock on any other file belongs to its node, and covers this mount.
+ * the cluster has no locks, only the first step applies. A lock on any other file belongs to its node, and covers this
+ * mount.
+ *
+ * A lock that the cluster takes back is *lost*. It lasts until its owner unlocks or closes the file, or loses the right
+ * to lock. Meanwhile it keeps the mount from changing that key, unless it is shared and its owner may not write. It
+ * also excludes other locks in this mount, unless an administrator has broken it.
  *
  *     locks.c        takes the requests, and ends locks with their owners
  *     flock_table.c  finds locks by name and by owner, and bounds their number
@@ -22,8 +25,10 @@
 #include "service/locks.h"
 
 /* Limits on the locks that are held or awaited in a mount. A user who exceeds a fair share (pools.h) gets -ENOLCK. */
-#define LOCKS_KEYS_MAX SERVICE_LOCKS_MAX /* on the keys of compacted logs */
-#define LOCKS_LOCAL_MAX (64U << 10)      /* on other files, and other locks that cover only this mount */
+#define LOCKS_KEYS_MAX SERVICE_LOCKS_MAX /* on keys */
+#define LOCKS_LOCAL_MAX (64U << 10)      /* on other files */
+
+#define LOCKS_HAD_IT 1 /* the status of a request for a lock that its owner already has */
 
 /* ---- For keys/. A call that ends a lock may run the answered() callbacks of other owners ---- */
 
@@ -33,15 +38,18 @@ struct locks_request {
 	struct service_bytes key; /* copied */
 	enum service_lock_mode mode;
 	bool waits; /* block on a conflict. Only if the request being served is a flock(2) */
-	bool local; /* the lock covers only this mount, as for a temporary file */
-	/* Must reply to the kernel's request. status is -EWOULDBLOCK on a conflict. req is NULL if the wait was aborted
-	 * (core/wait.h), and the lock is then not taken. */
+	/* Must reply to the kernel's request. status is 0, LOCKS_HAD_IT, or an error: -EWOULDBLOCK on a conflict. req
+	 * is NULL if the wait was aborted (core/wait.h), and the lock is then not taken. */
 	void (*answered)(struct fs *fs, fuse_req_t req, struct handle *owner, int status);
 };
 
 /* Takes a lock, or converts the owner's as flock(2) does. answered() is called now or later: with -EACCES if the file's
- * opener may not lock keys, and with -ENOLCK at a limit or if the cluster has taken this very lock from the owner. */
+ * opener may not lock keys, and with -ENOLCK at a limit or if the owner has a lost lock. */
 void locks_take(struct fs *fs, fuse_req_t req, const struct locks_request *request);
+/* Returns 0 if the user may lock the key; or -EIDRM, or -EACCES with a line in status/errors. */
+int locks_check(struct fs *fs, struct auth_principal user, uint32_t log, struct service_bytes key);
+/* Adds a line about a key to the user's status/errors. */
+void locks_note(struct fs *fs, uid_t user, uint32_t log, struct service_bytes key, const char *reason);
 /* Release the open file's flock(2) lock or its O_EXCL lock, if it has one. Destroying the handle releases both. */
 void locks_unlock(struct handle *owner);
 void locks_end_creation(struct handle *owner);
@@ -53,7 +61,7 @@ bool locks_is_owner(const struct handle *owner);
 /* Whether the open file has a flock(2) lock, or waits for one. */
 bool locks_is_user(const struct handle *owner);
 /* Gives the fencing token for a change of the key, or 0 if this mount holds no cluster-wide flock(2) lock on it.
- * -ENOLCK: the cluster has taken such a lock back. The lock is pinned until locks_unfence: if its owner unlocks, it
+ * -ENOLCK: a lost lock fences the key. The lock is pinned until locks_unfence: if its owner unlocks, it
  * still makes others wait, but gives its token to no further change. */
 int locks_fence(const struct fs *fs, uint32_t log, struct service_bytes key, uint64_t *token);
 /* Unpins the lock once the change that locks_fence gave this token to has ended. Does nothing for the token 0. */
@@ -70,7 +78,7 @@ void locks_end_handle(struct fs *fs, uint64_t number);
 /* ---- For a log's `locks` file ---- */
 
 /* Adds this mount's locks on the log's keys to the rows of SERVICE_FIND_LOCKS. With `from_leader` the command has the
- * leader's rows, and gets only those that the leader does not know. Lost locks and temporary files are left out. */
+ * leader's rows, and gets only those that the leader does not know, such as lost ones. */
 void locks_list(const struct fs *fs, struct service_command *command, bool from_leader);
 
 /* ---- For mount/ ---- */

@@ -27,7 +27,7 @@ struct lock_name {
 	LIST_ENTRY(lock_name) link;
 	STAILQ_ENTRY(lock_name) change;
 	struct lock_list queue;    /* locks that wait for others in this mount, in the order of arrival */
-	struct lock_list admitted; /* all other locks; no two conflict. An O_EXCL lock comes first */
+	struct lock_list admitted; /* all other locks; only broken ones conflict. An O_EXCL lock comes first */
 	bool changed;              /* the name is in locks.changes, so its queue will be checked */
 	uint64_t node;             /* 0 for a key */
 	uint32_t log;
@@ -57,7 +57,7 @@ struct lock {
 	struct auth_principal user;
 	enum lock_state state;
 	enum lock_reach reach;
-	bool unlisted;          /* the log's `locks` file does not show it */
+	bool broken;            /* it is LOST because an administrator has broken it, and excludes nobody */
 	bool released;          /* it is about to end, so even non-blocking requests wait for it */
 	bool ended;             /* it is unlocked, and stays only until `pins` is 0 */
 	uint32_t pins;          /* unfinished key changes that carry its token, plus one for `delay` */
@@ -76,7 +76,7 @@ struct locks {
 	STAILQ_HEAD(, lock_name) changes;  /* names whose queues must be checked again */
 	STAILQ_HEAD(, lock_call) answers;  /* requests that are granted or refused, and await their reply */
 	struct fs *fs;
-	struct timer review;             /* periodic check; runs while there are cluster-wide locks */
+	struct timer review;             /* periodic check; runs while there are locks on keys */
 	struct observe_limit lock_local; /* rate limit of the event lock_local */
 };
 
@@ -91,7 +91,6 @@ struct lock_plan {
 	uint32_t pid;
 	enum service_lock_mode mode;
 	enum lock_reach reach;
-	bool unlisted;
 };
 
 struct lock_name *flock_table_name(const struct fs *fs, uint64_t node, uint32_t log, struct service_bytes key);
@@ -116,6 +115,9 @@ void flock_queue_unpin(struct lock *lock);
 /* Ends a lock; its unanswered request, if any, gets `status`. The lock stays while it is pinned, or while commits that
  * began after their close(2) are under way (fs/late.h). */
 void flock_queue_end(struct lock *lock, int status);
+/* Judges a request for a name and a mode whose owner already has the lock `own`. Returns -ENOLCK if that is lost,
+ * LOCKS_HAD_IT if it is the same lock, and 0 if the request replaces it. */
+int flock_queue_repeats(const struct lock *own, const struct lock_name *name, enum service_lock_mode mode);
 /* Makes the lock HELD, and queues the successful reply to its request. */
 void flock_queue_grant(struct lock *lock);
 void flock_queue_move(struct lock *lock, enum lock_state state);
@@ -132,8 +134,6 @@ void flock_claim_ask(struct lock *lock);
 void flock_claim_withdraw(struct lock *lock, bool stay);
 /* Starts a periodic check that registers held locks with the cluster, and ends those whose user has lost the right. */
 void flock_claim_watch(struct fs *fs);
-/* Returns 0 if the user may lock the log's keys; or -EACCES, or -EIDRM. */
-int flock_claim_check(const struct fs *fs, struct auth_principal user, uint32_t log);
 
 /* ---- flock_keep.c ---- */
 

@@ -125,7 +125,8 @@ struct keep_lock {
 	uint8_t mode;  /* enum service_lock_mode */
 	uint8_t state; /* enum keep_lock_state */
 	bool local : 1;
-	bool unlisted : 1;
+	bool unlisted : 1; /* 0.5.0 leaves the lock out of `locks` */
+	bool broken : 1;
 };
 FORMAT(keep_lock, 56, AT(token, 0) && AT(grant, 8) && AT(since_ns, 16) && AT(pieces, 24) && AT(log, 44) &&
        AT(pid, 48) && AT(key_size, 52) && AT(mode, 53) && AT(state, 54));
