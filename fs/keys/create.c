@@ -81,6 +81,7 @@ static void absence_checked(struct fs *fs, fuse_req_t req, struct key_query *que
 {
 	struct key_file *const file = (struct key_file *)query->handle;
 	if (status != -ENOENT && !keys_is_blind(status)) {
+		locks_end_creation(&file->handle);
 		reply_error(req, status == 0 ? -EEXIST : status);
 		return;
 	}

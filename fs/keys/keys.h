@@ -14,6 +14,7 @@
  *     folder.c       listings
  *     file.c         the state of an open file (file.h)
  *     open.c         opens
+ *     turns.c        paces the opens that the kernel has to retry
  *     create.c       opens of new names, and O_EXCL
  *     write.c        writes, truncates and renews
  *     lock.c         flock(2)

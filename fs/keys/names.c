@@ -269,6 +269,12 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 		reply_absent(fs, req, log, name, name->version != SERVICE_VERSION_ANY);
 		return;
 	}
+	/* The kernel makes retries wait for each other's lookups, so spare these the round trip. Their opens ask. */
+	const struct key_node *const retried = may_consume ? visits_retried(fs, req, log, keys_key(name)) : NULL;
+	if (retried != NULL && retried->state.stamp.version != SERVICE_VERSION_NONE) {
+		reply_version(fs, req, log, name, retried->state.stamp, FROM_MEMORY);
+		return;
+	}
 	const enum key_listing listing = may_consume ? folder_keys_find(fs, req, log, keys_key(name), &stamp)
 	                                             : KEY_UNLISTED;
 	if (listing == KEY_FOUND)

@@ -245,6 +245,7 @@ int keys_table_create(struct fs *fs)
 	fs->keys->fs = fs;
 	TAILQ_INIT(&fs->keys->changes);
 	TAILQ_INIT(&fs->keys->overdue);
+	TAILQ_INIT(&fs->keys->turns);
 	const int rc = visits_create(fs);
 	if (rc != 0)
 		free(fs->keys);

@@ -122,7 +122,7 @@ static void enter(struct fs *fs, fuse_req_t req, const struct opening *opening)
 	struct key_node *const node = opening->node;
 	if (node->state.list != KEY_TEMPORARY &&
 	    !visits_admit(fs, req, node, open_writes(opening->flags), opening->stamp.version)) {
-		reply_error(req, -ESTALE);
+		turns_refuse(fs, req, node);
 		return;
 	}
 	visits_end(fs, req, node);
@@ -188,6 +188,7 @@ void open_key(struct fs *fs, fuse_req_t req, uint64_t id, struct fuse_file_info 
 	struct key_node *const node = nodes_find(fs, id);
 	struct key_query question = {.answered = opened, .file = *info, .node = id};
 	nodes_name(node, &question.name);
+	turns_note_open(fs, req, node);
 	const int rc = open_writes(info->flags) ? open_check_writer(fs, req, node->state.log, &question.name) : 0;
 	struct key_file *const draft = reopened_draft(fs, req, node, info->flags);
 	/* Truncating an existing key needs no read: the lookup has just confirmed its version with the leader. */

@@ -89,6 +89,7 @@ struct keys {
 		bool more;
 	} last_pages[KEYS_LAST_PAGES]; /* the first page of each log's last listing, indexed by log id */
 	struct visits *visits;
+	struct wait_queue turns;                     /* opens that are to be retried (turns.c), oldest first */
 	TAILQ_HEAD(key_files, key_file) overdue;     /* closed files whose commit awaits a retry, oldest first */
 	TAILQ_HEAD(key_changes, key_change) changes; /* sent and not yet answered, oldest first */
 	uint64_t change_count;                       /* changes that have ended so far */
@@ -283,6 +284,13 @@ int open_check(const struct key_query *query, const struct opening *opening, int
 struct key_file *open_begin(struct fs *fs, fuse_req_t req, const struct opening *opening);
 /* Answers an open or a create with the file. The kernel takes over one reference to its handle. */
 void open_reply(struct fs *fs, fuse_req_t req, struct key_file *file, bool creates);
+
+/* ---- turns.c ---- */
+
+/* Answers an open of the node with ESTALE, once the earlier retries of its key have reached their opens. */
+void turns_refuse(struct fs *fs, fuse_req_t req, const struct key_node *node);
+/* Notes the arrival of an open, which ends its thread's turn. */
+void turns_note_open(struct fs *fs, fuse_req_t req, const struct key_node *node);
 
 /* ---- create.c ---- */
 

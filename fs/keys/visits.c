@@ -9,7 +9,7 @@
 #define WAYS 8U             /* slots that an entry may use in either table, so that collisions seldom evict it */
 #define CALL_MS 1000U       /* the assumed longest time between the requests of one system call */
 #define STAT_MS 10000U      /* an open this soon after a stat(2) gets the same inode number */
-#define RETRY_MS 30000U     /* until a retry expires that has led to no open, as when the key is gone */
+#define RETRY_MS 300000U    /* until a retry expires without an open. With O_CREAT it waits for all earlier lookups */
 #define GENERATIONS 64U     /* reusable inode numbers per key. Further ones derive from the version */
 
 struct visit {
@@ -104,6 +104,14 @@ void visits_retry(struct fs *fs, fuse_req_t req)
 	struct retry *const retry = retry_of(fs, req);
 	if (keys_pid(req) != 0 && retry != NULL)
 		*retry = (struct retry){.until_ms = now_of(fs) + RETRY_MS, .thread = keys_pid(req)};
+}
+
+const struct key_node *visits_retried(const struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key)
+{
+	const struct retry *const retry = retry_of(fs, req);
+	const bool is_recent = retry != NULL && now_of(fs) + RETRY_MS < retry->until_ms + CALL_MS;
+	const struct visit *const visit = is_recent ? visit_of(fs, req, keys_hash(log, key)) : NULL;
+	return visit != NULL ? nodes_find(fs, visit->node) : NULL;
 }
 
 /* ---- Generations ---- */

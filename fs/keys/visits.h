@@ -65,6 +65,8 @@ bool visits_admit(struct fs *fs, fuse_req_t req, struct key_node *node, bool wri
 void visits_retry(struct fs *fs, fuse_req_t req);
 /* Whether the calling thread is retrying an open after ESTALE. */
 bool visits_is_retry(const struct fs *fs, fuse_req_t req);
+/* If the calling thread has just got ESTALE for an open of the key, returns the node of its last lookup; else NULL. */
+const struct key_node *visits_retried(const struct fs *fs, fuse_req_t req, uint32_t log, struct service_bytes key);
 /* Forgets the calling thread's lookup and retry, because its open has ended. node may be NULL. */
 void visits_end(struct fs *fs, fuse_req_t req, struct key_node *node);
 
