@@ -129,7 +129,9 @@ folders = {
     'clog_mount_locks': 240,
     'grpc_locks': 120,
     'local_mounts': 120,
+    'lock_reach': 120,
     'locked_commands': 300,
+    'lost_locks': 120,
     'mount_locks': 240,
   },
   'monitoring': {
@@ -232,7 +234,7 @@ longest = ['kill_under_load', 'kafka_wire', 'local', 'watchers', 'noticed', 'mou
 callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
   'client_keys', 'http_keys', 'key_outages', 'key_requests', 'key_safety', 'key_versions', 'keys_closes', 'mount_keys', 'watched_keys',
   'random_keys',
-  'clog_mount_locks', 'grpc_locks', 'mount_locks',
+  'clog_mount_locks', 'grpc_locks', 'lock_reach', 'lost_locks', 'mount_locks',
   'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
   'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
 foreach name, timeout_s : timeouts

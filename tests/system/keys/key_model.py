@@ -352,7 +352,7 @@ class Model:
         if file.lock and file.dirty and file.written and not file.lost:
             self.met.append("unlock with changes")
             self._commit(file)
-            file.lock = None if file.error else file.lock
+            file.lock = None if file.error and mode == "un" else file.lock
             self._check(file)
         refuse(file.lost and mode != "un", errno.EIO)
         file.lock = None

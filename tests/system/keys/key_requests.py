@@ -1,16 +1,21 @@
-"""How many FUSE requests it takes to read a key."""
+"""How many FUSE requests it takes to read a key, and to open one from many threads."""
 
 import os
 import re
+import threading
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
 from keys_folder import Keys
 from member import MemberTest, main
+from users import outcome
 
 HTTP = "127.0.0.1:8080"
 RUNS = 20
 CAT_REQUESTS = 8  # as in version 0.4.0
+THREADS = 300
+OPEN_REQUESTS = 30  # for an open that the kernel has to retry, with room for a few lookups that it repeats
 
 
 class Requests(MemberTest):
@@ -55,6 +60,27 @@ class Requests(MemberTest):
             self.keys.put("a", b"blue\n")
             counts.append(self.cat("a"))
         self.assert_few(counts)
+
+    def test_opens_at_the_same_moment_do_not_undo_each_other(self):
+        def open_key(_):
+            start.wait()
+            return os.open(self.keys.path("a"), os.O_RDWR)
+
+        self.keys.put("a", b"blue\n")
+        start, counts = threading.Barrier(THREADS), []
+        for _ in range(3):
+            before = self.total()
+            with ThreadPoolExecutor(THREADS) as pool:
+                files = list(pool.map(open_key, range(THREADS)))
+            counts.append(self.total() - before)
+            for size, file in enumerate(files):
+                os.ftruncate(file, size)
+            self.assertEqual([os.fstat(file).st_size for file in files], list(range(THREADS)), "each has its own node")
+            os.unlink(self.keys.path("a"))
+            for file in files:
+                outcome(os.close, file)
+            self.keys.put("a", b"blue\n")
+        self.assertLess(min(counts), OPEN_REQUESTS * THREADS, counts)
 
 
 if __name__ == "__main__":
