@@ -44,20 +44,25 @@ void locks_note(struct fs *fs, uid_t user, uint32_t log, struct service_bytes ke
 	refusals_note(&fs->refusals, user, path, "%s", reason);
 }
 
+static void tell_user(const struct lock *lock, const char *problem, const char *cause)
+{
+	char reason[REFUSALS_LINE_SIZE];
+	(void)snprintf(reason, sizeof reason, "%s: %s", problem, cause);
+	locks_note(lock->fs, lock->user.uid, lock->claim.log, lock->claim.key, reason);
+}
+
 static void report_local(const struct lock *lock)
 {
 	struct locks *const locks = lock->fs->locks;
 	const uint64_t now_ms = uv_now(lock->fs->poll.loop);
 	struct label label;
-	char path[FS_PATH_SIZE];
 	if (lock->claim.mode == SERVICE_LOCK_CREATION)
 		return;
-	label_lock(lock, &label);
-	(void)snprintf(path, sizeof path, "%s/keys/%s", label.log.name, label.key);
-	refusals_note(&lock->fs->refusals, lock->user.uid, path, "flock has locked the key only on this mount: %s",
-	              service_mount_cause_advice(SERVICE_MOUNT_LOW_LEVEL));
+	tell_user(lock, "flock has locked the key only on this mount",
+	          service_mount_cause_advice(SERVICE_MOUNT_LOW_LEVEL));
 	if (!observe_limit_allows(&locks->lock_local, now_ms, REPORT_LOCAL_MS))
 		return;
+	label_lock(lock, &label);
 	observe_event(OBSERVE_WARNING, "lock_local", OBSERVE_TEXT("log", label.log.name),
 	              OBSERVE_TEXT("key", label.key), OBSERVE_NUMBER("uid", lock->user.uid),
 	              OBSERVE_TEXT("advice", "upgrade all members, then run 'clog cluster raise'"));
@@ -73,10 +78,9 @@ static const char *cause_of_loss(int status)
 static void report_lost(const struct lock *lock, int status)
 {
 	struct label label;
-	char reason[REFUSALS_LINE_SIZE];
-	(void)snprintf(reason, sizeof reason, "process %u has lost its lock, and another may hold it: %s",
-	               (unsigned)lock->claim.holder.pid, cause_of_loss(status));
-	locks_note(lock->fs, lock->user.uid, lock->claim.log, lock->claim.key, reason);
+	char problem[64];
+	(void)snprintf(problem, sizeof problem, "process %u has lost its lock", (unsigned)lock->claim.holder.pid);
+	tell_user(lock, problem, cause_of_loss(status));
 	label_lock(lock, &label);
 	observe_event(OBSERVE_WARNING, "lock_lost", OBSERVE_TEXT("log", label.log.name), OBSERVE_TEXT("key", label.key),
 	              OBSERVE_NUMBER("uid", lock->user.uid), OBSERVE_NUMBER("pid", lock->claim.holder.pid),
@@ -105,8 +109,7 @@ static void refuse(struct lock *lock, int status)
 	if (status == -EHOSTUNREACH)
 		refuse_followers(lock);
 	if (status == -EACCES)
-		locks_note(lock->fs, lock->user.uid, lock->claim.log, lock->claim.key,
-		           "the server refused this mount: " NEEDS_RIGHT);
+		tell_user(lock, "the server refused this mount", NEEDS_RIGHT);
 	flock_queue_end(lock, status == -EBUSY ? -EWOULDBLOCK : status == -EOVERFLOW ? -ENOLCK : status);
 }
 

@@ -58,9 +58,9 @@ static struct lock_name *name_for(struct fs *fs, const struct lock_plan *plan)
 }
 
 /* Counts the lock against its user's share of the mount's locks. */
-static int charge(struct lock *lock, bool limited)
+static int charge(struct lock *lock, bool of_key, bool limited)
 {
-	lock->charge.kind = lock->reach == LOCK_LOCAL ? POOLS_LOCAL_LOCKS : POOLS_KEY_LOCKS;
+	lock->charge.kind = of_key ? POOLS_KEY_LOCKS : POOLS_LOCAL_LOCKS;
 	lock->charge.uid = lock->user.uid;
 	if (limited)
 		return pools_ask(lock->fs, &lock->charge, 1);
@@ -75,7 +75,7 @@ int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, s
 	if (lock == NULL)
 		return -ENOMEM;
 	*lock = (struct lock){.fs = fs, .owner = plan->owner, .user = plan->user, .reach = plan->reach};
-	const int rc = charge(lock, limited);
+	const int rc = charge(lock, plan->node == 0, limited);
 	lock->name = rc == 0 ? name_for(fs, plan) : NULL;
 	if (lock->name == NULL) {
 		pools_set(lock->fs, &lock->charge, 0);
