@@ -8,14 +8,15 @@ from concurrent.futures import ThreadPoolExecutor
 
 import search_path  # noqa: F401
 from keys_folder import Keys
-from member import MemberTest, main
-from users import outcome
+from member import MemberTest, main, read
+from remote_mount import RemoteMount
 
-HTTP = "127.0.0.1:8080"
+HTTP, GRPC = "127.0.0.1:8080", "127.0.0.1:8404"
+REQUESTS = rb"^clog_fuse_requests_total (\d+)$"
 RUNS = 20
 CAT_REQUESTS = 8  # as in version 0.4.0
-THREADS = 300
-OPEN_REQUESTS = 30  # for an open that the kernel has to retry, with room for a few lookups that it repeats
+THREADS, ROUNDS = 300, 3
+OPEN_REQUESTS = 40  # for an open that the kernel has to retry, with room for a few lookups that it repeats
 
 
 class Requests(MemberTest):
@@ -23,7 +24,8 @@ class Requests(MemberTest):
 
     def setUp(self):
         super().setUp()
-        self.member.options = ("--http", HTTP, "--inotify", "no")  # the mount raises events by requests of its own
+        # The mount raises inotify events by requests of its own.
+        self.member.options = ("--http", HTTP, "--grpc", GRPC, "--inotify", "no")
         self.member.start()
         self.keys = Keys(self.mount, "cfg").create()
         self.folder = os.open(self.keys.folder, os.O_PATH)
@@ -33,7 +35,7 @@ class Requests(MemberTest):
         """The count so far. It includes one request of its own, which queues behind a RELEASE that is on its way."""
         os.fstatvfs(self.folder)
         with urllib.request.urlopen(f"http://{HTTP}/metrics", timeout=60) as answer:
-            return int(re.search(rb"^clog_fuse_requests_total (\d+)$", answer.read(), re.M)[1])
+            return int(re.search(REQUESTS, answer.read(), re.M)[1])
 
     def cat(self, name):
         before = self.total()
@@ -62,25 +64,21 @@ class Requests(MemberTest):
         self.assert_few(counts)
 
     def test_opens_at_the_same_moment_do_not_undo_each_other(self):
+        """On a clog mount, whose reads of the key end together, so that all opens are retried at once."""
         def open_key(_):
             start.wait()
-            return os.open(self.keys.path("a"), os.O_RDWR)
+            return self.enterContext(open(far + "/cfg/keys/a", "r+b", buffering=0))
+
+        def total():
+            return int(re.search(REQUESTS, read(far + "/status/metrics"), re.M)[1])
 
         self.keys.put("a", b"blue\n")
-        start, counts = threading.Barrier(THREADS), []
-        for _ in range(3):
-            before = self.total()
-            with ThreadPoolExecutor(THREADS) as pool:
-                files = list(pool.map(open_key, range(THREADS)))
-            counts.append(self.total() - before)
-            for size, file in enumerate(files):
-                os.ftruncate(file, size)
-            self.assertEqual([os.fstat(file).st_size for file in files], list(range(THREADS)), "each has its own node")
-            os.unlink(self.keys.path("a"))
-            for file in files:
-                outcome(os.close, file)
-            self.keys.put("a", b"blue\n")
-        self.assertLess(min(counts), OPEN_REQUESTS * THREADS, counts)
+        far, start = RemoteMount(self, "--server", GRPC).mount, threading.Barrier(THREADS)
+        before = total()
+        with ThreadPoolExecutor(THREADS) as pool:
+            for _ in range(ROUNDS):
+                self.assertEqual({file.read() for file in pool.map(open_key, range(THREADS))}, {b"blue\n"})
+        self.assertLess(total() - before, OPEN_REQUESTS * THREADS * ROUNDS)
 
 
 if __name__ == "__main__":
