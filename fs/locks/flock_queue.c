@@ -108,9 +108,17 @@ void flock_queue_end(struct lock *lock, int status)
 	flock_table_remove(lock);
 }
 
+/* Whether the lease of a held lock has run out, as during a pause, though the service has not reported that yet. */
+static bool has_lapsed(const struct lock *lock)
+{
+	struct service *const service = lock->fs->service;
+	return lock->reach == LOCK_OFFERED && lock->claim.state == SERVICE_LOCK_HELD &&
+	       service_locks_lease_ms(service) == 0 && service_lock_safe_ms(service, &lock->claim) == 0;
+}
+
 int flock_queue_repeats(const struct lock *own, const struct lock_name *name, enum service_lock_mode mode)
 {
-	if (own->state == LOCK_LOST)
+	if (own->state == LOCK_LOST || has_lapsed(own))
 		return -ENOLCK;
 	return own->name == name && own->claim.mode == mode ? LOCKS_HAD_IT : 0;
 }

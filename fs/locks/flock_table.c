@@ -87,6 +87,7 @@ int flock_table_add(struct fs *fs, const struct lock_plan *plan, bool limited, s
 	if (plan->node == 0) {
 		gate_init(&caller, "mount", fs->service, fs->auth, &plan->user, NULL);
 		gate_worker(&caller, plan->pid, &lock->claim.holder);
+		lock->claim.user = access_user(fs, plan->user.uid);
 	}
 	TAILQ_INSERT_TAIL(&lock->name->queue, lock, in_name);
 	TAILQ_INSERT_TAIL(&fs->locks->all, lock, in_all);
@@ -133,6 +134,10 @@ void flock_table_tidy(struct lock_name *name)
 
 void locks_list(const struct fs *fs, struct service_command *command, bool from_leader)
 {
+	static const enum service_lock_state shown[LOCK_STATES] = {[LOCK_QUEUED] = SERVICE_LOCK_WAITING,
+	                                                           [LOCK_ASKED] = SERVICE_LOCK_WAITING,
+	                                                           [LOCK_HELD] = SERVICE_LOCK_HELD,
+	                                                           [LOCK_LOST] = SERVICE_LOCK_OVER};
 	struct service_state state;
 	const struct lock *lock;
 	service_state(fs->service, &state);
@@ -145,12 +150,13 @@ void locks_list(const struct fs *fs, struct service_command *command, bool from_
 		struct service_lock_row *const row = &command->locks[command->lock_count - 1];
 		*row = (struct service_lock_row){.key_size = claim->key.size,
 		                                 .mode = claim->mode,
-		                                 .state = lock->state == LOCK_HELD ? SERVICE_LOCK_HELD
-		                                                                   : SERVICE_LOCK_WAITING,
+		                                 .state = shown[lock->state],
 		                                 .member = state.self,
 		                                 .since_ns = claim->since_ns,
 		                                 .holder = claim->holder};
 		memcpy(row->key, claim->key.data, claim->key.size);
+		if (state.self == 0)
+			service_machine_copy(row->machine, service_machine(), strlen(service_machine()));
 	}
 }
 

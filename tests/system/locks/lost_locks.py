@@ -11,7 +11,8 @@ import users
 from keys_folder import Keys
 from locker import EX, NB, SH, UN, Locker
 from member import read
-from mount_locks import BUSY, Locking, listed
+from mount_locks import ADDRESS, BUSY, Locking, TwoMounts, listed
+from remote_mount import RemoteMount
 from users import outcome, write
 from wait import until
 
@@ -93,6 +94,26 @@ class Lost(Locking, cluster.ClusterTest):
         write(self.paused.path("acl"), b"p, *, cfg, read\n", os.O_TRUNC)
         self.assert_listed(self.paused.mount)
         self.assertEqual([self.change(name) for name in ("reader", "writer", "alone")], [0, 0, 0])
+
+
+class Broken(TwoMounts):
+    def test_a_broken_lock_passes_on_also_within_its_mount_and_keeps_its_fence(self):
+        self.create()
+        for mount in self.mount, RemoteMount(self, "--server", ADDRESS).mount:
+            path = mount + "/cfg/keys/k"
+            hung, waiter = self.lockers(path, 2, os.O_RDWR)
+            self.assertEqual(hung.flock(EX), 0)
+            waiter.wait(EX)
+            self.run_program([cluster.clog(), "--server", ADDRESS, "--log", "cfg", "key", "break", "k"])
+            self.assertEqual(waiter.outcome(), 0)
+            self.assertIn(b"has lost its lock: an administrator broke the lock", read(mount + "/status/errors"))
+            self.member.hand_over()
+            self.assert_listed(mount, ("k", "exclusive", "lost", hung.pid), ("k", "exclusive", "held", waiter.pid))
+            self.assertEqual((hung.put(b"stale"), hung.flock(EX)), (errno.ENOLCK, errno.ENOLCK))
+            self.assertEqual(waiter.flock(UN), 0)
+            self.run_program(["flock", "-n", path, "true"])
+            hung.kill()
+            self.assertEqual((waiter.flock(EX), waiter.put(b"new"), waiter.close()), (0, 0, 0))
 
 
 if __name__ == "__main__":
