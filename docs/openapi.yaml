@@ -1339,7 +1339,7 @@ components:
               user: {type: string}
               pid: {type: integer, minimum: 0, description: 0 if it is not known.}
               since: {type: string, format: date-time}
-              machine: {type: string, maxLength: 64, description: "The holder's host name, as its client gave it. Absent for a member's own mount, and if the client gave none."}
+              machine: {type: string, maxLength: 64, description: "The holder's host name, as its client gave it. Absent if that is the member's own, or if the client gave none."}
         omitted: {type: integer, minimum: 0, description: "The number of locks after the first 1,024, which are not listed."}
     Readers:
       type: object

@@ -65,6 +65,7 @@ struct fs_options {
 	uint64_t linger_ms;
 	bool split_long_lines; /* a line that is too long for a record becomes several */
 	bool stale_keys;       /* without a leader, keys can be opened to read their last known values */
+	bool is_client;        /* the service is a client's, so the mount may be on another machine than its member */
 	/* A mount at the folder to go on with, or NULL. If that cannot be done, it is taken off, and a new one made. The descriptors
 	 * are fs's from here on. */
 	struct fs_left *left;

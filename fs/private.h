@@ -123,6 +123,7 @@ struct fs {
 	struct observe_limit explained;   /* of events that explain a refused append */
 	bool split_long_lines;
 	bool stale_keys;
+	bool is_client;
 
 	TAILQ_HEAD(, late) lates;        /* of late.c, oldest first */
 	uint64_t late_count;             /* that have begun */

@@ -64,9 +64,7 @@ struct service_lock {
 	enum service_lock_mode mode;
 	uint64_t token; /* names this lock: random, not 0 */
 	struct service_worker holder;
-	/* The holder's host name, borrowed until service_unlock. If it is NULL, a client gives its own. A member
-	 * then gives none: its name already says where its mount is, and released scripts expect the lines of such
-	 * locks to end with the key. */
+	/* The holder's host name, borrowed until service_unlock. NULL: the machine on which this service runs. */
 	const char *machine;
 	struct pool_user user; /* the principal whose share of the locks this takes (gate_user) */
 	bool waits; /* wait for the lock without limit, even without a leader. If false, a conflict gives -EBUSY */
@@ -126,7 +124,7 @@ struct service_lock_row {
 	uint64_t member;   /* the id of the member through which the lock was requested */
 	uint64_t since_ns; /* when it was granted or began to wait, since 1970 */
 	struct service_worker holder;
-	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, safe to print; "" unless a client gave it */
+	char machine[SERVICE_MACHINE_SIZE]; /* the holder's host name, safe to print; "": the member's, or unknown */
 };
 
 #endif

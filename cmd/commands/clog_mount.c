@@ -110,6 +110,7 @@ static int take_words(struct mounted *mounted, int argc, char *argv[], struct cl
 	mounted->auth = (struct auth_policy){.owner = geteuid(), .group = getegid(), .mode = 0644};
 	mounted->options = (struct fs_options){.auth = &mounted->auth, .guard = FS_GUARD_YES, .inotify = true};
 	mounted->options.linger_ms = FS_LINGER_MS;
+	mounted->options.is_client = true;
 	mounted->options.device = *fstab_device() >= 0 ? *fstab_device() : 0;
 	mounted->waits = mount_wait_is_usual();
 	optind = 0;

@@ -110,6 +110,11 @@ static void refuse(struct lock *lock, int status)
 		refuse_followers(lock);
 	if (status == -EACCES)
 		tell_user(lock, "the server refused this mount", NEEDS_RIGHT);
+	if (status == -EOVERFLOW) {
+		char text[POOL_REASON_SIZE];
+		const char *const reason = pools_reason(lock->fs, lock->user, status, text);
+		tell_user(lock, "cannot lock the key", reason != NULL ? reason : service_locks_rule.text);
+	}
 	flock_queue_end(lock, status == -EBUSY ? -EWOULDBLOCK : status == -EOVERFLOW ? -ENOLCK : status);
 }
 

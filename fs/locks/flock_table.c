@@ -155,7 +155,7 @@ void locks_list(const struct fs *fs, struct service_command *command, bool from_
 		                                 .since_ns = claim->since_ns,
 		                                 .holder = claim->holder};
 		memcpy(row->key, claim->key.data, claim->key.size);
-		if (state.self == 0)
+		if (fs->is_client)
 			service_machine_copy(row->machine, service_machine(), strlen(service_machine()));
 	}
 }

@@ -213,6 +213,7 @@ static void begin(struct fs *fs, const struct fs_options *options, bool goes_on)
 	fs->split_long_lines = options->split_long_lines;
 	fs->linger_ms = options->linger_ms;
 	fs->stale_keys = options->stale_keys;
+	fs->is_client = options->is_client;
 	observe_event(OBSERVE_INFO, goes_on ? "mount_continued" : "mounted", OBSERVE_TEXT("folder", fs->folder.path));
 	if (goes_on)
 		connection_resume(fs);

@@ -34,10 +34,11 @@ size_t service_lock_print(struct service *service, const struct service_lock_row
 {
 	char name[NAME_SIZE];
 	const struct service_holder_words words = words_of(service, row, name);
-	return (size_t)snprintf(
-		text, SERVICE_LOCK_TEXT_SIZE, "mode=%s state=%s member=%s user=%s pid=%" PRIu32 " since=%s key=%s%s%s",
-		service_lock_mode_name(row->mode), state_names[row->state], words.member, words.worker, row->holder.pid,
-		words.since, name, row->machine[0] != '\0' ? " machine=" : "", row->machine);
+	return (size_t)snprintf(text, SERVICE_LOCK_TEXT_SIZE,
+	                        "mode=%s state=%s member=%s%s%s user=%s pid=%" PRIu32 " since=%s key=%s",
+	                        service_lock_mode_name(row->mode), state_names[row->state], words.member,
+	                        row->machine[0] != '\0' ? ",machine=" : "", row->machine, words.worker, row->holder.pid,
+	                        words.since, name);
 }
 
 void service_lock_json(struct json_out *json, struct service *service, const struct service_lock_row *row)

@@ -16,9 +16,9 @@ size_t service_lock_rows(const struct service_command *command);
 /* These write one line without its newline, and return its length. */
 
 /* Prints a lock as:
- *   mode=exclusive state=held member=n1 user=user:1000 pid=4711 since=2027-01-04T09:00:00Z key=nightly machine=web1
- * Only the key may contain blanks. Scripts cut the fields by position, so the machine comes last. It is left out if it
- * is unknown. */
+ *   mode=exclusive state=held member=n1,machine=web1 user=user:1000 pid=4711 since=2027-01-04T09:00:00Z key=nightly
+ * Only the key may contain blanks. Scripts take it as the seventh field and as the rest of the line, so the machine
+ * cannot be a field of its own. It is left out if the row has none. */
 size_t service_lock_print(struct service *service, const struct service_lock_row *row,
                           char text[SERVICE_LOCK_TEXT_SIZE]);
 /* Prints omitted=17, the last line of a listing of locks that was cut short. Returns 0 if no lock was omitted. */

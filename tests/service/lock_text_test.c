@@ -24,8 +24,8 @@ static void a_row_names_the_lock_and_its_holder(void **state)
 	const struct service_lock_row row = {"nightly", 7,          SERVICE_LOCK_EXCLUSIVE, SERVICE_LOCK_HELD,
 	                                     7,         1000000000, {"user:0", 42},         "web1"};
 	const size_t size = service_lock_print(&service, &row, text);
-	assert_string_equal(text, "mode=exclusive state=held member=n1 user=user:0 pid=42 since=1970-01-01T00:00:01Z "
-	                          "key=nightly machine=web1");
+	assert_string_equal(text, "mode=exclusive state=held member=n1,machine=web1 user=user:0 pid=42 "
+	                          "since=1970-01-01T00:00:01Z key=nightly");
 	assert_int_equal(size, strlen(text));
 	service_lock_json(&json, &service, &row);
 	assert_string_equal(written(&json),
@@ -55,9 +55,9 @@ static void the_longest_row_is_whole(void **state)
 	for (const char *byte = "\n\""; *byte != '\0'; byte++) {
 		memset(row.key, *byte, sizeof row.key);
 		service_lock_print(&service, &row, text);
-		assert_int_equal(strstr(text, " machine=") - strstr(text, "key=") - 4,
+		assert_int_equal(strlen(strstr(text, "key=") + 4),
 		                 (*byte == '\n' ? 3 : 1) * SERVICE_LOCK_KEY_MAX);
-		assert_int_equal(strlen(strstr(text, "machine=") + 8), SERVICE_MACHINE_SIZE - 1);
+		assert_int_equal(strcspn(strstr(text, "machine=") + 8, " "), SERVICE_MACHINE_SIZE - 1);
 		service_lock_json(&json, &service, &row);
 		const char *const name = written(&json) + strlen("{\"name\":\"");
 		assert_int_equal(strstr(name, "\",\"mode\"") - name, (*byte == '\n' ? 3 : 2) * SERVICE_LOCK_KEY_MAX);

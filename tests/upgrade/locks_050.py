@@ -5,6 +5,7 @@
 
 import errno
 import os
+import re
 
 import under_load
 import versions  # before the next ones: it puts tests/system on the path
@@ -62,8 +63,8 @@ class Mixed(Lockers, under_load.Serving):
             self.let_lead(leader)
             for member in self.members:
                 knows = NEW == leader.version == member.version
-                wanted = [[b"key=a"] + [b"machine=web1"] * knows, [b"key=b"]]
-                until(lambda: [line.split()[6:] for line in read(member.path("cfg/locks")).splitlines()] == wanted,
+                wanted = [b"machine=web1"] * knows + [b"key=a", b"key=b"]
+                until(lambda: re.findall(rb"(?:machine|key)=\S+", read(member.path("cfg/locks"))) == wanted,
                       60, f"{member.name} lists {wanted} under {leader.name}")
 
     def test_breaking_needs_a_new_leader_and_a_new_member(self):

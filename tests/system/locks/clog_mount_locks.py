@@ -3,7 +3,6 @@
 import errno
 import fcntl
 import os
-import re
 import signal
 import subprocess
 
@@ -112,8 +111,7 @@ class Locks(Lockers, ServedTest):
     def test_locks_exclude_each_other_and_are_listed(self):
         shared = [self.hold(one, fcntl.LOCK_SH) for one in (self.a, self.b)]
         self.assertEqual(outcome(self.hold, self.members[1]), "EAGAIN")
-        line = rf"mode=shared state=held member=n\d user=cert:app pid={seen_pid(os.getpid())} since=\S+ key=k "
-        line += rf"machine={re.escape(os.uname().nodename)}\n"
+        line = rf"mode=shared state=held member=n\d user=cert:app pid={seen_pid(os.getpid())} since=\S+ key=k\n"
         self.assertRegex(read(self.b.mount + "/cfg/locks").decode(), f"^{line}{line}$")
         for file in shared:
             fcntl.flock(file, fcntl.LOCK_UN)

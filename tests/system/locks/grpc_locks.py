@@ -196,7 +196,14 @@ class OneMember(Lockers, MemberTest):
         self.assertEqual(self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg")).locks[0].machine, shown)
         self.assertEqual(Door(HTTP).ask("GET", "/v1/logs/cfg/locks").json["locks"][0]["machine"], shown)
         for line in self.clog(), self.shell("cat mnt/cfg/locks"):
-            self.assertEqual(line.decode().split()[6:], ["key=k", "machine=" + shown])
+            self.assertEqual(line.decode().split()[2::4], [f"member={self.member.name},machine={shown}", "key=k"])
+
+    def test_clog_gives_its_host_name_if_that_is_not_the_members(self):
+        self.start()
+        command = f"{clog()} --server {ADDRESS} --log cfg key lock k -- cut -d ' ' -f 3 mnt/cfg/locks"
+        self.assertEqual(self.shell(command).decode(), f"member={self.member.name}\n")
+        self.assertEqual(self.shell(f'unshare --uts sh -c "echo web7 > /proc/sys/kernel/hostname; {command}"').decode(),
+                         f"member={self.member.name},machine=web7\n")
 
     def test_fencing_tokens_rise_and_append_nothing(self):
         one, _ = self.start()
@@ -248,6 +255,8 @@ class OneMember(Lockers, MemberTest):
         locks = [one.ask(b"%04d" % number + b"\n" * 251) for number in range(4096)]
         self.assertEqual({answer.event for answer, _ in zip(one.stream, locks[1:])}, {clog_pb2.LockResponse.HELD})
         self.assertEqual(other.attempt(), "EOVERFLOW")
+        self.assertRegex(self.shell("! flock mnt/cfg/keys/k true && cat mnt/status/errors").decode(),
+                         "cfg/keys/k: cannot lock the key: too many locks .*4,096")
         answer = self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"))
         self.assertEqual(([row.key for row in answer.locks], answer.value),
                          ([lock["key"] for lock in locks[:1024]], 4096))

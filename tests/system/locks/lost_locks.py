@@ -104,7 +104,7 @@ class Broken(TwoMounts):
             hung, waiter = self.lockers(path, 2, os.O_RDWR)
             self.assertEqual(hung.flock(EX), 0)
             waiter.wait(EX)
-            self.run_program([cluster.clog(), "--server", ADDRESS, "--log", "cfg", "key", "break", "k"])
+            self.run_program([cluster.clog(), "--server", ADDRESS, "--log", "cfg", "key", "unlock", "k"])
             self.assertEqual(waiter.outcome(), 0)
             self.assertIn(b"has lost its lock: an administrator broke the lock", read(mount + "/status/errors"))
             self.member.hand_over()

@@ -31,7 +31,7 @@ SEED = int(os.environ.get("CLOG_SEED", random.randrange(1 << 32)))
 
 def listed(mount, log="cfg"):
     """The rows of a log's file locks, each as its key, mode, state and pid."""
-    rows = [dict(field.split("=", 1) for field in line.partition(" machine=")[0].split(" ", 6))
+    rows = [dict(field.split("=", 1) for field in line.split(" ", 6))
             for line in read(f"{mount}/{log}/locks").decode().splitlines()]
     return [(row["key"], row["mode"], row["state"], int(row["pid"])) for row in rows]
 
