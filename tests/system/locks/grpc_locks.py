@@ -255,7 +255,7 @@ class OneMember(Lockers, MemberTest):
         locks = [one.ask(b"%04d" % number + b"\n" * 251) for number in range(4096)]
         self.assertEqual({answer.event for answer, _ in zip(one.stream, locks[1:])}, {clog_pb2.LockResponse.HELD})
         self.assertEqual(other.attempt(), "EOVERFLOW")
-        self.assertRegex(self.shell("! flock mnt/cfg/keys/k true && cat mnt/status/errors").decode(),
+        self.assertRegex(self.shell("! flock mnt/cfg/keys/k true 2>&- && cat mnt/status/errors").decode(),
                          "cfg/keys/k: cannot lock the key: too many locks .*4,096")
         answer = self.client.clog.ListLocks(clog_pb2.LogRequest(log="cfg"))
         self.assertEqual(([row.key for row in answer.locks], answer.value),
