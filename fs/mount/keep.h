@@ -139,8 +139,9 @@ struct keep_key {
 	bool is_unclaimed;      /* it was created with O_EXCL, and has not asked for the lock on its name yet */
 	bool makes_empty;       /* once it has that lock, it stores an empty value */
 };
-FORMAT(keep_key, 24, AT(shown_inos, 0) && AT(is_outdated, 16) && AT(was_read_only, 17) && AT(is_unclaimed, 18) &&
-       AT(makes_empty, 19));
+FORMAT(keep_key, 24,
+       AT(shown_inos, 0) && AT(is_outdated, 16) && AT(was_read_only, 17) && AT(is_unclaimed, 18) &&
+               AT(makes_empty, 19));
 
 /* The slot of an open file. The file handle that the kernel knows is derived from the slot's index. */
 struct keep_file {

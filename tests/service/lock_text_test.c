@@ -55,8 +55,7 @@ static void the_longest_row_is_whole(void **state)
 	for (const char *byte = "\n\""; *byte != '\0'; byte++) {
 		memset(row.key, *byte, sizeof row.key);
 		service_lock_print(&service, &row, text);
-		assert_int_equal(strlen(strstr(text, "key=") + 4),
-		                 (*byte == '\n' ? 3 : 1) * SERVICE_LOCK_KEY_MAX);
+		assert_int_equal(strlen(strstr(text, "key=") + 4), (*byte == '\n' ? 3 : 1) * SERVICE_LOCK_KEY_MAX);
 		assert_int_equal(strcspn(strstr(text, "machine=") + 8, " "), SERVICE_MACHINE_SIZE - 1);
 		service_lock_json(&json, &service, &row);
 		const char *const name = written(&json) + strlen("{\"name\":\"");

@@ -128,7 +128,8 @@ static int create(struct claim **made, struct call *call, const Clog__V1__LockRe
 	                                    .key = {claim->key, (uint32_t)request->key.len},
 	                                    .mode = (enum service_lock_mode)request->mode,
 	                                    .token = request->token,
-	                                    .machine = strcmp(claim->machine, service_machine()) != 0 ? claim->machine : NULL,
+	                                    .machine = strcmp(claim->machine, service_machine()) != 0 ? claim->machine
+	                                                                                              : NULL,
 	                                    .user = gate_user(&call->caller),
 	                                    .waits = request->wait,
 	                                    .grant = request->grant,
