@@ -5,15 +5,15 @@
  * or *stall*: read no more requests, from anybody. It stalls while appends succeed, because that only slows the writers
  * down to the disk's pace. An outage must not stop the mount's readers, so then the stall ends and such writes fail.
  *
- * With several users that end comes soon. To outlast an election all the same, such a mount has a higher limit, which
- * it uses only once the queue has been stuck. */
+ * A mount with several users has a higher limit, so that an election need not stall it. It stalls at the usual limit
+ * too, but goes on to the higher one after a short time without a successful append. */
 #include "fs/private.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define SHARED_STALL_MS 1000u /* a mount with several users stalls this long without a successful append */
+#define SHARED_STALL_MS 1000u /* below the higher limit, a stall lasts this long without a successful append */
 #define BLOCKED_MAX 16u       /* a retry ends after it has found no room for so many users */
 
 struct deferred {
@@ -30,29 +30,38 @@ static struct deferred *deferred_of(struct wait *wait)
 
 /* ---- Stalls ---- */
 
-/* When the queue counts as stuck, unless an append succeeds before. */
-static uint64_t stuck_ms(const struct fs *fs)
+/* When the queue will have been stuck for `patience_ms`, unless an append succeeds before. */
+static uint64_t stuck_ms(const struct fs *fs, uint64_t patience_ms)
 {
 	if (TAILQ_EMPTY(&fs->deferred))
 		return TIMER_NEVER;
-	const bool is_shared = fs->keep.head->flags & KEEP_ALLOW_OTHER;
-	return MAX(TAILQ_FIRST(&fs->deferred)->since_ms, fs->appended_ms) +
-	       (is_shared ? SHARED_STALL_MS : FS_DEADLINE_MS);
+	return MAX(TAILQ_FIRST(&fs->deferred)->since_ms, fs->appended_ms) + patience_ms;
+}
+
+static bool is_past_limit(const struct fs *fs)
+{
+	const struct pool *count = &fs->pools[POOLS_WRITES], *bytes = &fs->pools[POOLS_WRITE_BYTES];
+	return count->total > count->rule.limit || bytes->total > bytes->rule.limit;
 }
 
 static bool needs_stall(const struct fs *fs)
 {
-	const struct pool *count = &fs->pools[POOLS_WRITES], *bytes = &fs->pools[POOLS_WRITE_BYTES];
 	const bool uses_all = fs->was_stuck || fs->patience.timeout_ms > FS_DEADLINE_MS;
-	return count->total > count->rule.limit || bytes->total > (uses_all ? bytes->rule.limit : WAIT_WRITES_SIZE_MAX);
+	return is_past_limit(fs) || (!uses_all && fs->pools[POOLS_WRITE_BYTES].total > WAIT_WRITES_SIZE_MAX);
+}
+
+/* A stall after which writes fail must outlast an election. */
+static uint64_t stall_end_ms(const struct fs *fs)
+{
+	return stuck_ms(fs, is_past_limit(fs) ? FS_DEADLINE_MS : SHARED_STALL_MS);
 }
 
 static void review_stall(struct timer *timer)
 {
 	struct fs *fs = CONTAINER_OF(timer, struct fs, stall);
 	const bool is_full = needs_stall(fs);
-	if (is_full && uv_now(fs->timers.loop) < stuck_ms(fs)) {
-		timer_set(&fs->timers, timer, stuck_ms(fs), review_stall);
+	if (is_full && uv_now(fs->timers.loop) < stall_end_ms(fs)) {
+		timer_set(&fs->timers, timer, stall_end_ms(fs), review_stall);
 		return;
 	}
 	/* The write that has begun the stall is the newest one. It fails if there is still no room for it. */
@@ -229,7 +238,7 @@ void defer_start(struct fs *fs, const struct write *write)
 	const struct auth_principal opener = handle_for(fs, write)->opener;
 	const bool fits = pools_allow(fs, POOLS_WRITES, opener.uid, 1) &&
 	                  pools_allow(fs, POOLS_WRITE_BYTES, opener.uid, write->size);
-	const bool is_stuck = !fits && uv_now(fs->timers.loop) >= stuck_ms(fs);
+	const bool is_stuck = !fits && uv_now(fs->timers.loop) >= stuck_ms(fs, FS_DEADLINE_MS);
 	struct deferred *deferred = is_stuck ? NULL : malloc(sizeof *deferred);
 	if (deferred == NULL) {
 		reply_error(write->req, is_stuck ? refuse_excess(fs, write) : -ENOMEM);
@@ -245,7 +254,7 @@ void defer_start(struct fs *fs, const struct write *write)
 	pools_set(fs, &deferred->slot, 1);
 	wait_set_deadline(&deferred->wait, deadline_of(&deferred->wait));
 	handle_keep(handle_of(fs, &write->file));
-	if (!fits || (needs_stall(fs) && uv_now(fs->timers.loop) < stuck_ms(fs)))
+	if (!fits || (needs_stall(fs) && uv_now(fs->timers.loop) < stall_end_ms(fs)))
 		stall(fs);
 	if (write->data != NULL && wait_copy(&deferred->wait, fs->at_hand) != 0) {
 		reply_error(write->req, -ENOMEM);
