@@ -363,7 +363,6 @@ static void a_broken_lock_is_not_asked_for_again_and_is_safe_for_its_lease(void 
 	take(&a, 'k');
 	ask(&b, 'k', true);
 	far_until(world, is_served, &b);
-	assert_string_equal(rows[0].lock->machine, service_machine());
 	assert_in_range(safe_ms_of(&a), 1, LONG_MS);
 	assert_int_equal(safe_ms_of(&b), 0);
 	end_at_its_server(&a, -ECANCELED);

@@ -130,7 +130,9 @@ static void only_keys_jobs_and_drafts_skip_checks_of_rights(void **state)
 	(void)state;
 	for (enum node_kind kind = NODE_ROOT; kind < NODE_KIND_LIMIT; kind++) {
 		const bool is_job = kind == NODE_TAKE_JOB || kind == NODE_PENDING_JOB;
-		if (node_type(kind)->mode != 0 && kind != NODE_KEY)
+		if (kind == NODE_KEYS)
+			assert_int_equal(file_table[node_type(kind)->ops]->skips, FILE_SKIPS_RIGHT_AT_CREATE);
+		else if (node_type(kind)->mode != 0 && kind != NODE_KEY)
 			assert_int_equal(file_table[node_type(kind)->ops]->skips & ~others,
 			                 is_job || draft_is(kind) ? FILE_SKIPS_OPENER_AT_END : 0);
 	}

@@ -20,6 +20,7 @@ from users import outcome
 from wait import until
 
 ANSWERS_MIB, COPIES_MIB, USER_MIB = 72 + 16, 32, 64
+VITAL_FILES = 128  # the open acl, health and errors files of a user that count towards no other limit
 SPARE_MIB = 64  # for the reads at the disk, the connections and the member itself
 
 
@@ -210,7 +211,7 @@ class SmallRequests(CrowdTest):
         rules, acl = b"p, user:61011, log, produce\n" * 1100, self.member.path("acl")
         self.shell("cat > mnt/acl", feed=rules)
         with contextlib.ExitStack() as files:
-            for _ in range(USER_MIB * 2**20 // len(rules)):
+            for _ in range(VITAL_FILES + USER_MIB * 2**20 // len(rules)):
                 files.callback(os.close, os.open(acl, os.O_RDONLY))
             self.assertEqual((outcome(read, acl), outcome(read, self.member.path("status/health"))), (errno.ENOMEM, 0))
         until(lambda: outcome(read, acl) == 0)

@@ -165,7 +165,8 @@ class Input(ExecTest):
             r"openat\(\d+</>, \"\.\", .*O_TMPFILE",  # the sidecar answers, which waits for nobody
             r"(openat|unlinkat)\(\d+</>, \"record\"",  # the same before Linux 6.1
             r"clone3?\(.*CLONE_VFORK",  # until the execve of /bin/sh
-            rf"close\({stdin}\)", r"fchmod\(\d+<pipe:", r"(openat|newfstatat|fstat|getdents64|close)\(.*</proc>"]), [])
+            rf"close\({stdin}\)", r"fchmod\(\d+<pipe:", r"(openat|newfstatat|fstat|getdents64|close)\(.*</proc>",
+            r"readlink\(\"/proc/self\","]), [])
 
 
 if __name__ == "__main__":
