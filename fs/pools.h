@@ -22,7 +22,7 @@ struct fuse_req;
 
 /* What a charge pays for. pools.c has the rule of each. */
 enum pools_kind {
-	/* These share one pool of bytes, with a share each: a user whose temporary files are at the limit can still list
+	/* These share one pool of bytes, with a share each: a user with too many temporary files can still list
 	 * them, and read keys. */
 	POOLS_KEY_BYTES,       /* open keys, and listings of keys/ */
 	POOLS_TEMPORARY_BYTES, /* temporary files in keys/ */

@@ -126,7 +126,7 @@ void service_share_moved(struct service_share *share, uint64_t total);
 
 /* Whether the share runs on a reservation (turn). Memory is short then, so its owner should read little. */
 bool service_share_has_turn(const struct service_share *share);
-/* Whether `size` more bytes that cannot wait fit into the budget plus its overdraft, or a loan. Tiny sizes always fit. */
+/* Whether `size` more bytes that cannot wait fit into the budget, its overdraft or a loan. Tiny sizes always fit. */
 bool service_share_fits(struct service_share *share, size_t size);
 /* Call when refusing a request for lack of memory in the share's budget. Returns -EAGAIN, as pool_refuse does. */
 int service_share_refuse(const struct service_share *share);

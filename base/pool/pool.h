@@ -96,7 +96,7 @@ size_t pool_held(const struct pool *pool, const struct pool_user *user);
 int pool_refuse(const struct pool *pool, const struct pool_user *user);
 /* Reports the same for a user that gets no error, as one that has to wait. Keeps nothing for pool_reason. */
 void pool_note(const struct pool *pool, const struct pool_user *user);
-/* Like pool_refuse for a fixed limit that keeps no accounts. The rule needs no sizes. `user` is NULL if it is not known. */
+/* Like pool_refuse for a fixed limit that keeps no accounts. The rule needs no sizes. `user` may be NULL. */
 int pool_refuse_fixed(const struct pool_rule *rule, const struct pool_user *user);
 
 /* If this thread's last refusal was of this user and had this errno, writes its sentence, forgets the refusal and

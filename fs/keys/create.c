@@ -49,7 +49,7 @@ static void made_or_found(struct fs *fs, fuse_req_t req, struct key_change *chan
 		ask(fs, req, change->change.log, &change->name, 0, O_CREAT);
 		return;
 	}
-	/* A `clog mount` may lack the right to produce, and a lost lock fences the key. The file can still be locked. */
+	/* A `clog mount` may lack the right to produce, or a lost lock may fence the key. Open it anyway. */
 	if (req == NULL || (status != 0 && status != -EACCES && status != -ENOLCK)) {
 		reply_error(req, status);
 		return;

@@ -2,7 +2,7 @@
  *
  * A program opens the file before it has the lock, and may unlock before it closes. So a file without changes is
  * brought to the current version when it gets the lock, and one with changes is committed before it gives it up.
- * A call that fails never ends a lock that the file keeps having: the holder would go on without its fence. */
+ * If that reload or commit fails, a lock that the file already had stays, or its holder would lose its fence. */
 #include "fs/keys/private.h"
 
 #include "fs/core/raw.h"

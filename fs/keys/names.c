@@ -202,7 +202,8 @@ static void reply_version(struct fs *fs, fuse_req_t req, uint32_t log, const str
 	reply_node(fs, req, node, NULL);
 }
 
-/* The mount's mode can make the kernel refuse to create a file. flock(1) then fails after nothing but this lookup. */
+/* Answers a failed lookup. If the mount's mode forbids the user to create files, the kernel refuses flock(1)'s open
+ * without sending a create. So this is the only chance to tell a user who may lock why that fails. */
 static void reply_missing(struct fs *fs, fuse_req_t req, uint32_t log, const struct service_key_name *name, int error)
 {
 	const struct auth_principal caller = access_caller(req);
@@ -269,7 +270,7 @@ void names_lookup(struct fs *fs, fuse_req_t req, uint32_t log, const struct serv
 		reply_absent(fs, req, log, name, name->version != SERVICE_VERSION_ANY);
 		return;
 	}
-	/* The kernel makes retries wait for each other's lookups, so spare these the round trip. Their opens ask. */
+	/* The kernel makes retries wait for each other's lookups, so answer from memory. The open asks the leader. */
 	const struct key_node *const retried = may_consume ? visits_retried(fs, req, log, keys_key(name)) : NULL;
 	if (retried != NULL && retried->state.stamp.version != SERVICE_VERSION_NONE) {
 		reply_version(fs, req, log, name, retried->state.stamp, FROM_MEMORY);

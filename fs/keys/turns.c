@@ -2,7 +2,7 @@
  *
  * An open that gets ESTALE (visits.h) looks its name up again, and gets a node of its own. The kernel has one entry for
  * the name, so each such lookup undoes those of all other threads that are retrying, and they begin again. N retries at
- * once would take N * N requests. So the next thread gets its ESTALE only when the previous one has reached its open. */
+ * once would take N * N requests. So a thread gets its ESTALE only when the previous one has reached its open. */
 #include "fs/keys/private.h"
 
 #include <stdlib.h>

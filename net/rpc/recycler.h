@@ -1,4 +1,4 @@
-/* recycler: recycles the small blocks that calls and nghttp2 allocate. A round of answers frees hundreds of each size at
+/* recycler: reuses the small blocks that calls and nghttp2 allocate. A round of answers frees hundreds of each size at
  * once, and glibc's fast path keeps only seven. */
 #ifndef CLOG_NET_RPC_RECYCLER_H
 #define CLOG_NET_RPC_RECYCLER_H

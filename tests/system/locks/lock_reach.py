@@ -73,7 +73,8 @@ class Rights(TwoMounts):
                 with self.subTest(right=right, name=name):
                     holder = Locker(self, self.keys.path(name), AS_FLOCK_DOES, users.STRANGER)
                     self.assertEqual(holder.flock(EX), 0)
-                    self.assertEqual(self.as_user("flock", "-n", f"{self.second}/cfg/keys/{name}", "true").returncode, 1)
+                    elsewhere = f"{self.second}/cfg/keys/{name}"
+                    self.assertEqual(self.as_user("flock", "-n", elsewhere, "true").returncode, 1)
                     holder.kill()
                     self.assertEqual(self.as_user("flock", self.keys.path(name), "true").returncode, 0)
         self.assertEqual(self.keys.news(), [])
