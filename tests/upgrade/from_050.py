@@ -13,7 +13,7 @@ import from_040
 import versions  # before the next ones: it puts tests/system on the path
 from locker import EX, NB, Locker
 from users import outcome, write
-from versions import NEW, OLD, read
+from versions import NEW, OLD, read, until
 
 LIST = b"p, user:61003, *, read\n"
 SESSION = from_040.SESSION + f"""
@@ -84,6 +84,17 @@ class HandOvers(Level5, from_040.From040):
                 self.assertEqual(other.flock(EX | NB), errno.EWOULDBLOCK)
         self.assertEqual(read(self.member.path("cfg/keys/size")), b"9000")
         self.assert_told(self.member, "event=mount_continued", 3)
+
+    def test_a_lock_in_a_plain_log_reaches_the_cluster_and_stays_on_the_way_back(self):
+        self.start(OLD)
+        self.shell("mkdir mnt/plain; echo 5 > mnt/status/level")
+        holder = Locker(self, self.member.path("plain/keys/k"), os.O_RDONLY | os.O_CREAT)
+        self.assertEqual((holder.flock(EX), self.script(OLD, "clog --log plain key locks")), (0, b""))
+        for version in NEW, OLD:
+            self.change(version)
+            until(lambda: b"state=held" in self.script(OLD, "clog --log plain key locks"), what="the leader lists it")
+        holder.kill()
+        until(lambda: self.script(OLD, "clog --log plain key locks") == b"", what="the lock has ended")
 
     def test_a_removed_list_and_a_copy_under_way_do_no_harm_on_the_way_back(self):
         self.start(NEW)
