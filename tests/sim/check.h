@@ -100,6 +100,7 @@ struct check_record {
 	struct service_bytes attributes;
 	unsigned key; /* 0: none */
 	unsigned hidden_key; /* of a dead letter that has it in a header instead */
+	bool key_is_buried;  /* it is a letter of such a letter, so a redrive restores the header and not the key */
 	bool null;
 	uint64_t previous;    /* the offset of the key's record before it */
 	uint64_t origin;      /* of a copy: the original's offset */

@@ -153,7 +153,9 @@ void letters_check_key(struct sim *sim, struct check_log *log, const struct chec
 	struct check_record *copy = &log->records[log->next_offset - 1];
 	const bool goes_back = copy->letter.reader == 0;
 	const unsigned key = original->key != 0 ? original->key : original->hidden_key;
-	if (copy->key == 0 && !goes_back && (log->era.compact || original->key == 0))
+	copy->key_is_buried = !goes_back && original->key == 0;
+	if (goes_back ? original->key_is_buried && copy->key == 0
+	              : copy->key == 0 && (log->era.compact || original->key == 0))
 		copy->hidden_key = key;
 	else if (copy->key != key)
 		world_break(&sim->world, "entry %" PRIu64 " copies a record under another key", sim->check.last);
@@ -183,6 +185,16 @@ static struct service_bytes without_due_time(struct service_bytes encoded,
 	return (struct service_bytes){code, (uint32_t)service_attributes_size(&attributes)};
 }
 
+static struct service_bytes with_hidden_key(struct service_bytes encoded, unsigned char *code)
+{
+	struct service_attributes attributes;
+	service_attributes_decode(&attributes, encoded);
+	service_attributes_add(&attributes, (struct service_bytes){"clog.key", strlen("clog.key")}, attributes.key);
+	attributes.key = (struct service_bytes){0};
+	service_attributes_encode(&attributes, code);
+	return (struct service_bytes){code, (uint32_t)service_attributes_size(&attributes)};
+}
+
 bool letters_same_attributes(const struct check *check, const struct check_record *record, struct service_bytes given)
 {
 	unsigned char own[CHECK_ATTRIBUTES_SIZE_MAX], code[CHECK_ATTRIBUTES_SIZE_MAX + 3 * SERVICE_LOG_NAME_SIZE];
@@ -195,7 +207,7 @@ bool letters_same_attributes(const struct check *check, const struct check_recor
 	if (record->due_time.ns == 0 && times_due(check->appends[record->append], record->i).ns != 0)
 		wanted = without_due_time(wanted, undated);
 	if (record->letter.reader == 0)
-		return keys_same(given, wanted);
+		return keys_same(given, record->hidden_key != 0 ? with_hidden_key(wanted, code) : wanted);
 	const struct check_reader *origin = &check->readers[record->letter.reader];
 	struct service_attributes attributes, found;
 	char offset[24], attempts[12];
