@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "cluster/machine/control.h"
+#include "tests/sim/look.h"
 #include "tests/sim/sim.h"
 
 #define CAP_MIN 500U /* bytes */
@@ -118,5 +119,8 @@ void space_check_placed(const struct check_append *append)
 bool space_may_refuse(const struct node *node, uint32_t log, uint64_t sent_us)
 {
 	node->sim->counts.events[SIM_CAPPED]++;
-	return check_lags(node->sim) || excuses_rule_since(node, log, EXCUSES_AT_CAP, sent_us);
+	/* A trim can change the size that a member serves between two entries, which the excuses do not notice. */
+	const struct service_log served = look_served(node->cluster, log);
+	return check_lags(node->sim) || excuses_rule_since(node, log, EXCUSES_AT_CAP, sent_us) ||
+	       (served.cap != 0 && service_log_size(&served) >= served.cap);
 }
