@@ -37,9 +37,10 @@ const char *service_mount_cause_advice(enum service_mount_cause cause)
 
 static int add(struct service_mount *mount, const char *text, size_t size)
 {
-	mount->text = strndup(text, size);
+	mount->text = calloc(1, size + 1);
 	if (mount->text == NULL)
 		return -ENOMEM;
+	memcpy(mount->text, text, size);
 	TAILQ_INSERT_TAIL(&list, mount, in_list);
 	changes += !mount->is_report;
 	return 0;
