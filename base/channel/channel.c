@@ -36,7 +36,6 @@ static void on_closed(uv_handle_t *handle)
 {
 	struct channel *channel = handle->data;
 	struct channels *channels = channel->channels;
-	framing_finish(&channel->waiting);
 	free(channel->chunk);
 	free(channel);
 	channels->open_channels--;
@@ -349,10 +348,12 @@ int channel_accept(struct channel **channel, struct channels *channels, uv_strea
 	return rc;
 }
 
+/* Frees the backlog before libuv has closed the socket: the owner may give that memory to others in this loop turn. */
 static void release(struct channel *channel)
 {
 	channel->state = STATE_DESTROYED;
 	channel_untouch(channel);
+	framing_finish(&channel->waiting);
 	tls_stream_destroy(channel->stream);
 	tls_context_unref(channel->tls);
 	channel->stream = NULL;
