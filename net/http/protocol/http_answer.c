@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <time.h>
 
 #define FIRST_SIZE 512u /* bytes: room for most answers */
@@ -54,9 +55,9 @@ static const char *reason_of(int status)
 static int put_raw(struct http_request *request, const void *data, size_t size)
 {
 	if (size > request->out_capacity - request->out_size) {
-		const size_t wanted = request->out_size + size;
-		const size_t least = request->out_capacity > 0 ? 2 * request->out_capacity : FIRST_SIZE;
-		const size_t capacity = wanted < least ? least : wanted;
+		/* A large buffer does not double, or one with the largest record would exceed SERVICE_TURN_SIZE. */
+		const size_t doubled = MIN(2 * request->out_capacity, 2 * HTTP_FILL_SIZE);
+		const size_t capacity = MAX(request->out_size + size + FIRST_SIZE, doubled);
 		unsigned char *out = realloc(request->out, capacity);
 		if (out == NULL)
 			return -ENOMEM;

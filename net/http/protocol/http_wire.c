@@ -91,11 +91,11 @@ static bool on_evicted(void *arg)
 
 static const struct service_share_ops share_ops = {.wake = on_woken, .evict = on_evicted};
 
-/* Frees the buffer of an answer that has nothing to write for now. */
-static void release_out(struct http_request *request)
+/* Frees the buffer of an answer that has nothing to write for now. A busy one keeps a buffer of the usual size. */
+static void release_out(struct http_request *request, bool busy)
 {
 	if (request == NULL || request->out_sent < request->out_size ||
-	    request->out_capacity <= SERVICE_SHARE_SMALL_SIZE)
+	    request->out_capacity <= (busy ? 2 * HTTP_FILL_SIZE : SERVICE_SHARE_SMALL_SIZE))
 		return;
 	free(request->out);
 	request->out = NULL;
@@ -355,8 +355,7 @@ static void on_turn(void *arg)
 	}
 	while (!connection->leaving && write_some(connection) && connection->kept_size > 0)
 		take_kept(connection);
-	if (!channel_busy(connection->channel))
-		release_out(connection->request);
+	release_out(connection->request, channel_busy(connection->channel));
 	service_share_decline(&connection->share);
 	http_wire_count(connection);
 	connection->ending |= connection->ended && connection->request == NULL && !connection->leaving;

@@ -22,6 +22,7 @@ from wait import until
 ANSWERS_MIB, COPIES_MIB, USER_MIB = 72 + 16, 32, 64
 VITAL_FILES = 128  # the open acl, health and errors files of a user that count towards no other limit
 SPARE_MIB = 64  # for the reads at the disk, the connections and the member itself
+FEW_SPARE_MIB = 24  # the same with about a hundred connections
 
 
 class ClientMount(Member):
@@ -124,7 +125,28 @@ class Networks(CrowdTest):
             for work in [pool.submit(check) for check in (self.fetch, self.get, self.take, self.work)]:
                 work.result()
         self.assert_told(self.member, "the client stalled and was disconnected to free memory for other clients")
-        self.assert_peak(ANSWERS_MIB + SPARE_MIB)
+        self.assert_peak(ANSWERS_MIB + FEW_SPARE_MIB)
+
+    def test_each_way_to_read_keeps_to_the_pool_when_stalled_clients_make_way_for_the_next(self) -> None:
+        self.member.start()
+        self.append_large(2)
+        for port, requests in reading_requests().items():
+            for request in requests:
+                with self.subTest(request=request[:60]):
+                    self.restart_cold()
+                    clients = [self.connect(port, request) for _ in range(80)]
+                    for client in clients:
+                        self.await_record(client)
+                    self.assert_peak(ANSWERS_MIB + FEW_SPARE_MIB)
+                self.disconnect()
+
+    def await_record(self, client: socket.socket) -> None:
+        """Reads past the greetings and headers, which need no turn."""
+        size = 0
+        while size < 4096:
+            data = client.recv(4096)
+            self.assertTrue(data, "each client has its turn")
+            size += len(data)
 
     def test_paused_streams_stay_open_and_go_on_in_turns(self) -> None:
         self.member.start()
