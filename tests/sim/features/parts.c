@@ -36,7 +36,9 @@ uint64_t parts_floor(const struct check_log *log, uint64_t offset)
 		return offset;
 	/* The record at the offset may have come after the trim. */
 	offset -= offset > 0;
-	while (offset > 0 && (!begins_by_size(&log->records[offset]) || log->records[offset].position == 0))
+	/* Empty records before the log's first byte belong to its first part. */
+	const uint64_t begin = check_position(log, log->era.start);
+	while (offset > 0 && (!begins_by_size(&log->records[offset]) || log->records[offset].position == begin))
 		offset--;
 	return offset;
 }
