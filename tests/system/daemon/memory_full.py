@@ -97,9 +97,9 @@ class Full(CrowdTest):
             client.sendall(unfinished_call(1))
         self.tell("groups, bodies, calls and messages")
         self.append_and_read_at_once(kafka[70:], grpc[48:], http[16:])
-        limit = re.search(r"limits: \{memory: (\d+)Gi\}", VALUES.read_text())
+        limit = re.search(r"limits: \{memory: (\d+)Mi\}", VALUES.read_text())
         assert limit
-        self.assert_peak((int(limit[1]) << 10) - (0 if soak() else SOAK_MIB))
+        self.assert_peak(int(limit[1]) - (0 if soak() else SOAK_MIB))
         self.disconnect()
         self.assert_same(Door(f"{HOST}:{HTTP_PORT}", self.tls, 60).get("/v1/records/7").body, large(7), "afterwards")
 
