@@ -69,9 +69,9 @@ class RotTest(GapTest):
         return [(int(first), int(last)) for first, last in found]
 
     def traced(self, *options):
-        """Runs a backup under strace."""
-        return subprocess.run(["strace", "-f", "-qq", "-o", "/dev/null", *options, cluster.clog(), "--server",
-                               f"{self.net}.1:8400", "backup", self.folder],
+        """Runs a backup under strace, where LeakSanitizer cannot work."""
+        return subprocess.run(["strace", "-f", "-qq", "-o", "/dev/null", "-E", "LSAN_OPTIONS=detect_leaks=0", *options,
+                               cluster.clog(), "--server", f"{self.net}.1:8400", "backup", self.folder],
                               capture_output=True, timeout=60, check=False)
 
     def assert_refused(self, source, feed=b""):
