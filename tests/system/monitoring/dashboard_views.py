@@ -247,8 +247,9 @@ class Locks(DashboardTest):
         self.open(n3, "/ui#log=log")
         self.shows("#flags", "compact")
         self.assertNotIn("Locks", self.browser.text("main"))
-        self.spawn([clog(), "--server", f"{self.net}.2:8400", "key", "lock", "k", "--", "sleep", "600"])
-        self.shows("#locks", "1 lock: 1 held", "for\u00a0" + os.uname().nodename)
+        self.spawn(["unshare", "--uts", "sh", "-c", 'echo web7 > /proc/sys/kernel/hostname; exec "$@"', "sh",
+                    clog(), "--server", f"{self.net}.2:8400", "key", "lock", "k", "--", "sleep", "600"])
+        self.shows("#locks", "1 lock: 1 held", "for\u00a0web7")
 
 
 if __name__ == "__main__":
