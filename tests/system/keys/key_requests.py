@@ -14,7 +14,8 @@ from remote_mount import RemoteMount
 HTTP, GRPC = "127.0.0.1:8080", "127.0.0.1:8404"
 REQUESTS = rb"^clog_fuse_requests_total (\d+)$"
 RUNS = 20
-CAT_REQUESTS = 8  # as in version 0.4.0
+RELEASE = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
+CAT_REQUESTS = 8 + (RELEASE < (5, 16))  # as in version 0.4.0; a kernel without FOPEN_NOFLUSH also sends a FLUSH
 THREADS, ROUNDS = 300, 3
 OPEN_REQUESTS = 40  # for an open that the kernel has to retry, with room for a few lookups that it repeats
 
