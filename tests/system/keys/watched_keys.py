@@ -35,7 +35,13 @@ class Keys:
             write(self.member.path("cfg/expire_keys"), b"1")
         self.put(*names)
         read(self.here + "/cfg/first")  # brings that mount up to date, or the keys would be news to it
+        self.follow()
+
+    def follow(self):
+        """Watches the folder, and waits until the mount's table has all keys. Until then a trim raises an event
+        without a name. The first mark's event ends the listing, and the mount reads the second only after its sweep."""
         self.folder = self.watch("cfg/keys")
+        self.expect()
         self.expect()
 
     def append(self, names, value):
@@ -112,8 +118,7 @@ class Cases(Keys):
             self.put("a")
         self.folder.wait_for_all(["delete a", "delete b"])
         self.assertEqual((file.take(), os.listdir(self.here + "/cfg/keys")), (["gone"], ["a"]))
-        self.folder = self.watch("cfg/keys")
-        self.expect()
+        self.follow()
         self.assertNotIn("inotify_failed", self.member.told())
 
     def change_at_random(self, choices):
@@ -150,8 +155,8 @@ class Cases(Keys):
                 kind, _, name = event.partition(" ")
                 if name:
                     copy[name] = version(name) if kind != "delete" else None
-            actual = {name: version(name) for name in os.listdir(self.member.path("cfg/keys")) if name != "mark1"}
-            return {name: found for name, found in copy.items() if found and name != "mark1"} == actual
+            actual = {name: version(name) for name in os.listdir(self.member.path("cfg/keys")) if "mark" not in name}
+            return {name: found for name, found in copy.items() if found and "mark" not in name} == actual
         for _ in range(60 if soak() else 4):
             for context in self.away, contextlib.nullcontext:
                 with context():
