@@ -96,9 +96,14 @@ static void note_stdin_write(struct input_file *file, const struct fuse_write_in
 
 /* ---- The size ---- */
 
-bool input_file_size_varies(const struct input_file *file)
+static bool size_varies(const struct input_file *file)
 {
 	return file->cacheable && file->first.shift > 0 && file->first.end >= file->size;
+}
+
+bool input_file_size_is_cacheable(const struct input_file *file)
+{
+	return file->cacheable && !file->extended && !size_varies(file);
 }
 
 /* Reads a file position from /proc/self/fdinfo, which never blocks here. lseek(2) would wait for the FUSE call that
@@ -125,7 +130,7 @@ uint64_t input_file_size(struct input_file *file, const struct input_opening *op
 	file->checker = file->writers == 0 ? thread : 0;
 	if (opening == NULL)
 		note_stat(file);
-	if (opening != &file->first || !input_file_size_varies(file))
+	if (opening != &file->first || !size_varies(file))
 		return file->size;
 	const uint64_t begin = MAX(opening->begin, file->size), end = file->size + opening->shift;
 	if (!find_position(file->copy, &position))

@@ -75,7 +75,8 @@ int input_file_write(struct input_file *file, struct input_opening *opening, con
 
 /* Returns the size to report to the kernel. `opening` is NULL for stat(2). */
 uint64_t input_file_size(struct input_file *file, const struct input_opening *opening, uint32_t thread);
-/* Whether the kernel must ask for the size before each read. */
-bool input_file_size_varies(const struct input_file *file);
+/* Whether the kernel may answer from its cached size. It may not once a read needs a larger size, or a reply has passed
+ * the record's end: another thread's stat(2) would see the size that the reply raises. Only cached reads gain by it. */
+bool input_file_size_is_cacheable(const struct input_file *file);
 
 #endif

@@ -104,7 +104,7 @@ static void show_attributes(const struct server *server, uint64_t node)
 	if (node != FUSE_ROOT_ID) {
 		shown.attr.size = input_file_size(address(node), opened ? address(request->getattr.fh) : NULL,
 		                                  request->head.pid);
-		shown.attr_valid = input_file_size_varies(address(node)) ? 0 : TRUSTED_S;
+		shown.attr_valid = input_file_size_is_cacheable(address(node)) ? TRUSTED_S : 0;
 	}
 	reply(server, 0, &shown, sizeof shown);
 }
@@ -137,16 +137,22 @@ static void create(const struct server *server)
 	reply(server, file == NULL ? -ENOMEM : 0, &made, sizeof made);
 }
 
+/* Makes the kernel forget the size, if the current request has made it uncacheable. Call it before the answer. */
+static void expire_size(const struct server *server, const struct input_file *file, bool was_cacheable)
+{
+	const struct fuse_notify_inval_inode_out only_attributes = {.ino = (uintptr_t)file, .off = -1};
+	if (was_cacheable && !input_file_size_is_cacheable(file))
+		send_to_kernel(server, 0, FUSE_NOTIFY_INVAL_INODE, &only_attributes, sizeof only_attributes);
+}
+
 static void read_record(struct server *server, struct input_file *file)
 {
 	static char bytes[TRANSFER_SIZE_MAX];
 	struct fuse_read_in *read = &server->request.read;
-	const struct fuse_notify_inval_inode_out only_attributes = {.ino = (uintptr_t)file, .off = -1};
-	const bool varied = input_file_size_varies(file);
+	const bool was_cacheable = input_file_size_is_cacheable(file);
 	read->size = MIN(read->size, sizeof bytes);
 	const ssize_t size = input_file_read(file, address(read->fh), read, server->request.head.pid, bytes);
-	if (!varied && input_file_size_varies(file))
-		send_to_kernel(server, 0, FUSE_NOTIFY_INVAL_INODE, &only_attributes, sizeof only_attributes);
+	expire_size(server, file, was_cacheable);
 	reply(server, (int)MIN(size, 0), bytes, (size_t)size);
 }
 
@@ -154,7 +160,9 @@ static void write_word(struct server *server, struct input_file *file)
 {
 	const struct fuse_write_in *write = &server->request.write.head;
 	const struct fuse_write_out written = {.size = write->size};
+	const bool was_cacheable = input_file_size_is_cacheable(file);
 	const int rc = input_file_write(file, address(write->fh), write, server->request.write.bytes);
+	expire_size(server, file, was_cacheable);
 	reply(server, rc, &written, sizeof written);
 }
 

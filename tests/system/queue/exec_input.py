@@ -123,6 +123,15 @@ class Input(ExecTest):
             self.queue(LINES)
             self.assertEqual((self.work(f"{THREADS} 50 {actions}"), self.said), (b"right\n", b""), actions)
 
+    def test_the_kernel_asks_for_a_size_that_a_word_may_raise(self):
+        """From its cache, it could give one thread the size that another thread's word has just raised."""
+        stats = python("print({os.fstat(0).st_size for _ in range(500)})")
+        for record, first in (b"uncached", "true"), (LINES, "echo working >> /dev/stdin"):
+            self.queue(record)
+            worker = self.start(f"{first}; {stats}", "-f")
+            self.assertEqual(worker.stdout.readline(), b"{%d}\n" % len(record))
+            self.assertGreater(replies(sidecar(worker)), 500, first)
+
     def test_sigkill_ends_the_worker_and_its_sidecar(self):
         for whole_group in False, True:
             self.queue(LINES)

@@ -18,7 +18,7 @@ with open(sys.argv[1], "rb") as source:
 RELEASE = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
 SHARINGS = (mmap.MAP_PRIVATE, mmap.MAP_SHARED) if RELEASE >= (6, 6) else (mmap.MAP_PRIVATE,)
 wrong = []
-threading.excepthook = wrong.append
+threading.excepthook = lambda failure: wrong.append(failure.thread.name)
 
 
 def maps():
@@ -64,11 +64,13 @@ def repeat(action):
 
 progress = threading.Semaphore(0)
 for name in sys.argv[3].split(","):
-    threading.Thread(target=repeat, args=(globals()[name],)).start()
+    threading.Thread(target=repeat, name=name, args=(globals()[name],)).start()
 value = b"".join(iter(lambda: os.read(0, 100), b""))
 for _ in range(int(sys.argv[2])):
     while not wrong and not progress.acquire(timeout=0.1):
         pass
-verdict = "right" if value == RECORD and not wrong else "wrong"
+if value != RECORD:
+    wrong.append(f"read_{len(value)}_bytes")
+verdict = f"wrong:{','.join(wrong)}" if wrong else "right"
 threading.Thread(target=os.execv, args=("/bin/echo", ["echo", verdict])).start()
 threading.Event().wait()
