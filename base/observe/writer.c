@@ -207,6 +207,8 @@ void observe_start(void)
 	journal = is_journal();
 	to_file = is_file();
 	started = pthread_create(&thread, &detached, run, NULL) == 0;
+	if (started)
+		pthread_setname_np(thread, "clog-events");
 	pthread_mutex_unlock(&lock);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	pthread_attr_destroy(&detached);

@@ -16,6 +16,7 @@ CLOG_SOAK=1, on a filesystem of their own, and in a script that ends with main(r
 import contextlib
 import ctypes
 import errno
+import glob
 import os
 import re
 import shutil
@@ -76,6 +77,16 @@ def holds(path, text):
         if error.errno not in (errno.ENOENT, errno.EIDRM):
             raise
         return False
+
+
+def await_events(process):
+    """Waits until the process has written the events that it has sent. On a busy machine their thread falls behind."""
+    def is_writing(stat):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            return re.search(rb"\(clog-events\) [RD]", read(stat))
+        return False
+    if process and process.returncode is None:
+        until(lambda: not any(map(is_writing, glob.glob(f"/proc/{process.pid}/task/*/stat"))), 60, "events are written")
 
 
 def launching(command, unseen):
@@ -211,6 +222,7 @@ class Member:
 
     def told(self):
         """All that it wrote to stdout and stderr so far."""
+        await_events(self.process)
         with open(self.said_path, "a+", encoding="utf-8", errors="replace") as said:
             said.seek(0)
             return said.read()

@@ -6,7 +6,7 @@ import signal
 import unit_user
 from caller_setting import UNSEEN
 from cluster import clog
-from member import launching, read
+from member import await_events, launching, read
 from wait import stretched, until
 
 
@@ -35,6 +35,7 @@ class RemoteMount:
 
     def told(self):
         """All that it wrote to stderr since its launch."""
+        await_events(self.process)
         return read(self.said_path).decode(errors="replace")
 
     def hand_over(self):
