@@ -132,6 +132,7 @@ class One(member.MemberTest):
         names = [str(number) for number in range(LOGS_MAX)]
         for name in names:
             os.mkdir(path(name))
+        member.await_events(self.member.process)  # or their backlog may be full, and drop the next one
         self.assertEqual(outcome(os.mkdir, path("more")), errno.EMLINK)
         self.assert_told(self.member, "too many logs (at most 10,000")
         self.assertEqual(sorted(os.listdir(self.mount)), sorted([*TOP, *names]))
