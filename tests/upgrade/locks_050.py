@@ -27,6 +27,11 @@ class Mixed(Lockers, under_load.Serving):
             self.hand_over(member, NEW)
         self.let_lead(self.member)
 
+    def let_lead(self, leader):
+        """Also waits for a commit in its term. Until then it drops requests, and nobody repeats a break."""
+        super().let_lead(leader)
+        self.shell(f"echo ready >> {leader.path('log/append')}")
+
     def client(self, member):
         client = stubs.Client(self.servers(8400, [member]))
         self.addCleanup(client.close)
