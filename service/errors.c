@@ -70,8 +70,8 @@ static const struct service_error errors[] = {
 	{CODE(EDOM), 400, 3, SERVICE_DUE_MALFORMED,
          "correct the 'clog.due' header (times are in UTC unless you specify a time zone)"},
 	{CODE(ERANGE), 409, 9, SERVICE_DUE_OVERTAKEN,
-         "increase the log's maximum age (PUT /retention), or make each reader keep its unfinished jobs (PUT true to "
-         "its /keep)"},
+         "increase the log's maximum age (PUT /retention), or make the workers' reader keep its unfinished jobs "
+         "(PUT true to its /keep)"},
 	{CODE(EMEDIUMTYPE), 409, 9, "the log is not compacted",
          "turn on compaction first: PUT 'true' to the log's /compact"},
 	{CODE(ENOBUFS), 507, 8, "the log has too many keys to index (at most 1,048,576 keys or 128 MiB)",

@@ -7,19 +7,29 @@
 
 #include <errno.h>
 
-/* Whether retention waits for all workers: the log has readers, other than Kafka's groups, and all have `keep`. */
+/* Whether a reader is known to be a work queue. One without settings shows it only by its workers or waiting jobs. */
+static bool is_queue(const struct readers_row *row)
+{
+	return service_delivery_settings(&row->reader.delivery) != 0 || row->holder == READERS_WORKERS ||
+	       row->reader.waiting > 0;
+}
+
+/* Whether `keep` protects a job until it is due. Only workers wait for a job: a holder or a Kafka group passes it at
+ * once, and retention then goes on. So a queue must have `keep`; if no queue is known, any reader may be one. */
 static bool is_kept(const struct readers *readers, uint32_t log)
 {
-	bool kept = false;
-	for (uint32_t i = readers_first(readers, log); readers_of_log(readers, i, log) != NULL; i++) {
-		const struct service_reader *reader = &readers->rows[i]->reader;
-		if (reader->of_group)
+	bool has_queue = false;
+	bool any_keeps = false;
+	const struct readers_row *row;
+	for (uint32_t i = readers_first(readers, log); (row = readers_of_log(readers, i, log)) != NULL; i++) {
+		if (row->reader.of_group)
 			continue;
-		if (!reader->keep)
-			return false;
-		kept = true;
+		if (is_queue(row) && row->reader.keep)
+			return true;
+		has_queue = has_queue || is_queue(row);
+		any_keeps = any_keeps || row->reader.keep;
 	}
-	return kept;
+	return any_keeps && !has_queue;
 }
 
 bool due_is_overtaken(const struct catalog *table, const struct service_log *log, struct service_dues dues)

@@ -198,7 +198,7 @@ static void keep(uint32_t reader)
 	assert_int_equal(MANY(0, KEEP_READER, .log = 0, .reader = reader, .on = true), 0);
 }
 
-static void a_time_beyond_the_retention_needs_readers_that_all_keep(void **state)
+static void a_time_beyond_the_retention_needs_a_reader_that_keeps(void **state)
 {
 	several_found(&several, 3);
 	const struct service_session session = {(uint64_t)MANY(0, OPEN_SESSION, .session_key = 7), 7};
@@ -213,10 +213,31 @@ static void a_time_beyond_the_retention_needs_readers_that_all_keep(void **state
 	keep(first);
 	assert_int_equal(append(1, TO(0), "1d"), 0);
 	const uint32_t second = (uint32_t)MANY(0, CREATE_READER, .name = "second");
-	assert_int_equal(append(1, TO(0), "1d"), -ERANGE);
-	keep(second);
 	assert_int_equal(append(1, TO(0), "1d"), 0);
-	assert_int_equal(many_log(1, 0).next_offset, 4 * 3);
+	/* Once the second reader is known to be the queue, the first may be a holder, whose `keep` protects no job. */
+	assert_int_equal(MANY(0, DELIVERY, .log = 0, .reader = second, .delivery.in_flight = 4), 0);
+	assert_int_equal(append(1, TO(0), "1d"), -ERANGE);
+	assert_int_equal(MANY(0, DELIVERY, .log = 0, .reader = first, .delivery.in_flight = 4), 0);
+	assert_int_equal(append(1, TO(0), "1d"), 0);
+	assert_int_equal(many_log(1, 0).next_offset, 5 * 3);
+}
+
+static void workers_and_waiting_jobs_show_which_reader_must_keep(void **state)
+{
+	jobs_found(3, 1);
+	const uint32_t audit = (uint32_t)MANY(0, CREATE_READER, .log = jobs_log, .name = "audit");
+	assert_int_equal(MANY(0, KEEP_READER, .log = jobs_log, .reader = audit, .on = true), 0);
+	assert_int_equal(MANY(0, RETAIN, .log = jobs_log, .retain.time_ns = HOUR_NS), 0);
+	struct service_take *take = jobs_take(1, 0, 1);
+	several_pass(&several, 1000);
+	assert_int_equal(append(1, TO(jobs_log), "1d"), -ERANGE);
+	assert_int_equal(jobs_say(1, take, "retry 10m"), 0);
+	jobs_end(1, take, SERVICE_TAKE_FAILED);
+	several_pass(&several, 10000);
+	assert_int_equal(append(1, TO(jobs_log), "1d"), -ERANGE);
+	assert_int_equal(MANY(0, KEEP_READER, .log = jobs_log, .reader = jobs_seen(0).id, .on = true), 0);
+	assert_int_equal(MANY(0, KEEP_READER, .log = jobs_log, .reader = audit, .on = false), 0);
+	assert_int_equal(append(1, TO(jobs_log), "1d"), 0);
 }
 
 static void a_shorter_retention_refuses_new_batches_and_still_answers_repeated_ones(void **state)
@@ -291,7 +312,8 @@ int main(void)
 		several_test(a_deposed_leader_loses_the_flag_and_the_next_one_sets_it),
 		several_test(a_full_disk_refuses_the_flag_with_the_record),
 		several_test(an_older_member_stops_only_due_times),
-		several_test(a_time_beyond_the_retention_needs_readers_that_all_keep),
+		several_test(a_time_beyond_the_retention_needs_a_reader_that_keeps),
+		several_test(workers_and_waiting_jobs_show_which_reader_must_keep),
 		several_test(a_shorter_retention_refuses_new_batches_and_still_answers_repeated_ones),
 		several_test(a_refused_producer_neither_flags_its_log_nor_stops_its_neighbours),
 		several_test(dead_letters_and_redriven_records_lose_the_header),
