@@ -131,6 +131,8 @@ static void take(struct client *client, struct claim *claim, const Clog__V1__Hol
 	/* Grant numbers only grow, so a lower one comes from a lagging member and is ignored. */
 	hold->held = response->held && response->grant >= hold->grant && client_now(client) < claim->valid_ms;
 	hold->paused = response->paused;
+	hold->delay_ns = response->delay_ns;
+	hold->waiting = response->waiting;
 	if (hold->checks) {
 		hold->for_takes = response->for_takes;
 		hold->checked_end = claim->sent_end;

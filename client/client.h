@@ -162,6 +162,8 @@ void client_consumer_yield_to_takes(struct client_consumer *consumer);
 /* For a record that was taken back. False if client_consumer_next would give a different record or an error, as after
  * a skip or a trim. Does no I/O. */
 bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset);
+/* Names the wait that the record just given has skipped, or returns NULL (service/readers/early.h). */
+const char *client_consumer_early(struct client_consumer *consumer);
 /* Whether the reader is still held, under the grant of the record that was just given. */
 bool client_consumer_holds(struct client_consumer *consumer);
 /* Restarts the reader's timeout, if that is so. */

@@ -1,9 +1,10 @@
 /* consumer: a blocking interface to a reader that this process holds. */
 #include "client/client.h"
 
+#include "base/clock/clock.h"
 #include "client/keeper.h"
 #include "service/cursor.h"
-#include "service/readers/readers.h"
+#include "service/readers/early.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -152,6 +153,15 @@ int client_consumer_next(struct client_consumer *consumer, int timeout_ms, struc
 		rc = try_next(consumer, record, data);
 	while (rc == -EAGAIN && keeper_await(consumer->keeper, timeout_ms));
 	return keeper_leave(consumer->keeper, rc);
+}
+
+const char *client_consumer_early(struct client_consumer *consumer)
+{
+	keeper_lock(consumer->keeper);
+	const char *const wait = service_early_for_hold(consumer->service, &consumer->hold, &consumer->cursor.record,
+	                                                clock_ns(CLOCK_REALTIME));
+	keeper_leave(consumer->keeper, 0);
+	return wait;
 }
 
 static bool holds(const struct client_consumer *consumer)

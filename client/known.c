@@ -138,6 +138,7 @@ static void describe(struct known_reader *row, const Clog__V1__ReaderInfo *info)
 	row->reader.handled = info->handled;
 	row->reader.skipped = info->skipped;
 	row->reader.failing = info->failing;
+	row->reader.held = info->held;
 	row->reader.has_agenda = info->has_agenda;
 	row->reader.waiting = MAX(info->waiting, info->failing); /* at an older server only failed jobs wait */
 	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_FROM_MESSAGE)

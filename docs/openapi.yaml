@@ -617,6 +617,7 @@ paths:
           headers:
             Clog-Receipt: {schema: {type: string}}
             Clog-Trimmed: {schema: {$ref: "#/components/schemas/Number"}}
+            Clog-Warning: {required: false, schema: {type: string}, description: "The records may include jobs that are not due yet."}
             Clog-First-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Next-Offset: {schema: {$ref: "#/components/schemas/Number"}}
             Clog-Log-Id: {schema: {$ref: "#/components/schemas/Number"}}

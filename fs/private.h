@@ -121,6 +121,7 @@ struct fs {
 	uint32_t submit_count;            /* appends that the service has not answered, */
 	uint64_t appended_ms;             /* and when it last acknowledged one */
 	struct observe_limit explained;   /* of events that explain a refused append */
+	struct observe_limit utc_warned;  /* of the event due_lacks_zone */
 	bool split_long_lines;
 	bool stale_keys;
 	bool is_client;

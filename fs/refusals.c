@@ -9,8 +9,9 @@
 #include <string.h>
 #include <time.h>
 
-/* Picks the slot for a user's next refusal: the user's own oldest if at the limit, otherwise the oldest of all. */
-static size_t choose_slot(const struct refusals *refusals, uid_t user)
+/* Picks the slot for a user's next line: the user's warning with the same subject, or else the user's own oldest line
+ * if at the limit, or else the oldest of all. */
+static size_t choose_slot(const struct refusals *refusals, uid_t user, uint64_t subject)
 {
 	size_t oldest = 0;
 	size_t own_oldest = 0;
@@ -21,6 +22,8 @@ static size_t choose_slot(const struct refusals *refusals, uid_t user)
 			oldest = i;
 		if (number == 0 || refusals->heads[i].user != user)
 			continue;
+		if (subject != 0 && refusals->heads[i].subject == subject)
+			return i;
 		if (own_count++ == 0 || number < refusals->heads[own_oldest].number)
 			own_oldest = i;
 	}
@@ -33,6 +36,22 @@ static size_t add_escaped(char line[static REFUSALS_LINE_SIZE], size_t size, con
 	return size + service_printable_copy(line + size, REFUSALS_LINE_SIZE - 1 - size, text);
 }
 
+void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *warning)
+{
+	const size_t slot = choose_slot(refusals, user, subject);
+	refusals->heads[slot].number = ++refusals->count;
+	refusals->heads[slot].user = user;
+	refusals->heads[slot].subject = subject;
+	char *const line = refusals->lines[slot];
+	const time_t now = time(NULL);
+	struct tm utc;
+	size_t size = strftime(line, REFUSALS_LINE_SIZE, "%Y-%m-%dT%H:%M:%SZ ", gmtime_r(&now, &utc));
+	size = add_escaped(line, size, path);
+	size = add_escaped(line, size, ": ");
+	size = add_escaped(line, size, warning);
+	memcpy(line + size, "\n", sizeof "\n");
+}
+
 void refusals_note(struct refusals *refusals, uid_t user, const char *path, const char *format, ...)
 {
 	char reason[REFUSALS_LINE_SIZE];
@@ -40,18 +59,7 @@ void refusals_note(struct refusals *refusals, uid_t user, const char *path, cons
 	va_start(args, format);
 	(void)vsnprintf(reason, sizeof reason, format, args);
 	va_end(args);
-
-	const size_t slot = choose_slot(refusals, user);
-	refusals->heads[slot].number = ++refusals->count;
-	refusals->heads[slot].user = user;
-	char *const line = refusals->lines[slot];
-	const time_t now = time(NULL);
-	struct tm utc;
-	size_t size = strftime(line, REFUSALS_LINE_SIZE, "%Y-%m-%dT%H:%M:%SZ ", gmtime_r(&now, &utc));
-	size = add_escaped(line, size, path);
-	size = add_escaped(line, size, ": ");
-	size = add_escaped(line, size, reason);
-	memcpy(line + size, "\n", sizeof "\n");
+	refusals_warn(refusals, user, 0, path, reason);
 }
 
 /* Returns the slot of the user's first refusal with a sequence number above `after`, or else REFUSALS_MAX. */

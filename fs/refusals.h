@@ -17,6 +17,7 @@ struct refusals {
 	struct {
 		uint64_t number; /* sequence number of the refusal in this slot, from 1; 0: unused */
 		uid_t user;
+		uint64_t subject; /* of a warning; 0: the line is a refusal */
 	} heads[REFUSALS_MAX];
 	char lines[REFUSALS_MAX][REFUSALS_LINE_SIZE];
 };
@@ -24,6 +25,9 @@ struct refusals {
 /* Notes a refusal for a path below the mount. Control characters and invalid UTF-8 in either text become \xNN. */
 __attribute__((format(printf, 4, 5))) void refusals_note(struct refusals *refusals, uid_t user, const char *path,
                                                          const char *format, ...);
+/* Notes a warning about a request that has succeeded. It replaces the user's earlier warning with the same subject,
+ * such as a node id, so that a busy program does not push out its own refusals. Subject 0 replaces nothing. */
+void refusals_warn(struct refusals *refusals, uid_t user, uint64_t subject, const char *path, const char *warning);
 /* Sets *text to a user's lines, "TIME PATH: REASON", the newest last. The caller frees it. May return -ENOMEM. */
 int refusals_render(const struct refusals *refusals, uid_t user, char **text, size_t *size);
 

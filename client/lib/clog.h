@@ -278,7 +278,8 @@ struct clog_reader_info {
 int clog_reader_list(struct clog_log *log, int (*each)(const struct clog_reader_info *info, void *arg), void *arg);
 
 /* An open reader. One process in the cluster gets its records at a time; the others wait, and take over when that one closes it,
- * dies or is cut off. Unlike a log's handle it has a thread, with all signals blocked, which holds the reader between calls. */
+ * dies or is cut off. Unlike a log's handle it has a thread, with all signals blocked, which holds the reader between calls.
+ * It gets every record at once: only a clog_worker waits for due times, delays and retry pauses. */
 struct clog_reader;
 
 /* Opens an existing reader of a log (NULL: "log"), without waiting for its turn. As clog_open_log. */

@@ -306,9 +306,9 @@ static int take_reader(struct input *input, struct catalog *table)
 	struct readers_row to = {
 		.reader = {.id = le32toh(row.id), .log = le32toh(row.log), .offset = le64toh(row.offset)},
 		.token = le64toh(row.token),
-		.holder = le64toh(row.holder),
 		.grant = le64toh(row.grant),
 		.idle_hours = le16toh(row.idle_hours)};
+	readers_set_holder(&to, le64toh(row.holder));
 	if (table->level == CATALOG_LEVEL && to.token >> SKIPPED_BITS == SKIPPED_TAG)
 		to.reader.skipped = to.token & SKIPPED_MAX;
 	service_reader_set_flags(&to.reader, ~0u, le16toh(row.flags));

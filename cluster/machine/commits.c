@@ -126,7 +126,7 @@ int commits_apply(struct catalog *catalog, const struct control *control, uint64
 			agendas_drop(catalog, to, entry);
 		}
 		marks_advance(readers, to, row.offset);
-		to->holder = row.flags & COMMITS_HOLDS ? READERS_GROUP : 0;
+		readers_set_holder(to, row.flags & COMMITS_HOLDS ? READERS_GROUP : 0);
 		to->grant = row.flags & COMMITS_HOLDS ? entry : 0;
 		to->idle_hours = to->reader.of_group ? (uint16_t)row.idle_hours : 0;
 		/* Leaders respect the limit on all metadata. If one does not, every member drops the excess. */

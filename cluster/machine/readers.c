@@ -273,7 +273,7 @@ static void set(struct readers *readers, struct readers_place place)
 	struct readers_row *row = readers_row(readers, place.reader);
 	if (row == NULL)
 		return;
-	row->holder = place.holder;
+	readers_set_holder(row, place.holder);
 	row->grant = place.grant;
 	row->idle_hours = 0;
 	marks_advance(readers, row, place.offset);

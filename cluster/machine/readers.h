@@ -38,6 +38,12 @@ struct readers_row {
 	uint64_t unreported, quiet_ms;
 };
 
+static inline void readers_set_holder(struct readers_row *row, uint64_t holder)
+{
+	row->holder = holder;
+	row->reader.held = holder != 0 && holder != READERS_WORKERS;
+}
+
 struct readers {
 	struct readers_row **slots; /* indexed by id modulo SERVICE_READER_SLOTS */
 	struct readers_row **rows;  /* sorted by log, then by name */

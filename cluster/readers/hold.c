@@ -3,9 +3,11 @@
 #include "cluster/state.h"
 
 #include "base/chain/chain.h"
+#include "base/error/error.h"
 #include "base/observe/observe.h"
 #include "cluster/machine/names.h"
 #include "cluster/readers/claims.h"
+#include "service/readers/early.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -173,24 +175,20 @@ static void expire(struct cluster *cluster, struct hold_claim *claim, const stru
 	              OBSERVE_NUMBER("pid", claim->hold->worker.pid));
 }
 
-/* Warns if a process holds a reader that has a delay or due times: unlike workers, it gets all records at once. */
+/* Warns if a process holds a reader whose jobs may have to wait: unlike workers, it gets all records at once. */
 static void warn_of_times(struct cluster *cluster, const struct hold_claim *claim, const struct readers_row *row,
                           uint64_t now_ms)
 {
 	struct observe_limit *limit = &cluster->readers.holds.table->warnings[claim->reader % SERVICE_READER_SLOTS];
 	const struct catalog_row *log = catalog_row(&cluster->logs.served, row->reader.log);
-	if (log == NULL || (row->reader.delivery.delay_ns == 0 && !log->log.has_due) ||
-	    !observe_limit_allows(limit, now_ms, WARN_MS))
+	const char *const wait = log != NULL ? service_early_for_reader(&log->log, &row->reader) : NULL;
+	struct clog_error advice;
+	if (wait == NULL || !observe_limit_allows(limit, now_ms, WARN_MS))
 		return;
-	observe_event(
-		OBSERVE_WARNING, "holder_ignores_times", OBSERVE_TEXT("log", log->log.name),
-		OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
-		OBSERVE_NUMBER("pid", claim->hold->worker.pid),
-		OBSERVE_TEXT("advice", row->reader.delivery.delay_ns != 0
-	                                       ? "the reader's 'delay' setting applies only to workers, so this "
-	                                         "consumer gets records immediately; use the 'take' file instead"
-	                                       : "this consumer gets records before they are due: due times apply only "
-	                                         "to workers; read from the reader's 'take' file instead"));
+	clog_error_set(&advice, 0, SERVICE_EARLY_FORMAT, wait);
+	observe_event(OBSERVE_WARNING, "holder_ignores_times", OBSERVE_TEXT("log", log->log.name),
+	              OBSERVE_TEXT("reader", row->reader.name), OBSERVE_TEXT("holder", claim->hold->worker.name),
+	              OBSERVE_NUMBER("pid", claim->hold->worker.pid), OBSERVE_TEXT("advice", advice.text));
 }
 
 static uint64_t lapse_at(const struct cluster *cluster, const struct hold_claim *claim)

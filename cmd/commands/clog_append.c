@@ -49,8 +49,23 @@ static int take_due(struct words *words, const char *text, struct clog_error *er
 	struct clog_error cause;
 	if (service_due_parse(&due, text, strlen(text), clock_ns(CLOCK_REALTIME), &cause) != 0)
 		return clog_refuse(err, "invalid --due '%s': %s", text, cause.text);
+	if (due.absolute && service_when_is_utc_date(text))
+		numbers_warn_of_utc("--due", text, due.ns);
 	service_due_text(&due, words->due);
 	return CLOG_OK;
+}
+
+/* Warns if the valid header clog.due names no zone. Unlike --due, it means UTC even with a time such as 09:00. */
+static void warn_of_header(const struct service_attributes *attributes)
+{
+	const char *const text = service_due_header(attributes)->value.data; /* an argument, so it ends with a NUL */
+	const uint64_t now_ns = clock_ns(CLOCK_REALTIME);
+	struct service_due due;
+	struct service_due local;
+	if (service_due_read(&due, attributes, now_ns, NULL) == 1 && due.absolute &&
+	    service_due_parse(&local, text, strlen(text), now_ns, NULL) == 0 &&
+	    (local.ns != due.ns || service_when_is_utc_date(text)))
+		numbers_warn_of_utc("--header " SERVICE_DUE_HEADER, text, due.ns);
 }
 
 /* Adds the header of --due, and checks one that --header has given. */
@@ -63,6 +78,8 @@ static int finish_due(struct words *words, struct clog_error *err)
 		return clog_refuse(err, "--due cannot be used together with --header " SERVICE_DUE_HEADER);
 	if (found < 0)
 		return clog_refuse(err, "--header " SERVICE_DUE_HEADER ": %s", cause.text);
+	if (found > 0)
+		warn_of_header(&words->attributes);
 	if (words->due[0] != '\0' &&
 	    service_attributes_add(&words->attributes, bytes_of(SERVICE_DUE_HEADER), bytes_of(words->due)) != 0)
 		return clog_refuse(err, SERVICE_ATTRIBUTES_TOO_LARGE);

@@ -65,6 +65,7 @@ static int print_all(struct jobs_source *source)
 	for (uint64_t left = source->options->count; status == CLOG_OK && stop_signal == 0 && left > 0;) {
 		const int rc = jobs_next_held(source, unflushed > 0 ? 0 : JOBS_LOOK_MS, &read);
 		if (rc == 0) {
+			jobs_warn_if_early(source);
 			status = record_text_write(source->options->text, &read, source->err);
 			left--;
 			unflushed += read.data_size + 1;
@@ -156,8 +157,6 @@ static bool needs_takes(const struct jobs_source *source)
 /* Switches from a hold to takes when the reader needs them, and back to a hold, once, if the cluster refuses takes. */
 static int hold_or_take(struct jobs_source *source)
 {
-	if (source->options->command == NULL && source->reader.delivery.delay_ns != 0)
-		fprintf(stderr, "clog: warning: ignoring the reader's 'delay' setting: it applies only with --exec\n");
 	for (bool takes = needs_takes(source);; takes = !takes) {
 		source->error = 0;
 		const int status = takes ? take(source) : hold(source);

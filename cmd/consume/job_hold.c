@@ -27,6 +27,16 @@ int jobs_next_held(struct jobs_source *source, int timeout_ms, struct service_re
 	return rc;
 }
 
+void jobs_warn_if_early(struct jobs_source *source)
+{
+	const char *const wait = source->warned_early ? NULL : client_consumer_early(source->consumer);
+	if (wait == NULL)
+		return;
+	fprintf(stderr, "clog: warning: ignoring %s: this command consumes the jobs of '%s' early; to wait, use %s\n",
+	        wait, source->reader.name, source->options->command != NULL ? "--jobs" : "--exec");
+	source->warned_early = true;
+}
+
 /* Whether the pause before a retry still lasts. A skip, a seek, a trim or new delivery settings end it early. */
 static bool is_pausing(struct job *job)
 {
@@ -57,6 +67,8 @@ static bool fetch(struct job *job)
 		source->error = JOBS_NEED_TAKES;
 	if (rc != 0 || source->error != 0)
 		return false;
+	if (!source->lacks_takes)
+		jobs_warn_if_early(source);
 	const bool same = source->answer.attempt != 0 && read.record.offset == source->answer.offset;
 	const bool acknowledged = source->answer.word.kind == SERVICE_WORD_OK;
 	if (same && acknowledged)

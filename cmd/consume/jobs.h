@@ -41,6 +41,7 @@ struct jobs_source {
 	int error;        /* why no more records come: a negative errno or JOBS_NEED_TAKES; 0 at the normal end */
 	bool begun;       /* a record has arrived during this call of jobs_run */
 	bool lacks_takes; /* the cluster has refused takes, so stay with a hold */
+	bool warned_early;         /* jobs_warn_if_early has printed its warning */
 	struct jobs_answer answer; /* the last answer under a hold, for the next call of jobs_run */
 };
 
@@ -49,6 +50,8 @@ struct jobs_source {
 int jobs_check_dead_letter(const struct jobs_source *source);
 /* Calls client_consumer_next, reports trimmed records on stderr, and stores a final error in source->error. */
 int jobs_next_held(struct jobs_source *source, int timeout_ms, struct service_read *read);
+/* Warns on stderr, once, if a worker would have had to wait for the record that jobs_next_held has just given. */
+void jobs_warn_if_early(struct jobs_source *source);
 /* Runs commands until the end, a signal, a failure or source->error, and waits for those still running. Returns
  * CLOG_OK, even if source->error is set, or an exit status with a message. */
 int jobs_run(struct jobs_source *source);

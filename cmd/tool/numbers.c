@@ -39,37 +39,28 @@ bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *e
 	return false;
 }
 
-/* Whether a valid time is an ISO 8601 date that names no zone. */
-static bool lacks_zone(const char *text)
+void numbers_warn_of_utc(const char *option, const char *text, uint64_t time_ns)
 {
-	const char *at = text + strcspn(text, DIGITS "@-");
-	const size_t digits = strspn(at, DIGITS);
-	if (digits > 0 && at[digits] == '-')
-		at += strspn(at, DIGITS "-");
-	else if (digits != DATE_DIGITS || (at[digits] != '\0' && strchr("Tt", at[digits]) == NULL))
-		return false;
-	return at[strspn(at, DIGITS "Tt_ :.,")] == '\0';
+	struct clog_error warning;
+	if (service_when_explain_utc(text, time_ns, &warning))
+		fprintf(stderr, "clog: %s %s\n", option, warning.text);
 }
 
 static void warn(const char *option, const char *text, uint64_t time_ns, uint64_t now_ns)
 {
 	const time_t seconds = (time_t)(time_ns / SECOND_NS);
 	const size_t digits = strspn(text, DIGITS);
-	char local[64], zone[16];
+	char local[64];
 	struct tm parts;
-	if (localtime_r(&seconds, &parts) == NULL || strftime(local, sizeof local, "%F %T %Z", &parts) == 0 ||
-	    strftime(zone, sizeof zone, "%z", &parts) == 0)
+	if (localtime_r(&seconds, &parts) == NULL || strftime(local, sizeof local, "%F %T %Z", &parts) == 0)
 		return;
 	if (text[digits] == '\0' && digits < DATE_DIGITS && time_ns > 0)
 		fprintf(stderr,
 		        "clog: %s %s is read as seconds since 1970 (%s); use a date such as 2026-12-18 or a duration "
 		        "such as 90s\n",
 		        option, text, local);
-	if (parts.tm_gmtoff != 0 && lacks_zone(text))
-		fprintf(stderr,
-		        "clog: %s %s has no time zone, so it is read as UTC (%s in your time zone); if you meant local "
-		        "time, append %s\n",
-		        option, text, local, zone);
+	if (service_when_is_utc_date(text))
+		numbers_warn_of_utc(option, text, time_ns);
 	/* A second's grace for the time of a record from a clock that is a little ahead. An end in the future hides nothing. */
 	if (time_ns > now_ns + SECOND_NS && strcmp(option, "--since") == 0)
 		fprintf(stderr, "clog: %s %s is in the future (%s), so all existing records are skipped\n",

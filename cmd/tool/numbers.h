@@ -17,5 +17,7 @@ bool numbers_read_span(const char *text, uint64_t *seconds, struct clog_error *e
 /* Reads the value of --since or --until (service_parse_when), as ns since 1970. False with a sentence. Warns on stderr where the
  * user may have meant another time. */
 bool numbers_read_when(const char *option, const char *text, uint64_t *time_ns, struct clog_error *err);
+/* For an option's time that names no zone and was read as UTC: warns on stderr, unless local time is UTC. */
+void numbers_warn_of_utc(const char *option, const char *text, uint64_t time_ns);
 
 #endif

@@ -1,5 +1,7 @@
 #include "fs/files/cursor.h"
 
+#include "fs/files/readers.h"
+
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -347,6 +349,7 @@ bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, u
 		service_share_hold(&cursor->share, cursor->range_size);
 		cursor->several_lines = memchr(out, '\n', used - 1) != NULL;
 		report_busy(cursor, true);
+		readers_warn_if_early(cursor->handle, &cursor->hold);
 		if (!reply_data(wait_take(wait), out, used))
 			retract(cursor, request);
 	}

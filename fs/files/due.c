@@ -14,6 +14,8 @@
 #include <errno.h>
 #include <string.h>
 
+#define WARN_MS 60000U /* the least time between two due_lacks_zone events */
+
 static struct service_due due_of(const struct handle *handle)
 {
 	return (struct service_due){.absolute = handle->kept->dirty != 0, .ns = handle->kept->value};
@@ -45,6 +47,22 @@ static void refuse(struct fs *fs, fuse_req_t req, uint64_t folder, const char *n
 	reply_error(req, -EINVAL);
 }
 
+/* Warns that a date without a zone is UTC. A caller may have a TZ of its own, so status/errors always gets the warning.
+ * The event needs a sign of a mistake: the mount's local time is not UTC. */
+static void warn_of_utc(struct fs *fs, uid_t user, uint64_t folder, const char *name, uint64_t time_ns)
+{
+	struct clog_error warning;
+	struct service_log log;
+	char path[FS_PATH_SIZE];
+	const bool differs = service_when_explain_utc(name, time_ns, &warning);
+	logs_path(fs, folder, path);
+	refusals_warn(&fs->refusals, user, folder, path, warning.text);
+	if (differs && logs_of(fs, folder, &log) == 0 &&
+	    observe_limit_allows(&fs->utc_warned, uv_now(fs->poll.loop), WARN_MS))
+		observe_event(OBSERVE_WARNING, "due_lacks_zone", OBSERVE_TEXT("log", log.name),
+		              OBSERVE_NUMBER("uid", user), OBSERVE_TEXT("advice", warning.text));
+}
+
 void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name, mode_t mode,
                 struct fuse_file_info *file)
 {
@@ -56,6 +74,8 @@ void due_create(struct fs *fs, fuse_req_t req, uint64_t folder, const char *name
 		refuse(fs, req, folder, name, err.text);
 		return;
 	}
+	if (due.absolute && service_when_is_utc_date(name))
+		warn_of_utc(fs, fuse_req_ctx(req)->uid, folder, name, due.ns);
 	const uint64_t node = node_in(node_log(&fs->keep, folder), NODE_DUE_FILE, tree_number(fs, NODE_DUE_FILE));
 	struct handle *const handle = create(req, node, due, file);
 	if (handle == NULL)

@@ -1,5 +1,8 @@
 #include "fs/files/readers.h"
 
+#include "base/error/error.h"
+#include "service/readers/early.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,4 +88,17 @@ void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file
 	else
 		start(fs, req,
 		      &(struct refresh){.command.answered = open_now, .node = node, .file = *file, .then = then});
+}
+
+void readers_warn_if_early(const struct handle *handle, const struct service_hold *hold)
+{
+	struct fs *fs = handle->fs;
+	const char *const wait = service_early_for_hold(fs->service, hold, NULL, 0);
+	struct clog_error warning;
+	char path[FS_PATH_SIZE];
+	if (wait == NULL)
+		return;
+	clog_error_set(&warning, 0, SERVICE_EARLY_FORMAT, wait);
+	logs_path(fs, handle->kept->node, path);
+	refusals_warn(&fs->refusals, handle->opener.uid, handle->kept->node, path, warning.text);
 }

@@ -13,6 +13,9 @@ void readers_lookup(struct fs *fs, fuse_req_t req, uint64_t folder, const char *
 typedef void (*readers_open_cb)(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file, readers_open_cb then);
 
+/* Warns in status/errors if an open `pending` or `follow`, which is giving out records, may give out waiting jobs. */
+void readers_warn_if_early(const struct handle *handle, const struct service_hold *hold);
+
 /* Opens holders, failing, waiting or a log's locks, which only the leader knows: -EHOSTUNREACH without one. */
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);
 /* Handles a write of offsets to a reader's `skip` or `wake`, and answers it once those records are skipped or woken. */

@@ -172,6 +172,8 @@ static int search(struct pending_job *job)
 		               position_read);
 	}
 	job->found = true;
+	if (job->count > 0)
+		readers_warn_if_early(&job->job.handle, &job->hold);
 	set_busy(job, job->count > 0 && !(kept->flags & JOB_DONE));
 	if (!(kept->flags & JOB_SHOWN))
 		kept->size = job->size;

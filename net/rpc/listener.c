@@ -83,6 +83,7 @@ static void on_tick(uv_timer_t *timer)
 	calls_tick(rpc, now_ms);
 	produce_tick(rpc, now_ms);
 	hold_tick(rpc, now_ms);
+	read_tick(rpc);
 	subscribe_tick(rpc, now_ms);
 	work_tick(rpc, now_ms);
 	lock_tick(rpc, now_ms);

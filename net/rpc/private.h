@@ -76,6 +76,12 @@ struct watch_members {
 	struct service_log log;     /* and the default log */
 };
 
+/* When hold_delays_read stops delaying the reads of a log. */
+struct first_due {
+	uint32_t log;
+	uint64_t until_ms; /* 0: the slot is unused */
+};
+
 struct rpc {
 	uv_loop_t *loop;
 	struct service *service;
@@ -90,6 +96,7 @@ struct rpc {
 	size_t call_count;
 	struct call *timed;    /* that have a deadline */
 	struct call *blocked;  /* whose records wait for room in the service's queue */
+	struct call *delayed;  /* reads that wait for hold_delays_read */
 	struct call *watched;  /* of health */
 	struct call *followed; /* that are told of the state */
 	size_t followed_count;
@@ -115,6 +122,7 @@ struct rpc {
 	/* Once it is being stopped. */
 	void (*done)(void *arg);
 	void *done_arg;
+	struct first_due first_dues[SERVICE_LOG_SLOTS]; /* by the log's id */
 };
 
 /* ---- listener.c ---- */

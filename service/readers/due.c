@@ -112,17 +112,22 @@ static bool is_due(const struct service_header *header)
 	       memcmp(header->name.data, SERVICE_DUE_HEADER, header->name.size) == 0;
 }
 
+const struct service_header *service_due_header(const struct service_attributes *attributes)
+{
+	for (uint32_t i = attributes->header_count; i-- > 0;)
+		if (is_due(&attributes->headers[i]))
+			return &attributes->headers[i];
+	return NULL;
+}
+
 int service_due_read(struct service_due *due, const struct service_attributes *attributes, uint64_t time_ns,
                      struct clog_error *err)
 {
-	for (uint32_t i = attributes->header_count; i-- > 0;) {
-		const struct service_bytes value = attributes->headers[i].value;
-		if (!is_due(&attributes->headers[i]))
-			continue;
-		const size_t size = value.data != NULL ? value.size : 0;
-		return parse(due, value.data, size, time_ns, service_parse_when_utc, err) == 0 ? 1 : -EINVAL;
-	}
-	return 0;
+	const struct service_header *const header = service_due_header(attributes);
+	if (header == NULL)
+		return 0;
+	const size_t size = header->value.data != NULL ? header->value.size : 0;
+	return parse(due, header->value.data, size, time_ns, service_parse_when_utc, err) == 0 ? 1 : -EINVAL;
 }
 
 bool service_due_may_be_in(const void *encoded, size_t size)

@@ -15,7 +15,7 @@ struct service_batch;
 	"invalid header 'clog.due': expected a duration such as 10m, or a time such as 2026-12-18T09:00Z"
 #define SERVICE_DUE_OVERTAKEN                                                                                          \
 	"the log's retention would delete the record before it is due; increase the retention age or turn on 'keep' "  \
-	"for all of the log's readers"
+	"for the workers' reader"
 
 struct service_due {
 	bool absolute; /* ns is a time since 1970; otherwise a duration from the append */
@@ -32,6 +32,8 @@ const char *service_due_text(const struct service_due *due, char text[SERVICE_DU
 /* How long after time_ns, the time of the append, a record is due; 0 if at once. */
 uint64_t service_due_wait(const struct service_due *due, uint64_t time_ns);
 
+/* Returns the last clog.due header of a record, which is the one that counts, or NULL. */
+const struct service_header *service_due_header(const struct service_attributes *attributes);
 /* Parses the last clog.due header of a record like service_due_parse, but in UTC, so all members agree. time_ns is the
  * time of the append. Returns 1, 0 if there is no such header, or -EINVAL with a sentence. */
 int service_due_read(struct service_due *due, const struct service_attributes *attributes, uint64_t time_ns,

@@ -1,5 +1,6 @@
 /* service/readers/ has what consumers use: readers and holds (here), work queues (queue.h) with their settings
  * (delivery.h), answers (words.h) and dead letters (letters.h), groups' members (rosters.h), and figures (activity.h).
+ * early.h finds the waits that a reader's holder ignores.
  *
  * May use: text/amount.c and text/printable.c, to read a worker's answer; text/when.c and text/reader_text.h,
  * for due times.
@@ -30,6 +31,7 @@ struct service_reader {
 	uint32_t failing; /* records that have failed and are not done */
 	uint32_t waiting; /* records that have failed or were postponed, and are not done */
 	uint32_t put_off; /* those of `waiting` that wait for a due time or after `release TIME`; only at a member */
+	bool held;        /* a process or a group holds it, or did until its lease ran out; workers do not count */
 	bool has_agenda;  /* it has a hidden log of waiting jobs (slip.h), which `waiting` may not include yet */
 	struct service_delivery delivery;
 	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
@@ -119,6 +121,9 @@ struct service_hold {
 	 * false. That answer is newer than all records below checked_end. */
 	bool for_takes;
 	uint64_t checked_end;
+	/* Only at a client: the reader's delay and waiting jobs at the last renewal; 0 from an older server. */
+	uint64_t delay_ns;
+	uint32_t waiting;
 	/* Private to the service. */
 	void (*cb)(struct service_hold *hold, void *arg);
 	void *arg;

@@ -7,6 +7,7 @@
 #ifndef CLOG_SERVICE_TEXT_TEXT_H
 #define CLOG_SERVICE_TEXT_TEXT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -42,5 +43,10 @@ const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]
 int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
 /* Like service_parse_when, but with UTC as the local zone, so that all processes agree. */
 int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err);
+/* Whether a valid time is an ISO 8601 date that names no zone, which service_parse_when reads as UTC. */
+bool service_when_is_utc_date(const char *text);
+/* Writes a warning that a time without a zone was read as UTC, with the result time_ns. Returns whether this process's
+ * local time differs from UTC at that time; the warning then shows the local time. */
+bool service_when_explain_utc(const char *text, uint64_t time_ns, struct clog_error *warning);
 
 #endif

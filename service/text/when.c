@@ -14,6 +14,8 @@
 #define SECONDS_MAX ((int64_t)(UINT64_MAX / SECOND_NS))
 #define DIGITS "0123456789"
 #define DAY_S 86400
+#define DATE_DIGITS 8U /* as in 20261218 */
+#define READ_AS_UTC "%s has no time zone, so it is read as UTC"
 #define FORMS SERVICE_WHEN_FORMS
 #define ZONES "invalid time zone: expected Z, UTC, an offset such as +01:00, or the name of the local zone"
 #define FIXED_ZONES "invalid time zone: expected Z, UTC, or an offset such as +01:00"
@@ -284,4 +286,32 @@ int service_parse_when(const char *text, size_t size, uint64_t now_ns, uint64_t 
 int service_parse_when_utc(const char *text, size_t size, uint64_t now_ns, uint64_t *time_ns, struct clog_error *err)
 {
 	return parse(text, size, now_ns, true, time_ns, err);
+}
+
+bool service_when_is_utc_date(const char *text)
+{
+	const char *at = text + strcspn(text, DIGITS "@-");
+	const size_t digits = strspn(at, DIGITS);
+	if (digits > 0 && at[digits] == '-')
+		at += strspn(at, DIGITS "-");
+	else if (digits != DATE_DIGITS || (at[digits] != '\0' && strchr("Tt", at[digits]) == NULL))
+		return false;
+	return at[strspn(at, DIGITS "Tt_ :.,")] == '\0';
+}
+
+bool service_when_explain_utc(const char *text, uint64_t time_ns, struct clog_error *warning)
+{
+	char local[64];
+	char zone[16];
+	struct tm parts;
+	if (localtime_r(&(time_t){(time_t)(time_ns / SECOND_NS)}, &parts) == NULL || parts.tm_gmtoff == 0 ||
+	    strftime(local, sizeof local, "%F %T %Z", &parts) == 0 || strftime(zone, sizeof zone, "%z", &parts) == 0) {
+		clog_error_set(warning, 0, READ_AS_UTC "; for another zone, append its offset, as in T09:00+01:00",
+		               text);
+		return false;
+	}
+	/* A negative offset cannot follow a date directly: it would look like an hour. */
+	clog_error_set(warning, 0, READ_AS_UTC " (%s in your time zone); if you meant local time, append %s%s", text,
+	               local, strchr(text, ':') == NULL ? "a space and " : "", zone);
+	return true;
 }

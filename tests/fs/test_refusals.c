@@ -82,6 +82,17 @@ static void any_text_stays_one_printable_line(void **state)
 	assert_string_equal(line + strlen(line) - strlen("\\x1b\n"), "\\x1b\n");
 }
 
+static void a_warning_replaces_only_the_same_users_warning_with_its_subject(void **state)
+{
+	refusals_note(&refusals, 1, "a", "refused");
+	refusals_warn(&refusals, 1, 7, "b", "first");
+	refusals_warn(&refusals, 2, 7, "b", "other user");
+	refusals_warn(&refusals, 1, 8, "c", "other subject");
+	refusals_warn(&refusals, 1, 7, "b", "second");
+	assert_string_equal(lines_of(1), "a: refused\nc: other subject\nb: second\n");
+	assert_string_equal(lines_of(2), "b: other user\n");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -89,6 +100,7 @@ int main(void)
 		cmocka_unit_test_setup(a_flood_of_one_user_replaces_only_their_own, forget),
 		cmocka_unit_test_setup(with_too_many_users_the_oldest_refusal_goes, forget),
 		cmocka_unit_test_setup(any_text_stays_one_printable_line, forget),
+		cmocka_unit_test_setup(a_warning_replaces_only_the_same_users_warning_with_its_subject, forget),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

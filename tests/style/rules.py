@@ -114,7 +114,7 @@ SECOND_DOORS = {
                    "locks logs mounts read refresh times withheld topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/due readers/slip readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
-                   "text/lock_text text/text text/typed",
+                   "readers/early text/lock_text text/text text/typed",
     }.items()
     for part in parts.split()
 }

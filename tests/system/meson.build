@@ -179,6 +179,7 @@ folders = {
   'queue': {
     'clog_exec': 120,
     'due_times': 120,
+    'early_jobs': 120,
     'exec_input': 120,
     'exec_later': 120,
     'grpc_work': 120,

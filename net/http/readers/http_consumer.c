@@ -8,6 +8,7 @@
 #include "base/chain/chain.h"
 #include "net/http/protocol/protocol.h"
 #include "net/http/records/records.h"
+#include "service/readers/early.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -62,7 +63,7 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 	struct service_hold *hold = &consumer->hold;
 	const uint64_t limit = request->target.has_limit ? request->target.limit : 1;
 	const uint64_t ready = first < end ? end - first : 0;
-	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 64];
+	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 192];
 	http_pieces_start(request, first);
 	request->end = first + (ready < limit ? ready : limit);
 	consumer->grant = hold->grant;
@@ -70,8 +71,12 @@ static void deliver(struct http_consumer *consumer, const struct service_log *lo
 	consumer->stay = true;
 	service_hold_busy(consumer->http->service, hold, ready > 0);
 	http_receipt_encode(&(struct http_receipt){hold->reader, hold->token, hold->grant, request->end}, receipt);
-	snprintf(headers, sizeof headers, "Clog-Receipt: %s\r\nClog-Trimmed: %" PRIu64 "\r\n", receipt,
-	         log->first_offset > hold->offset ? log->first_offset - hold->offset : 0);
+	const size_t size = (size_t)snprintf(headers, sizeof headers,
+	                                     "Clog-Receipt: %s\r\nClog-Trimmed: %" PRIu64 "\r\n", receipt,
+	                                     log->first_offset > hold->offset ? log->first_offset - hold->offset : 0);
+	const char *const wait = ready > 0 ? service_early_for_hold(consumer->http->service, hold, NULL, 0) : NULL;
+	if (wait != NULL)
+		snprintf(headers + size, sizeof headers - size, "Clog-Warning: " SERVICE_EARLY_FORMAT "\r\n", wait);
 	if (ready > 0)
 		http_range_send(request, headers);
 	else

@@ -40,7 +40,7 @@ static void more(struct http_request *request)
 
 void http_range_send(struct http_request *request, const char *more_headers)
 {
-	char headers[320];
+	char headers[512];
 	struct service_state state;
 	service_state(request->http->service, &state);
 	const bool joined = http_answer_wanted(request, "application/octet-stream");

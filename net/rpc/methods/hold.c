@@ -12,6 +12,8 @@
 
 #define WAIT_MS 250u   /* how long a call waits for a grant or a commit before it is answered */
 #define LAPSE_MS 1000u /* a hold is dropped this long after its last call */
+#define STOP_MS 1500U  /* a client without a renewal stops handing out records after 1 s; this adds a margin */
+#define TOO_OLD(times) "this client is too old to honor " times "; upgrade the client (or use --jobs 1 as a workaround)"
 
 struct hold {
 	struct service_hold hold; /* must be first: it is the key in rpc->hold_tree */
@@ -22,6 +24,7 @@ struct hold {
 	uint64_t called_ms;
 	uint64_t grant, acknowledged, progress, handled_from; /* copied from the last request, like the flags below */
 	bool release, stay, lazy, pauses, pages;
+	bool too_old; /* the client would run jobs early, so it must take no further record */
 };
 
 static int compare(const void *left, const void *right)
@@ -85,9 +88,13 @@ static void reply(struct hold *hold)
 		return;
 	}
 	service_hold_check(hold->rpc->service, &hold->hold);
-	response.held = hold->hold.held && !hold->release && !must_stop(hold);
+	response.held = hold->hold.held && !hold->release && !hold->too_old && !must_stop(hold);
 	response.paused = hold->hold.paused;
 	response.for_takes = service_reader_needs_takes(hold->rpc->service, hold->hold.reader);
+	struct service_reader reader = {0};
+	service_reader(hold->rpc->service, hold->hold.reader, &reader);
+	response.delay_ns = reader.delivery.delay_ns;
+	response.waiting = reader.waiting;
 	response.grant = hold->hold.grant;
 	response.offset = hold->hold.offset;
 	const bool is_new = response.grant != hold->grant;
@@ -144,13 +151,48 @@ static int create(struct hold **made, struct rpc *rpc, const struct service_hold
 	return 0;
 }
 
-static void renew(struct call *call, const Clog__V1__HoldRequest *request)
+/* Whether the client has a record in hand, or an acknowledgement that may still be committed. `hold` may be NULL. */
+static bool is_finishing(const struct hold *hold, const Clog__V1__HoldRequest *request, uint64_t committed)
+{
+	const bool superseded = hold != NULL && hold->hold.grant != 0 && hold->hold.grant != request->grant;
+	return request->grant != 0 && !superseded && (request->busy || request->acknowledged > committed);
+}
+
+/* Whether the reader is a work queue, as its settings show, whose jobs may have due times. */
+static bool has_timed_jobs(const struct service_log *log, const struct service_reader *reader)
+{
+	return log->has_due && service_delivery_settings(&reader->delivery) != 0;
+}
+
+/* Says why the caller must not hold the reader, or returns NULL. Old versions of `clog read --exec` ask for a hold
+ * although only takes obey the reader's times: before 0.4.0 they cannot see a delay, and before 0.5.0 due times. Their
+ * requests look like those of every other holder of their version. */
+static const char *why_too_old(const struct call *call, const Clog__V1__HoldRequest *request,
+                               const struct service_reader *reader)
+{
+	struct service_log log;
+	if (request->release || call->request.has_agent)
+		return NULL;
+	if (!request->pauses && reader->delivery.delay_ns != 0)
+		return TOO_OLD("the reader's delay setting");
+	if (!request->pages && service_log(call->rpc->service, reader->log, &log) == 0 && has_timed_jobs(&log, reader))
+		return TOO_OLD("the due times of this queue's jobs");
+	return NULL;
+}
+
+static void renew(struct call *call, const Clog__V1__HoldRequest *request, const struct service_reader *reader)
 {
 	struct service_hold key = {.reader = request->reader_id, .token = request->token};
 	key.user = gate_user(&call->caller);
 	gate_worker(&call->caller, request->pid, &key.worker);
 	struct hold *const *found = tfind(&key, &call->rpc->hold_tree, compare);
 	struct hold *hold = found != NULL ? *found : NULL;
+	const char *const refusal = why_too_old(call, request, reader);
+	/* Let an old client finish its record first, or that job would run twice. */
+	if (refusal != NULL && !is_finishing(hold, request, reader->offset)) {
+		call_refuse(call, -EINVAL, refusal);
+		return;
+	}
 	const int rc = hold != NULL ? 0 : create(&hold, call->rpc, &key);
 	if (hold == NULL) {
 		call_fail(call, rc);
@@ -169,6 +211,7 @@ static void renew(struct call *call, const Clog__V1__HoldRequest *request)
 	hold->lazy = request->lazy;
 	hold->pauses = request->pauses;
 	hold->pages = request->pages;
+	hold->too_old = refusal != NULL;
 	hold->handled_from = request->handled_from;
 	if (request->progress != hold->progress && hold->hold.status == 0)
 		service_hold_busy(call->rpc->service, &hold->hold, request->busy);
@@ -197,12 +240,19 @@ void hold_forget(const struct connection *connection)
 		hold->connection = hold->connection == connection ? NULL : hold->connection;
 }
 
-/* Whether this is `clog read --exec` from before 0.4.0, which cannot see the reader's delay. It asks for a hold, but
- * only takes obey a delay. */
-static bool would_run_early(const struct call *call, const Clog__V1__HoldRequest *request,
-                            const struct service_reader *reader)
+bool hold_delays_read(struct rpc *rpc, uint32_t id)
 {
-	return reader->delivery.delay_ns != 0 && !request->pauses && !request->release && !call->request.has_agent;
+	struct service_reader reader = {0};
+	struct service_log log;
+	if (service_log(rpc->service, id, &log) != 0 || !log.has_due)
+		return false;
+	struct first_due *first = &rpc->first_dues[id % SERVICE_LOG_SLOTS];
+	if (first->until_ms == 0 || first->log != id)
+		*first = (struct first_due){.log = id, .until_ms = rpc_now(rpc) + STOP_MS};
+	while (rpc_now(rpc) < first->until_ms && service_reader_next(rpc->service, id, reader.name, &reader))
+		if (reader.held && has_timed_jobs(&log, &reader))
+			return true;
+	return false;
 }
 
 static bool message(struct call *call, const void *data, size_t size)
@@ -214,12 +264,8 @@ static bool message(struct call *call, const void *data, size_t size)
 		call_refuse(call, -EINVAL, "malformed request: expected a HoldRequest with 'reader_id' and 'token'");
 	else if (!lookup_log(call, request->log, 0) || !lookup_reader(call, "", request->reader_id, &reader))
 		return false;
-	else if (would_run_early(call, request, &reader))
-		call_refuse(call, -EINVAL,
-		            "this client is too old to honor the reader's delay setting; upgrade the client (or use "
-		            "--jobs 1 as a workaround)");
 	else
-		renew(call, request);
+		renew(call, request, &reader);
 	return true;
 }
 

@@ -79,6 +79,7 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->info.handled = reader->handled;
 	row->info.skipped = reader->skipped;
 	row->info.failing = reader->failing;
+	row->info.held = reader->held;
 	row->info.has_agenda = reader->has_agenda;
 	row->info.waiting = reader->waiting;
 	if (delivery->in_flight == 0 && service_delivery_settings(delivery) == 0)

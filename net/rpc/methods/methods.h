@@ -16,6 +16,8 @@ void produce_tick(struct rpc *rpc, uint64_t now_ms);
 extern const struct method consume_one, consume_stream;
 extern const struct method servers_list;
 extern const struct method read_one, read_from, read_compacted;
+/* Repeats the reads that hold_delays_read has delayed, once it allows them. */
+void read_tick(struct rpc *rpc);
 extern const struct method keys_get, keys_list, key_change_put, key_change_delete, key_change_rename;
 /* Replies with the records of a SERVICE_RANGE read. Unless the client supports `attributes`, the reply stops before the
  * first record that has any. */
@@ -32,6 +34,10 @@ extern const struct method hold_reader, subscribe_reader;
 /* Answers the HoldReader calls that have waited long enough, and drops the holds that were not renewed. With now_ms
  * UINT64_MAX it drops all holds. */
 void hold_tick(struct rpc *rpc, uint64_t now_ms);
+/* Whether clog's own client must wait before it reads this log's records. An old worker learns of its refusal only at
+ * its next renewal, and may read from any member until then. So each member delays such reads once, briefly, when it
+ * first finds that a log has due times, if a process holds one of that log's queues. */
+bool hold_delays_read(struct rpc *rpc, uint32_t id);
 /* Clears the holds' pointers to a connection that is closing. */
 void hold_forget(const struct connection *connection);
 /* Ends the ConsumeReader calls whose clients do not answer pings. */

@@ -108,6 +108,10 @@ static bool take(struct call *call, int status)
 		return false;
 	const bool kept = call_may_keep(call);
 	struct read *read = call->state;
+	if (read->read.kind == SERVICE_RANGE && !call->request.has_agent && hold_delays_read(call->rpc, call->log.id)) {
+		call_wait(call, &call->rpc->delayed);
+		return false;
+	}
 	read->read.status = status;
 	call->unconfirmed = !read->read.fresh || read->read.refresh.freshness != SERVICE_CONFIRMED;
 	if (status != 0 && !(status == -ENOENT && service_read_is_by_key(read->read.kind)))
@@ -145,6 +149,17 @@ void read_serve(struct call *call)
 	take(call, rc < 0 ? rc : read->read.status);
 	if (rc == SERVICE_DONE)
 		service_read_end(call->rpc->service, &read->read);
+}
+
+void read_tick(struct rpc *rpc)
+{
+	for (struct call *call = rpc->delayed, *next; call != NULL; call = next) {
+		next = call->waiting_next;
+		if (hold_delays_read(rpc, call->log.id))
+			continue;
+		call_leave(call);
+		read_serve(call);
+	}
 }
 
 /* ---- The method ---- */
