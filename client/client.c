@@ -210,7 +210,13 @@ static const char *rpc_address_op(struct service *service, uint64_t member)
 	return "";
 }
 
+static const char *sentence_op(struct service *service)
+{
+	return client_sentence(client_of(service));
+}
+
 static const struct service_ops service_ops = {.append = batches_append,
+                                               .sentence = sentence_op,
                                                .ready = ready_op,
                                                .read = reading_read,
                                                .read_end = reading_end,
@@ -250,6 +256,7 @@ static int choose_logs(struct client *client, const struct client_options *optio
 	struct table *table = &client->table;
 	client->view.pace = options->pace;
 	client->view.with_mounts = options->with_mounts;
+	client->view.with_notes = options->with_notes;
 	client->view.used_ms = client_now(client);
 	table_init(table);
 	table->all = options->all_logs;

@@ -15,6 +15,7 @@
 
 struct clog_error;
 struct client;
+struct service_notes;
 struct service;
 struct service_command;
 struct service_log;
@@ -53,6 +54,7 @@ struct client_options {
 	const char *log;         /* the name of a log to watch besides the default one; NULL: none */
 	bool all_logs;           /* watch all on which the caller has some right */
 	bool with_mounts;        /* ask for client_local_mounts */
+	bool with_notes;         /* ask for client_reader_notes */
 	enum client_pace pace;
 	bool impatient; /* client_ready gives -ECONNREFUSED as soon as nothing listens at any address */
 };
@@ -121,6 +123,8 @@ const char *client_backup_warning(const struct client *client);
 const char *client_mount_caveats(const struct client *client);
 /* The members' reports of mounts that cannot lock for the cluster (service/mounts.h), or empty. Borrowed likewise. */
 const char *client_local_mounts(const struct client *client);
+/* With `with_notes`: the server's notes about readers when the client connected. An older server has none. */
+const struct service_notes *client_reader_notes(const struct client *client);
 /* Whether calls fail with -EREMCHG. */
 bool client_replaced(const struct client *client);
 /* Until when its certificates are good (base/tls/tls.h); NULL without TLS. Borrowed until the loop goes on. */

@@ -140,6 +140,8 @@ static void describe(struct known_reader *row, const Clog__V1__ReaderInfo *info)
 	row->reader.failing = info->failing;
 	row->reader.held = info->held;
 	row->reader.has_agenda = info->has_agenda;
+	row->reader.excess = (struct service_excess){info->excess_bytes, info->excess_offset, info->excess_due_ns,
+	                                             info->excess_urgent};
 	row->reader.waiting = MAX(info->waiting, info->failing); /* at an older server only failed jobs wait */
 	SERVICE_DELIVERY_FIELDS(SERVICE_DELIVERY_FROM_MESSAGE)
 	snprintf(row->dead_letter, sizeof row->dead_letter, "%s", message->dead_letter);

@@ -389,7 +389,10 @@ struct view {
 	struct service_member members[SERVICE_MEMBERS_MAX];
 	char kafka_fault[SERVICE_HEALTH_SIZE], queue_fault[SERVICE_HEALTH_SIZE], backup_warning[SERVICE_HEALTH_SIZE];
 	char mount_caveats[2 * SERVICE_HEALTH_SIZE];
+	char full_cause[SERVICE_HEALTH_SIZE];
 	bool with_mounts;           /* as in the options */
+	bool with_notes;            /* likewise */
+	struct service_notes *notes; /* the last State.reader_notes that had any, or NULL */
 	char *local_mounts;         /* the last State.local_mounts that named any, or NULL */
 	uint64_t described_changes; /* service_mounts_changes when the Watch began */
 	char rpc_addresses[SERVICE_MEMBERS_MAX][SERVICE_ADDRESS_SIZE];

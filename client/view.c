@@ -2,6 +2,8 @@
 #include "client/private.h"
 
 #include "proto/clog.pb-c.h"
+#include "service/readers/notes.h"
+#include "service/text/printable.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -145,9 +147,31 @@ static void take_log(struct client *client, const Clog__V1__State *told)
 	table_merge(&client->table, &log, told->commit);
 }
 
+static void take_notes(struct view *view, const Clog__V1__State *told)
+{
+	if (told->n_reader_notes == 0 || !view->with_notes)
+		return;
+	free(view->notes);
+	struct service_notes *const notes = view->notes = calloc(1, sizeof *notes);
+	if (notes == NULL)
+		return;
+	notes->count = MIN(told->n_reader_notes, SERVICE_NOTES_MAX);
+	notes->omitted = told->reader_notes_omitted + (told->n_reader_notes - notes->count);
+	for (size_t i = 0; i < notes->count; i++) {
+		const Clog__V1__ReaderNote *const from = told->reader_notes[i];
+		struct service_note *const note = &notes->all[i];
+		*note = (struct service_note){.offset = from->offset, .due_ns = from->due_ns, .urgent = from->urgent};
+		service_printable_copy(note->kind, sizeof note->kind, from->kind);
+		(void)snprintf(note->log, sizeof note->log, "%s", from->log);
+		(void)snprintf(note->reader, sizeof note->reader, "%s", from->reader);
+		service_printable_copy(note->text, sizeof note->text, from->text);
+	}
+}
+
 static void take(struct view *view, const Clog__V1__State *told)
 {
 	struct service_state *state = &view->state;
+	take_notes(view, told);
 	if (!view->known || told->term >= state->term) {
 		state->term = told->term;
 		state->leader = told->leader;
@@ -167,6 +191,8 @@ static void take(struct view *view, const Clog__V1__State *told)
 	(void)snprintf(view->backup_warning, sizeof view->backup_warning, "%s", told->backup_warning);
 	(void)snprintf(view->mount_caveats, sizeof view->mount_caveats, "%s", told->mount_caveats);
 	state->full = told->full;
+	service_printable_copy(view->full_cause, sizeof view->full_cause, told->full_cause);
+	state->full_cause = view->full_cause[0] != '\0' ? view->full_cause : NULL;
 	state->level = told->level > state->level ? told->level : state->level;
 	state->condition = service_condition_of(told->condition);
 	state->certificate_until_s = told->certificate_until_s;
@@ -346,6 +372,7 @@ void view_turn(struct client *client)
 	request.long_names = true;
 	request.pace = (Clog__V1__WatchRequest__Pace)pace;
 	request.with_mounts = view->with_mounts;
+	request.with_notes = view->with_notes;
 	describe_mount(view, &request);
 	view->asked_pace = pace;
 	const size_t size = clog__v1__watch_request__pack(&request, view->body + FRAMING_HEAD_SIZE);
@@ -363,6 +390,14 @@ void view_end(struct client *client)
 	exchange_finish(&client->view.exchange);
 	free(client->view.local_mounts);
 	client->view.local_mounts = NULL;
+	free(client->view.notes);
+	client->view.notes = NULL;
+}
+
+const struct service_notes *client_reader_notes(const struct client *client)
+{
+	static struct service_notes none;
+	return client->view.notes != NULL ? client->view.notes : &none;
 }
 
 const char *client_local_mounts(const struct client *client)

@@ -89,6 +89,7 @@ void features_finish(struct cluster *cluster)
 	hold_finish(cluster);
 	lease_finish(cluster);
 	survey_finish(cluster);
+	excess_finish(cluster);
 	queues_finish(cluster);
 	keys_finish(cluster);
 	locking_finish(cluster);

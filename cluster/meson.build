@@ -42,7 +42,7 @@ cluster_sources = files(
   'raft/raft.c', 'raft/raft_receive.c', 'raft/raft_start.c', 'raft/shim.c',
   'readers/claims.c', 'readers/groups.c', 'readers/hold.c', 'readers/lease.c', 'readers/redrive.c', 'readers/skipped.c',
   'readers/stranded.c',
-  'retention/expiry.c',
+  'retention/excess.c', 'retention/expiry.c',
   'session/epoch.c', 'session/rows.c', 'session/session.c',
   'storage/collect.c', 'storage/reclaim.c', 'storage/refill.c', 'storage/room.c', 'storage/scrub.c',
   'transport/greet.c', 'transport/link.c', 'transport/listen.c', 'transport/notice.c', 'transport/report.c', 'transport/stray.c',

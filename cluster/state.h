@@ -36,6 +36,7 @@
 #include "cluster/raft/raft.h"
 #include "cluster/raft/shim.h"
 #include "cluster/readers/readers.h"
+#include "cluster/retention/excess.h"
 #include "cluster/retention/retention.h"
 #include "cluster/session/session.h"
 #include "cluster/storage/scrub.h"
@@ -138,6 +139,7 @@ struct cluster {
 	struct reading readers;
 	struct queues queues;
 	struct expiry expiry;
+	struct excess excess;
 	struct keys keys;
 	struct locking locks;
 

@@ -107,6 +107,7 @@ static const struct periodic_work {
 	TIMER(has_others, clock_compare),
 	TIMER(has_others, broker_look),
 	TIMER(expiry_wanted, expiry_look),
+	TIMER(excess_wanted, excess_look),
 	TIMER(keys_busy, keys_look),
 	TIMER(queues_busy, queues_look),
 	TIMER(hold_any, hold_look),

@@ -29,7 +29,7 @@ clog_commands_lib = static_library('clog_commands', 'commands/append_lines.c', '
   'commands/clog_log.c', 'commands/clog_mount.c', 'commands/clog_read.c', 'commands/clog_status.c', 'commands/clog_token.c', 'commands/histogram.c', 'tool/escape.c', 'tool/input.c', 'tool/json_line.c', 'tool/progress.c', 'commands/load.c', 'commands/members_text.c', 'commands/mount_caveats.c',
   'tool/numbers.c', 'tool/output.c', 'tool/ranges.c', 'tool/reader.c', 'tool/record_text.c', 'tool/refuse.c', 'tool/remote.c', 'tool/report.c', 'tool/settings.c', 'tool/suggest.c', 'tool/syntax.c', 'tool/target.c', 'tool/target_file.c', 'tool/nearby.c',
   'commands/fstab.c', 'commands/fstab_origin.c', 'commands/mount_wait.c',
-  'commands/clog_reader.c', 'commands/log_list.c', 'commands/reader_list.c', 'commands/redrive.c',
+  'commands/clog_reader.c', 'commands/log_list.c', 'commands/reader_list.c', 'commands/reader_notes.c', 'commands/redrive.c',
   'commands/clog_key.c', 'commands/key_text.c', 'commands/compaction.c',
   'commands/clog_key_lock.c', 'lock/guard.c', 'lock/locked.c', 'lock/once.c', 'lock/terminal.c', 'tool/descendants.c',
   'commands/clog_group.c', 'commands/topic_text.c', 'tool/topics.c',

@@ -1247,6 +1247,16 @@ components:
         dead: {$ref: "#/components/schemas/Activity"}
         age_ms: {$ref: "#/components/schemas/Activity"}
         waiting: {$ref: "#/components/schemas/Activity"}
+        excess:
+          description: "Present while the reader keeps records past the retention. See docs/operate/disks.md#readers-that-keep-space."
+          type: object
+          required: [bytes, offset, due, urgent]
+          additionalProperties: false
+          properties:
+            bytes: {type: integer, minimum: 1}
+            offset: {type: integer, minimum: 0}
+            due: {type: string, format: date-time, nullable: true}
+            urgent: {type: boolean}
     Activity: {type: integer, minimum: 0, nullable: true, description: "Null if it is not known. See docs/reference/readers.md#activity."}
     Delivery:
       type: object

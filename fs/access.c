@@ -139,6 +139,21 @@ const char *access_limit(const struct fs *fs, struct auth_principal principal, i
 	return gate_limit(&caller, status, text);
 }
 
+const char *access_space(const struct fs *fs, struct auth_principal principal, int status, uint32_t log,
+                         char text[SERVICE_HEALTH_SIZE])
+{
+	struct gate_caller caller;
+	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
+	return gate_space_refusal(&caller, status, log, text);
+}
+
+void access_health(const struct fs *fs, struct auth_principal principal, struct service_health *health)
+{
+	struct gate_caller caller;
+	gate_init(&caller, "mount", fs->service, fs->auth, &principal, NULL);
+	gate_health(&caller, health);
+}
+
 mode_t access_mode(const struct fs *fs, enum node_kind kind)
 {
 	const struct node_type *type = node_type(kind);

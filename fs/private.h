@@ -205,6 +205,10 @@ struct pool_user access_user(const struct fs *fs, uid_t uid);
 struct pool_user access_requester(const struct fs *fs, fuse_req_t req);
 /* As gate_limit: the reason for status/errors if a pool of the mount or of the service has just refused, or NULL. */
 const char *access_limit(const struct fs *fs, struct auth_principal principal, int status, char text[POOL_REASON_SIZE]);
+/* gate_space_refusal and gate_health for a user of the mount. */
+const char *access_space(const struct fs *fs, struct auth_principal principal, int status, uint32_t log,
+                         char text[SERVICE_HEALTH_SIZE]);
+void access_health(const struct fs *fs, struct auth_principal principal, struct service_health *health);
 /* The st_mode of nodes of that kind: what access_ask lets each class of users do. */
 mode_t access_mode(const struct fs *fs, enum node_kind kind);
 

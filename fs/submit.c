@@ -2,6 +2,7 @@
 
 #include "base/observe/observe.h"
 #include "service/readers/due.h"
+#include "service/readers/excess.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -54,11 +55,14 @@ const char *submit_reason(int status)
 static void explain(struct fs *fs, const struct handle *handle, int status)
 {
 	struct service_log log;
-	char path[FS_PATH_SIZE];
+	struct service_reader reader;
+	char path[FS_PATH_SIZE], cause[SERVICE_HEALTH_SIZE];
 	if (status == 0 || status == -EAGAIN || logs_of(fs, handle->kept->node, &log) != 0)
 		return;
 	const bool too_old = status == -EPROTONOSUPPORT && node_kind(handle->kept->node) == NODE_DUE_FILE;
-	const char *const reason = too_old ? TOO_OLD : status == -ENODATA ? KEYLESS : submit_reason(status);
+	const char *reason = access_space(fs, handle->opener, status, log.id, cause);
+	if (reason == NULL)
+		reason = too_old ? TOO_OLD : status == -ENODATA ? KEYLESS : submit_reason(status);
 	logs_path(fs, handle->kept->node, path);
 	refusals_note(&fs->refusals, handle->opener.uid, path, "%s", reason);
 	if ((status != -ENODATA && status != -EDQUOT && status != -ERANGE && !too_old) || !submit_may_explain(fs))
@@ -66,7 +70,10 @@ static void explain(struct fs *fs, const struct handle *handle, int status)
 	if (status == -EDQUOT)
 		observe_event(OBSERVE_WARNING, "append_capped", OBSERVE_TEXT("log", log.name),
 		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_NUMBER("cap", log.cap),
-		              OBSERVE_TEXT("advice", service_error(status)->advice));
+		              OBSERVE_TEXT("advice", service_error(status)->advice),
+		              OBSERVE_TEXT("reason", service_excess_blame(fs->service, status, log.id, &log, &reader)
+		                                             ? service_excess_print(&log, &reader, cause)
+		                                             : reason));
 	else if (status == -ENODATA)
 		observe_event(OBSERVE_WARNING, "append_keyless", OBSERVE_TEXT("log", log.name),
 		              OBSERVE_NUMBER("uid", handle->opener.uid), OBSERVE_TEXT("reason", reason));

@@ -171,7 +171,7 @@ static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
 }
 
 /* The rankings that select readers for their own metrics. There are several, so large lags hide no failing queue. */
-enum ranking { BY_LAG, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, RANKINGS };
+enum ranking { BY_LAG, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, BY_EXCESS, RANKINGS };
 
 /* Computes the reader's amount in each ranking. An amount of 0 excludes it from a ranking, except from BY_LAG. */
 static void rank(struct service *service, const struct service_log *log, const struct service_reader *reader,
@@ -183,6 +183,7 @@ static void rank(struct service *service, const struct service_log *log, const s
 	amounts[BY_PAUSED] = reader->paused ? amounts[BY_LAG] + 1 : 0;
 	amounts[BY_DEAD] = dead > 0 ? (uint64_t)dead : 0;
 	amounts[BY_SKIPPED] = reader->skipped;
+	amounts[BY_EXCESS] = reader->excess.urgent ? UINT64_MAX : reader->excess.size;
 }
 
 /* Adds a reader's sample, unless the value is negative, which means unknown. */
@@ -214,11 +215,12 @@ static void add_reader(struct figures *figures, struct service *service, const s
 	bool picked = false;
 	rank(service, log, reader, amounts);
 	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
-		if (by != BY_SKIPPED)
+		if (by != BY_SKIPPED && by != BY_EXCESS)
 			picked = ((by == BY_LAG || amounts[by] > 0) && is_shown(shown[by], amounts[by])) || picked;
 	const bool lost = reader->skipped > 0 && is_shown(shown[BY_SKIPPED], reader->skipped);
+	const bool keeps = reader->excess.size > 0 && is_shown(shown[BY_EXCESS], amounts[BY_EXCESS]);
 	char text[sizeof figures->all->text];
-	if (picked || lost)
+	if (picked || lost || keeps)
 		snprintf(text, sizeof text, "%s %s", log->name, reader->name);
 	if (picked) {
 		/* A trim lowers the lag and raises `skipped` equally, so it does not count as progress. */
@@ -229,6 +231,10 @@ static void add_reader(struct figures *figures, struct service *service, const s
 	}
 	if (lost)
 		add_labelled(figures, "reader_skipped_records", (double)reader->skipped, "log reader", text);
+	if (keeps) {
+		add_labelled(figures, "reader_excess_bytes", (double)reader->excess.size, "log reader", text);
+		add_labelled(figures, "reader_excess_urgent", reader->excess.urgent, "log reader", text);
+	}
 }
 
 static void add_readers(struct figures *figures, struct service *service)
@@ -255,8 +261,8 @@ static void add_readers(struct figures *figures, struct service *service)
 		add(figures, "readers_paused", (double)paused);
 	}
 	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
-		ration(shown[by],
-		       by == BY_LAG || by == BY_SKIPPED ? SERVICE_FIGURE_READERS_MAX : SERVICE_FIGURE_QUEUES_MAX);
+		ration(shown[by], by == BY_LAG || by == BY_SKIPPED || by == BY_EXCESS ? SERVICE_FIGURE_READERS_MAX
+		                                                                      : SERVICE_FIGURE_QUEUES_MAX);
 	for (uint32_t slot = 0; count > 0 && service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
 			add_reader(figures, service, &log, &reader, shown);

@@ -183,6 +183,9 @@ void service_health(const struct service_state *state, struct service_health *he
 		say_condition(health, SERVICE_ON_PROBATION);
 	else if (state->leader == 0)
 		say(health, "no_leader", "the cluster has no leader; appends will wait until one is elected");
+	else if (state->full && state->full_cause != NULL)
+		say(health, conditions[SERVICE_DISK_FULL].name, "%s; %s", conditions[SERVICE_DISK_FULL].own,
+		    state->full_cause);
 	else if (state->full)
 		say_condition(health, SERVICE_DISK_FULL);
 	else if (state->condition != SERVICE_WELL)

@@ -290,6 +290,7 @@ void service_state(struct service *service, struct service_state *state)
 	if (service->certificate_refusal[0] != '\0')
 		state->certificate_refusal = service->certificate_refusal;
 	state->certificate_changes = service->certificate_changes;
+	state->disk_reader = service->disk_reader;
 	state->behind = service->rounds.behind && !state->spare; /* which asks no more, and so would stay behind */
 	state->unconfirmed = service->rounds.unconfirmed;
 	state->roles_withheld = service_withholds(service, SERVICE_WITHHELD_ROLES);
@@ -311,6 +312,16 @@ void service_tell_certificate(struct service *service, uint64_t until_s, const c
 	snprintf(service->certificate_refusal, sizeof service->certificate_refusal, "%s", text);
 	service->certificate_changes++;
 	service_tell_more(service);
+}
+
+void service_tell_disk(struct service *service, uint64_t free_size)
+{
+	service->disk_free_size = free_size > 0 ? free_size : 1;
+}
+
+void service_tell_disk_reader(struct service *service, uint32_t reader)
+{
+	service->disk_reader = reader;
 }
 
 size_t service_members(struct service *service, struct service_member *members, size_t capacity)

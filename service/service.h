@@ -98,6 +98,10 @@ struct service_state {
 	int compaction_status;
 	const char *kafka_fault; /* why Kafka's clients cannot work, as a sentence; borrowed likewise. NULL: they can */
 	const char *queue_fault; /* which work queue has stopped at a limit, likewise. NULL: none has */
+	/* While `full`: a sentence about the reader that is to blame, or NULL. A client has it from its server, borrowed
+	 * likewise. A member leaves it NULL, because not every caller may see it: use gate_space_cause. */
+	const char *full_cause;
+	uint32_t disk_reader; /* at a member: the id of the reader that is to blame if the disk is full; 0: none */
 };
 void service_state(struct service *service, struct service_state *state);
 
@@ -181,10 +185,10 @@ struct service_figure {
 	char text[2 * SERVICE_LOG_NAME_SIZE]; /* and their values */
 };
 #define SERVICE_FIGURE_LOGS_MAX 100 /* logs with figures of their own: those that keep the most bytes */
-#define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most, and those that lost the most */
+#define SERVICE_FIGURE_READERS_MAX 100 /* and readers: those that lag the most, lost the most, or keep the most */
 #define SERVICE_FIGURE_QUEUES_MAX 50 /* and so many each of those that fail, are paused, or have dead letters */
 #define SERVICE_FIGURES_MAX                                                                                            \
-	(27 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 10 * SERVICE_FIGURE_READERS_MAX +                \
+	(27 + 3 * SERVICE_MEMBERS_MAX + 4 * SERVICE_FIGURE_LOGS_MAX + 12 * SERVICE_FIGURE_READERS_MAX +                \
 	 9 * 3 * SERVICE_FIGURE_QUEUES_MAX)
 /* Gives the member's figures, which are too large for a stack; their count. */
 size_t service_figures(struct service *service, struct service_figure figures[SERVICE_FIGURES_MAX]);
@@ -216,6 +220,7 @@ struct service_ops {
 	const char *(*kafka_address)(struct service *service, uint64_t member); /* likewise */
 	size_t (*settings)(struct service *service, struct service_setting *settings, size_t capacity); /* NULL: none */
 	int (*command)(struct service *service, struct service_command *command);
+	const char *(*sentence)(struct service *service); /* a client's: the server's words for the last failure */
 	/* Gives the log in a slot; false if it is vacant. Slot 0 always has the default log. */
 	bool (*log_at)(struct service *service, uint32_t slot, struct service_log *log);
 	/* Another log than that by its name, or NULL; borrowed until the loop goes on. NULL: there are no others. */
@@ -272,6 +277,8 @@ struct service {
 	char away[SERVICE_AWAY_SIZE];
 	char weak[SERVICE_NAME_SIZE];
 	enum service_condition weak_condition;
+	uint64_t disk_free_size; /* service_tell_disk; 0: unknown */
+	uint32_t disk_reader;    /* service_tell_disk_reader */
 	struct service_broker broker;
 	char kafka_fault[SERVICE_HEALTH_SIZE];
 	bool (*has_members)(void *coordinator, const char *name); /* service_coordinate */
@@ -283,6 +290,10 @@ struct service {
 
 /* From now on service_state gives this certificate_until_s and certificate_refusal. A change calls the watches. */
 void service_tell_certificate(struct service *service, uint64_t until_s, const char *refusal);
+/* Tells a member how many bytes are free on its disk, so that it can name a reader before that fills it. */
+void service_tell_disk(struct service *service, uint64_t free_size);
+/* Sets the reader that service_excess_blame gives for a full disk; 0: none. */
+void service_tell_disk_reader(struct service *service, uint32_t reader);
 /* The members, or their states, may have changed: from now on service_state gives the voters as service_members has them. */
 void service_tell_members(struct service *service);
 /* Its part that finds kafka_fault. */

@@ -4,7 +4,9 @@
 
 #include "base/observe/observe.h"
 #include "cluster/members/stoppage.h"
+#include "service/readers/excess.h"
 
+#include <errno.h>
 #include <string.h>
 
 #define DIALLED_MS 2000u /* the time after startup within which the other members reconnect to this one */
@@ -43,7 +45,12 @@ static void tell_health(struct cluster *cluster)
 	struct service_state state;
 	struct service_health health;
 	const char *const before = cluster->members.presence.health == NULL ? "ok" : cluster->members.presence.health;
+	struct service_log log;
+	struct service_reader reader;
+	char cause[SERVICE_EXCESS_TEXT_SIZE];
 	service_state(&cluster->service, &state);
+	if (state.full && service_excess_blame(&cluster->service, -ENOSPC, 0, &log, &reader))
+		state.full_cause = service_excess_print(&log, &reader, cause);
 	service_health(&state, &health);
 	if (strcmp(health.name, before) == 0)
 		return;

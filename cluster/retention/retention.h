@@ -1,4 +1,5 @@
-/* Retention: trims logs to their limits of size and age (expiry.c). storage/storage.h says how the space comes back.
+/* Retention: trims logs to their limits of size and age (expiry.c). storage/storage.h says how the space comes back,
+ * and excess.h reports the readers that keep records past these limits.
  *
  * The leader proposes a trim of the records that are past a limit, and all members trim by that entry.
  *

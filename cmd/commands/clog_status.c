@@ -3,6 +3,7 @@
 #include "client/client.h"
 #include "cmd/commands/members_text.h"
 #include "cmd/commands/mount_caveats.h"
+#include "cmd/commands/reader_notes.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
@@ -126,6 +127,7 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 		json_line_optional(&all, "level_text", outlook);
 		json_line_lines(&all, "mount_caveats", caveats);
 		add_compaction(&all, &log, withheld);
+		reader_notes_json(&all, client_reader_notes(remote->clients[0]));
 		return json_line_finish(&all, err) == CLOG_OK ? output_flush(err) : CLOG_FAILED;
 	}
 	int status = output_print(err, "server   %s\nleader   %s\n", name_of(members, count, state.self),
@@ -139,6 +141,8 @@ static int print(struct remote *remote, const char *caveats, bool json, struct c
 		status = print_compaction(&log, err);
 	if (status == CLOG_OK)
 		status = print_caveats(caveats, err);
+	if (status == CLOG_OK)
+		status = reader_notes_print(client_reader_notes(remote->clients[0]), "note     ", err);
 	if (status == CLOG_OK)
 		status = print_level(state.level, outlook, err);
 	if (status == CLOG_OK)
@@ -205,7 +209,7 @@ int clog_status(const struct target *target, int argc, char *argv[], struct clog
 		if (found != OPTION_STATUS_JSON)
 			return clog_refuse_option(found, argv, err);
 	struct target named = *target;
-	named.with_mounts = true;
+	named.with_mounts = named.with_notes = true;
 	struct remote remote;
 	int status = target_take_log(&named, argc - optind, argv + optind, err);
 	if (status == CLOG_OK)

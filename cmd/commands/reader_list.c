@@ -2,6 +2,7 @@
 
 #include "base/buffer/buffer.h"
 #include "client/client.h"
+#include "cmd/commands/reader_notes.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/output.h"
@@ -173,6 +174,7 @@ static void measure(struct listing *listing)
 static int print(struct listing *listing, struct clog_error *err)
 {
 	struct service *service = listing->remote->service;
+	struct service_notes notes = {0};
 	int status = CLOG_OK;
 	measure(listing);
 	if (!listing->json)
@@ -184,9 +186,13 @@ static int print(struct listing *listing, struct clog_error *err)
 		if (service_log(service, log_at(listing, i)->id, &log) != 0)
 			continue;
 		for (struct service_reader reader = {0};
-		     status == CLOG_OK && service_reader_next(service, log.id, reader.name, &reader);)
+		     status == CLOG_OK && service_reader_next(service, log.id, reader.name, &reader);) {
 			status = print_reader(listing, &log, &reader, err);
+			service_notes_add(&notes, service, &log, &reader);
+		}
 	}
+	if (status == CLOG_OK && !listing->json && output_is_for_people())
+		status = reader_notes_print(&notes, "note: ", err);
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 

@@ -406,7 +406,7 @@ static int start(struct clogd *clogd, struct clog_error *err)
 	clogd->renew.http = clogd->http;
 	uv_timer_start(&clogd->files, look_at_files, 0, FILES_LOOK_MS);
 	uv_unref((uv_handle_t *)&clogd->files);
-	disk_watch(&clogd->disk, &clogd->loop, clogd->options.data);
+	disk_watch(&clogd->disk, &clogd->loop, clogd->options.data, cluster_service(clogd->cluster));
 	observe_event(OBSERVE_INFO, "started", OBSERVE_TEXT("version", CLOG_VERSION),
 	              OBSERVE_TEXT("name", clogd->options.name), OBSERVE_TEXT("data", clogd->options.data));
 	if (clogd->options.mount_count == 0)

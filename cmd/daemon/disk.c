@@ -2,6 +2,7 @@
 
 #include "base/observe/observe.h"
 #include "cluster/cluster.h"
+#include "service/service.h"
 
 #include <sys/statvfs.h>
 
@@ -22,6 +23,8 @@ static void take(uv_work_t *work, int status)
 		return;
 	observe_set(OBSERVE_DISK_FREE_BYTES, disk->free);
 	observe_set(OBSERVE_DISK_SIZE_BYTES, disk->size);
+	if (disk->free >= 0 && !uv_is_closing((uv_handle_t *)&disk->timer))
+		service_tell_disk(disk->service, (uint64_t)disk->free);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -31,8 +34,9 @@ static void on_timer(uv_timer_t *timer)
 		disk->working = uv_queue_work(timer->loop, &disk->work, look, take) == 0;
 }
 
-void disk_watch(struct disk *disk, uv_loop_t *loop, const char *folder)
+void disk_watch(struct disk *disk, uv_loop_t *loop, const char *folder, struct service *service)
 {
+	disk->service = service;
 	disk->folder = folder;
 	disk->timer.data = disk->work.data = disk;
 	observe_set(OBSERVE_DISK_RESERVED_BYTES, CLUSTER_RESERVE_SIZE);

@@ -40,6 +40,7 @@ static int open_clients(struct remote *remote, const struct target *target, size
 	                                       .log = target->log,
 	                                       .all_logs = target->all_logs,
 	                                       .with_mounts = target->with_mounts,
+	                                       .with_notes = target->with_notes,
 	                                       .pace = target->pace,
 	                                       .impatient = !target->patient,
 	                                       .traceparent = getenv("TRACEPARENT")};
@@ -470,8 +471,10 @@ int remote_fail(const struct remote *remote, int status, const char *what, struc
 	const bool from_server = status == -EPROTONOSUPPORT || status == -ESHUTDOWN || status == -EIO ||
 	                         status == -EUCLEAN || status == -ENOSPC;
 	const char *const meaning = remote_meaning(status);
+	/* After its own message for a cap, the server may name a reader that is to blame. */
+	const char *const cause = status == -EDQUOT ? strstr(client_sentence(remote->clients[0]), "; ") : NULL;
 	if (sentence[0] == '\0')
-		clog_error_set(err, status, "%s: %s", what, meaning);
+		clog_error_set(err, status, "%s: %s%s", what, meaning, cause != NULL ? cause : "");
 	else if (from_server || strcasestr(sentence, meaning) != NULL)
 		clog_error_set(err, status, "%s: %s", what, sentence);
 	else

@@ -21,6 +21,7 @@ struct target {
 	const char *log;        /* NULL: the default log */
 	bool all_logs;          /* set by a command that has to follow the changes of all */
 	bool with_mounts;       /* set by a command that names the mounts that cannot lock for the cluster */
+	bool with_notes;        /* set by a command that shows the server's notes about readers */
 	enum client_pace pace;  /* set by a command that need not hear of every append */
 	bool quiet;             /* --quiet stood next to the command, or CLOG_QUIET is on */
 	bool log_told;          /* by the command line */

@@ -119,6 +119,17 @@ groups:
             Trim the log, let its readers with `keep` catch up, or raise the cap. Other logs are not affected.
           manual: docs/operate/disks.md#caps
 
+      - alert: ClogReaderFillsSpace
+        expr: max by (cluster, log, reader) (clog_reader_excess_urgent) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Reader {{ $labels.reader }} of log {{ $labels.log }} stops retention, and space is running out"
+          description: >-
+            The reader has `keep` and an unfinished record, so all later records stay and fill the log's cap or a disk.
+            `clog status` names the record, and its due time if it waits.
+          manual: docs/operate/disks.md#readers-that-keep-space
+
       - alert: ClogDiskFills
         expr: >-
           predict_linear(clog_disk_free_bytes[1h], 8 * 3600) < clog_disk_reserved_bytes

@@ -173,6 +173,22 @@ tests:
             value: 1
       - {expr: ALERTS, eval_time: 30s, exp_samples: []}
 
+  - name: one reader keeps a little past the retention, and another fills one member's disk for a while
+    interval: 1m
+    input_series:
+      - {series: 'clog_reader_excess_bytes{cluster="c", instance="n1", log="a", reader="far"}', values: 4096x12}
+      - {series: 'clog_reader_excess_urgent{cluster="c", instance="n1", log="a", reader="far"}', values: 0x12}
+      - {series: 'clog_reader_excess_urgent{cluster="c", instance="n1", log="b", reader="send"}', values: 0x12}
+      - {series: 'clog_reader_excess_urgent{cluster="c", instance="n2", log="b", reader="send"}', values: 0 1x7 stale}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: ALERTS
+        eval_time: 7m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogReaderFillsSpace", alertstate="firing", cluster="c", log="b", reader="send", severity="warning"}'
+            value: 1
+      - {expr: ALERTS, eval_time: 10m, exp_samples: []}
+
   - name: there is no room, and then there is
     interval: 10s
     input_series:

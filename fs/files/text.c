@@ -74,10 +74,11 @@ static int render_errors(const struct fs *fs, const struct auth_principal *princ
 	return refusals_render(&fs->refusals, principal->uid, text, size);
 }
 
-static int render_health(const struct service_state *state, char **text, size_t *size)
+static int render_health(const struct fs *fs, const struct auth_principal *principal, char **text, size_t *size)
 {
 	struct service_health health;
-	service_health(state, &health);
+	/* Without a principal, only the text's size is used, and that must suffice for every user. */
+	access_health(fs, principal != NULL ? *principal : (struct auth_principal){.kind = AUTH_USER}, &health);
 	return print(text, size, "%s\n", health.text);
 }
 
@@ -169,7 +170,7 @@ static int render(struct fs *fs, uint64_t node, const struct auth_principal *pri
 	case NODE_HELP:
 		return print(text, size, "%s", help_of_mount);
 	case NODE_HEALTH:
-		return render_health(&state, text, size);
+		return render_health(fs, principal, text, size);
 	case NODE_METRICS:
 		return render_metrics(fs, text, size);
 	case NODE_VERSION:

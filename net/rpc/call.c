@@ -246,9 +246,11 @@ void call_refuse(struct call *call, int error, const char *message)
 {
 	if (call->done)
 		return;
-	char reason[POOL_REASON_SIZE];
+	char reason[POOL_REASON_SIZE], cause[SERVICE_HEALTH_SIZE];
 	if (message == NULL)
 		message = gate_limit(&call->caller, error, reason);
+	if (message == NULL)
+		message = gate_space_refusal(&call->caller, error, call->log.id, cause);
 	call->error = error;
 	call_finish(call, status_of(error), message != NULL ? message : status_sentence(error));
 }

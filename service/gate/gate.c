@@ -3,6 +3,7 @@
 
 #include "base/error/error.h"
 #include "base/observe/observe.h"
+#include "service/readers/excess.h"
 #include "service/readers/letters.h"
 #include "service/readers/queue.h"
 
@@ -346,6 +347,44 @@ const char *gate_limit(const struct gate_caller *caller, int status, char text[P
 	const bool names_others = gate_has(caller, AUTH_OBSERVE, SERVICE_DEFAULT_LOG_NAME) ||
 	                          gate_has(caller, AUTH_ADMIN, SERVICE_DEFAULT_LOG_NAME);
 	return pool_reason(&user, status, names_others, text);
+}
+
+const char *gate_space_cause(const struct gate_caller *caller, int status, uint32_t log, char text[SERVICE_HEALTH_SIZE])
+{
+	struct service_log found;
+	struct service_reader reader;
+	if (caller->policy == NULL || !service_excess_blame(caller->service, status, log, &found, &reader))
+		return NULL;
+	if (!gate_has(caller, GATE_SEE_READERS, found.name))
+		return "a reader keeps records past the retention; an administrator can find it with 'clog status'";
+	return service_excess_print(&found, &reader, text);
+}
+
+const char *gate_space_refusal(const struct gate_caller *caller, int status, uint32_t log,
+                               char text[SERVICE_HEALTH_SIZE])
+{
+	char room[SERVICE_HEALTH_SIZE];
+	if (caller->policy == NULL || (status != -ENOSPC && status != -EDQUOT))
+		return NULL;
+	if (caller->service->ops->sentence != NULL)
+		return gate_has(caller, GATE_SEE_READERS, NULL) ? caller->service->ops->sentence(caller->service)
+		                                                : NULL;
+	const char *const cause = gate_space_cause(caller, status, log, room);
+	if (cause == NULL)
+		return NULL;
+	(void)snprintf(text, SERVICE_HEALTH_SIZE, "%s; %.*s", service_error(status)->message,
+	               (int)SERVICE_EXCESS_TEXT_SIZE, cause);
+	return text;
+}
+
+void gate_health(const struct gate_caller *caller, struct service_health *health)
+{
+	struct service_state state;
+	char cause[SERVICE_HEALTH_SIZE];
+	service_state(caller->service, &state);
+	if (state.full && state.full_cause == NULL)
+		state.full_cause = gate_space_cause(caller, -ENOSPC, 0, cause);
+	service_health(&state, health);
 }
 
 int gate_judge(struct gate_caller *caller, struct service_command *command)

@@ -86,6 +86,16 @@ struct pool_user gate_user(const struct gate_caller *caller);
 /* If a limit has just refused the caller with this errno, returns the sentence of pool_reason; else NULL. The sentence
  * names another principal only to a caller that may observe or administer the cluster. */
 const char *gate_limit(const struct gate_caller *caller, int status, char text[POOL_REASON_SIZE]);
+/* If a reader is to blame for -ENOSPC, or for -EDQUOT in the log with that id, returns a sentence about it; else NULL.
+ * The sentence names the reader only to a caller that may list it. At a client this is always NULL. */
+const char *gate_space_cause(const struct gate_caller *caller, int status, uint32_t log,
+                             char text[SERVICE_HEALTH_SIZE]);
+/* Like gate_space_cause, but begins with the status's own message. A client gives its server's words, so call it from
+ * the callback of the request that failed. */
+const char *gate_space_refusal(const struct gate_caller *caller, int status, uint32_t log,
+                               char text[SERVICE_HEALTH_SIZE]);
+/* Like service_health, but the text about a full disk includes gate_space_cause. */
+void gate_health(const struct gate_caller *caller, struct service_health *health);
 
 /* For the audit event of a command that came from a write to the mount: the file, the text and the result. */
 struct gate_file {

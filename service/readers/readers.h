@@ -1,6 +1,6 @@
 /* service/readers/ has what consumers use: readers and holds (here), work queues (queue.h) with their settings
- * (delivery.h), answers (words.h) and dead letters (letters.h), groups' members (rosters.h), and figures (activity.h).
- * early.h finds the waits that a reader's holder ignores.
+ * (delivery.h), answers (words.h) and dead letters (letters.h), groups' members (rosters.h), figures (activity.h,
+ * excess.h) and notes for operators (notes.h). early.h finds the waits that a reader's holder ignores.
  *
  * May use: text/amount.c and text/printable.c, to read a worker's answer; text/when.c and text/reader_text.h,
  * for due times.
@@ -20,6 +20,14 @@
 #define SERVICE_READER_SLOTS 16384u /* the ids of the readers that exist at one time differ modulo this */
 #define SERVICE_HOLDS_MAX 16384u    /* the limit of a member's pool of consumers that hold or await a reader */
 
+/* What a reader's `keep` holds back from retention (excess.h), as a member last measured it. All 0 from an older one. */
+struct service_excess {
+	uint64_t size;   /* bytes of values that are past the retention; if 0, ignore the other fields */
+	uint64_t offset; /* the first record that the reader has not finished */
+	uint64_t due_ns; /* when that job is due, since 1970; 0: it does not wait, or the leader has not said yet */
+	bool urgent;     /* the excess is to blame for a cap or a full disk that is near */
+};
+
 /* A named reader of a log, as far as its state is committed and has reached this service. */
 struct service_reader {
 	uint32_t id; /* from 1; never reused */
@@ -33,6 +41,7 @@ struct service_reader {
 	uint32_t put_off; /* those of `waiting` that wait for a due time or after `release TIME`; only at a member */
 	bool held;        /* a process or a group holds it, or did until its lease ran out; workers do not count */
 	bool has_agenda;  /* it has a hidden log of waiting jobs (slip.h), which `waiting` may not include yet */
+	struct service_excess excess;
 	struct service_delivery delivery;
 	SERVICE_READER_FLAGS(SERVICE_FLAG_FIELD)
 	bool of_group; /* a consumer group created it, so it expires */

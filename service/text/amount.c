@@ -196,3 +196,13 @@ const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]
 	snprintf(text, SERVICE_SIZE_TEXT_SIZE, "%" PRIu64 "%s", count, name);
 	return text;
 }
+
+const char *service_size_print_rounded(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE])
+{
+	static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB"};
+	size_t unit = 0;
+	for (; bytes >= UINT64_C(10) * 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++)
+		bytes /= 1024;
+	(void)snprintf(text, SERVICE_SIZE_TEXT_SIZE, "%" PRIu64 "%s", bytes, units[unit]);
+	return text;
+}

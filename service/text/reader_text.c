@@ -16,6 +16,12 @@ static void add_figure(struct json_out *json, const char *key, int64_t value)
 		json_out_signed(json, key, value);
 }
 
+void service_due_json(struct json_out *json, const char *key, uint64_t due_ns)
+{
+	char text[CLOCK_TEXT_SIZE];
+	json_out_string(json, key, due_ns != 0 && clock_print_utc((time_t)(due_ns / SECOND_NS), text) ? text : NULL);
+}
+
 /* Scripts may rely on the order: new fields go at the end. */
 void service_reader_json(struct json_out *json, const struct service_log *log, const struct service_reader *reader,
                          const struct service_activity *activity, bool with_log)
@@ -35,6 +41,14 @@ void service_reader_json(struct json_out *json, const struct service_log *log, c
 	add_figure(json, "dead", activity->dead);
 	add_figure(json, "age_ms", activity->age_ms);
 	add_figure(json, "waiting", activity->waiting);
+	if (reader->excess.size > 0) {
+		json_out_object(json, "excess");
+		json_out_number(json, "bytes", reader->excess.size);
+		json_out_number(json, "offset", reader->excess.offset);
+		service_due_json(json, "due", reader->excess.due_ns);
+		json_out_bool(json, "urgent", reader->excess.urgent);
+		json_out_end(json);
+	}
 	json_out_end(json);
 }
 

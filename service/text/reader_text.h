@@ -47,9 +47,12 @@ size_t service_job_print(const struct service_failing *job, bool waiting, char t
 /* {"in_flight":16,"timeout_ms":300000,"retry_ms":10000,"retry_most_ms":3600000,"attempts":5,"dead_letter":"failed"} */
 void service_delivery_json(struct json_out *json, const struct service_delivery *delivery, const char *dead_letter);
 /* {"name":"resize","offset":7,"lag":2,"keep":false,"skipped":0,"paused":false,"workers":4,"in_flight":1,"failing":1,
- * "dead":0,"age_ms":5200,"waiting":1}; a figure that is not known is null. `with_log` puts "log" first. */
+ * "dead":0,"age_ms":5200,"waiting":1}; a figure that is not known is null. `with_log` puts "log" first. A reader that
+ * has an excess also gets "excess":{"bytes":8192,"offset":7,"due":"2027-01-04T09:00:40Z","urgent":false}. */
 void service_reader_json(struct json_out *json, const struct service_log *log, const struct service_reader *reader,
                          const struct service_activity *activity, bool with_log);
+/* Adds a due time to an object, to the second; null for 0. */
+void service_due_json(struct json_out *json, const char *key, uint64_t due_ns);
 /* Writes a worker or holder as an object with the fields of service_holder_print, always with "offset". */
 void service_holder_json(struct json_out *json, struct service *service, const struct service_holder *holder);
 /* Writes a job with the fields of service_job_print. "next" is null while a worker has the job. */

@@ -29,6 +29,8 @@ const char *service_duration_print(uint64_t time_ns, char text[SERVICE_DURATION_
 /* Writes a size exactly, in the decimal or binary unit that gives the smallest whole number: "10GB", "50MiB", or "1001"
  * without a unit. So a person sees a setting as they typed it. Returns text. */
 const char *service_size_print(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]);
+/* Writes a measured size for people, rounded down in the largest binary unit that gives at least 10: "79MiB". */
+const char *service_size_print_rounded(uint64_t bytes, char text[SERVICE_SIZE_TEXT_SIZE]);
 
 /* ---- Times ---- */
 

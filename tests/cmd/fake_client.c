@@ -2,6 +2,7 @@
 
 #include "base/error/error.h"
 #include "client/client.h"
+#include "service/readers/notes.h"
 #include "service/service.h"
 
 #include <errno.h>
@@ -354,6 +355,12 @@ const char *client_mount_caveats(const struct client *client)
 const char *client_local_mounts(const struct client *client)
 {
 	return "";
+}
+
+const struct service_notes *client_reader_notes(const struct client *client)
+{
+	static struct service_notes none;
+	return &none;
 }
 
 const char *client_backup_warning(const struct client *client)

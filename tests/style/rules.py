@@ -99,6 +99,7 @@ CLUSTER_OWNERS = {
     "queues": "cluster/queue",
     "sessions": "cluster/session",
     "expiry": "cluster/retention",
+    "excess": "cluster/retention",
     "scrub": "cluster/storage",
     **{group: "cluster/" + group for group in ("peers", "members", "logs", "storage", "readers", "keys", "locks")},
 }
@@ -114,7 +115,7 @@ SECOND_DOORS = {
                    "locks logs mounts read refresh times withheld topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
                    "readers/due readers/slip readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
-                   "readers/early text/lock_text text/text text/typed",
+                   "readers/early readers/excess readers/notes text/lock_text text/text text/typed",
     }.items()
     for part in parts.split()
 }

@@ -208,6 +208,7 @@ folders = {
     'caps': 120,
     'compaction_disks': 180,
     'compression': 180,
+    'excess': 180,
     'failed_sync': 120,
     'full_disk': 120,
     'kill_under_load': 180,

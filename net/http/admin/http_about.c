@@ -66,7 +66,7 @@ void http_about_status(struct http_request *request)
 	char started[SERVICE_TIME_TEXT_SIZE], outlook[SERVICE_LEVEL_TEXT_SIZE];
 	const size_t count = list(request, members);
 	service_state(request->http->service, &state);
-	service_health(&state, &health);
+	gate_health(&request->caller, &health);
 	service_log(request->http->service, SERVICE_DEFAULT_LOG, &log);
 	const struct service_member *self = find(members, count, state.self);
 	service_time_print(state.start_ns, started);

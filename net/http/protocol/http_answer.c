@@ -231,9 +231,11 @@ void http_answer_error(struct http_request *request, int code, const char *sente
 	const char *headers = known->http == 503 && !service_unknown(code) ? "Retry-After: 1\r\n"
 	                      : known->http == 401 ? "WWW-Authenticate: Bearer realm=\"clog\"\r\n"
 	                                           : NULL;
-	char reason[POOL_REASON_SIZE];
+	char reason[POOL_REASON_SIZE], cause[SERVICE_HEALTH_SIZE];
 	if (sentence == NULL)
 		sentence = gate_limit(&request->caller, code, reason);
+	if (sentence == NULL)
+		sentence = gate_space_refusal(&request->caller, code, request->log, cause);
 	if (code == -EMSGSIZE && http_target_appends(&request->target, request->method))
 		observe_refused_appends(code, 1);
 	http_answer_refusal(request, known->http, headers, code, sentence);

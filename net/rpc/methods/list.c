@@ -82,6 +82,12 @@ static void describe_reader(const struct gate_caller *caller, const struct servi
 	row->info.held = reader->held;
 	row->info.has_agenda = reader->has_agenda;
 	row->info.waiting = reader->waiting;
+	if (reader->excess.size > 0) {
+		row->info.excess_bytes = reader->excess.size;
+		row->info.excess_offset = reader->excess.offset;
+		row->info.excess_due_ns = reader->excess.due_ns;
+		row->info.excess_urgent = reader->excess.urgent;
+	}
 	if (delivery->in_flight == 0 && service_delivery_settings(delivery) == 0)
 		return;
 	if (gate_dead_letter_name(caller, delivery, row->dead_letter)[0] == '\0' && delivery->attempts != 0)

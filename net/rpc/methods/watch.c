@@ -6,6 +6,7 @@
 #include "net/rpc/methods/changes.h"
 #include "proto/clog.pb-c.h"
 #include "service/mounts.h"
+#include "service/readers/notes.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +27,7 @@ struct watch {
 	uint64_t members; /* the version that was told; 0: nothing was told yet */
 	struct changes changes;
 	bool with_mounts;           /* the client has asked for State.local_mounts */
+	bool wants_notes;           /* the next State is to have State.reader_notes */
 	struct service_mount mount; /* the client's own, if it cannot lock for the cluster */
 };
 
@@ -42,9 +44,9 @@ static bool same_state(const struct service_state *a, const struct service_state
 	       a->settings_entry == b->settings_entry && a->failure == b->failure &&
 	       a->clock_ahead_s == b->clock_ahead_s && a->settled == b->settled && a->probation == b->probation &&
 	       has_duplicate(a) == has_duplicate(b) && a->full == b->full &&
-	       a->certificate_changes == b->certificate_changes && a->cluster == b->cluster &&
-	       a->condition == b->condition && a->level == b->level && a->compresses == b->compresses &&
-	       (a->kafka_fault == NULL) == (b->kafka_fault == NULL) &&
+	       (!a->full || a->disk_reader == b->disk_reader) && a->certificate_changes == b->certificate_changes &&
+	       a->cluster == b->cluster && a->condition == b->condition && a->level == b->level &&
+	       a->compresses == b->compresses && (a->kafka_fault == NULL) == (b->kafka_fault == NULL) &&
 	       (a->queue_fault == NULL) == (b->queue_fault == NULL);
 }
 
@@ -180,11 +182,53 @@ static unsigned find_withheld(const struct call *call)
 	return gate_withheld(&call->caller, parts) | (watch->withheld & SERVICE_WITHHELD_OF_LISTS);
 }
 
+/* State.reader_notes, with the memory that it points to. */
+struct notes {
+	struct service_notes found;
+	Clog__V1__ReaderNote rows[SERVICE_NOTES_MAX], *places[SERVICE_NOTES_MAX];
+};
+
+static void put_notes(const struct gate_caller *caller, Clog__V1__State *told, struct notes *notes)
+{
+	struct service_log log;
+	notes->found = (struct service_notes){0};
+	for (uint32_t slot = 0; service_log_next(caller->service, &slot, &log);) {
+		struct service_reader reader;
+		bool more = service_reader_next(caller->service, log.id, "", &reader) &&
+		            gate_has(caller, GATE_SEE_READERS, log.name);
+		for (; more; more = service_reader_next(caller->service, log.id, reader.name, &reader))
+			service_notes_add(&notes->found, caller->service, &log, &reader);
+	}
+	for (size_t i = 0; i < notes->found.count; i++) {
+		struct service_note *const note = &notes->found.all[i];
+		Clog__V1__ReaderNote *const row = notes->places[i] = &notes->rows[i];
+		clog__v1__reader_note__init(row);
+		row->kind = note->kind;
+		row->log = note->log;
+		row->reader = note->reader;
+		row->offset = note->offset;
+		row->due_ns = note->due_ns;
+		row->urgent = note->urgent;
+		row->text = note->text;
+	}
+	told->reader_notes = notes->places;
+	told->n_reader_notes = notes->found.count;
+	told->reader_notes_omitted = notes->found.omitted;
+}
+
 /* Sends a State. Its members come with the mounts, if the client wants these and may see them. */
 static void send_state(struct call *call, Clog__V1__State *told)
 {
-	const struct watch *watch = call->state;
+	struct watch *watch = call->state;
 	struct buffer reports = {0};
+	struct notes notes;
+	char room[SERVICE_HEALTH_SIZE];
+	const char *const cause = told->full ? gate_space_cause(&call->caller, -ENOSPC, 0, room) : NULL;
+	if (cause != NULL)
+		told->full_cause = (char *)cause;
+	if (watch->wants_notes)
+		put_notes(&call->caller, told, &notes);
+	watch->wants_notes = false;
 	if (watch->with_mounts && told->n_members > 0 && !(told->withheld & SERVICE_WITHHELD_MEMBERS) &&
 	    put_mounts(&call->rpc->members, told, &reports) != 0)
 		call_fail(call, -ENOMEM);
@@ -315,6 +359,7 @@ static bool message(struct call *call, const void *data, size_t size)
 	watch->watching = true;
 	watch->pace = request->pace;
 	watch->with_mounts = request->with_mounts;
+	watch->wants_notes = request->with_notes;
 	call->rpc->followed_count++;
 	service_watch_log(call->rpc->service, &watch->watch, SERVICE_DEFAULT_LOG, on_more, call);
 	call_wait(call, &call->rpc->followed);
