@@ -1,5 +1,7 @@
 #include "service/readers/notes.h"
 
+#include "service/readers/activity.h"
+#include "service/readers/early.h"
 #include "service/readers/excess.h"
 
 #include <stdio.h>
@@ -19,6 +21,20 @@ static bool note_excess(struct service *service, const struct service_log *log, 
 	return true;
 }
 
+/* A holder may be meant to read a queue's log at once, as for an audit. On the queue's own reader it takes jobs away
+ * from the workers, which is urgent. Only the leader knows that a dead holder's lease has run out. */
+static bool note_early(struct service *service, const struct service_log *log, const struct service_reader *reader,
+                       struct service_note *note)
+{
+	const char *const wait = reader->held ? service_early_for_reader(log, reader) : NULL;
+	if (wait == NULL || service_activity_now(service, reader).workers == 0)
+		return false;
+	note->urgent = reader->waiting > 0 || service_delivery_settings(&reader->delivery) != 0;
+	(void)snprintf(note->text, sizeof note->text, "a consumer holds the reader '%s' of '%s': " SERVICE_EARLY_FORMAT,
+	               reader->name, log->name, wait);
+	return true;
+}
+
 /* Each function returns whether its kind of note applies to the reader. If so, it has set the note's text, and may have
  * changed its offset, which is the reader's, its due time and `urgent`. It must be quick: a status asks all readers. */
 static const struct {
@@ -27,6 +43,7 @@ static const struct {
 	              struct service_note *note);
 } kinds[] = {
 	{"excess", note_excess},
+	{"early", note_early},
 };
 
 static void insert(struct service_notes *notes, const struct service_note *note)

@@ -1,5 +1,6 @@
 """Nobody gets a job early without a warning: not a reader's holder, and not the author of a date without a zone."""
 
+import json
 import os
 import re
 import subprocess
@@ -13,7 +14,7 @@ from member import read
 from mount_later import Mounts
 from wait import until
 
-HTTP = "127.0.0.1:8480"
+HTTP, KAFKA = "127.0.0.1:8480", "127.0.0.1:9092"
 DUE, DELAY, PAUSES = "due times", "the reader's 'delay' setting", "the pauses of waiting jobs"
 FAIL = "echo a >> $L/append; { cat > /dev/null; echo %s >&0; } <> $R/take"
 # Scripts that leave the job "a" waiting, and the wait that a holder then ignores. A log never forgets its due times.
@@ -24,7 +25,7 @@ WAITS = ((FAIL % "retry 1h", PAUSES), (FAIL % "release 1h", PAUSES),
 
 class Command(Mounts):
     def new_member(self, name="one", *options):
-        return super().new_member(name, "--http", HTTP, *options)
+        return super().new_member(name, "--http", HTTP, "--kafka", KAFKA, *options)
 
     def read(self, *options):
         """The output of clog read --reader, and the waits of which it has warned."""
@@ -74,6 +75,29 @@ class Command(Mounts):
     def asks(self, process):
         """Whether clog has looked up its reader: it then catches SIGHUP."""
         return int(re.search(rb"SigCgt:\s*(\w+)", read(f"/proc/{process.pid}/status"))[1], 16) & 1
+
+    def notes(self):
+        notes = json.loads(self.run_program([clog(), "status", "--json"], quiet=False))["reader_notes"]
+        return [(note["kind"], note["reader"], note["urgent"]) for note in notes]
+
+    def test_status_names_a_reader_while_it_is_held(self):
+        self.sh("echo a >> $L/append")
+        with self.open("pending") as pending:
+            pending.read()
+            self.assertEqual(self.notes(), [])
+            self.sh("echo b >> $L/due/1h")
+            self.assertEqual(self.notes(), [("early", "billing", False)])
+            self.sh("echo in_flight=4 > $R/delivery")
+            self.run_program([clog(), "status"], quiet=False)
+            self.assertIn("holds the reader 'billing' of 'log': this consumer ignores due times", self.complaint)
+        with self.open() as take:
+            take.read()
+            self.assertEqual(self.notes(), [])
+
+    def test_status_names_a_reader_that_a_kafka_group_holds(self):
+        self.sh("echo in_flight=4 > $R/delivery; echo a >> $L/due/1h")
+        self.spawn(["kcat", "-q", "-b", KAFKA, "-G", "billing", "log"], stdout=subprocess.DEVNULL)
+        until(lambda: self.notes() == [("early", "billing", True)], what="the group holds the reader")
 
     def test_http_has_a_header(self):
         door, reader = Door(HTTP), "/v1/logs/log/readers/billing"
