@@ -3,7 +3,14 @@
 #include "base/observe/observe.h"
 #include "cluster/state.h"
 
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
 #define DOUBT_MS 60000u /* how long to wait before checking a rejected wall clock against the log again */
+#define SAMPLE_TRIES 4U /* attempts to read both clocks within one millisecond */
+
+static uint64_t sample(struct cluster *cluster);
 
 static uint64_t steady_ms(const struct cluster *cluster)
 {
@@ -105,7 +112,7 @@ bool clock_waits(struct cluster *cluster)
 
 uint64_t clock_stamp(struct cluster *cluster, const struct log_tail *tail)
 {
-	uint64_t now_ns = cluster->host->time_ns(cluster->host);
+	uint64_t now_ns = sample(cluster);
 	if (now_ns >= tail->time_ns)
 		return now_ns;
 	if (tail->time_ns - now_ns <= CLOCK_HOLD_NS || MUTANT(TIMES_STAND_STILL) || !is_followed(cluster, now_ns, tail))
@@ -156,6 +163,18 @@ static uint64_t majority_elsewhere(const struct cluster *cluster, uint64_t now_n
 	return 0;
 }
 
+/* Sets the skew by which jobs wait. The majority's time is an estimate that varies with the delay of messages, so it
+ * replaces the skew only if that is far from it. */
+static void choose_skew(struct cluster *cluster, uint64_t majority_ns)
+{
+	struct clock *clock = &cluster->clock;
+	const int64_t majority_ms = (int64_t)(majority_ns / NS_PER_MS) - (int64_t)cluster_now(cluster);
+	if (majority_ns == 0 || MUTANT(JOBS_BY_OWN_CLOCK))
+		clock->skew_ms = clock->own_skew_ms;
+	else if ((uint64_t)llabs(majority_ms - clock->skew_ms) > CLOCK_FAR_NS / NS_PER_MS)
+		clock->skew_ms = majority_ms;
+}
+
 static void tell(struct clock *clock, bool far, uint64_t now_ns, uint64_t others_ns)
 {
 	uint64_t seconds = apart(now_ns, others_ns) / 1000000000u;
@@ -174,8 +193,9 @@ static void tell(struct clock *clock, bool far, uint64_t now_ns, uint64_t others
 void clock_compare(struct cluster *cluster)
 {
 	struct clock *clock = &cluster->clock;
-	uint64_t now_ms = cluster_now(cluster), now_ns = cluster->host->time_ns(cluster->host);
+	uint64_t now_ms = cluster_now(cluster), now_ns = sample(cluster);
 	uint64_t others_ns = majority_elsewhere(cluster, now_ns);
+	choose_skew(cluster, others_ns);
 	if (others_ns == 0)
 		clock->far_ms = 0;
 	else if (clock->far_ms == 0)
@@ -193,4 +213,56 @@ bool clock_yields(const struct cluster *cluster)
 {
 	const struct clock *clock = &cluster->clock;
 	return clock->far && cluster_now(cluster) - clock->led_ms < (uint64_t)CLOCK_YIELDS * cluster->election_ms;
+}
+
+/* ---- The skew ---- */
+
+static void note_step(struct cluster *cluster)
+{
+	struct clock *clock = &cluster->clock;
+	if (clock->steps_term != cluster->term)
+		clock->step_count = 0;
+	if (clock->step_count == CLOCK_STEPS) {
+		/* Merge the two oldest. The lower skew dates their entries later, so no job becomes early. */
+		clock->steps[1].skew_ms = MIN(clock->steps[0].skew_ms, clock->steps[1].skew_ms);
+		memmove(clock->steps, clock->steps + 1, --clock->step_count * sizeof *clock->steps);
+	}
+	clock->steps_term = cluster->term;
+	clock->steps[clock->step_count++] = (struct clock_step){cluster->machine.entry, clock->own_skew_ms};
+}
+
+/* Returns the wall clock, and follows its step if it has made one. */
+static uint64_t sample(struct cluster *cluster)
+{
+	struct clock *clock = &cluster->clock;
+	for (unsigned tries = 1;; tries++) {
+		const uint64_t now_ms = cluster_now(cluster), now_ns = cluster->host->time_ns(cluster->host);
+		const int64_t skew_ms = (int64_t)(now_ns / NS_PER_MS) - (int64_t)now_ms - 1;
+		if (llabs(skew_ms - clock->own_skew_ms) <= CLOCK_STEP_MS)
+			return now_ns;
+		/* A pause of this thread between the two readings looks like a step. */
+		if (cluster_now(cluster) != now_ms && tries < SAMPLE_TRIES)
+			continue;
+		if (clock->own_skew_ms != 0)
+			note_step(cluster);
+		clock->own_skew_ms = skew_ms;
+		choose_skew(cluster, majority_elsewhere(cluster, now_ns));
+		return now_ns;
+	}
+}
+
+int64_t clock_skew_ms(struct cluster *cluster)
+{
+	sample(cluster);
+	return cluster->clock.skew_ms;
+}
+
+int64_t clock_proposed_ms(const struct cluster *cluster, uint64_t entry, uint64_t time_ns)
+{
+	const struct clock *clock = &cluster->clock;
+	int64_t skew_ms = clock->own_skew_ms;
+	for (size_t i = clock->steps_term == cluster->term && !MUTANT(STEPS_FORGOTTEN) ? clock->step_count : 0;
+	     i > 0 && clock->steps[i - 1].entry >= entry; i--)
+		skew_ms = clock->steps[i - 1].skew_ms;
+	return (int64_t)((time_ns + NS_PER_MS - 1) / NS_PER_MS) - skew_ms;
 }

@@ -10,8 +10,11 @@
  * 4. The entry that moves a reader back also removes its agenda.
  * 5. A new leader loads the agenda before it adopts takes or hands out records.
  * 6. A repeated `release TIME` never shortens a wait, and a wake never lengthens one.
- * 7. A job is early by at most the difference between the leaders' clocks. Within a term, durations run on the
- *    monotonic clock.
+ * 7. A date follows the time of day (core/clock.h), and never the record's timestamp.
+ * 8. A duration that began in this term follows the monotonic clock. A step of the wall clock rewrites its slip.
+ * 9. An inherited duration ends at its stored time of day, or its whole length after loading, whichever is first. A
+ *    rewrite keeps the stored time, since this leader's clock may be the wrong one.
+ * 10. Jobs with the same due time go out in the order of their offsets.
  *
  * The timetable has the time of a failure, not the end of its pause, so a change of retry= applies at once and
  * writes nothing. When dead slips outnumber live ones, the leader writes the live ones again and trims the rest. The
@@ -24,6 +27,7 @@
 #include "cluster/state.h"
 
 struct queue;
+struct service_due;
 struct ticket;
 
 /* The `cause` of a job that a worker gave back with no failure or pause. It is due at once, and is not stored. */
@@ -32,9 +36,11 @@ struct ticket;
 /* The reader's settings and the other inputs from which retry_sort computes a job's sets and its due time. */
 struct retry_rule {
 	uint64_t first_ns, most_ns; /* the reader's retry=: the first and the longest pause after a failure */
+	int64_t delay_ms;           /* the reader's delay= */
 	uint32_t attempts;
 	bool ordered;         /* the reader allows only one record in flight */
-	int64_t skew_ms;      /* the wall clock minus the monotonic clock (cluster_now) */
+	int64_t skew_ms;      /* the time of day minus cluster_now. All jobs share it, so that ties stay ties */
+	int64_t loaded_ms;    /* when this leader began to load the jobs; inherited waits began before that */
 	uint64_t rewrite_end; /* agenda records below this offset are being copied to its end; 0: none are */
 };
 
@@ -93,6 +99,8 @@ bool intake_has(const struct queue *queue, uint64_t offset);
 bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *offset);
 /* Whether the log has been searched for due times up to `end`. If not, this asks for that search. */
 bool intake_knows(struct queue *queue, uint64_t end);
+/* Searches the log for due times again, because records that were passed over may have to wait after all. */
+void intake_search_again(struct queue *queue);
 /* intake_stop abandons a queue's pending reads. intake_finish frees all pending reads when the member ends. */
 void intake_stop(struct queue *queue);
 void intake_finish(struct cluster *cluster);
@@ -101,16 +109,23 @@ void intake_finish(struct cluster *cluster);
 
 /* Returns a job's sets as bits and gives its due time: the timetable's callback. `arg` is a struct retry_rule. */
 unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms);
-/* Updates the queue's retry_rule if the reader's delivery settings have changed, or the wall clock has jumped. */
+/* Updates the queue's retry_rule if the reader's delivery settings have changed, or the wall clock has stepped. */
 void retry_follow(struct queue *queue, const struct readers_row *row);
+/* When a record was appended, on the clock of cluster_now. After a wrong clock that may be in the future. */
+int64_t retry_appended_ms(const struct queue *queue, uint64_t term, uint64_t entry, uint64_t time_ns);
 /* Convert between a job and its stored form. They leave out the failure's reason, and the slip's own offset. */
-struct job retry_job_of_slip(const struct cluster *cluster, const struct service_slip *slip);
-struct service_slip retry_slip_of_job(const struct cluster *cluster, const struct job *job);
+struct job retry_job_of_slip(const struct service_slip *slip);
+struct service_slip retry_slip_of_job(const struct job *job);
 struct job retry_job_of_mark(const struct queue *queue, const struct marks_failure *mark);
+/* The job of a record with a due time. Its pause_ms is 0 if the record was due at its append. */
+struct job retry_job_of_record(const struct queue *queue, const struct service_record *record,
+                               const struct service_due *due);
 /* The waiting job that a TICKET_FAILED turns into, once the worker's failure or `release TIME` is in the log. */
 struct job retry_job_of_ticket(const struct ticket *ticket);
 /* The wall-clock time from which a job may go to a worker. */
 uint64_t retry_due_ns(const struct queue *queue, const struct job *job);
+/* The time of day for which a job is still waiting because of its due time or a `release TIME`; otherwise 0. */
+uint64_t retry_put_off_ns(const struct queue *queue, const struct job *job);
 /* Makes a waiting job due now. Returns false if it is due already, or has used up its attempts. */
 bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms);
 

@@ -125,7 +125,8 @@ static int protect_value(struct cluster *cluster, uint32_t log, struct service_a
 }
 
 /* Proposes the dead letter of the record in `read`. VERDICT_WAIT: the caller should try again shortly. */
-static int propose(const struct ticket *ticket, const struct readers_row *row, const struct service_read *read)
+static int propose(const struct ticket *ticket, const struct readers_row *row, const struct service_read *read,
+                   uint64_t due_ns)
 {
 	struct cluster *cluster = ticket->queue->cluster;
 	struct log_frame *frame = NULL;
@@ -134,7 +135,8 @@ static int propose(const struct ticket *ticket, const struct readers_row *row, c
 	                                .reader = row->reader.name,
 	                                .offset = ticket->offset,
 	                                .attempts = ticket->attempt,
-	                                .reason = ticket->reason};
+	                                .reason = ticket->reason,
+	                                .due_ns = due_ns};
 	const struct letters_copy copy = {&read->record, read->data, &attributes, row->reader.id,
 	                                  row->reader.delivery.dead_letter};
 	if (propose_must_wait(cluster))
@@ -170,7 +172,7 @@ static int set_aside(struct queue *queue, const struct readers_row *row, const s
 	if (ticket == NULL)
 		return rc != 0 ? rc : -ENOMEM;
 	ticket->reason = reason[0] != '\0' ? strdup(reason) : NULL;
-	rc = propose(ticket, row, &queue->cluster->queues.dispatch.aside);
+	rc = propose(ticket, row, &queue->cluster->queues.dispatch.aside, retry_put_off_ns(queue, job));
 	if (rc != 0) {
 		ticket_end(ticket, 0);
 		return rc;

@@ -3,7 +3,8 @@
  * If SERVICE_BRAKE_FAILURES first attempts fail in a row and their jobs wait, the cause is likely an outage, and more
  * records would only use up attempts. But the failed jobs may still wait for an hour after the outage has ended. So one
  * new record goes out as a probe now and then, and any success lifts the brake. The probe is the newest record, because
- * the cause may also be a long run of bad jobs, with good ones behind it. */
+ * the cause may also be a long run of bad jobs, with good ones behind it. Jobs that were put off have probes of their
+ * own, so that neither kind starves the other. There the probe is the job that became due last. */
 #include "cluster/queue/ticket.h"
 
 #include "base/observe/observe.h"
@@ -53,11 +54,11 @@ static bool suspects_outage(struct queue *queue)
 	       timetable_count(&queue->agenda.jobs, JOBS_FAILED) >= SERVICE_BRAKE_FAILURES;
 }
 
-bool brake_admits(struct queue *queue, uint64_t now_ms)
+bool brake_admits(struct queue *queue, enum brake_kind kind, uint64_t now_ms)
 {
 	const struct cluster *cluster = queue->cluster;
 	struct timetable *jobs = &queue->agenda.jobs;
-	if (jobs->count == 0 || now_ms >= queue->brake.probe_ms)
+	if (jobs->count == 0 || now_ms >= queue->brake.probe_ms[kind])
 		return true;
 	if (suspects_outage(queue)) {
 		report_outage(queue, now_ms);
@@ -85,9 +86,16 @@ uint64_t brake_choose(struct queue *queue, const struct readers_row *row)
 	return queue->cursor;
 }
 
-void brake_note(struct queue *queue, uint64_t now_ms)
+const struct job *brake_choose_job(struct queue *queue, uint64_t now_ms)
 {
-	queue->brake.probe_ms = now_ms + SERVICE_PROBE_MS;
+	return suspects_outage(queue) && !queue->agenda.rule.ordered
+	               ? timetable_latest(&queue->agenda.jobs, JOBS_FRESH, (int64_t)now_ms)
+	               : NULL;
+}
+
+void brake_note(struct queue *queue, enum brake_kind kind, uint64_t now_ms)
+{
+	queue->brake.probe_ms[kind] = now_ms + SERVICE_PROBE_MS;
 }
 
 bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t now_ms)

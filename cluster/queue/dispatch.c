@@ -119,7 +119,7 @@ static void give(struct queue *queue, uint64_t offset, uint64_t now_ms)
 	const struct job *job = timetable_find(&queue->agenda.jobs, offset);
 	const uint32_t failures = job != NULL ? job->failures : 0;
 	if (job == NULL || (failures == 0 && job->cause != JOB_RETURNED))
-		brake_note(queue, now_ms);
+		brake_note(queue, job == NULL ? BRAKE_RECORD : BRAKE_JOB, now_ms);
 	queue->job_went_last = job != NULL;
 	if (resting != NULL) {
 		ticket->reason = resting->reason;
@@ -150,19 +150,22 @@ static bool is_in_reach(struct queue *queue, const struct readers_row *row, uint
 	       in_flight(row);
 }
 
-/* Hands out the waiting job that has been due longest; or, while any job holds others back, the lowest due one. */
+/* Hands out the waiting job that has been due longest; or, while any job holds others back, the lowest due one. The
+ * brake's probe goes first. */
 static bool give_job(struct queue *queue, const struct readers_row *row, uint64_t now_ms)
 {
 	struct timetable *jobs = &queue->agenda.jobs;
-	unsigned sets = JOBS(AGAIN) | JOBS(FRESH) | JOBS(HOLDING);
-	if (timetable_due_ms(jobs, sets) > (int64_t)now_ms)
+	unsigned sets = JOBS(AGAIN) | JOBS(HOLDING);
+	if (timetable_due_ms(jobs, JOBS(FRESH)) <= (int64_t)now_ms && brake_admits(queue, BRAKE_JOB, now_ms))
+		sets |= JOBS(FRESH);
+	const int64_t due_ms = timetable_due_ms(jobs, sets);
+	if (due_ms > (int64_t)now_ms)
 		return false;
-	if (timetable_due_ms(jobs, JOBS(FRESH)) <= (int64_t)now_ms && !brake_admits(queue, now_ms))
-		sets &= ~JOBS(FRESH);
 	const bool by_offset = timetable_count(jobs, JOBS_HOLDING) > 0;
-	const struct job *job = timetable_next(
-		jobs, sets, 0, MIN((int64_t)now_ms, by_offset ? INT64_MAX : timetable_due_ms(jobs, sets)));
-	if (job == NULL || (by_offset && job->offset >= queue->cursor) || !is_in_reach(queue, row, job->offset))
+	const struct job *job = (sets & JOBS(FRESH)) != 0 && !by_offset ? brake_choose_job(queue, now_ms) : NULL;
+	if (job == NULL)
+		job = timetable_next(jobs, sets, 0, by_offset ? (int64_t)now_ms : due_ms);
+	if ((by_offset && job->offset >= queue->cursor) || !is_in_reach(queue, row, job->offset))
 		return false;
 	give(queue, job->offset, now_ms);
 	return true;
@@ -176,7 +179,7 @@ static int give_new(struct queue *queue, const struct readers_row *row, uint64_t
 		return -EAGAIN;
 	if (!intake_knows(queue, queue->cursor + 1))
 		return agenda_has_room(queue) ? VERDICT_WAIT : -EAGAIN;
-	const int rc = brake_admits(queue, now_ms) ? delay_check(queue, row, now_ms) : -EAGAIN;
+	const int rc = brake_admits(queue, BRAKE_RECORD, now_ms) ? delay_check(queue, now_ms) : -EAGAIN;
 	if (rc == 0)
 		give(queue, brake_choose(queue, row), now_ms);
 	return rc;

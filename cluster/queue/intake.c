@@ -105,12 +105,22 @@ static void feed_step(struct queue *queue, struct feed *feed, uint32_t log, feed
 		read_done(&pending->read, pending);
 }
 
+static void feed_stop(struct feed *feed)
+{
+	if (feed->read != NULL)
+		feed->read->queue = NULL;
+	*feed = (struct feed){0};
+}
+
+void intake_search_again(struct queue *queue)
+{
+	feed_stop(&queue->agenda.records);
+}
+
 void intake_stop(struct queue *queue)
 {
-	if (queue->agenda.slips.read != NULL)
-		queue->agenda.slips.read->queue = NULL;
-	if (queue->agenda.records.read != NULL)
-		queue->agenda.records.read->queue = NULL;
+	feed_stop(&queue->agenda.slips);
+	feed_stop(&queue->agenda.records);
 }
 
 void intake_finish(struct cluster *cluster)
@@ -139,7 +149,7 @@ static bool take_slip(struct queue *queue, const struct readers_row *row, const 
 		slip.cause = SERVICE_CAUSE_RETRY;
 		slip.pause_ns = 0;
 	}
-	struct job job = retry_job_of_slip(queue->cluster, &slip);
+	struct job job = retry_job_of_slip(&slip);
 	job.slip = (uint32_t)record->offset;
 	job.has_slip = job.saved = true;
 	job.has_reason = slip.reason_size > 0;
@@ -197,25 +207,29 @@ bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *o
 	return false;
 }
 
-/* Makes a record with a due time a waiting job, unless it is due or delay= holds it longer. False without room. */
+/* Whether a record's due time makes no difference, so that it can go out like any new record. */
+static bool needs_no_job(struct queue *queue, const struct job *job)
+{
+	struct agenda *agenda = &queue->agenda;
+	int64_t due_ms;
+	if (job->pause_ms == 0 || (job->cause == SERVICE_CAUSE_DUE && job->pause_ms <= agenda->rule.delay_ms))
+		return true;
+	retry_sort(&agenda->rule, job, &due_ms);
+	/* New records take turns with jobs, so this one would overtake jobs that were due no later. */
+	return due_ms <= (int64_t)cluster_now(queue->cluster) && due_ms < timetable_due_ms(&agenda->jobs, JOBS(FRESH));
+}
+
+/* Makes a record with a due time a waiting job, if it needs one. False without room. */
 static bool take_record(struct queue *queue, const struct readers_row *row, const struct service_record *record,
                         const void *data)
 {
-	struct cluster *cluster = queue->cluster;
 	struct service_due due;
 	if (record->attributes.size == 0 || !service_due_find(&due, record->attributes, record->time_ns) ||
 	    record->offset < queue->agenda.place || marks_is_handled(row, record->offset) ||
 	    intake_has(queue, record->offset))
 		return true;
-	const uint64_t pause_ns = due.absolute ? due.ns - MIN(due.ns, record->time_ns) : due.ns;
-	const struct service_slip slip = {.offset = record->offset,
-	                                  .since_ns = MIN(record->time_ns, due.absolute ? due.ns : UINT64_MAX),
-	                                  .pause_ns = pause_ns,
-	                                  .cause = due.absolute ? SERVICE_CAUSE_DUE_AT : SERVICE_CAUSE_DUE};
-	const struct job job = retry_job_of_slip(cluster, &slip);
-	int64_t due_ms;
-	retry_sort(&queue->agenda.rule, &job, &due_ms);
-	if (due_ms <= (int64_t)cluster_now(cluster) || pause_ns <= row->reader.delivery.delay_ns)
+	const struct job job = retry_job_of_record(queue, record, &due);
+	if (needs_no_job(queue, &job))
 		return true;
 	if (!agenda_has_room(queue))
 		return false;

@@ -1,27 +1,29 @@
 /* When a job is due, and which sets it is in.
  *
- * A job's time_ms is on the clock of cluster_now, except for SERVICE_CAUSE_DUE_AT, where it is a time of day. After a
- * failure without a pause of its own it is the time of that failure, so that a change of retry= applies to the pauses
- * under way. Every conversion rounds up. */
+ * A job has the times of its slip: the time of day at which its wait began, and the length of the wait. After a failure
+ * without a pause of its own, the length comes from the reader's retry=, so that a change applies to the pauses under
+ * way. Due times are on the clock of cluster_now. Every conversion rounds up. */
 #include "cluster/queue/ticket.h"
 
-#include <stdlib.h>
 #include <sys/param.h>
 
 #define FIRST_NS (100 * NS_PER_MS) /* the first and the longest pause of a reader without retry= */
 #define MOST_NS (30000 * NS_PER_MS)
-#define SKEW_MS 100 /* smaller jumps of the wall clock are ignored */
 
 static int64_t to_ms(uint64_t ns)
 {
 	return (int64_t)(ns / NS_PER_MS + (ns % NS_PER_MS != 0));
 }
 
-static uint64_t add_ms(uint64_t ns, int64_t ms)
+static uint64_t to_ns(int64_t ms)
 {
-	if (ms < 0)
-		return ns - MIN((uint64_t)-ms, ns / NS_PER_MS) * NS_PER_MS;
-	return ns + MIN((uint64_t)ms, (UINT64_MAX - ns) / NS_PER_MS) * NS_PER_MS;
+	return MIN((uint64_t)MAX(ms, 0), UINT64_MAX / NS_PER_MS) * NS_PER_MS;
+}
+
+/* The current time of day, rounded up. */
+static int64_t time_of_day_ms(const struct queue *queue)
+{
+	return (int64_t)cluster_now(queue->cluster) + queue->agenda.rule.skew_ms + CLOCK_ROUNDING_MS;
 }
 
 /* ---- Pauses ---- */
@@ -62,16 +64,24 @@ static enum job_set set_of(const struct retry_rule *rule, const struct job *job)
 	return rule->ordered || !lets_pass ? JOBS_HOLDING : JOBS_AGAIN;
 }
 
+static int64_t due_ms_of(const struct retry_rule *rule, const struct job *job)
+{
+	const bool has_due_time = job->cause == SERVICE_CAUSE_DUE || job->cause == SERVICE_CAUSE_DUE_AT;
+	int64_t since_ms = job->since_ms - rule->skew_ms;
+	if (job->inherited && job->cause != SERVICE_CAUSE_DUE_AT)
+		since_ms = MIN(since_ms, rule->loaded_ms);
+	if (has_readers_pause(job))
+		return since_ms + readers_pause_ms(rule, job);
+	/* A woken job has no pause, and no delay either. */
+	return since_ms + (has_due_time && job->pause_ms > 0 ? MAX(job->pause_ms, rule->delay_ms) : job->pause_ms);
+}
+
 unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms)
 {
 	const struct retry_rule *rule = arg;
 	const bool listed = job->cause != JOB_RETURNED;
 	const bool stale = job->has_slip && rule->rewrite_end != 0 && (int32_t)(job->slip - rule->rewrite_end) < 0;
-	*due_ms = job->time_ms;
-	if (has_readers_pause(job))
-		*due_ms += readers_pause_ms(rule, job);
-	else if (job->cause == SERVICE_CAUSE_DUE_AT)
-		*due_ms -= rule->skew_ms;
+	*due_ms = due_ms_of(rule, job);
 	unsigned sets = 1U << set_of(rule, job);
 	if (rule->attempts != 0 && (job->failures >= rule->attempts || job->cause == SERVICE_CAUSE_FAIL)) {
 		sets = (sets & JOBS(HOLDING)) | JOBS(SPENT);
@@ -82,34 +92,53 @@ unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms)
 	       (stale || (listed && !job->saved) ? JOBS(UNSAVED) : 0) | (stale ? JOBS(STALE) : 0);
 }
 
+/* After a step of the wall clock: moves a wait of this term to the new time of day, so that its end stays put. */
+static void follow_step(struct job *job, void *step_ms)
+{
+	if (job->inherited || job->cause == SERVICE_CAUSE_DUE_AT || MUTANT(STEP_MOVES_WAITS))
+		return;
+	job->since_ms += *(const int64_t *)step_ms;
+	job->saved = false;
+}
+
 void retry_follow(struct queue *queue, const struct readers_row *row)
 {
-	struct cluster *cluster = queue->cluster;
 	struct retry_rule *rule = &queue->agenda.rule;
 	const struct service_delivery *delivery = &row->reader.delivery;
-	const int64_t time_ms = (int64_t)(cluster->host->time_ns(cluster->host) / NS_PER_MS);
-	const int64_t skew_ms = time_ms - (int64_t)cluster_now(cluster) - 1;
-	const bool leapt = llabs(skew_ms - rule->skew_ms) > SKEW_MS && (!cluster->clock.far || rule->skew_ms == 0);
-	if (!leapt && rule->first_ns == delivery->retry_ns && rule->most_ns == delivery->retry_most_ns &&
-	    rule->attempts == delivery->attempts && rule->ordered == (delivery->in_flight <= 1))
+	const int64_t delay_ms = to_ms(delivery->delay_ns);
+	int64_t step_ms = clock_skew_ms(queue->cluster) - rule->skew_ms;
+	if (step_ms == 0 && rule->first_ns == delivery->retry_ns && rule->most_ns == delivery->retry_most_ns &&
+	    rule->delay_ms == delay_ms && rule->attempts == delivery->attempts &&
+	    rule->ordered == (delivery->in_flight <= 1))
 		return;
+	if ((step_ms < 0 || delay_ms < rule->delay_ms) && !MUTANT(SEARCHED_ONCE))
+		intake_search_again(queue);
 	rule->first_ns = delivery->retry_ns;
 	rule->most_ns = delivery->retry_most_ns;
+	rule->delay_ms = delay_ms;
 	rule->attempts = delivery->attempts;
 	rule->ordered = delivery->in_flight <= 1;
-	rule->skew_ms = leapt ? skew_ms : rule->skew_ms;
-	timetable_revise(&queue->agenda.jobs, NULL, NULL);
+	rule->skew_ms += step_ms;
+	timetable_revise(&queue->agenda.jobs, step_ms != 0 ? follow_step : NULL, &step_ms);
+	if (step_ms != 0 && queue->agenda.jobs.count > 0)
+		slips_revise(queue);
 }
 
 uint64_t retry_due_ns(const struct queue *queue, const struct job *job)
 {
 	const struct cluster *cluster = queue->cluster;
-	const int64_t now_ms = (int64_t)cluster_now(cluster);
-	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
 	int64_t due_ms;
-	if ((retry_sort(&queue->agenda.rule, job, &due_ms) & JOBS(SPENT)) != 0 || due_ms <= now_ms)
-		return now_ns;
-	return job->cause == SERVICE_CAUSE_DUE_AT ? add_ms(0, job->time_ms) : add_ms(now_ns, due_ms - now_ms);
+	if ((retry_sort(&queue->agenda.rule, job, &due_ms) & JOBS(SPENT)) != 0 ||
+	    due_ms <= (int64_t)cluster_now(cluster))
+		return cluster->host->time_ns(cluster->host);
+	return to_ns(due_ms + queue->agenda.rule.skew_ms);
+}
+
+uint64_t retry_put_off_ns(const struct queue *queue, const struct job *job)
+{
+	const struct retry_rule *rule = &queue->agenda.rule;
+	const int64_t due_ms = due_ms_of(rule, job);
+	return is_put_off(job) && due_ms > (int64_t)cluster_now(queue->cluster) ? to_ns(due_ms + rule->skew_ms) : 0;
 }
 
 bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
@@ -123,73 +152,102 @@ bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
 		job->cause = SERVICE_CAUSE_RETRY;
 	if (job->cause == SERVICE_CAUSE_DUE_AT)
 		job->cause = SERVICE_CAUSE_DUE;
-	job->time_ms = (int64_t)now_ms;
+	job->since_ms = (int64_t)now_ms + rule->skew_ms;
+	job->pause_ms = 0;
+	job->inherited = false;
 	return true;
 }
 
-/* ---- Slips, marks and tickets ---- */
+/* ---- Records, slips, marks and tickets ---- */
 
-/* Converts a stored job to the monotonic clock. If a fast clock has put the start of its wait in the future, the wait
- * starts now. The 1 is for the part of the current millisecond that has passed. */
-struct job retry_job_of_slip(const struct cluster *cluster, const struct service_slip *slip)
+int64_t retry_appended_ms(const struct queue *queue, uint64_t term, uint64_t entry, uint64_t time_ns)
 {
-	struct job job = {.offset = slip->offset, .failures = slip->failures, .cause = slip->cause};
-	if (slip->cause == SERVICE_CAUSE_DUE_AT) {
-		job.time_ms = to_ms(slip->since_ns + MIN(slip->pause_ns, UINT64_MAX - slip->since_ns));
-		return job;
+	const struct retry_rule *rule = &queue->agenda.rule;
+	return term == queue->cluster->term ? clock_proposed_ms(queue->cluster, entry, time_ns)
+	                                    : MIN(to_ms(time_ns) - rule->skew_ms, rule->loaded_ms);
+}
+
+struct job retry_job_of_record(const struct queue *queue, const struct service_record *record,
+                               const struct service_due *due)
+{
+	const int64_t since_ms = retry_appended_ms(queue, record->term, record->entry, record->time_ns) +
+	                         queue->agenda.rule.skew_ms;
+	struct job job = {.offset = record->offset, .cause = due->absolute ? SERVICE_CAUSE_DUE_AT : SERVICE_CAUSE_DUE};
+	if (due->absolute) {
+		/* The wait begins in the past, so that a date in the future always leaves a pause. */
+		job.since_ms = MIN(MIN(since_ms, time_of_day_ms(queue) - CLOCK_ROUNDING_MS), to_ms(due->ns));
+		job.pause_ms = to_ms(due->ns) - job.since_ms;
+	} else {
+		job.inherited = record->term != queue->cluster->term;
+		job.since_ms = job.inherited ? to_ms(record->time_ns) : MIN(since_ms, time_of_day_ms(queue));
+		job.pause_ms = to_ms(due->ns);
 	}
-	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
-	const uint64_t passed_ns = MUTANT(PAUSE_FORGOTTEN) ? UINT64_MAX : now_ns - MIN(slip->since_ns, now_ns);
-	job.time_ms = (int64_t)cluster_now(cluster) + 1 - (int64_t)(passed_ns / NS_PER_MS) +
-	              (has_readers_pause(&job) ? 0 : to_ms(slip->pause_ns));
 	return job;
 }
 
-struct service_slip retry_slip_of_job(const struct cluster *cluster, const struct job *job)
+struct job retry_job_of_slip(const struct service_slip *slip)
 {
-	const int64_t now_ms = (int64_t)cluster_now(cluster);
-	const uint64_t now_ns = cluster->host->time_ns(cluster->host);
-	const uint64_t time_ns = job->cause == SERVICE_CAUSE_DUE_AT ? add_ms(0, job->time_ms)
-	                                                            : add_ms(now_ns, job->time_ms - now_ms);
-	const uint64_t since_ns = has_readers_pause(job) ? time_ns : MIN(time_ns, now_ns);
-	return (struct service_slip){job->offset, since_ns, time_ns - since_ns, job->failures,
-	                             (enum service_cause)job->cause};
+	const int64_t since_ms = to_ms(slip->since_ns);
+	const int64_t end_ms = to_ms(slip->since_ns + MIN(slip->pause_ns, UINT64_MAX - slip->since_ns));
+	return (struct job){.offset = slip->offset,
+	                    .failures = slip->failures,
+	                    .pause_ms = end_ms - since_ms,
+	                    .since_ms = MUTANT(PAUSE_FORGOTTEN) ? 0 : since_ms,
+	                    .inherited = true,
+	                    .cause = slip->cause};
 }
 
-static struct service_slip slip_of_failure(uint64_t offset, uint32_t failures, uint64_t pause_ns, uint64_t since_ns)
+struct service_slip retry_slip_of_job(const struct job *job)
 {
-	if (pause_ns == 0 || pause_ns == SERVICE_PAUSE_FINAL)
-		return (struct service_slip){offset, since_ns, 0, failures,
-		                             pause_ns == 0 ? SERVICE_CAUSE_FAILURE : SERVICE_CAUSE_FAIL};
-	return (struct service_slip){offset, since_ns, pause_ns, failures, SERVICE_CAUSE_RETRY};
+	const uint64_t since_ns = to_ns(job->since_ms);
+	return (struct service_slip){job->offset, since_ns, to_ns(job->since_ms + job->pause_ms) - since_ns,
+	                             job->failures, (enum service_cause)job->cause};
+}
+
+/* The job of a failure that happens now. */
+static struct job job_of_failure(const struct queue *queue, uint64_t offset, uint32_t failures, uint64_t pause_ns)
+{
+	struct job job = {.offset = offset, .failures = failures, .since_ms = time_of_day_ms(queue)};
+	if (pause_ns == 0 || pause_ns == SERVICE_PAUSE_FINAL) {
+		job.cause = pause_ns == 0 ? SERVICE_CAUSE_FAILURE : SERVICE_CAUSE_FAIL;
+	} else {
+		job.cause = SERVICE_CAUSE_RETRY;
+		job.pause_ms = to_ms(pause_ns);
+	}
+	return job;
 }
 
 /* Makes a job of a failed mark. If the failure's time is unknown, the pause restarts, unless it is the default one. */
 struct job retry_job_of_mark(const struct queue *queue, const struct marks_failure *mark)
 {
 	const bool pauses_again = queue->agenda.rule.first_ns != 0 || mark->pause_ns != 0;
-	const uint64_t since_ns = mark->failed_ns == 0 && pauses_again ? UINT64_MAX : mark->failed_ns;
-	const struct service_slip slip = slip_of_failure(mark->offset, mark->failures, mark->pause_ns, since_ns);
-	return retry_job_of_slip(queue->cluster, &slip);
+	struct job job = job_of_failure(queue, mark->offset, mark->failures, mark->pause_ns);
+	job.inherited = mark->failed_ns != 0 || !pauses_again || MUTANT(PAUSE_FORGOTTEN);
+	if (job.inherited)
+		job.since_ms = MUTANT(PAUSE_FORGOTTEN) ? 0 : to_ms(mark->failed_ns);
+	return job;
 }
 
 struct job retry_job_of_ticket(const struct ticket *ticket)
 {
 	const struct queue *queue = ticket->queue;
+	const struct retry_rule *rule = &queue->agenda.rule;
 	const struct job *known = timetable_find(&queue->agenda.jobs, ticket->offset);
-	struct service_slip slip = slip_of_failure(ticket->offset, ticket->attempt, ticket->pause_ns, UINT64_MAX);
+	struct job job = job_of_failure(queue, ticket->offset, ticket->attempt, ticket->pause_ns);
 	if (ticket->puts_off) {
-		slip.cause = SERVICE_CAUSE_RELEASE;
-		slip.failures = (known != NULL ? known->failures : 0) + MUTANT(RELEASE_COUNTS);
+		job.cause = SERVICE_CAUSE_RELEASE;
+		job.failures = (known != NULL ? known->failures : 0) + MUTANT(RELEASE_COUNTS);
 	}
-	struct job job = retry_job_of_slip(queue->cluster, &slip);
 	job.seen = true;
 	if (known == NULL)
 		return job;
 	job.has_slip = known->has_slip;
 	job.slip = known->slip;
-	if (ticket->puts_off && known->cause == SERVICE_CAUSE_RELEASE && known->time_ms > job.time_ms &&
-	    !MUTANT(RELEASE_SHORTENS))
-		job.time_ms = known->time_ms;
+	if (ticket->puts_off && known->cause == SERVICE_CAUSE_RELEASE &&
+	    due_ms_of(rule, known) > due_ms_of(rule, &job) && !MUTANT(RELEASE_SHORTENS)) {
+		job.since_ms = known->since_ms;
+		job.pause_ms = known->pause_ms;
+		job.inherited = known->inherited;
+	}
 	return job;
 }

@@ -70,7 +70,7 @@ static void proposal_begin(struct proposal *proposal, struct cluster *cluster)
 static void proposal_add(struct proposal *proposal, struct queue *queue, struct job job, const char *reason)
 {
 	unsigned char data[SERVICE_SLIP_SIZE_MAX];
-	struct service_slip slip = retry_slip_of_job(proposal->cluster, &job);
+	struct service_slip slip = retry_slip_of_job(&job);
 	slip.reason = reason;
 	slip.reason_size = reason != NULL ? strlen(reason) : 0;
 	struct log_run run = {queue_agenda(queue)->log.id, 1, (uint32_t)service_slip_encode(&slip, data)};

@@ -133,7 +133,7 @@ void ticket_rest(struct ticket *ticket, const struct job *job)
 {
 	struct queue *queue = ticket->queue;
 	const struct job returned = {.offset = ticket->offset,
-	                             .time_ms = (int64_t)cluster_now(queue->cluster),
+	                             .since_ms = (int64_t)cluster_now(queue->cluster) + queue->agenda.rule.skew_ms,
 	                             .cause = JOB_RETURNED,
 	                             .seen = true};
 	ticket_move(ticket, TICKET_RESTING);

@@ -59,6 +59,13 @@ struct ticket {
 	bool puts_off;     /* the worker said `release TIME`, which counts as no failure */
 };
 
+/* The kinds of first attempts, which the brake (brake.c) holds back. */
+enum brake_kind {
+	BRAKE_RECORD, /* a new record */
+	BRAKE_JOB,    /* a job of JOBS_FRESH that has become due */
+	BRAKE_KINDS
+};
+
 /* The leader's state for a reader that has workers or waiting jobs, or may get waiting jobs (agenda_is_wanted). */
 struct queue {
 	TAILQ_ENTRY(queue) link, touch, revise;
@@ -83,7 +90,7 @@ struct queue {
 	struct agenda agenda;
 	struct {
 		uint32_t failures;          /* the number of first attempts that have failed in a row */
-		uint64_t probe_ms;          /* from this time one new record may go out despite the failures */
+		uint64_t probe_ms[BRAKE_KINDS]; /* from this time one of that kind may go out despite the failures */
 		struct observe_limit event; /* rate limit of queue_braked and queue_full */
 	} brake;
 	struct {
@@ -93,7 +100,8 @@ struct queue {
 		uint64_t end, retain_bytes, retain_ns, spared, since_ms;
 	} aside;
 	struct {
-		uint64_t offset, time_ns; /* the record whose time was last read, and that time; time_ns 0: none */
+		uint64_t offset;          /* the record whose time was last read */
+		struct log_record record; /* its term, entry and time; time_ns 0: none was read */
 		uint64_t end, end_ms;     /* the records below `end` already existed at end_ms */
 	} delay;
 };
@@ -168,8 +176,10 @@ void dispatch_look(struct cluster *cluster);
 /* ---- brake.c ---- */
 
 /* brake_admits: whether a record that has never failed may go out now. brake_note: records that one has gone out. */
-bool brake_admits(struct queue *queue, uint64_t now_ms);
-void brake_note(struct queue *queue, uint64_t now_ms);
+bool brake_admits(struct queue *queue, enum brake_kind kind, uint64_t now_ms);
+void brake_note(struct queue *queue, enum brake_kind kind, uint64_t now_ms);
+/* During a suspected outage, returns the job of JOBS_FRESH that became due last; otherwise NULL. */
+const struct job *brake_choose_job(struct queue *queue, uint64_t now_ms);
 /* The offset of the next new record to hand out: the cursor, or during a suspected outage one near the log's end. */
 uint64_t brake_choose(struct queue *queue, const struct readers_row *row);
 /* Whether the limits on marks and waiting jobs allow the next new record to go out, whether it succeeds or fails. */
@@ -179,7 +189,7 @@ bool brake_has_room(struct queue *queue, const struct readers_row *row, uint64_t
 
 /* Checks that the queue's next new record is as old as the reader's delay= demands. Returns 0 if so, -EAGAIN if not, or
  * VERDICT_WAIT while the record's time is being read. */
-int delay_check(struct queue *queue, const struct readers_row *row, uint64_t now_ms);
+int delay_check(struct queue *queue, uint64_t now_ms);
 
 /* ---- settle.c ---- */
 

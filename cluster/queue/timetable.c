@@ -34,7 +34,7 @@ struct timetable_node {
 		struct link links[BRANCH_LINKS];
 	};
 };
-static_assert(sizeof(struct job) == 24, "a million take 24 MB");
+static_assert(sizeof(struct job) == 32, "a million take 32 MB");
 
 /* ---- Nodes ---- */
 
@@ -301,6 +301,31 @@ const struct job *timetable_next(struct timetable *table, unsigned sets, uint64_
 {
 	const struct question question = {table, sets, from, until_ms};
 	return table->root != NULL ? next_below(&question, sum_up(table, table->root)) : NULL;
+}
+
+static void find_latest(const struct question *question, const struct timetable_node *node, const struct job **latest,
+                        int64_t *latest_ms)
+{
+	int64_t due_ms;
+	for (uint32_t i = node_answers(question, node) ? 0 : node->count; i < node->count; i++) {
+		if (!node->leaf) {
+			find_latest(question, node->links[i].node, latest, latest_ms);
+		} else if ((question->table->sort(question->table->arg, &node->jobs[i], &due_ms) & question->sets) !=
+		                   0 &&
+		           due_ms <= question->until_ms && due_ms >= *latest_ms) {
+			*latest = &node->jobs[i];
+			*latest_ms = due_ms;
+		}
+	}
+}
+
+const struct job *timetable_latest(struct timetable *table, enum job_set set, int64_t until_ms)
+{
+	const struct question question = {table, 1U << set, 0, until_ms};
+	const struct job *latest = NULL;
+	if (table->root != NULL)
+		find_latest(&question, sum_up(table, table->root), &latest, &(int64_t){INT64_MIN});
+	return latest;
 }
 
 int64_t timetable_due_ms(struct timetable *table, unsigned sets)

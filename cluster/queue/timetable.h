@@ -1,7 +1,7 @@
 /* A timetable has a reader's waiting jobs, in the leader's memory.
  *
  * It is a B+ tree by offset. Its user sorts each job into *sets*, and each node counts the jobs of each set below it,
- * and has their earliest due time. So all queries take logarithmic time, and a job takes about 30 bytes. The next query
+ * and has their earliest due time. So all queries take logarithmic time, and a job takes about 40 bytes. The next query
  * brings these sums up to date, which keeps bulk changes cheap. */
 #ifndef CLOG_CLUSTER_QUEUE_TIMETABLE_H
 #define CLOG_CLUSTER_QUEUE_TIMETABLE_H
@@ -14,7 +14,9 @@ struct job {
 	uint64_t offset;
 	uint32_t failures;
 	uint32_t slip;           /* if has_slip: the low 32 bits of the offset of its record in the agenda */
-	int64_t time_ms : 48;    /* when it failed, or when it is due */
+	int64_t pause_ms;        /* the length of its wait; 0 after a failure whose pause the reader's retry= decides */
+	int64_t since_ms : 48;   /* the time of day at which its wait began */
+	uint64_t inherited : 1;  /* its wait began in an earlier term */
 	uint64_t cause : 3;      /* why it waits: an enum service_cause, or JOB_RETURNED */
 	uint64_t in_hand : 1;    /* it is out with a worker, or that worker's answer is being stored */
 	uint64_t seen : 1;       /* it has been out with a worker in this term */
@@ -66,6 +68,9 @@ const struct job *timetable_find(const struct timetable *table, uint64_t offset)
 const struct job *timetable_first(const struct timetable *table);
 /* The first job from an offset on that is in one of the sets and, if that set has due times, due by until_ms. */
 const struct job *timetable_next(struct timetable *table, unsigned sets, uint64_t from, int64_t until_ms);
+/* Of the jobs in one of the first three sets that are due by until_ms, the one that became due last; or NULL. It takes
+ * time in proportion to their number. */
+const struct job *timetable_latest(struct timetable *table, enum job_set set, int64_t until_ms);
 /* The earliest due time in these sets; INT64_MAX if they are empty. */
 int64_t timetable_due_ms(struct timetable *table, unsigned sets);
 /* timetable_rank counts the jobs of a set below an offset, and timetable_count all jobs of the set. */

@@ -44,7 +44,7 @@ static int find_jobs(struct cluster *cluster, const struct readers_row *row, uin
 
 static void add_row(struct listing *listing, const struct queue *queue, const struct job *job, const char *reason)
 {
-	const struct service_slip slip = retry_slip_of_job(queue->cluster, job);
+	const struct service_slip slip = retry_slip_of_job(job);
 	listing->result.value++;
 	listing->from = job->offset + 1;
 	updates_add(&listing->rows, &(struct update){.kind = UPDATE_FAILING,

@@ -71,13 +71,23 @@ static int admit(struct cluster *cluster, uint32_t size)
 	return -ENOSPC;
 }
 
-static int send_back(struct sweep *sweep, struct letters_copy *copy)
+/* The time up to which a letter's due time has passed. Below the level that has due times, all have. */
+static uint64_t past_until_ns(struct cluster *cluster)
+{
+	if (cluster->machine.logs.level < SERVICE_AGENDA_LEVEL || MUTANT(REDRIVE_ENDS_WAIT))
+		return UINT64_MAX;
+	return (uint64_t)MAX((int64_t)cluster_now(cluster) + clock_skew_ms(cluster), 0) * NS_PER_MS;
+}
+
+static int send_back(struct sweep *sweep, struct letters_copy *copy, bool has_due)
 {
 	struct cluster *cluster = sweep->cluster;
 	struct log_frame *frame = NULL;
 	int rc = propose_must_wait(cluster) ? VERDICT_IGNORE : admit(cluster, 0);
 	if (rc == 0)
 		rc = prepare_tracker(sweep, copy->original->offset, &copy->reader);
+	if (rc == 0 && has_due && !catalog_known(&cluster->machine.logs, copy->log)->log.has_due)
+		rc = propose_control(cluster, &(struct control){.type = CONTROL_HAS_DUE, .log = copy->log});
 	if (rc == 0)
 		rc = letters_frame(cluster, copy, &frame);
 	if (rc == 0)
@@ -130,16 +140,14 @@ static int handle(struct sweep *sweep, const struct service_record *record, cons
 		sweep->counts[owner == SERVICE_LETTER_FOREIGN ? FOREIGN : UNLABELLED]++;
 		return 0;
 	}
-	service_letter_restore_key(&attributes);
-	service_letter_unlabel(&attributes);
-	service_due_remove(&attributes); /* an older version leaves the due time in a letter */
+	const bool waits = service_letter_revive(&attributes, past_until_ns(sweep->cluster));
 	int rc = judge_key(sweep, attributes.key);
 	if (rc == -EEXIST || rc == -EIO) {
 		sweep->counts[rc == -EEXIST ? OUTDATED : DAMAGED]++;
 		return 0;
 	}
 	if (rc == 0)
-		rc = send_back(sweep, &copy);
+		rc = send_back(sweep, &copy, waits);
 	sweep->counts[SENT] += rc == 0;
 	return rc;
 }

@@ -1,7 +1,6 @@
 #include "service/readers/letters.h"
 
 #include "base/json_out/json_out.h"
-#include "service/readers/due.h"
 #include "service/readers/readers.h"
 
 #include <errno.h>
@@ -10,8 +9,9 @@
 #include <string.h>
 
 /* A dead letter's headers, the most important first, since a record may have room for only some of them. */
-enum label { LOG, READER, OFFSET, ATTEMPTS, REASON, LABELS };
-static const char *const names[LABELS] = {"clog.log", "clog.reader", "clog.offset", "clog.attempts", "clog.reason"};
+enum label { WAS_DUE, LOG, READER, OFFSET, ATTEMPTS, REASON, LABELS };
+static const char *const names[LABELS] = {"clog.was_due", "clog.log",      "clog.reader",
+                                          "clog.offset",  "clog.attempts", "clog.reason"};
 
 static struct service_bytes bytes_of(const char *text)
 {
@@ -26,7 +26,7 @@ static bool equals(struct service_bytes bytes, const char *text)
 /* Which of a dead letter's headers this is, or LABELS for any other header. */
 static enum label label_of(const struct service_header *header)
 {
-	enum label label = LOG;
+	enum label label = WAS_DUE;
 	while (label < LABELS && !equals(header->name, names[label]))
 		label++;
 	return label;
@@ -43,13 +43,18 @@ void service_letter_unlabel(struct service_attributes *attributes)
 
 void service_letter_label(struct service_attributes *attributes, struct service_letter *letter)
 {
-	const char *const values[LABELS] = {letter->log, letter->reader, letter->offset_text, letter->attempts_text,
+	const struct service_due due = {.absolute = true, .ns = letter->due_ns};
+	const char *const values[LABELS] = {due.ns != 0 ? service_due_text(&due, letter->due_text) : NULL,
+	                                    letter->log,
+	                                    letter->reader,
+	                                    letter->offset_text,
+	                                    letter->attempts_text,
 	                                    letter->reason};
 	snprintf(letter->offset_text, sizeof letter->offset_text, "%" PRIu64, letter->offset);
 	snprintf(letter->attempts_text, sizeof letter->attempts_text, "%" PRIu32, letter->attempts);
 	service_letter_unlabel(attributes);
 	service_due_remove(attributes);
-	for (enum label label = LOG; label < LABELS; label++) {
+	for (enum label label = WAS_DUE; label < LABELS; label++) {
 		if (values[label] == NULL || values[label][0] == '\0')
 			continue;
 		if (service_attributes_add(attributes, bytes_of(names[label]), bytes_of(values[label])) == 0 &&
@@ -74,12 +79,32 @@ void service_letter_restore_key(struct service_attributes *attributes)
 		attributes->key = attributes->headers[--attributes->header_count].value;
 }
 
+/* The value of the last header with that label; empty if there is none. */
+static struct service_bytes find_label(const struct service_attributes *attributes, enum label label)
+{
+	for (uint32_t i = attributes->header_count; i-- > 0;)
+		if (label_of(&attributes->headers[i]) == label)
+			return attributes->headers[i].value;
+	return (struct service_bytes){0};
+}
+
+bool service_letter_revive(struct service_attributes *attributes, uint64_t now_ns)
+{
+	const struct service_bytes date = find_label(attributes, WAS_DUE);
+	struct service_due due;
+	service_letter_restore_key(attributes);
+	service_letter_unlabel(attributes);
+	service_due_remove(attributes); /* an older version leaves the due time in a letter */
+	if (date.data == NULL || service_attributes_add(attributes, bytes_of(SERVICE_DUE_HEADER), date) != 0)
+		return false;
+	const bool waits = service_due_read(&due, attributes, now_ns, NULL) == 1 && due.absolute && due.ns > now_ns;
+	attributes->header_count -= !waits;
+	return waits;
+}
+
 bool service_letter_offset(const struct service_attributes *attributes, uint64_t *offset)
 {
-	struct service_bytes text = {0};
-	for (uint32_t i = 0; i < attributes->header_count; i++)
-		if (label_of(&attributes->headers[i]) == OFFSET)
-			text = attributes->headers[i].value;
+	const struct service_bytes text = find_label(attributes, OFFSET);
 	*offset = 0;
 	for (uint32_t i = 0; i < text.size; i++) {
 		const unsigned digit = ((const unsigned char *)text.data)[i] - (unsigned)'0';

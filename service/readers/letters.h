@@ -1,5 +1,6 @@
 /* Dead letters: the headers that say where one came from and why, and sending them back. Continues queue.h.
  *
+ *   clog.was_due            the date for which the record was still waiting, if it had been put off
  *   clog.log, clog.reader   the names of the log and the reader that gave the record up
  *   clog.offset             the record's offset in that log, in decimal
  *   clog.attempts           how many attempts have failed, in decimal
@@ -8,7 +9,7 @@
 #ifndef CLOG_SERVICE_READERS_LETTERS_H
 #define CLOG_SERVICE_READERS_LETTERS_H
 
-#include "service/attributes.h"
+#include "service/readers/due.h"
 
 struct json_out;
 
@@ -23,16 +24,20 @@ struct service_letter {
 	uint64_t offset;
 	uint32_t attempts;
 	const char *reason; /* from service_failure_copy; NULL or empty: not known */
-	/* Private: the text of the two numbers. */
-	char offset_text[21], attempts_text[11];
+	uint64_t due_ns;    /* the time of day for which the record was still waiting; 0: none */
+	/* Private: the text of the three numbers. */
+	char offset_text[21], attempts_text[11], due_text[SERVICE_DUE_SIZE];
 };
 
-/* Turns a record's attributes into those of its dead letter: removes the due time, and replaces clog.log, .reader,
+/* Turns a record's attributes into those of its dead letter: removes clog.due, and replaces clog.was_due, .log, .reader,
  * .offset, .attempts and .reason with new headers at the end. A header that would exceed the limits is left out, so the
  * result is always valid. It points into `letter`. */
 void service_letter_label(struct service_attributes *attributes, struct service_letter *letter);
 /* Removes the headers that service_letter_label adds. */
 void service_letter_unlabel(struct service_attributes *attributes);
+/* Turns a dead letter's attributes into those of the record that a redrive appends. If clog.was_due is later than
+ * now_ns, it becomes the record's due time, and this returns true. */
+bool service_letter_revive(struct service_attributes *attributes, uint64_t now_ns);
 
 /* Moves the key into a last header, clog.key, so that the letter replaces no value in a compacted log. -E2BIG. */
 int service_letter_hide_key(struct service_attributes *attributes);
@@ -56,8 +61,8 @@ enum service_letter_owner service_letter_owner(const struct service_attributes *
 #define SERVICE_REDRIVE_ALL UINT64_MAX /* as service_redrive.end: up to the dead-letter log's end */
 
 /* The argument of SERVICE_REDRIVE, which sends a reader's dead letters back to its log. One entry appends a letter's
- * copy, without its clog.* labels, and acknowledges the letter in SERVICE_REDRIVE_READER. So each letter goes back
- * once, however often the command is repeated.
+ * copy, as service_letter_revive makes it, and acknowledges the letter in SERVICE_REDRIVE_READER. So each letter goes
+ * back once, however often the command is repeated.
  *
  * In a compacted log that copy would be its key's new value, so a letter with a key goes back only while it is the
  * current value. A removal goes back only while the key does not exist.

@@ -33,7 +33,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'commands/survey': [], 'readers/stranded': [], 'logs/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
     'commands/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
-    'queue/retries': [], 'queue/agenda': [], 'queue/timetable': [],
+    'queue/retries': [], 'queue/agenda': [], 'queue/times': [], 'queue/timetable': [],
     'queue/stoppage': [], 'queue/deferred': [], 'session/session': [],
     'readers/redrive': [], 'queue/updates': [], 'keys/table': [], 'keys/values': [], 'keys/passes': [],
     'keys/races': [], 'keys/turns': [], 'commands/effect': [], 'locks/locks': [], 'locks/lock_leases': [],

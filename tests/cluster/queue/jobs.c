@@ -1,6 +1,8 @@
 #include "tests/cluster/queue/jobs.h"
 #include "tests/service/say_ok.h"
 
+#include "service/readers/due.h"
+
 uint32_t jobs_log, jobs_reader, jobs_failed;
 
 static struct service_take takes[JOBS_TAKES_MAX];
@@ -118,4 +120,35 @@ void jobs_fill(unsigned count)
 		for (unsigned i = 0; i < 64; i++)
 			assert_int_equal(several_answer(&several, &sent[i]), 0);
 	}
+}
+
+static void ignore(struct service_append *append, void *arg)
+{
+}
+
+void jobs_append_due(size_t at, const char *due, unsigned count)
+{
+	static const char value[1000];
+	static struct service_append append;
+	struct service_builder builder = {0};
+	struct service_attributes attributes;
+	service_attributes_init(&attributes);
+	service_attributes_add(&attributes, (struct service_bytes){SERVICE_DUE_HEADER, strlen(SERVICE_DUE_HEADER)},
+	                       (struct service_bytes){due, (uint32_t)strlen(due)});
+	for (unsigned i = 0; i < count; i++)
+		assert_int_equal(service_builder_add(&builder, value, sizeof value, &attributes), 0);
+	const uint64_t end = many_log(at, jobs_log).next_offset;
+	const struct service_target target = {jobs_log, SERVICE_ANYWHERE};
+	assert_int_equal(service_append_to(many_service(at), &append, &target, &builder.batch, ignore, NULL),
+	                 SERVICE_PENDING);
+	several_settle(&several);
+	assert_int_equal(many_log(at, jobs_log).next_offset, end + count);
+	service_builder_finish(&builder);
+}
+
+void jobs_restart(void)
+{
+	several_kill(&several, 0);
+	several_open(&several, 0);
+	several_lead(&several);
 }

@@ -37,5 +37,9 @@ int jobs_say(size_t at, struct service_take *take, const char *text);
 void jobs_expect_after(struct service_take *take, uint64_t ms, uint64_t offset, uint32_t attempt);
 /* Appends records in few entries, a multiple of 64. */
 void jobs_fill(unsigned count);
+/* Appends so many records of 1,000 bytes with that due time, in one entry. */
+void jobs_append_due(size_t at, const char *due, unsigned count);
+/* Kills the only member, starts it again, and waits until it leads. */
+void jobs_restart(void);
 
 #endif

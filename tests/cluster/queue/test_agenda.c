@@ -29,35 +29,6 @@ static uint64_t slips_at(size_t at)
 	return agenda != NULL ? agenda->log.next_offset - agenda->log.first_offset : 0;
 }
 
-static void restart(void)
-{
-	several_kill(&several, 0);
-	several_open(&several, 0);
-	several_lead(&several);
-}
-
-static void ignore(struct service_append *append, void *arg)
-{
-}
-
-static void append_due(const char *due)
-{
-	static struct service_append append;
-	struct service_builder builder = {0};
-	struct service_attributes attributes;
-	service_attributes_init(&attributes);
-	service_attributes_add(&attributes, (struct service_bytes){SERVICE_DUE_HEADER, strlen(SERVICE_DUE_HEADER)},
-	                       (struct service_bytes){due, (uint32_t)strlen(due)});
-	assert_int_equal(service_builder_add(&builder, "job", 3, &attributes), 0);
-	const uint64_t end = many_log(0, jobs_log).next_offset;
-	const struct service_target target = {jobs_log, SERVICE_ANYWHERE};
-	assert_int_equal(service_append_to(many_service(0), &append, &target, &builder.batch, ignore, NULL),
-	                 SERVICE_PENDING);
-	several_settle(&several);
-	assert_int_equal(many_log(0, jobs_log).next_offset, end + 1);
-	service_builder_finish(&builder);
-}
-
 /* Lets every other record from 0 on fail with its offset as the reason, and acknowledges the rest. */
 static void fail_every_other(unsigned count)
 {
@@ -91,13 +62,13 @@ static void a_failed_mark_keeps_its_time_and_becomes_a_slip_after_the_raise(void
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry 60s old"), 0);
 	const uint64_t due_ns = several_member(&several, 0)->host.time_ns + 60 * SECOND_NS;
 	several_pass(&several, 20000);
-	restart();
+	jobs_restart();
 	assert_int_equal(jobs_say(0, jobs_take(0, 1, 1), "retry 1h new"), 0);
 	assert_int_equal(row_at(0)->failed_count, 2);
 	assert_int_equal(MANY(0, RAISE, .level = SERVICE_AGENDA_LEVEL), SERVICE_AGENDA_LEVEL);
 	several_pass(&several, 20000);
 	assert_int_equal(row_at(0)->failed_count, 0);
-	restart();
+	jobs_restart();
 	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = rows), 2);
 	assert_string_equal(rows[1].reason, "new");
 	jobs_expect_after(jobs_ask(0), (due_ns - several_member(&several, 0)->host.time_ns) / MS_NS, 0, 2);
@@ -124,7 +95,7 @@ static void a_job_that_has_failed_and_is_then_put_off_counts_as_both(void **stat
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 1), "retry"), 0);
 	assert_false(service_reader_needs_takes(many_service(0), jobs_reader));
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 2), "release 1h"), 0);
-	restart();
+	jobs_restart();
 	assert_true(jobs_seen(0).waiting == 1 && jobs_seen(0).failing == 1 && jobs_seen(0).put_off == 1);
 	assert_true(service_reader_needs_takes(many_service(0), jobs_reader));
 }
@@ -143,12 +114,12 @@ static void a_repeated_release_never_shortens_a_wait(void **state)
 {
 	found(1, 1);
 	const struct service_take before = *jobs_take(0, 0, 1);
-	restart();
+	jobs_restart();
 	for (unsigned i = 0; i < 2; i++) {
 		struct service_take *take = jobs_start(0, (struct service_take){.token = before.token, .attempt = 1});
 		jobs_expect(take, 0, 1);
 		assert_int_equal(jobs_say(0, take, i == 0 ? "release 30s" : "release 1s"), 0);
-		restart();
+		jobs_restart();
 	}
 	jobs_expect_after(jobs_ask(0), 30000, 0, 1);
 }
@@ -156,9 +127,9 @@ static void a_repeated_release_never_shortens_a_wait(void **state)
 static void due_jobs_go_out_by_their_times_and_hold_nothing_back(void **state)
 {
 	jobs_found(3, 0);
-	append_due("30s");
-	append_due("10s");
-	append_due("2001-01-01");
+	jobs_append_due(0, "30s", 1);
+	jobs_append_due(0, "10s", 1);
+	jobs_append_due(0, "2001-01-01", 1);
 	many_fill(0, jobs_log, 1, 10);
 	assert_int_equal(COMMAND(1, FIND_WAITING, .failing = rows), 2);
 	assert_int_equal(jobs_ok(1, jobs_take(1, 2, 1)), 0);
@@ -169,22 +140,6 @@ static void due_jobs_go_out_by_their_times_and_hold_nothing_back(void **state)
 	jobs_expect_after(take, 10000, 1, 1);
 	assert_int_equal(jobs_ok(1, take), 0);
 	jobs_expect_after(jobs_ask(2), 20000 - JOBS_SLACK_MS, 0, 1);
-}
-
-static void only_a_time_of_day_follows_a_clock_that_leaps(void **state)
-{
-	char text[SERVICE_DUE_SIZE];
-	jobs_found(1, 0);
-	struct host *host = &several_member(&several, 0)->host;
-	append_due("1h");
-	append_due(service_due_text(&(struct service_due){true, host->time_ns + HOUR_NS}, text));
-	struct service_take *take = jobs_ask(0);
-	host->time_ns += HOUR_NS - 10 * SECOND_NS;
-	jobs_expect_after(take, 10000, 1, 1);
-	assert_int_equal(jobs_ok(0, take), 0);
-	take = jobs_ask(0);
-	several_pass(&several, 10000);
-	WAITS(take);
 }
 
 static void wake_ends_one_wait_or_those_after_failures_for_good(void **state)
@@ -243,7 +198,7 @@ static void pauses_grow_by_up_to_a_tenth_and_alike_at_every_leader(void **state)
 	}
 	assert_in_range(least - now_ns, HOUR_NS, HOUR_NS + HOUR_NS / 50);
 	assert_in_range(most - now_ns, HOUR_NS + HOUR_NS / 50 * 4, HOUR_NS + HOUR_NS / 10 + 2 * MS_NS);
-	restart();
+	jobs_restart();
 	assert_int_equal(COMMAND(0, FIND_WAITING, .failing = rows), 64);
 	for (size_t i = 0; i < 64; i++)
 		assert_in_range(rows[i].next_ns, first[i], first[i] + 3 * MS_NS);
@@ -257,7 +212,7 @@ static void thousands_wait_while_the_others_go_on_also_from_a_cold_disk(void **s
 	JOBS_DELIVER(.in_flight = 4, RETRY(HOUR_NS));
 	fail_every_other(count);
 	const struct service_take before = *jobs_take(0, count, 1);
-	restart();
+	jobs_restart();
 	memory_disk_set_resident(several_member(&several, 0)->memory, 0, 0);
 	struct service_take *take = jobs_start(
 		0, (struct service_take){.token = before.token, .offset = count, .attempt = 1});
@@ -277,7 +232,7 @@ static void a_stale_receipt_is_judged_by_the_agenda(void **state)
 	struct service_take *take = jobs_take(0, 0, 1);
 	const struct service_take stale = {.token = take->token, .attempt = 1};
 	assert_int_equal(jobs_say(0, take, "retry 1h"), 0);
-	restart();
+	jobs_restart();
 	assert_int_equal(jobs_outcome(jobs_start(0, stale)), -ECANCELED);
 }
 
@@ -292,7 +247,7 @@ static void dead_slips_are_trimmed_and_live_ones_kept(void **state)
 		assert_in_range(slips_at(0), 2, 1100);
 		assert_int_equal(COMMAND(0, WAKE, .offset = 1), 1);
 	}
-	restart();
+	jobs_restart();
 	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = rows), 2);
 	assert_string_equal(rows[0].reason, "lasts");
 	assert_int_equal(rows[1].attempts, 2999);
@@ -308,7 +263,7 @@ static void dead_slips_are_trimmed_and_live_ones_kept(void **state)
 static void a_move_back_forgets_all_waits_but_due_times(void **state)
 {
 	found(1, 2);
-	append_due("1h");
+	jobs_append_due(0, "1h", 1);
 	assert_int_equal(jobs_ok(0, jobs_take(0, 0, 1)), 0);
 	assert_int_equal(jobs_say(0, jobs_take(0, 1, 1), "retry 1h"), 0);
 	assert_int_equal(COMMAND(0, MOVE_READER, .offset = 0), 0);
@@ -322,7 +277,7 @@ static void a_move_back_forgets_all_waits_but_due_times(void **state)
 static void a_forward_move_keeps_the_slips_of_a_reader_without_workers(void **state)
 {
 	found(1, 1);
-	append_due("1h");
+	jobs_append_due(0, "1h", 1);
 	assert_int_equal(COMMAND(0, WAKE, .offset = 1), 1);
 	assert_int_equal(COMMAND(0, MOVE_READER, .offset = 1), 0);
 	struct service_take *take = jobs_ask(0);
@@ -358,7 +313,7 @@ static void reads_that_fail_for_a_while_cost_no_slip_and_no_due_time(void **stat
 		if (round == 0)
 			queue_destroy_all(several_cluster(&several, 0)); /* as at the end of a term */
 		else
-			append_due("1h");
+			jobs_append_due(0, "1h", 1);
 		several_pass(&several, 15000);
 		memory_disk_fail_reads(disk, NULL);
 		several_pass(&several, 8000);
@@ -389,7 +344,7 @@ static void a_failed_mark_with_more_attempts_counts_instead_of_the_slip(void **s
 	fill_disk();
 	assert_int_equal(jobs_say(0, jobs_take(0, 0, 2), "retry 1h"), 0);
 	assert_true(row_at(0)->failed_count == 1 && slips_at(0) == 1);
-	restart();
+	jobs_restart();
 	assert_int_equal(COMMAND(0, FIND_FAILING, .failing = rows), 1);
 	assert_true(rows[0].attempts == 2 && rows[0].pause_ns > HOUR_NS / 2);
 }
@@ -406,7 +361,7 @@ static void on_a_full_disk_a_failure_is_a_mark_and_gets_its_slip_later(void **st
 	memory_disk_set_capacity(disk, UINT64_MAX);
 	several_pass(&several, 5000);
 	assert_true(row_at(0)->failed_count == 0 && slips_at(0) == 2);
-	restart();
+	jobs_restart();
 	assert_int_equal(COMMAND(0, FIND_WAITING, .failing = rows), 2);
 	assert_string_equal(rows[0].reason, "full");
 }
@@ -437,7 +392,7 @@ static void retention_makes_waiting_jobs_dead_letters_first(void **state)
 	assert_int_equal(jobs_say(1, jobs_take(1, 0, 1), "retry 1h away"), 0);
 	assert_int_equal(jobs_ok(1, jobs_take(1, 1, 1)), 0);
 	assert_int_equal(jobs_say(1, jobs_take(1, 2, 1), "release 1h"), 0);
-	append_due("1h");
+	jobs_append_due(0, "1h", 1);
 	several_elect(&several, 1);
 	assert_int_equal(MANY(1, RETAIN, .log = jobs_log, .retain = {.time_ns = 5 * SECOND_NS}), 0);
 	several_pass(&several, 12000);
@@ -478,7 +433,6 @@ int main(void)
 		several_test(release_with_a_time_says_when_only_the_leader_remembers_it),
 		several_test(a_repeated_release_never_shortens_a_wait),
 		several_test(due_jobs_go_out_by_their_times_and_hold_nothing_back),
-		several_test(only_a_time_of_day_follows_a_clock_that_leaps),
 		several_test(wake_ends_one_wait_or_those_after_failures_for_good),
 		several_test(a_wake_during_a_transfer_is_not_lost),
 		several_test(pauses_grow_by_up_to_a_tenth_and_alike_at_every_leader),

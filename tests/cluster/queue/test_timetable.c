@@ -21,7 +21,7 @@ static int64_t shift_ms;
 
 static unsigned sort(const void *arg, const struct job *job, int64_t *due_ms)
 {
-	*due_ms = job->time_ms + *(const int64_t *)arg;
+	*due_ms = job->since_ms + *(const int64_t *)arg;
 	return 1U << job->cause | (job->saved ? 0 : JOBS(UNSAVED));
 }
 
@@ -49,8 +49,8 @@ static void compare(struct timetable *table)
 		count++;
 		in_set += model[offset].cause == set;
 		rank += model[offset].cause == set && offset < from;
-		if (answers(offset, sets & 7, INT64_MAX) && model[offset].time_ms + shift_ms < due_ms)
-			due_ms = model[offset].time_ms + shift_ms;
+		if (answers(offset, sets & 7, INT64_MAX) && model[offset].since_ms + shift_ms < due_ms)
+			due_ms = model[offset].since_ms + shift_ms;
 	}
 	const struct job *found = timetable_next(table, sets, from, until_ms), *lowest = timetable_first(table);
 	assert_int_equal(found != NULL ? found->offset : OFFSETS, next);
@@ -68,7 +68,7 @@ static void change(struct timetable *table, uint64_t offset, bool puts)
 	assert_true(found == NULL || (found->failures == model[offset].failures && found->offset == offset));
 	model[offset] = (struct job){.offset = offset,
 	                             .failures = (uint32_t)dice_below(&dice, UINT32_MAX),
-	                             .time_ms = (int64_t)dice_below(&dice, 100000) - 1000,
+	                             .since_ms = (int64_t)dice_below(&dice, 100000) - 1000,
 	                             .cause = dice_below(&dice, JOBS_SPENT + 1),
 	                             .saved = !dice_once_in(&dice, 500)};
 	present[offset] = puts;
@@ -80,7 +80,7 @@ static void change(struct timetable *table, uint64_t offset, bool puts)
 
 static void delay(struct job *job, void *arg)
 {
-	job->time_ms += 7;
+	job->since_ms += 7;
 }
 
 static void it_agrees_with_a_plain_array(void **state)
