@@ -215,7 +215,11 @@ static void take_dead_letter(struct sim *sim, const struct log_frame *frame, con
 	check->stream_size += size;
 	check->last_sent_us = 0;
 	check_add_record(sim, log, frame, 0,
-	                 (struct check_record){.append = record.append, .i = record.i, .letter = record.letter});
+	                 (struct check_record){.append = record.append,
+	                                       .i = record.i,
+	                                       .letter = record.letter,
+	                                       .moved = true,
+	                                       .due_time = record.due_time});
 	letters_check_key(sim, log, &record);
 }
 
@@ -372,7 +376,7 @@ static void check_leader(struct node *node)
 		check->leader_capacity = 2 * check->leader_capacity + 64;
 		check->leaders = world_allocate(check->leaders, check->leader_capacity * sizeof *check->leaders);
 	}
-	check->leaders[check->leader_count++] = (struct check_leader){term, node->id, node->index, node->time_shift_ns};
+	check->leaders[check->leader_count++] = (struct check_leader){term, node->id, node->index};
 	node->sim->counts.elections++;
 	world_trace(&node->sim->world, "%s leads in term %" PRIu64, node->name, term);
 }

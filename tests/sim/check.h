@@ -82,6 +82,7 @@ struct check_letter {
 	uint32_t reader; /* 0: the record is no dead letter */
 	uint32_t attempts;
 	uint64_t offset;
+	uint64_t due_ns; /* the date for which its job was still waiting; 0: none */
 };
 
 /* A committed record. */
@@ -94,6 +95,7 @@ struct check_record {
 	uint64_t time_ns;
 	uint64_t seen_us; /* when it was committed, as far as the checker has seen */
 	struct check_letter letter;
+	bool moved;                  /* it is a dead letter, or a redrive has appended it */
 	struct service_due due_time; /* ns 0: none */
 	/* In a life with keys (keys/keys.h). */
 	unsigned char *bytes; /* its size bytes, and then its attributes */
@@ -204,7 +206,6 @@ struct check_reader {
 struct check_leader {
 	uint64_t term, member;
 	unsigned node;
-	uint64_t shift_ns; /* of its clock, when it last led */
 };
 
 struct check {

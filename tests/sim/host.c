@@ -7,7 +7,6 @@
 #include "log/writing/job.h"
 #include "tests/sim/sim.h"
 
-#define START_NS 1700000000000000000u
 #define HUNG_LOOK_US (500 * (uint64_t)WORLD_MS) /* between two looks whether a disk is back */
 #define CRAWL_LOOK_US (10 * (uint64_t)WORLD_SECOND) /* and whether it still crawls */
 
@@ -27,7 +26,7 @@ static uint64_t host_now_ms(struct cluster_host *door)
 static uint64_t host_time_ns(struct cluster_host *door)
 {
 	const struct node *node = of(door);
-	return START_NS + node->time_shift_ns + node_now_us(node) * 1000u;
+	return WORLD_START_NS + node->time_shift_ns + node_now_us(node) * 1000u;
 }
 
 /* A process that gets no time now is called later. True when it is so. */

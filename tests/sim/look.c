@@ -115,6 +115,11 @@ uint64_t look_clock_steady_ms(const struct cluster *cluster)
 	return cluster->clock.steady_ms;
 }
 
+int64_t look_clock_skew_ms(const struct cluster *cluster)
+{
+	return cluster->clock.skew_ms;
+}
+
 void look_drop_unpacked(const struct cluster *cluster)
 {
 	unpacked_finish(&cluster->log->archive.unpacked);

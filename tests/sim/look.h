@@ -46,6 +46,8 @@ void look_queue(const struct cluster *cluster, uint64_t *count, uint64_t *size);
 uint64_t look_session(const struct cluster *cluster);
 /* Since when its time of day runs steadily, as it has noticed; of its clock that never goes back. */
 uint64_t look_clock_steady_ms(const struct cluster *cluster);
+/* The time of day by which its jobs wait, minus its monotonic clock; 0: it has not read the clocks yet. */
+int64_t look_clock_skew_ms(const struct cluster *cluster);
 /* Whether damage has kept an entry out of the table of logs that it serves. */
 bool look_logs_lost(const struct cluster *cluster);
 /* A log as it serves it, also a companion; all zeros if it has none with that id. */

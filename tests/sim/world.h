@@ -11,6 +11,7 @@
 
 #define WORLD_MS 1000u           /* in virtual microseconds */
 #define WORLD_SECOND 1000000u    /* the same */
+#define WORLD_START_NS UINT64_C(1700000000000000000) /* the true time of day at which a life begins */
 #define WORLD_STEPS_MAX 8000000u /* a life of more is going round in circles */
 #define WORLD_STILL_MAX 200000u  /* events without time passing; the same */
 

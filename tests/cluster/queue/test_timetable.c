@@ -38,7 +38,8 @@ static void compare(struct timetable *table)
 	const enum job_set set = (enum job_set)dice_below(&dice, JOBS_SPENT + 1);
 	const uint64_t from = dice_below(&dice, OFFSETS);
 	const int64_t until_ms = (int64_t)dice_below(&dice, 2000) - 1000;
-	uint64_t first = OFFSETS, next = OFFSETS;
+	uint64_t first = OFFSETS, next = OFFSETS, latest = OFFSETS;
+	const enum job_set timed = set % JOB_TIMED_SETS;
 	uint32_t count = 0, in_set = 0, rank = 0;
 	int64_t due_ms = INT64_MAX;
 	for (uint64_t offset = OFFSETS; offset-- > 0;) {
@@ -46,6 +47,9 @@ static void compare(struct timetable *table)
 			continue;
 		first = offset;
 		next = offset >= from && answers(offset, sets, until_ms) ? offset : next;
+		if (answers(offset, 1U << timed, until_ms) &&
+		    (latest == OFFSETS || model[offset].since_ms > model[latest].since_ms))
+			latest = offset;
 		count++;
 		in_set += model[offset].cause == set;
 		rank += model[offset].cause == set && offset < from;
@@ -55,6 +59,8 @@ static void compare(struct timetable *table)
 	const struct job *found = timetable_next(table, sets, from, until_ms), *lowest = timetable_first(table);
 	assert_int_equal(found != NULL ? found->offset : OFFSETS, next);
 	assert_int_equal(lowest != NULL ? lowest->offset : OFFSETS, first);
+	found = timetable_latest(table, timed, until_ms);
+	assert_int_equal(found != NULL ? found->offset : OFFSETS, latest);
 	assert_int_equal(table->count, count);
 	assert_int_equal(timetable_count(table, set), in_set);
 	assert_int_equal(timetable_rank(table, set, from), rank);

@@ -12,69 +12,24 @@ void excuses_look_at_clock(struct node *node, uint64_t entry)
 	struct excuses *excuses = &sim->excuses;
 	struct excuses_node *noted = &excuses->nodes[node->index];
 	struct log_tail tail;
-	struct check_leader *leader = check_leader_of(sim, look_term(node->cluster));
 	const bool right = node->time_shift_ns <= EXCUSES_SKEW_NS && excuses->shift_ns <= EXCUSES_SKEW_NS;
 	const bool ahead = (int64_t)(node->time_shift_ns - excuses->shift_ns) > 0;
 	const bool set = noted->leads.holds && node->clock_set_us != noted->clock_set_us;
 	if (node->time_shift_ns != excuses->shift_ns && (set || !right)) {
-		excuses->leaps = world_allocate(excuses->leaps, (excuses->leap_count + 1) * sizeof *excuses->leaps);
-		excuses->leaps[excuses->leap_count++] = (struct excuses_leap){
-			ahead ? EXCUSES_AHEAD : EXCUSES_BACK, entry, sim->world.now_us, (int64_t)excuses->shift_ns,
-			(int64_t)node->time_shift_ns};
-		excuses->leap_leader = (size_t)(leader - sim->check.leaders);
+		excuses->leap_count++;
+		if (!ahead)
+			excuses_raise(&excuses->back_entry, entry);
 	}
-	leader->shift_ns = excuses->shift_ns = node->time_shift_ns;
+	excuses->shift_ns = node->time_shift_ns;
 	noted->clock_set_us = node->clock_set_us;
 	log_tail(look_log(node->cluster), &tail);
 	if (excuses->leap_count > 0 && tail.time_ns > node->door.time_ns(&node->door))
 		excuses_raise(&excuses->still_entry, entry);
 }
 
-bool excuses_leapt(const struct sim *sim, enum excuses_way way, uint64_t entry, uint64_t until_us)
-{
-	for (size_t i = 0; i < sim->excuses.leap_count; i++) {
-		const struct excuses_leap *leap = &sim->excuses.leaps[i];
-		if (leap->way == way && entry <= leap->entry && leap->us <= until_us)
-			return true;
-	}
-	return false;
-}
-
-bool excuses_leapt_ahead(const struct sim *sim, uint64_t since_us, uint64_t until_us)
-{
-	for (size_t i = 0; i < sim->excuses.leap_count; i++) {
-		const struct excuses_leap *leap = &sim->excuses.leaps[i];
-		if (leap->way == EXCUSES_AHEAD && since_us <= leap->us && leap->us <= until_us)
-			return true;
-	}
-	return false;
-}
-
 bool excuses_set_back(const struct sim *sim, uint64_t entry)
 {
-	return excuses_leapt(sim, EXCUSES_BACK, entry, UINT64_MAX);
-}
-
-uint64_t excuses_leapt_ns(const struct sim *sim, enum excuses_way way, uint64_t entry)
-{
-	uint64_t ns = 0;
-	for (size_t i = 0; i < sim->excuses.leap_count; i++) {
-		const struct excuses_leap *leap = &sim->excuses.leaps[i];
-		if (leap->way == way && entry <= leap->entry)
-			ns = MIN(ns + (uint64_t)llabs(leap->from_ns - leap->to_ns) + EXCUSES_SKEW_NS,
-			         (uint64_t)INT64_MAX);
-	}
-	return ns;
-}
-
-uint64_t excuses_was_ahead_ns(const struct sim *sim, uint64_t entry)
-{
-	int64_t ns = 0;
-	for (size_t i = 0; i < sim->excuses.leap_count; i++)
-		if (entry <= sim->excuses.leaps[i].entry)
-			ns = MAX(ns, sim->excuses.leaps[i].from_ns + (int64_t)EXCUSES_SKEW_NS -
-			                     (int64_t)sim->excuses.shift_ns);
-	return (uint64_t)ns;
+	return entry <= sim->excuses.back_entry && sim->excuses.back_entry != 0;
 }
 
 bool excuses_mistimed(const struct sim *sim, uint64_t entry)

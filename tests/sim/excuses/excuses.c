@@ -345,8 +345,11 @@ static void look_at_leader(struct node *node, bool leads)
 		if (frame != NULL)
 			excuses_take_proposal(node, frame);
 	}
-	if (leads)
+	if (leads) {
 		excuses_look_at_clock(node, entry);
+		noted->term = look_term(node->cluster);
+	}
+	shifts_look(node, noted->term);
 }
 
 void excuses_look(struct node *node)
@@ -388,5 +391,5 @@ void excuses_dies(struct node *node)
 void excuses_finish(struct sim *sim)
 {
 	free(sim->excuses.losses);
-	free(sim->excuses.leaps);
+	free(sim->excuses.shifts.rows);
 }

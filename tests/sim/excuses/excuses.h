@@ -15,6 +15,7 @@
 #include "service/levels.h"
 #include "tests/sim/check.h"
 #include "tests/sim/net.h"
+#include "tests/sim/queue/shifts.h"
 
 #define EXCUSES_ROOM_US (5 * (uint64_t)WORLD_SECOND)  /* after which a member must have noticed that it has room */
 #define EXCUSES_STALE_US (3 * (uint64_t)WORLD_SECOND) /* for which a deposed leader or a failed lookup may last */
@@ -38,14 +39,6 @@ enum excuses_urge {
 	EXCUSES_URGES
 };
 
-enum excuses_way { EXCUSES_AHEAD, EXCUSES_BACK };
-
-struct excuses_leap {
-	enum excuses_way way;
-	uint64_t entry, us;
-	int64_t from_ns, to_ns; /* the shifts of the clock */
-};
-
 /* A member whose disk has lost entries, and the last one that it had. */
 struct excuses_loss {
 	uint64_t member, entry;
@@ -53,6 +46,7 @@ struct excuses_loss {
 
 /* What is noted of a member. */
 struct excuses_node {
+	uint64_t term;                /* in which it last led */
 	uint64_t cramped_until_us;    /* it may lack room until then */
 	uint64_t fired_us;            /* when its disk failed a call; 0: it has not since it was opened */
 	bool lacks_room, doubts_room; /* as look.h has them; the doubt is from a time when it had cause */
@@ -85,9 +79,9 @@ struct excuses {
 	uint64_t trimmed[CHECK_LOGS_MAX]; /* the highest first offset that a leader has proposed */
 	/* The leaders' clock *leaps* if a leader's is set, or if a leader with another time follows. */
 	uint64_t shift_ns; /* of the last leader's */
-	struct excuses_leap *leaps;
+	uint64_t back_entry; /* the last one before a leap back */
 	size_t leap_count;
-	size_t leap_leader;   /* the first one in struct check that has the clock since then */
+	struct shifts shifts;
 	uint64_t still_entry; /* times stood still, since the clock was behind them */
 	struct excuses_loss *losses;
 	size_t loss_count;
@@ -136,14 +130,8 @@ void excuses_lose_rosters(struct node *node);
 
 /* ---- Clocks ---- */
 
-/* Whether the leaders' clock has leapt that way between the proposal of the entry and that time. */
-bool excuses_leapt(const struct sim *sim, enum excuses_way way, uint64_t entry, uint64_t until_us);
-/* Whether it has leapt ahead between two times; and whether it has leapt back since the entry was proposed. */
-bool excuses_leapt_ahead(const struct sim *sim, uint64_t since_us, uint64_t until_us);
+/* Whether the leaders' clock has leapt back since the entry was proposed. */
 bool excuses_set_back(const struct sim *sim, uint64_t entry);
-/* By how much it has leapt that way in all since then; and how far it has been ahead of its present time. */
-uint64_t excuses_leapt_ns(const struct sim *sim, enum excuses_way way, uint64_t entry);
-uint64_t excuses_was_ahead_ns(const struct sim *sim, uint64_t entry);
 /* Whether it has leapt back since, or the times of entries have stood still. */
 bool excuses_mistimed(const struct sim *sim, uint64_t entry);
 /* Whether a voter's clock is far from the member's: any voter's, or one that a majority agrees with. */

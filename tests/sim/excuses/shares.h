@@ -53,8 +53,6 @@ struct sim;
 	X(PAUSE, "a job does not come before its pause is over")                                                       \
 	X(DUE, "a job does not come before its due time")                                                              \
 	X(EXPIRY_JOBS, "retention drops no waiting job")                                                               \
-	X(SHORTENED, "a job's next slip, or its listed row, does not shorten its wait")                                \
-	X(LENGTHENED, "a job's next slip, or its listed row, does not lengthen its wait")                              \
 	X(REASON, "a slip, a listed row or a dead letter keeps the job's reason")                                      \
 	X(LISTED, "a waiting job is listed, with its attempts")                                                        \
 	X(WAKE, "a confirmed wake is stored")                                                                          \

@@ -29,26 +29,22 @@ bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip
 	return agenda_is_failure(slip->cause) && slip->at < reader->woken;
 }
 
-/* A leader measures waits by the monotonic clock, so their ends move with each leap of the time of day. After leaps in
- * both directions, that could hide any change. */
-static bool judges_time(struct sim *sim, const struct agenda_slip *slip, enum share share)
+/* How far the slip's time may move. Only the leader in whose term a wait began moves it, with the steps of its clock. */
+static uint64_t leeway_ns(const struct sim *sim, const struct agenda_slip *slip)
 {
-	return shares_judge(sim, share,
-	                    excuses_set_back(sim, slip->entry) &&
-	                            excuses_leapt(sim, EXCUSES_AHEAD, slip->entry, UINT64_MAX));
+	const uint64_t term = sim->check.entries[slip->entry].term;
+	const struct shifts_range range = shifts_since(sim, 0, term, term);
+	return (uint64_t)(range.high_ns - range.low_ns) + AGENDA_ROUNDING_NS;
 }
 
-bool agenda_is_shortened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns)
+bool agenda_is_shortened(const struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns)
 {
-	const uint64_t leapt_ns = excuses_leapt_ns(sim, EXCUSES_BACK, slip->entry);
-	return judges_time(sim, slip, SHARE_SHORTENED) &&
-	       time_ns + leapt_ns + times_skew_ns(sim) + AGENDA_ROUNDING_NS < slip->time_ns;
+	return time_ns + leeway_ns(sim, slip) < slip->time_ns;
 }
 
-bool agenda_is_lengthened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns)
+bool agenda_is_lengthened(const struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns)
 {
-	const uint64_t leapt_ns = excuses_leapt_ns(sim, EXCUSES_AHEAD, slip->entry);
-	return judges_time(sim, slip, SHARE_LENGTHENED) && time_ns > slip->time_ns + leapt_ns + AGENDA_ROUNDING_NS;
+	return time_ns > slip->time_ns + leeway_ns(sim, slip);
 }
 
 bool agenda_may_be_woken(const struct check_reader *reader, const struct check_job *job)

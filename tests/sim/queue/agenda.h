@@ -42,8 +42,8 @@ bool agenda_is_failure(enum service_cause cause);
 /* Whether two times are the same, but for rounding. */
 bool agenda_is_near(uint64_t a_ns, uint64_t b_ns);
 /* Whether a leader's time for the slip's job is earlier, or later, than the clocks explain. */
-bool agenda_is_shortened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
-bool agenda_is_lengthened(struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
+bool agenda_is_shortened(const struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
+bool agenda_is_lengthened(const struct sim *sim, const struct agenda_slip *slip, uint64_t time_ns);
 /* Whether a leader has carried out a wake that may have ended the wait of the job's slip. */
 bool agenda_may_be_woken(const struct check_reader *reader, const struct check_job *job);
 /* Whether a wake of all jobs has ended the slip's wait. */

@@ -161,12 +161,6 @@ void jobs_check_word(const struct worker *worker)
 	sim->counts.events[fails ? SIM_POSTPONED : SIM_RELEASED]++;
 }
 
-/* How long a delay takes at least. The next leader's time of day may be ahead of the one that a record has got. */
-static uint64_t least_delay_us(struct sim *sim, uint64_t delay_ns)
-{
-	return (delay_ns - MIN(delay_ns, MAX(delay_ns / 2, times_skew_ns(sim)))) / US_NS;
-}
-
 /* Why a worker must not have got its record yet, or NULL. */
 static const char *why_early(const struct worker *worker, struct check_reader *reader)
 {
@@ -174,19 +168,13 @@ static const char *why_early(const struct worker *worker, struct check_reader *r
 	const struct service_take *take = &worker->take;
 	const struct check_job *job = check_job(reader, take->offset);
 	const struct check_record *record = &sim->check.logs[reader->log].records[take->offset];
-	const uint64_t sent_us = record->append == CHECK_NO_APPEND ? 0
-	                                                           : sim->check.appends[record->append]->of->sent_us;
-	const uint64_t now_us = sim->world.now_us;
 	if (reader->paused_us != 0 && !reader->resume_asked && worker->asked_us > reader->paused_us + STALE_US)
 		return "while the reader is paused";
 	/* A wake also ends the delay of a job that has a due time. */
 	const bool woken = job->wakes.done_us != 0 && times_may_be_due(record);
 	if (!woken && reader->delayed_us != 0 && worker->asked_us > reader->delayed_us + STALE_US &&
-	    take->attempt == 1 &&
-	    shares_judge(
-		    sim, SHARE_DELAY,
-		    excuses_leapt(sim, EXCUSES_AHEAD, record->entry, sent_us + reader->delivery.delay_ns / US_NS)) &&
-	    now_us < sent_us + least_delay_us(sim, reader->delivery.delay_ns))
+	    take->attempt == 1 && shares_judge(sim, SHARE_DELAY, false) &&
+	    times_is_too_young(worker, record, reader->delivery.delay_ns))
 		return "before its delay is over";
 	return times_why_early(worker, reader, job);
 }

@@ -65,6 +65,41 @@ static bool was_asked_for(const struct check *check, uint32_t from, const struct
 	return false;
 }
 
+/* The date in a header of the frame's only record, or 0. */
+static uint64_t date_in(const struct log_frame *frame, const char *name)
+{
+	struct log_bytes notes = log_frame_notes(frame);
+	const struct log_bytes note = notes.size > 0 ? log_notes_next(&notes) : notes;
+	struct service_attributes attributes;
+	struct service_due due = {0};
+	service_attributes_decode(&attributes, (struct service_bytes){note.data, note.size});
+	for (const struct service_header *header = attributes.headers;
+	     header < attributes.headers + attributes.header_count; header++)
+		if (keys_same(header->name, (struct service_bytes){name, (uint32_t)strlen(name)}))
+			service_due_parse(&due, header->value.data, header->value.size, 0, NULL);
+	return due.ns;
+}
+
+/* A redriven job waits for its letter's date, unless the leader's clock has passed that. */
+static void check_revived(struct sim *sim, const struct log_frame *frame, struct check_record *copy)
+{
+	const uint64_t due_ns = date_in(frame, SERVICE_DUE_HEADER);
+	if (due_ns != copy->letter.due_ns && !copy->changed &&
+	    (due_ns != 0 || copy->letter.due_ns > times_leader_ns(sim, copy->seen_us)))
+		world_break(&sim->world, "entry %" PRIu64 " redrives a job with another due time than its letter has",
+		            sim->check.last);
+	copy->due_time = (struct service_due){true, due_ns};
+}
+
+/* The letter of a job with a date has that date, unless it has come. */
+static void check_dated(struct sim *sim, const struct check_job *job, uint64_t due_ns)
+{
+	const struct agenda_slip *slip = agenda_slip(job);
+	if (due_ns == 0 && slip != NULL && slip->cause == SERVICE_CAUSE_DUE_AT && job->wakes.until_us == 0 &&
+	    slip->time_ns > times_leader_ns(sim, sim->check.entries[slip->entry].seen_us))
+		world_break(&sim->world, "the dead letter in entry %" PRIu64 " lacks its job's date", sim->check.last);
+}
+
 static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
                               struct check_record *copy)
 {
@@ -78,6 +113,7 @@ static uint32_t take_redriven(struct sim *sim, const struct log_frame *frame, co
 		            "record %" PRIu64 " of log %u is sent to log %u, and nobody has asked for that",
 		            aside->offset, from, run->log);
 	pairs_use(sim, run->log, FEATURE_REDRIVE);
+	check_revived(sim, frame, copy);
 	copy->letter = (struct check_letter){0};
 	return run->log;
 }
@@ -101,7 +137,10 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 		world_break(&sim->world,
 		            "the dead letter of record %" PRIu64 " of reader %u lacks the reason in its slip",
 		            aside->offset, aside->reader);
-	copy->letter = (struct check_letter){aside->reader, job->failures, aside->offset};
+	copy->letter = (struct check_letter){aside->reader, job->failures, aside->offset,
+	                                     date_in(frame, "clog.was_due")};
+	copy->due_time = (struct service_due){0};
+	check_dated(sim, job, copy->letter.due_ns);
 	return reader->delivery.dead_letter;
 }
 
@@ -174,13 +213,19 @@ static void add_header(struct service_attributes *attributes, const char *name, 
 	                       (struct service_bytes){value, (uint32_t)strlen(value)});
 }
 
-/* A due time is a record's only header. Its copies lose it. */
-static struct service_bytes without_due_time(struct service_bytes encoded,
-                                             unsigned char code[CHECK_ATTRIBUTES_SIZE_MAX])
+/* Removes the headers with due times. Those of a moved record are checked when it is committed. */
+static struct service_bytes without_due_time(struct service_bytes encoded, unsigned char *code)
 {
 	struct service_attributes attributes;
-	service_attributes_decode(&attributes, encoded);
-	attributes.header_count = 0;
+	uint32_t count = 0;
+	if (service_attributes_decode(&attributes, encoded) != 0)
+		return encoded;
+	service_due_remove(&attributes);
+	for (uint32_t i = 0; i < attributes.header_count; i++)
+		if (!keys_same(attributes.headers[i].name,
+		               (struct service_bytes){"clog.was_due", strlen("clog.was_due")}))
+			attributes.headers[count++] = attributes.headers[i];
+	attributes.header_count = count;
 	service_attributes_encode(&attributes, code);
 	return (struct service_bytes){code, (uint32_t)service_attributes_size(&attributes)};
 }
@@ -198,14 +243,16 @@ static struct service_bytes with_hidden_key(struct service_bytes encoded, unsign
 bool letters_same_attributes(const struct check *check, const struct check_record *record, struct service_bytes given)
 {
 	unsigned char own[CHECK_ATTRIBUTES_SIZE_MAX], code[CHECK_ATTRIBUTES_SIZE_MAX + 3 * SERVICE_LOG_NAME_SIZE];
-	unsigned char undated[CHECK_ATTRIBUTES_SIZE_MAX];
+	unsigned char undated[CHECK_ATTRIBUTES_SIZE_MAX], given_undated[sizeof code + SERVICE_FAILURE_SIZE];
 	if (record->bytes != NULL && !keys_same(given, record->attributes))
 		return false;
 	if (record->append == CHECK_NO_APPEND)
 		return true;
 	struct service_bytes wanted = check_attributes(check->appends[record->append], record->i, own);
-	if (record->due_time.ns == 0 && times_due(check->appends[record->append], record->i).ns != 0)
+	if (record->moved && given.size <= sizeof given_undated) {
 		wanted = without_due_time(wanted, undated);
+		given = without_due_time(given, given_undated);
+	}
 	if (record->letter.reader == 0)
 		return keys_same(given, record->hidden_key != 0 ? with_hidden_key(wanted, code) : wanted);
 	const struct check_reader *origin = &check->readers[record->letter.reader];

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "cluster/core/clock.h"
 #include "tests/sim/sim.h"
 
 #define US_NS 1000U
@@ -10,7 +11,8 @@
 
 struct times_moment times_now(const struct sim *sim)
 {
-	return (struct times_moment){sim->world.now_us, MAX(sim->check.leader_count, 1) - 1};
+	const struct check *check = &sim->check;
+	return (struct times_moment){sim->world.now_us, check->last > 0 ? check->entries[check->last].term : 0};
 }
 
 uint64_t times_draw_ns(struct sim *sim)
@@ -78,66 +80,81 @@ bool times_is_far(const struct sim *sim, const struct check_record *record, cons
 
 /* ---- Early jobs ---- */
 
-/* Gives the earliest and the latest time of the clocks that have led since the last leap, from that leader on. */
-static void read_clocks(struct sim *sim, size_t leader, uint64_t *low_ns, uint64_t *high_ns)
+uint64_t times_leader_ns(const struct sim *sim, uint64_t since_us)
 {
-	*low_ns = UINT64_MAX;
-	*high_ns = 0;
-	for (leader = MAX(leader, sim->excuses.leap_leader); leader < sim->check.leader_count; leader++) {
-		struct node *node = &sim->nodes[sim->check.leaders[leader].node];
-		const uint64_t ns = node->door.time_ns(&node->door) - node->time_shift_ns +
-		                    sim->check.leaders[leader].shift_ns;
-		*low_ns = MIN(*low_ns, ns);
-		*high_ns = MAX(*high_ns, ns);
-	}
+	const struct shifts_range range = shifts_since(sim, since_us, 0, UINT64_MAX);
+	return range.high_ns == INT64_MIN ? 0 : shifts_true_ns(sim->world.now_us) + (uint64_t)range.high_ns;
 }
 
-uint64_t times_skew_ns(struct sim *sim)
+/* Whether the clock of a leader from that term on may have shown the time of day since the worker asked. */
+static bool has_shown(const struct worker *worker, uint64_t first_term, uint64_t time_ns)
 {
-	uint64_t low_ns, high_ns;
-	read_clocks(sim, 0, &low_ns, &high_ns);
-	return high_ns - low_ns;
+	const struct shifts_range range = shifts_since(worker->sim, worker->asked_us, first_term, UINT64_MAX);
+	return range.high_ns != INT64_MIN &&
+	       shifts_true_ns(node_now_us(worker->node)) + (uint64_t)range.high_ns >= time_ns;
 }
 
-uint64_t times_leader_ns(struct sim *sim)
+/* Whether the worker has got a job before the end of a duration. stamped_ns is that end by the record's timestamp, and
+ * slip_ns by the job's slip. */
+static bool is_early(const struct worker *worker, struct times_moment since, uint64_t wait_us, uint64_t stamped_ns,
+                     uint64_t slip_ns)
 {
-	uint64_t low_ns, high_ns;
-	read_clocks(sim, 0, &low_ns, &high_ns);
-	return high_ns;
+	/* A leader ignores the smallest steps. */
+	const uint64_t slack_us = worker->sim->counts.faults[FAULT_CLOCK] > 0 ? CLOCK_STEP_MS * WORLD_MS : 1;
+	if (node_now_us(worker->node) + slack_us >= since.us + wait_us)
+		return false;
+	const int64_t low_ns = shifts_since(worker->sim, since.us, since.term, UINT64_MAX).low_ns;
+	const uint64_t stored_ns = shifts_true_ns(since.us + wait_us - slack_us) + (uint64_t)low_ns;
+	return !has_shown(worker, since.term + 1, MAX(slip_ns, MIN(stamped_ns, stored_ns)));
+}
+
+/* The time in the job's slip, if that has the cause and holds back the worker's attempt; otherwise 0. */
+static uint64_t slip_ns(const struct worker *worker, const struct check_job *job, enum service_cause cause)
+{
+	const struct agenda_slip *slip = agenda_slip(job);
+	return slip != NULL && slip->cause == cause && slip->failures + 1 == worker->take.attempt ? slip->time_ns : 0;
 }
 
 static bool still_waits(const struct worker *worker, const struct check_reader *reader, const struct check_job *job)
 {
 	const struct times_wait *wait = &job->wait;
-	uint64_t low_ns, high_ns;
 	/* A release leaves the attempt as it is, so the record may also be from before it. */
 	if (wait->pause_us == 0 || worker->take.attempt != wait->attempt || job->wakes.done_us >= wait->since.us ||
 	    (wait->after_failure && reader->wakes.done_us >= wait->since.us))
 		return false;
-	const bool stale = !wait->after_failure && !check_is_fresh(worker, wait->known_us);
-	if (!shares_judge(worker->sim, SHARE_PAUSE,
-	                  stale || excuses_leapt_ahead(worker->sim, wait->since.us, wait->since.us + wait->pause_us)))
-		return false;
-	read_clocks(worker->sim, wait->since.leader, &low_ns, &high_ns);
-	return node_now_us(worker->node) + (high_ns - low_ns) / US_NS + 1 < wait->since.us + wait->pause_us;
+	const enum service_cause cause = wait->after_failure ? SERVICE_CAUSE_RETRY : SERVICE_CAUSE_RELEASE;
+	/* A failed mark has the timestamp of its entry, by a clock that the majority may have overruled. */
+	const bool excused = wait->after_failure ? slip_ns(worker, job, cause) == 0 && excuses_set_back(worker->sim, 0)
+	                                         : !check_is_fresh(worker, wait->known_us);
+	return shares_judge(worker->sim, SHARE_PAUSE, excused) &&
+	       is_early(worker, wait->since, wait->pause_us, UINT64_MAX, slip_ns(worker, job, cause));
+}
+
+static bool is_younger(const struct worker *worker, const struct check_record *record, uint64_t wait_ns,
+                       uint64_t slip_ns)
+{
+	const struct check *check = &worker->sim->check;
+	const struct times_moment since = {check->appends[record->append]->of->sent_us,
+	                                   check->entries[record->entry].term};
+	return is_early(worker, since, wait_ns / US_NS, record->time_ns + wait_ns, slip_ns);
+}
+
+bool times_is_too_young(const struct worker *worker, const struct check_record *record, uint64_t wait_ns)
+{
+	return record->append != CHECK_NO_APPEND && is_younger(worker, record, wait_ns, 0);
 }
 
 static bool is_undue(const struct worker *worker, const struct check_record *record, const struct check_job *job)
 {
-	uint64_t low_ns, high_ns;
-	if (record->due_time.ns == 0 || job->wakes.done_us != 0)
+	const struct service_due *due = &record->due_time;
+	if (due->ns == 0 || job->wakes.done_us != 0)
 		return false;
-	const uint64_t due_us = worker->sim->check.appends[record->append]->sent_us + wait_ns(record) / US_NS;
-	/* A time of day has come once any leader's clock has shown it. */
-	const bool excused = !record->due_time.absolute &&
-	                     excuses_leapt(worker->sim, EXCUSES_AHEAD, record->entry, due_us);
-	if (!shares_judge(worker->sim, SHARE_DUE, excused))
+	/* Once a job has been out, as by a clock that was ahead, it does not wait for its due time again. */
+	const bool was_out = worker->take.attempt > 1 || job->released;
+	if (was_out || !shares_judge(worker->sim, SHARE_DUE, false))
 		return false;
-	read_clocks(worker->sim, 0, &low_ns, &high_ns);
-	/* A leader has written the slip by its own clock. */
-	high_ns += job->slip.entry != 0 ? high_ns - low_ns : 0;
-	high_ns += excuses_was_ahead_ns(worker->sim, record->entry);
-	return high_ns < record->time_ns + wait_ns(record) && node_now_us(worker->node) < due_us;
+	return due->absolute ? !has_shown(worker, 0, due->ns)
+	                     : is_younger(worker, record, due->ns, slip_ns(worker, job, SERVICE_CAUSE_DUE));
 }
 
 const char *times_why_early(const struct worker *worker, const struct check_reader *reader, const struct check_job *job)

@@ -1,7 +1,9 @@
 /* times: when a job may come. Producers give records due times, as a duration or as a time of day.
  *
- * No job comes before its due time, or before the pause after a failure or a `release TIME` is over, by more than the
- * clocks of the leaders since then differ. Only a wake lets it. None comes with fewer attempts than it has had. */
+ * No job comes before its due time, or before the pause after a failure or a `release TIME` is over, unless it is woken.
+ * The checks go by true time. A date may come as early as the leader's clock is ahead (shifts.h). A duration is never
+ * early in the term in which it began, whatever the clocks do. A later leader may end it once its clock shows the stored
+ * time. No job comes with fewer attempts than it has had. */
 #ifndef CLOG_TESTS_SIM_QUEUE_TIMES_H
 #define CLOG_TESTS_SIM_QUEUE_TIMES_H
 
@@ -16,10 +18,10 @@ struct worker;
 
 #define TIMES_FAR_NS UINT64_C(3600000000000) /* a wait that outlasts a life, unless somebody wakes the job */
 
-/* A moment, and which leaders can have learned of what happened then. */
+/* A moment, and the first term whose leader can have learned of what happened then. */
 struct times_moment {
 	uint64_t us;
-	size_t leader; /* from this one in struct check on */
+	uint64_t term;
 };
 
 /* A wait that the cluster has committed to. */
@@ -39,10 +41,10 @@ struct times_wakes {
 };
 
 struct times_moment times_now(const struct sim *sim);
-/* By how much the clocks of the leaders since the last leap differ. */
-uint64_t times_skew_ns(struct sim *sim);
-/* The latest time of day of those clocks. */
-uint64_t times_leader_ns(struct sim *sim);
+/* The latest time of day that a leader's clock has shown since that time. */
+uint64_t times_leader_ns(const struct sim *sim, uint64_t since_us);
+/* Whether the worker has got its record less than wait_ns after the record's append. */
+bool times_is_too_young(const struct worker *worker, const struct check_record *record, uint64_t wait_ns);
 /* The length of a wait that a user asks for. It is far only if somebody will wake the job. */
 uint64_t times_draw_ns(struct sim *sim);
 

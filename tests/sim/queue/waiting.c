@@ -204,7 +204,7 @@ static bool sleeps_on(const struct call *call, const struct check_reader *reader
 	const bool excused = excuses_short_since(sim, call->sent_us) || excuses_set_back(sim, slip->entry) ||
 	                     (reader->delivery_entry > call->since && is_spent(job, reader->proposed_attempts));
 	return shares_judge(sim, SHARE_WAKE, excused) && is_unchanged(call, reader, offset) &&
-	       !agenda_is_woken(reader, slip) && slip->time_ns > times_leader_ns(sim) + 3 * SECOND_NS;
+	       !agenda_is_woken(reader, slip) && slip->time_ns > times_leader_ns(sim, call->sent_us) + 3 * SECOND_NS;
 }
 
 static void check_wake(const struct call *call)
