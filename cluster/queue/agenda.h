@@ -111,13 +111,11 @@ void intake_finish(struct cluster *cluster);
 unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms);
 /* Updates the queue's retry_rule if the reader's delivery settings have changed, or the wall clock has stepped. */
 void retry_follow(struct queue *queue, const struct readers_row *row);
-/* When a record was appended, on the clock of cluster_now. After a wrong clock that may be in the future. */
-int64_t retry_appended_ms(const struct queue *queue, uint64_t term, uint64_t entry, uint64_t time_ns);
 /* Convert between a job and its stored form. They leave out the failure's reason, and the slip's own offset. */
 struct job retry_job_of_slip(const struct service_slip *slip);
 struct service_slip retry_slip_of_job(const struct job *job);
 struct job retry_job_of_mark(const struct queue *queue, const struct marks_failure *mark);
-/* The job of a record with a due time. Its pause_ms is 0 if the record was due at its append. */
+/* The job of a record with a due time. */
 struct job retry_job_of_record(const struct queue *queue, const struct service_record *record,
                                const struct service_due *due);
 /* The waiting job that a TICKET_FAILED turns into, once the worker's failure or `release TIME` is in the log. */

@@ -211,12 +211,15 @@ bool intake_seek(struct queue *queue, const struct readers_row *row, uint64_t *o
 static bool needs_no_job(struct queue *queue, const struct job *job)
 {
 	struct agenda *agenda = &queue->agenda;
+	const int64_t now_ms = (int64_t)cluster_now(queue->cluster);
 	int64_t due_ms;
-	if (job->pause_ms == 0 || (job->cause == SERVICE_CAUSE_DUE && job->pause_ms <= agenda->rule.delay_ms))
+	if (job->cause == SERVICE_CAUSE_DUE && job->pause_ms <= agenda->rule.delay_ms)
 		return true;
+	if (job->pause_ms <= 0) /* the date is before the record's timestamp, which may be wrong */
+		return job->since_ms + job->pause_ms - agenda->rule.skew_ms <= now_ms;
 	retry_sort(&agenda->rule, job, &due_ms);
 	/* New records take turns with jobs, so this one would overtake jobs that were due no later. */
-	return due_ms <= (int64_t)cluster_now(queue->cluster) && due_ms < timetable_due_ms(&agenda->jobs, JOBS(FRESH));
+	return due_ms <= now_ms && due_ms < timetable_due_ms(&agenda->jobs, JOBS(FRESH));
 }
 
 /* Makes a record with a due time a waiting job, if it needs one. False without room. */

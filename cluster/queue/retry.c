@@ -64,16 +64,24 @@ static enum job_set set_of(const struct retry_rule *rule, const struct job *job)
 	return rule->ordered || !lets_pass ? JOBS_HOLDING : JOBS_AGAIN;
 }
 
+/* Whether an inherited wait began in the future, by this leader's clock. Its durations then count from the loading. */
+static bool is_postdated(const struct retry_rule *rule, const struct job *job)
+{
+	return job->inherited && job->since_ms - rule->skew_ms > rule->loaded_ms;
+}
+
 static int64_t due_ms_of(const struct retry_rule *rule, const struct job *job)
 {
-	const bool has_due_time = job->cause == SERVICE_CAUSE_DUE || job->cause == SERVICE_CAUSE_DUE_AT;
-	int64_t since_ms = job->since_ms - rule->skew_ms;
-	if (job->inherited && job->cause != SERVICE_CAUSE_DUE_AT)
-		since_ms = MIN(since_ms, rule->loaded_ms);
+	const int64_t since_ms = is_postdated(rule, job) ? rule->loaded_ms : job->since_ms - rule->skew_ms;
 	if (has_readers_pause(job))
 		return since_ms + readers_pause_ms(rule, job);
+	if (job->cause == SERVICE_CAUSE_DUE_AT) {
+		const int64_t date_ms = job->since_ms + job->pause_ms - rule->skew_ms;
+		return rule->delay_ms != 0 ? MAX(date_ms, since_ms + rule->delay_ms) : date_ms;
+	}
 	/* A woken job has no pause, and no delay either. */
-	return since_ms + (has_due_time && job->pause_ms > 0 ? MAX(job->pause_ms, rule->delay_ms) : job->pause_ms);
+	const bool is_delayed = job->cause == SERVICE_CAUSE_DUE && job->pause_ms > 0;
+	return since_ms + MAX(job->pause_ms, is_delayed ? rule->delay_ms : 0);
 }
 
 unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms)
@@ -92,13 +100,18 @@ unsigned retry_sort(const void *arg, const struct job *job, int64_t *due_ms)
 	       (stale || (listed && !job->saved) ? JOBS(UNSAVED) : 0) | (stale ? JOBS(STALE) : 0);
 }
 
-/* After a step of the wall clock: moves a wait of this term to the new time of day, so that its end stays put. */
-static void follow_step(struct job *job, void *step_ms)
+/* After a step of the wall clock: moves the start of a wait of this term to the new time of day. A duration then ends
+ * at the same moment as before, and a date at the same time of day. */
+static void follow_step(struct job *job, void *arg)
 {
-	if (job->inherited || job->cause == SERVICE_CAUSE_DUE_AT || MUTANT(STEP_MOVES_WAITS))
+	const int64_t step_ms = *(const int64_t *)arg;
+	if (job->inherited || MUTANT(STEP_MOVES_WAITS))
 		return;
-	job->since_ms += *(const int64_t *)step_ms;
-	job->saved = false;
+	job->since_ms += step_ms;
+	if (job->cause == SERVICE_CAUSE_DUE_AT)
+		job->pause_ms -= step_ms;
+	else
+		job->saved = false;
 }
 
 void retry_follow(struct queue *queue, const struct readers_row *row)
@@ -145,8 +158,9 @@ bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
 {
 	int64_t due_ms;
 	retry_sort(rule, job, &due_ms);
-	/* INT64_MAX: no attempts are left. Ignore in_hand, which stays set for a while if the worker's member dies. */
-	if (due_ms == INT64_MAX || due_ms <= (int64_t)now_ms)
+	/* INT64_MAX: no attempts are left. Ignore in_hand, which stays set for a while if the worker's member dies.
+	 * A postdated job needs the wake even if it is due, or it would wait again at the next leader. */
+	if (due_ms == INT64_MAX || (due_ms <= (int64_t)now_ms && !is_postdated(rule, job)))
 		return false;
 	if (has_readers_pause(job))
 		job->cause = SERVICE_CAUSE_RETRY;
@@ -160,28 +174,18 @@ bool retry_wake(const struct retry_rule *rule, struct job *job, uint64_t now_ms)
 
 /* ---- Records, slips, marks and tickets ---- */
 
-int64_t retry_appended_ms(const struct queue *queue, uint64_t term, uint64_t entry, uint64_t time_ns)
-{
-	const struct retry_rule *rule = &queue->agenda.rule;
-	return term == queue->cluster->term ? clock_proposed_ms(queue->cluster, entry, time_ns)
-	                                    : MIN(to_ms(time_ns) - rule->skew_ms, rule->loaded_ms);
-}
-
 struct job retry_job_of_record(const struct queue *queue, const struct service_record *record,
                                const struct service_due *due)
 {
-	const int64_t since_ms = retry_appended_ms(queue, record->term, record->entry, record->time_ns) +
-	                         queue->agenda.rule.skew_ms;
-	struct job job = {.offset = record->offset, .cause = due->absolute ? SERVICE_CAUSE_DUE_AT : SERVICE_CAUSE_DUE};
-	if (due->absolute) {
-		/* The wait begins in the past, so that a date in the future always leaves a pause. */
-		job.since_ms = MIN(MIN(since_ms, time_of_day_ms(queue) - CLOCK_ROUNDING_MS), to_ms(due->ns));
-		job.pause_ms = to_ms(due->ns) - job.since_ms;
-	} else {
-		job.inherited = record->term != queue->cluster->term;
-		job.since_ms = job.inherited ? to_ms(record->time_ns) : MIN(since_ms, time_of_day_ms(queue));
-		job.pause_ms = to_ms(due->ns);
-	}
+	struct job job = {.offset = record->offset,
+	                  .since_ms = to_ms(record->time_ns),
+	                  .inherited = record->term != queue->cluster->term,
+	                  .cause = due->absolute ? SERVICE_CAUSE_DUE_AT : SERVICE_CAUSE_DUE};
+	if (!job.inherited)
+		job.since_ms = MIN(clock_proposed_ms(queue->cluster, record->entry, record->time_ns) +
+		                           queue->agenda.rule.skew_ms,
+		                   time_of_day_ms(queue));
+	job.pause_ms = to_ms(due->ns) - (due->absolute ? job.since_ms : 0);
 	return job;
 }
 
@@ -199,9 +203,9 @@ struct job retry_job_of_slip(const struct service_slip *slip)
 
 struct service_slip retry_slip_of_job(const struct job *job)
 {
-	const uint64_t since_ns = to_ns(job->since_ms);
-	return (struct service_slip){job->offset, since_ns, to_ns(job->since_ms + job->pause_ms) - since_ns,
-	                             job->failures, (enum service_cause)job->cause};
+	const uint64_t end_ns = to_ns(job->since_ms + job->pause_ms), since_ns = MIN(to_ns(job->since_ms), end_ns);
+	return (struct service_slip){job->offset, since_ns, end_ns - since_ns, job->failures,
+	                             (enum service_cause)job->cause};
 }
 
 /* The job of a failure that happens now. */

@@ -14,7 +14,7 @@ struct job {
 	uint64_t offset;
 	uint32_t failures;
 	uint32_t slip;           /* if has_slip: the low 32 bits of the offset of its record in the agenda */
-	int64_t pause_ms;        /* the length of its wait; 0 after a failure whose pause the reader's retry= decides */
+	int64_t pause_ms;        /* the length of its wait; 0 if retry= decides; negative for a date before since_ms */
 	int64_t since_ms : 48;   /* the time of day at which its wait began */
 	uint64_t inherited : 1;  /* its wait began in an earlier term */
 	uint64_t cause : 3;      /* why it waits: an enum service_cause, or JOB_RETURNED */

@@ -151,6 +151,19 @@ static void inherited_durations_take_their_whole_length_at_most(void **state)
 	expect_four(now_ms());
 }
 
+static void a_wake_outlasts_restarts_with_a_stale_clock(void **state)
+{
+	put_off_four();
+	step(0, -24 * HOUR_NS);
+	jobs_restart();
+	several_pass(&several, 60000);
+	assert_int_equal(COMMAND(0, WAKE, .offset = 3), 1);
+	jobs_restart();
+	const uint64_t began_ms = now_ms();
+	jobs_take(0, 3, 1);
+	assert_in_range(now_ms() - began_ms, 0, 10000);
+}
+
 static void a_rewrite_under_a_stale_clock_keeps_the_stored_times(void **state)
 {
 	const uint64_t began_ms = put_off_four();
@@ -199,8 +212,11 @@ static void a_delay_ignores_a_step(void **state)
 	JOBS_DELIVER(.delay_ns = 20 * SECOND_NS);
 	const uint64_t began_ms = now_ms();
 	several_pass(&several, 5000);
+	append_date(*clock_of(0) + 10 * SECOND_NS, 1);
+	several_pass(&several, 1000);
 	step(0, HOUR_NS);
 	expect_at(began_ms + 20000, 0, 1);
+	expect_at(began_ms + 25000, 1, 1);
 }
 
 static void due_times_hold_when_the_delay_is_lowered(void **state)
@@ -335,6 +351,7 @@ int main(void)
 		several_test(durations_survive_a_step_and_then_a_restart),
 		several_test(inherited_durations_end_on_time_once_a_stale_clock_is_set),
 		several_test(inherited_durations_take_their_whole_length_at_most),
+		several_test(a_wake_outlasts_restarts_with_a_stale_clock),
 		several_test(a_rewrite_under_a_stale_clock_keeps_the_stored_times),
 		several_test(durations_count_from_the_append_if_the_first_worker_comes_after_steps),
 		several_test(more_steps_than_a_leader_remembers_make_nothing_early),

@@ -104,6 +104,8 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 		return "shortens its wait, and nobody has woken it";
 	if (!woken && !releases && slip->cause != last->cause)
 		return "changes its cause";
+	if (sim->counts.faults[FAULT_CLOCK] > 0) /* the leader's jobs may go by the majority's clock */
+		now_ns = MAX(now_ns, times_leader_ns(sim, last->since_us));
 	if (releases || slip->time_ns <= (woken ? now_ns + AGENDA_ROUNDING_NS : 0))
 		return NULL;
 	if (agenda_is_woken(reader, last))
