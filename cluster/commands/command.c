@@ -214,20 +214,13 @@ static int create_reader(struct cluster *cluster, struct control *control, uint6
 	return propose_control(cluster, control);
 }
 
-/* Moves a reader. CONTROL_MOVE_READER erases the progress of its workers, so a forward move sets the offset instead. In
- * every version that preserves acknowledgements and waiting jobs above it, and the records that workers still have. */
 static int move_reader(struct cluster *cluster, const struct control *control, const struct readers_row *row)
 {
-	const bool forward = control->offset > row->reader.offset, works = row->holder == READERS_WORKERS;
-	const struct readers_place place = readers_swap((struct readers_place){
-		control->reader, READERS_SET, row->holder, works ? row->grant : 0, control->offset});
-	const struct control set = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
-	const bool keeps = forward && (works || marks_count(row) > 0 || row->agenda != 0) && !MUTANT(MOVE_FORGETS);
-	if (control->on && !forward)
+	if (control->on && control->offset <= row->reader.offset)
 		return 0;
 	/* Any consumer may move a reader, so that must not use up the disk space reserved for trims. */
-	const int rc = room_admit(cluster, CONTROL_SIZE + sizeof place);
-	return rc == 0 ? propose_control(cluster, keeps ? &set : control) : rc;
+	const int rc = room_admit(cluster, CONTROL_SIZE + sizeof(struct readers_place));
+	return rc == 0 ? propose_move(cluster, control) : rc;
 }
 
 static int skip(struct cluster *cluster, const struct control *control, const struct readers_row *row,

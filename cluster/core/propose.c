@@ -156,3 +156,14 @@ int propose_level(struct cluster *cluster, uint32_t level, uint64_t *member)
 		observe_event(OBSERVE_INFO, "level_raised", OBSERVE_NUMBER("to", level));
 	return rc;
 }
+
+int propose_move(struct cluster *cluster, const struct control *move)
+{
+	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, move->reader);
+	const bool forward = move->offset > row->reader.offset, works = row->holder == READERS_WORKERS;
+	const struct readers_place place = readers_swap(
+		(struct readers_place){move->reader, READERS_SET, row->holder, works ? row->grant : 0, move->offset});
+	const struct control set = {.type = CONTROL_PLACES, .value = &place, .value_size = sizeof place};
+	const bool keeps = forward && (works || marks_count(row) > 0 || row->agenda != 0) && !MUTANT(MOVE_FORGETS);
+	return propose_control(cluster, keeps ? &set : move);
+}

@@ -23,6 +23,9 @@ int propose_make(struct cluster *cluster, enum log_type type, const void *data, 
 int propose_entry(struct cluster *cluster, enum log_type type, const void *data, size_t size);
 /* Encodes a control and proposes it, as propose_entry does. The caller has checked that it is valid now. */
 int propose_control(struct cluster *cluster, const struct control *control);
+/* Proposes a CONTROL_MOVE_READER for an existing reader. That erases its workers' progress, so a forward move sets the
+ * offset instead. Every version then keeps the acknowledgements, waiting jobs and running jobs above it. */
+int propose_move(struct cluster *cluster, const struct control *move);
 /* Raises the cluster's format level to at least `level`, even on a full disk. With -EPROTONOSUPPORT, *member is too old
  * or unreachable. The first raise may also return what border_find_position does. */
 int propose_level(struct cluster *cluster, uint32_t level, uint64_t *member);

@@ -53,9 +53,8 @@ int letters_place_tracker(struct cluster *cluster, const struct service_log *let
 	struct control control = {.type = CONTROL_MOVE_READER, .log = letters->id, .offset = letters->first_offset};
 	if (tracker != NULL) {
 		control.reader = tracker->reader.id;
-		const bool overtaken = tracker->reader.offset < control.offset && marks_count(tracker) == 0 &&
-		                       tracker->agenda == 0;
-		return overtaken ? propose_control(cluster, &control) : 0;
+		const bool overtaken = tracker->reader.offset < control.offset && marks_count(tracker) == 0;
+		return overtaken ? propose_move(cluster, &control) : 0;
 	}
 	control.type = CONTROL_CREATE_READER;
 	control.key = SERVICE_REDRIVE_READER;

@@ -1,11 +1,13 @@
 /* Named readers by the checker's own account: no record is skipped, a place never goes back, one process holds a reader
  * at a time, and retention spares what a reader with `keep` has not handled. */
 #include <inttypes.h>
+#include <string.h>
 
 #include "cluster/machine/control.h"
-#include "tests/sim/queue/letters.h"
-#include "tests/sim/queue/jobs.h"
+#include "service/readers/letters.h"
 #include "tests/sim/look.h"
+#include "tests/sim/queue/jobs.h"
+#include "tests/sim/queue/letters.h"
 #include "tests/sim/sim.h"
 
 /* A member that was asleep needs so long to notice that a lease has run out. */
@@ -50,8 +52,12 @@ static void take_place(struct sim *sim, struct readers_place place)
 		world_break(&sim->world, "the place of reader %u goes back from %" PRIu64 " to %" PRIu64, place.reader,
 		            reader->offset, place.offset);
 	reader->for_workers = place.holder == READERS_WORKERS && place.grant != 0;
+	/* A redrive moves its own reader up to the log's first record. */
+	const bool wanted = check_is_target(reader, place.offset) ||
+	                    (strcmp(reader->name, SERVICE_REDRIVE_READER) == 0 &&
+	                     place.offset == sim->check.logs[reader->log].first_offset);
 	const bool moves = place.offset > reader->offset && place.holder == reader->holder &&
-	                   (place.grant == 0 || reader->for_workers) && check_is_target(reader, place.offset);
+	                   (place.grant == 0 || reader->for_workers) && wanted;
 	sim->counts.events[SIM_MOVED_PAST] += moves && check_acknowledged(reader) > 0;
 	if (place.offset > reader->handled && !moves &&
 	    !(reader->for_workers && place.offset == sim->check.logs[reader->log].first_offset))

@@ -406,6 +406,23 @@ static void a_letter_that_has_gone_back_is_no_waiting_job(void **state)
 	assert_int_equal(tracker(0).waiting, 1);
 }
 
+static void a_redrive_keeps_the_waiting_jobs_of_an_overtaken_tracker(void **state)
+{
+	static struct service_failing rows[SERVICE_FAILING_MAX];
+	found_queue(1);
+	const uint32_t own_log = jobs_log;
+	add_letters("r", 2);
+	jobs_log = jobs_failed;
+	jobs_append_due(0, "1h", 1);
+	jobs_log = own_log;
+	const uint32_t tracker = (uint32_t)MANY(0, CREATE_READER, .log = jobs_failed, .name = SERVICE_REDRIVE_READER);
+	assert_int_equal(MANY(0, WAKE, .log = jobs_failed, .reader = tracker, .offset = 2), 1);
+	assert_int_equal(MANY(0, TRIM, .log = jobs_failed, .offset = 1), 0);
+	assert_int_equal(sent_by(0, RANGE(1, 2)), 1);
+	assert_int_equal(MANY(0, FIND_WAITING, .log = jobs_failed, .reader = tracker, .failing = rows), 1);
+	assert_int_equal(rows[0].pause_ns, 0); /* it is still woken */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -425,6 +442,7 @@ int main(void)
 		several_test(it_leaves_the_other_marks_to_workers),
 		several_test(a_worker_that_has_a_letter_keeps_it_from_going_back),
 		several_test(a_letter_that_has_gone_back_is_no_waiting_job),
+		several_test(a_redrive_keeps_the_waiting_jobs_of_an_overtaken_tracker),
 	};
 	member_hush();
 	return cmocka_run_group_tests(tests, NULL, NULL);
