@@ -100,7 +100,10 @@ static const char *why_wrong_successor(struct sim *sim, const struct check_reade
 	const bool judged = last->reason[0] == '\0' || releases || shares_judge(sim, SHARE_REASON, excuses_blind(sim));
 	if (strcmp(slip->reason, last->reason) != 0 && !releases && (slip->reason[0] != '\0' || judged))
 		return "changes its reason";
-	if (!woken && agenda_is_shortened(sim, last, slip->time_ns))
+	/* A leader whose clock is behind gives a repeated release an earlier time of day. */
+	const struct shifts_range clocks = shifts_since(sim, last->since_us, 0, UINT64_MAX);
+	const uint64_t behind_ns = releases ? (uint64_t)(clocks.high_ns - clocks.low_ns) : 0;
+	if (!woken && agenda_is_shortened(sim, last, slip->time_ns + behind_ns))
 		return "shortens its wait, and nobody has woken it";
 	if (!woken && !releases && slip->cause != last->cause)
 		return "changes its cause";

@@ -80,11 +80,11 @@ static uint64_t date_in(const struct log_frame *frame, const char *name)
 	return due.ns;
 }
 
-/* A redriven job waits for its letter's date, unless the leader's clock has passed that. */
+/* A redriven job waits for its letter's date, unless the leader's clock has passed that, or its level has no dates. */
 static void check_revived(struct sim *sim, const struct log_frame *frame, struct check_record *copy)
 {
 	const uint64_t due_ns = date_in(frame, SERVICE_DUE_HEADER);
-	if (due_ns != copy->letter.due_ns && !copy->changed &&
+	if (due_ns != copy->letter.due_ns && !copy->changed && sim->check.machine.logs.level >= SERVICE_AGENDA_LEVEL &&
 	    (due_ns != 0 || copy->letter.due_ns > times_leader_ns(sim, copy->seen_us)))
 		world_break(&sim->world, "entry %" PRIu64 " redrives a job with another due time than its letter has",
 		            sim->check.last);
