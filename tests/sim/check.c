@@ -214,12 +214,7 @@ static void take_dead_letter(struct sim *sim, const struct log_frame *frame, con
 	check->next_serial++;
 	check->stream_size += size;
 	check->last_sent_us = 0;
-	const struct check_record copy = {.append = record.append,
-	                                  .i = record.i,
-	                                  .letter = record.letter,
-	                                  .moved = true,
-	                                  .due_time = record.due_time};
-	check_add_record(sim, log, frame, 0, copy);
+	check_add_record(sim, log, frame, 0, letters_copy_of(&record));
 	letters_check_key(sim, log, &record);
 }
 

@@ -144,6 +144,15 @@ uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const stru
 	return reader->delivery.dead_letter;
 }
 
+struct check_record letters_copy_of(const struct check_record *taken)
+{
+	return (struct check_record){.append = taken->append,
+	                             .i = taken->i,
+	                             .letter = taken->letter,
+	                             .moved = true,
+	                             .due_time = taken->due_time};
+}
+
 static void check_rescued(struct sim *sim, uint32_t id, uint64_t offset)
 {
 	const struct check_reader *reader = &sim->check.readers[id];

@@ -17,6 +17,8 @@ void letters_follow(struct sim *sim, const struct control *control);
  * the log that gets it. */
 uint32_t letters_take(struct sim *sim, const struct log_frame *frame, const struct marks_change *aside,
                       struct check_record *copy);
+/* The new record, from the one that letters_take has given. */
+struct check_record letters_copy_of(const struct check_record *taken);
 /* The copy is now the log's last record. It has the original's key, and has changed no value that a user wrote. */
 void letters_check_key(struct sim *sim, struct check_log *log, const struct check_record *original);
 /* Retention is about to trim a log to the offset. The jobs that wait there are dead letters by now, if they can be. */
