@@ -152,7 +152,7 @@ int client_compact(struct uv_loop_s *loop, struct service *service, struct servi
  * its own runs the loop, so that the hold is renewed however long a record takes. */
 struct client_consumer;
 
-/* Asks for the reader, for its records below end. As service_hold. */
+/* Asks for the reader, for its records below end, including those that compaction has kept. As service_hold. */
 int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, struct service *service,
                          const struct service_reader *reader, uint64_t end);
 /* Gives the next record, whose bytes are valid until this is called again. Waits for it, for the reader and for
@@ -168,6 +168,8 @@ void client_consumer_yield_to_takes(struct client_consumer *consumer);
 bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset);
 /* Names the wait that the record just given has skipped, or returns NULL (service/readers/early.h). */
 const char *client_consumer_early(struct client_consumer *consumer);
+/* Whether the offset lies below the log's first, so that no take can get its record. Does no I/O. */
+bool client_consumer_is_overtaken(struct client_consumer *consumer, uint64_t offset);
 /* Whether the reader is still held, under the grant of the record that was just given. */
 bool client_consumer_holds(struct client_consumer *consumer);
 /* Restarts the reader's timeout, if that is so. */

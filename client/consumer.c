@@ -73,10 +73,13 @@ static bool is_checked(struct client_consumer *consumer)
 	return false;
 }
 
-/* Gives the next record. -EAGAIN: it is not here yet. */
+enum { CROSSED_GAP = 1 }; /* the cursor has moved on to the next kept record, which find_next must check first */
+
+/* Gives the next record. Returns 0, CROSSED_GAP, -EAGAIN if the record is not here yet, or another error. */
 static int take(struct client_consumer *consumer, struct service_record *record, const void **data)
 {
 	struct service_cursor *cursor = &consumer->cursor;
+	const uint64_t wanted = cursor->offset;
 	int rc = service_cursor_peek(cursor, 0);
 	const bool passing = rc == -EHOSTUNREACH || rc == -ESTALE || rc == -ENOENT;
 	if (passing)
@@ -87,6 +90,8 @@ static int take(struct client_consumer *consumer, struct service_record *record,
 		service_cursor_drop(cursor);
 		return rc == SERVICE_PENDING ? -EAGAIN : rc;
 	}
+	if (cursor->offset != wanted)
+		return CROSSED_GAP;
 	if (!is_checked(consumer))
 		return -EAGAIN;
 	*record = cursor->record;
@@ -120,8 +125,24 @@ static int find_next(struct client_consumer *consumer)
 
 static int try_next(struct client_consumer *consumer, struct service_record *record, const void **data)
 {
-	const int rc = find_next(consumer);
-	return rc != 0 ? rc : take(consumer, record, data);
+	int rc;
+	do {
+		rc = find_next(consumer);
+		rc = rc != 0 ? rc : take(consumer, record, data);
+	} while (rc == CROSSED_GAP);
+	return rc;
+}
+
+static bool is_overtaken(const struct client_consumer *consumer, uint64_t offset)
+{
+	struct service_log log;
+	return service_log(consumer->service, consumer->cursor.log, &log) != 0 || offset < log.first_offset;
+}
+
+bool client_consumer_is_overtaken(struct client_consumer *consumer, uint64_t offset)
+{
+	keeper_lock(consumer->keeper);
+	return keeper_leave(consumer->keeper, is_overtaken(consumer, offset));
 }
 
 bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset)
@@ -130,9 +151,9 @@ bool client_consumer_stays_at(struct client_consumer *consumer, uint64_t offset)
 	keeper_lock(consumer->keeper);
 	const int rc = find_next(consumer);
 	const bool untrimmed = service_log(consumer->service, consumer->cursor.log, &log) == 0 &&
-	                       log.first_offset <= offset;
-	if (!untrimmed)
-		service_cursor_drop(&consumer->cursor); /* otherwise the cursor would still return the trimmed record */
+	                       service_log_start(&log) <= offset;
+	if (is_overtaken(consumer, offset))
+		service_cursor_drop(&consumer->cursor); /* a trim or a pass may have dropped the fetched record */
 	return keeper_leave(consumer->keeper,
 	                    untrimmed && (rc == -EAGAIN || (rc == 0 && consumer->cursor.offset == offset)));
 }
@@ -247,6 +268,7 @@ int client_consumer_open(struct client_consumer **made, struct uv_loop_s *loop, 
 	consumer->hold = (struct service_hold){.reader = reader->id, .token = token, .worker.pid = (uint32_t)getpid()};
 	consumer->cursor = (struct service_cursor){
 		.service = service, .log = reader->log, .range_size = RANGE_SIZE, .cb = keeper_wake, .arg = keeper};
+	consumer->cursor.kept = true;
 	int rc = service_hold(service, &consumer->hold, on_hold, keeper);
 	if (rc != 0) {
 		keeper_destroy(keeper);

@@ -3,6 +3,16 @@
 #include <errno.h>
 #include <sys/param.h>
 
+bool service_cursor_asks_kept(const struct service_log *log)
+{
+	return log->compact || log->compacted > 0;
+}
+
+uint64_t service_cursor_kept_ahead(const struct service_log *log, uint64_t offset)
+{
+	return offset < log->first_offset ? MIN(log->first_offset - offset, log->kept_count) : 0;
+}
+
 static void on_read(struct service_read *read, void *arg)
 {
 	struct service_cursor *cursor = arg;
@@ -22,9 +32,9 @@ static void fetch(struct service_cursor *cursor, uint64_t wanted)
 	const size_t each = service_range_size(last->size + more);
 	*read = (struct service_read){.kind = SERVICE_RECORD, .log = cursor->log, .offset = cursor->offset};
 	struct service_log log;
-	/* Only a range read finds records that survived compaction. An older server has none, and may lack ranges. */
+	/* Only a range read finds records that survived compaction. */
 	read->kept = cursor->kept && service_log(cursor->service, cursor->log, &log) == 0 &&
-	             (log.compact || log.compacted > 0);
+	             service_cursor_asks_kept(&log);
 	if (cursor->seeks) {
 		read->kind = SERVICE_SEEK;
 		read->time_ns = cursor->since_ns;
@@ -110,4 +120,15 @@ uint64_t service_cursor_skip(struct service_cursor *cursor)
 	if (service_log(cursor->service, cursor->log, &log) == 0)
 		cursor->offset = MAX(before, cursor->kept ? service_log_start(&log) : log.first_offset);
 	return cursor->offset - before;
+}
+
+uint64_t service_cursor_reach(const struct service_cursor *cursor, uint64_t count)
+{
+	struct service_record last = cursor->record, next;
+	uint32_t position = cursor->position;
+	const void *data;
+	while (count-- > 1 && cursor->read.kind == SERVICE_RANGE &&
+	       service_read_next(&cursor->read, &position, &next, &data))
+		last = next;
+	return last.offset + 1;
 }

@@ -43,5 +43,13 @@ int service_cursor_peek(struct service_cursor *cursor, uint64_t wanted);
 void service_cursor_drop(struct service_cursor *cursor);
 /* Moves offset past the records that were trimmed, and returns their number. */
 uint64_t service_cursor_skip(struct service_cursor *cursor);
+/* After a peek has given a record: the offset that follows the next `count` records, this one included. If fewer have
+ * been fetched, it is the offset that follows those. */
+uint64_t service_cursor_reach(const struct service_cursor *cursor, uint64_t count);
+
+/* Whether a read of this log should ask for kept records. An older server has none, and may refuse such a read. */
+bool service_cursor_asks_kept(const struct service_log *log);
+/* Estimates how many records from this offset on have survived compaction. There are at most that many. */
+uint64_t service_cursor_kept_ahead(const struct service_log *log, uint64_t offset);
 
 #endif

@@ -1,4 +1,5 @@
 /* figures: the values of a member's metrics. */
+#include "service/cursor.h"
 #include "service/readers/activity.h"
 
 #include <assert.h>
@@ -154,11 +155,7 @@ static void add_caps(struct figures *figures, struct service *service)
 uint64_t service_reader_lag(const struct service_log *log, const struct service_reader *reader)
 {
 	const uint64_t done = MAX(reader->offset, log->first_offset) + reader->handled;
-	/* A Kafka group also reads records that survived compaction. How many it has passed is unknown: estimate. */
-	const uint64_t behind = reader->of_group && reader->offset < log->first_offset
-	                                ? MIN(log->first_offset - reader->offset, log->kept_count)
-	                                : 0;
-	return behind + (done < log->next_offset ? log->next_offset - done : 0);
+	return service_cursor_kept_ahead(log, reader->offset) + (done < log->next_offset ? log->next_offset - done : 0);
 }
 
 /* Whether the size class of this amount still has a free place in `shown`. If so, uses it up. */

@@ -287,6 +287,7 @@ int clog_reader_open(struct clog_reader **reader, const struct clog_options *opt
                      const char *name, char sentence[CLOG_SENTENCE_SIZE]);
 /* Gives the next record; its data is valid until this call is made again. Waits for its turn, for servers and for the record: at
  * most timeout_ms (-EAGAIN), or for ever if that is negative. After a takeover or a move it goes on at the committed place.
+ * In a compacted log it also gives the records that compaction has kept, whose offsets have gaps.
  * -ESTALE: records were trimmed unread; the next call goes on behind them. -EIDRM (removed), -EACCES, -EIO. */
 int clog_reader_next(struct clog_reader *reader, int timeout_ms, struct clog_record *record);
 /* As clog_read_attributes, for the last clog_reader_next. */

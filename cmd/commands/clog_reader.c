@@ -250,6 +250,7 @@ static int place(struct remote *remote, struct words *words, const struct servic
 		command->offset = remote_log(remote).next_offset;
 	if (words->place == AT_TIME && remote_seek(remote, words->since_ns, &command->offset, err) != CLOG_OK)
 		return CLOG_FAILED;
+	const uint64_t asked = command->offset;
 	const int status = change(remote, words, reader, err);
 	const uint64_t first = remote_log(remote).first_offset, was = reader->offset > first ? reader->offset : first;
 	if (status == CLOG_OK && words->place == AT_TIME && command->kind == SERVICE_MOVE_READER &&
@@ -258,6 +259,13 @@ static int place(struct remote *remote, struct words *words, const struct servic
 		        "clog: the reader will skip records %" PRIu64 " to %" PRIu64
 		        "; to undo this, run 'clog reader move %s/%s %" PRIu64 "'\n",
 		        was, command->offset - 1, remote_log(remote).name, reader->name, was);
+	/* The leader creates no reader below the first offset, and only a number moves one there. */
+	if (status == CLOG_OK && remote_log(remote).kept_count > 0 && asked <= first &&
+	    (command->kind == SERVICE_CREATE_READER || words->place != AT_OFFSET))
+		fprintf(stderr,
+		        "clog: the reader starts at offset %" PRIu64 ", after the values that compaction has kept; "
+		        "to get those too, run 'clog reader move %s/%s 0'\n",
+		        first, remote_log(remote).name, command->name);
 	return status;
 }
 

@@ -11,6 +11,7 @@
 #include "cmd/tool/remote.h"
 #include "cmd/tool/target.h"
 #include "cmd/tool/topics.h"
+#include "service/cursor.h"
 #include "service/readers/queue.h"
 
 #include <errno.h>
@@ -124,6 +125,20 @@ static bool may_hold_instead(const struct jobs_source *source)
 	       service_delivery_level(&source->reader.delivery) < SERVICE_JOBS_LEVEL;
 }
 
+/* Warns if the reader's offset is among the records that compaction has kept, because takes skip those. */
+static void warn_of_kept(const struct jobs_source *source)
+{
+	const struct service_log log = remote_log(source->remote);
+	struct service_reader reader;
+	struct clog_error ignored = {0};
+	if (log.kept_count > 0 && remote_reader(source->remote, source->reader.name, &reader, &ignored) == CLOG_OK &&
+	    service_cursor_kept_ahead(&log, reader.offset) > 0)
+		fprintf(stderr,
+		        "clog: warning: workers skip the current values that compaction has kept below offset %" PRIu64
+		        "; to see them, run 'clog --log %s read --kept %" PRIu64 "..'\n",
+		        log.first_offset, log.name, reader.offset);
+}
+
 /* Consumes by takes. Returns CLOG_OK with source->error still set if the caller should hold the reader instead. */
 static int take(struct jobs_source *source)
 {
@@ -134,6 +149,7 @@ static int take(struct jobs_source *source)
 		        "clog: --jobs is %" PRIu64 ", but the reader allows only %" PRIu32
 		        " at a time; raise its 'in_flight' setting with 'clog reader delivery'\n",
 		        jobs, in_flight);
+	warn_of_kept(source);
 	const int status = jobs_run(source);
 	if (status != CLOG_OK || source->error == 0)
 		return status;

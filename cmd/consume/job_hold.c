@@ -107,8 +107,9 @@ static void say(struct job *job, const struct service_word *word)
 	                                      .attempt = job->attempt + !releases,
 	                                      .word = *word,
 	                                      .until_ms = job->again_ms};
-	/* Switch to takes: only they let later records overtake a postponed one. */
-	if (releases && word->pause_ns != 0 && !source->lacks_takes)
+	/* Switch to takes: only they let later records overtake a postponed one. But they would skip a kept record. */
+	if (releases && word->pause_ns != 0 && !source->lacks_takes &&
+	    !client_consumer_is_overtaken(source->consumer, job->read.record.offset))
 		source->error = JOBS_NEED_TAKES;
 }
 

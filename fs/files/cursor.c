@@ -1,6 +1,7 @@
 #include "fs/files/cursor.h"
 
 #include "fs/files/readers.h"
+#include "service/cursor.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -199,7 +200,7 @@ static void catch_up(const struct cursor *cursor, struct keep_reader *place, con
 		place->grant = cursor->hold.grant;
 	}
 	skip_to(place, service_hold_unhandled(cursor->handle->fs->service, &cursor->hold,
-	                                      MAX(place->offset, log->first_offset), &end));
+	                                      MAX(place->offset, service_log_start(log)), &end));
 }
 
 bool cursor_ready(struct cursor *cursor)
@@ -233,10 +234,12 @@ void cursor_unattended(struct cursor *cursor, bool ready)
 
 bool cursor_needs(const struct cursor *cursor, uint32_t size, struct service_read *read)
 {
+	struct service_log log;
 	*read = (struct service_read){.kind = SERVICE_RANGE,
 	                              .log = node_log(&cursor->handle->fs->keep, cursor->handle->kept->node),
 	                              .offset = place_of(cursor)->offset,
 	                              .size = MIN(FETCH_SIZE_MIN + size * FETCH_FACTOR, SERVICE_READ_SIZE_MAX)};
+	read->kept = service_log(cursor->handle->fs->service, read->log, &log) == 0 && service_cursor_asks_kept(&log);
 	return cursor->hold.status == 0 && cursor->range == NULL;
 }
 
@@ -271,7 +274,7 @@ static bool find_record(struct cursor *cursor, uint64_t request)
 	for (uint32_t next = start; service_read_next(&range, &next, &record, &data); cursor->range_position = next) {
 		if (record.offset < after.offset)
 			continue;
-		if (after.taken == 0 || after.taken < record.size + record.newline)
+		if (record.offset > after.offset || after.taken == 0 || after.taken < record.size + record.newline)
 			break;
 		after.taken -= record.size + record.newline;
 		after.offset++;
@@ -288,7 +291,7 @@ static bool find_record(struct cursor *cursor, uint64_t request)
 }
 
 /* Copies whole records, or else a piece of one, into `out`, and advances *place and *position past them. Returns the
- * number of bytes copied. */
+ * number of bytes copied. It stops at a gap in the offsets, and moves *place across that only if it copied nothing. */
 static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, uint32_t *position, char *out,
                        uint32_t room)
 {
@@ -301,6 +304,10 @@ static uint32_t gather(const struct cursor *cursor, struct keep_reader *place, u
 	if (!begun)
 		service_hold_unhandled(cursor->handle->fs->service, &cursor->hold, place->offset, &end);
 	for (uint32_t next = *position; place->offset < end && service_read_next(&range, &next, &record, &data);) {
+		if (record.offset > place->offset) {
+			place->offset = used == 0 ? record.offset : place->offset;
+			break;
+		}
 		const uint32_t left = record.size + record.newline - place->taken, piece = MIN(left, room - used);
 		if (used > 0 && piece < left)
 			break;
@@ -337,10 +344,14 @@ bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, u
 	struct keep_reader after = kept->reader;
 	uint32_t position = cursor->range_position;
 	const uint32_t used = gather(cursor, &after, &position, out, room);
-	if (used == 0) {
+	const bool torn = used == 0 && kept->reader.taken > 0; /* a pass has dropped the partly delivered record */
+	if (torn) {
+		kept->reader.taken = 0;
+		reply_error(wait_take(wait), -ESTALE);
+	} else if (used == 0) {
 		skip_to(&kept->reader, after.offset);
 		report_handled(cursor);
-		drop_range(cursor);
+		cursor->range_position = position;
 	} else {
 		keep_advance(kept, &kept->reader.offset, request, after.offset, after.taken);
 		kept->value += used;
@@ -354,5 +365,5 @@ bool cursor_answer(struct cursor *cursor, struct wait *wait, uint64_t request, u
 			retract(cursor, request);
 	}
 	free(out);
-	return used > 0;
+	return used > 0 || torn;
 }

@@ -1,9 +1,11 @@
 #include "fs/files/readers.h"
 
 #include "base/error/error.h"
+#include "service/cursor.h"
 #include "service/readers/early.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -101,4 +103,19 @@ void readers_warn_if_early(const struct handle *handle, const struct service_hol
 	clog_error_set(&warning, 0, SERVICE_EARLY_FORMAT, wait);
 	logs_path(fs, handle->kept->node, path);
 	refusals_warn(&fs->refusals, handle->opener.uid, handle->kept->node, path, warning.text);
+}
+
+void readers_warn_of_kept(struct fs *fs, uint64_t node, uid_t user)
+{
+	struct service_log log;
+	struct service_reader reader;
+	char path[FS_PATH_SIZE];
+	if (logs_of(fs, node, &log) != 0 || readers_of(fs, node, &reader) != 0 ||
+	    service_cursor_kept_ahead(&log, reader.offset) == 0)
+		return;
+	logs_path(fs, node, path);
+	refusals_note(&fs->refusals, user, path,
+	              "this file skips the current values that compaction has kept below offset %" PRIu64
+	              "; to get them, set the reader's offset to %" PRIu64 " and read its 'follow'",
+	              log.first_offset, reader.offset);
 }

@@ -15,6 +15,8 @@ void readers_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file
 
 /* Warns in status/errors if an open `pending` or `follow`, which is giving out records, may give out waiting jobs. */
 void readers_warn_if_early(const struct handle *handle, const struct service_hold *hold);
+/* For an open of `take` or `pending`: explains in the user's status/errors if that file skips kept records. */
+void readers_warn_of_kept(struct fs *fs, uint64_t node, uid_t user);
 
 /* Opens holders, failing, waiting or a log's locks, which only the leader knows: -EHOSTUNREACH without one. */
 void holders_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_info *file);

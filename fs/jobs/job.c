@@ -1,6 +1,7 @@
 #include "fs/jobs/job_source.h"
 
 #include "base/chain/chain.h"
+#include "fs/files/readers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -168,6 +169,7 @@ static struct job *create(struct fs *fs, fuse_req_t req, uint64_t node, int flag
 		return NULL;
 	job->handle.kept->pid = (uint32_t)caller_process(fuse_req_ctx(req)->pid);
 	job_kept(job)->end = log.next_offset;
+	readers_warn_of_kept(fs, node, opener.uid);
 	job_kept(job)->flags = flags & O_NONBLOCK ? JOB_NONBLOCKING : 0;
 	rc = enter(job);
 	if (rc != 0) {

@@ -22,5 +22,6 @@ int64_t service_dead_letters(struct service *service, const struct service_reade
 		return SERVICE_NOT_KNOWN;
 	if (service_reader_find(service, log.id, SERVICE_REDRIVE_READER, &redrive) != 0)
 		return (int64_t)(log.next_offset - log.first_offset);
+	log.kept_count = 0; /* a redrive begins at the first offset */
 	return (int64_t)service_reader_lag(&log, &redrive);
 }

@@ -201,6 +201,7 @@ folders = {
     'clog_readers': 120,
     'grpc_readers': 120,
     'http_readers': 120,
+    'kept_readers': 120,
     'mount_readers': 180,
     'reader_list': 60,
   },

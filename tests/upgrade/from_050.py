@@ -15,6 +15,13 @@ from locker import EX, NB, Locker
 from users import outcome, write
 from versions import NEW, OLD, read, until
 
+# The kept records of cfg are 1, 3 and 4, and the reader is below them.
+KEPT = """
+    clog log create --compact cfg
+    for value in a0 b1 a2 c3 a4 d5; do echo $value | clog --log cfg append --key ${value%?}; done
+    clog log compact cfg
+    clog --log cfg reader create cache; clog --log cfg reader move cache 0
+"""
 LIST = b"p, user:61003, *, read\n"
 SESSION = from_040.SESSION + f"""
     printf '{LIST.decode()}' | clog acl set -
@@ -60,6 +67,17 @@ class Clients(Level5, from_040.Clients):
         self.assertEqual(said, b"unset\n")
         self.assertIn("CLOG_FENCE is not set", self.complaint)
 
+    def test_only_a_new_client_reads_kept_records_at_either_member(self):
+        self.start(OLD)
+        self.script(OLD, KEPT)
+        for member in OLD, NEW:
+            for client, expected in (NEW, b"b1 c3 a4 d5"), (OLD, b"d5"):
+                said = self.script(client, "clog --log cfg reader move cache 0; clog --log cfg read --reader cache")
+                self.assertEqual(said.split(), expected.split())
+                self.assertEqual(read(self.member.path("cfg/readers/cache/offset")), b"6\n")
+            self.member.put(NEW)
+            self.member.hand_over()
+
 
 class Folders(from_040.From040):
     test_its_folder_is_repaired_and_stays_its_own = backups.Backups.test_its_folder_is_repaired_and_stays_its_own
@@ -95,6 +113,17 @@ class HandOvers(Level5, from_040.From040):
             until(lambda: b"state=held" in self.script(OLD, "clog --log plain key locks"), what="the leader lists it")
         holder.kill()
         until(lambda: self.script(OLD, "clog --log plain key locks") == b"", what="the lock has ended")
+
+    def test_a_follow_among_kept_records_goes_both_ways(self):
+        self.start(NEW)
+        self.script(NEW, KEPT)
+        with open(self.member.path("cfg/readers/cache/follow"), "rb", buffering=0) as follow:
+            self.assertEqual((follow.read(3), follow.read(1)), (b"b1\n", b"c"))
+            self.change(OLD)
+            self.change(NEW)
+            self.assertEqual((follow.read(2), follow.read(1)), (b"3\n", b"a"))
+            self.change(OLD)
+            self.assertEqual((outcome(follow.read, 9), follow.read(9)), (errno.ESTALE, b"d5\n"))
 
     def test_a_removed_list_and_a_copy_under_way_do_no_harm_on_the_way_back(self):
         self.start(NEW)

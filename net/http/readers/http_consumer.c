@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define ACQUIRE_MS 2000u /* the least time allowed to acquire the reader and commit, even with ?wait=0 */
 
@@ -57,27 +58,66 @@ static void refuse(struct http_request *request, int status)
 		http_answer_error(request, status, NULL);
 }
 
+static void advance(void *arg);
+
+static void on_fetched(void *arg)
+{
+	struct http_request *request = arg;
+	if (http_request_answered(request) && request->consumer != NULL)
+		advance(request->consumer);
+}
+
+/* Fetches records that compaction has kept, from *first on, and narrows *first and *end to at most `limit` of them. The
+ * receipt precedes the body, so their offsets must be known first. False if the request must wait, or has failed. */
+static bool fetch_kept(struct http_request *request, uint64_t limit, uint64_t *first, uint64_t *end)
+{
+	struct service_cursor *cursor = &request->cursor;
+	if (!cursor->kept)
+		http_pieces_start(request, *first);
+	cursor->kept = true;
+	cursor->offset = *first;
+	cursor->cb = on_fetched;
+	const int rc = service_cursor_peek(cursor, limit > 1 ? UINT64_MAX : 1);
+	request->pending = rc == SERVICE_PENDING;
+	if (rc == -ESTALE)
+		service_cursor_drop(cursor); /* after a trim, the next periodic check starts further on */
+	else if (rc < 0)
+		http_answer_error(request, rc, NULL);
+	if (rc != SERVICE_DONE)
+		return false;
+	cursor->cb = http_pieces_fetched;
+	*first = cursor->offset;
+	*end = service_cursor_reach(cursor, limit);
+	return true;
+}
+
 static void deliver(struct http_consumer *consumer, const struct service_log *log, uint64_t first, uint64_t end)
 {
 	struct http_request *request = consumer->request;
 	struct service_hold *hold = &consumer->hold;
 	const uint64_t limit = request->target.has_limit ? request->target.limit : 1;
-	const uint64_t ready = first < end ? end - first : 0;
+	const bool ready = first < end;
 	char receipt[HTTP_RECEIPT_SIZE], headers[HTTP_RECEIPT_SIZE + 192];
-	http_pieces_start(request, first);
-	request->end = first + (ready < limit ? ready : limit);
+	if (!ready || first >= log->first_offset) {
+		service_cursor_drop(&request->cursor); /* the reader may have moved since a fetch of kept records */
+		http_pieces_start(request, first);
+		end = first + (ready ? MIN(end - first, limit) : 0);
+	} else if (!fetch_kept(request, limit, &first, &end)) {
+		return;
+	}
+	request->end = end;
 	consumer->grant = hold->grant;
 	consumer->offset = hold->offset;
 	consumer->stay = true;
-	service_hold_busy(consumer->http->service, hold, ready > 0);
+	service_hold_busy(consumer->http->service, hold, ready);
 	http_receipt_encode(&(struct http_receipt){hold->reader, hold->token, hold->grant, request->end}, receipt);
 	const size_t size = (size_t)snprintf(headers, sizeof headers,
 	                                     "Clog-Receipt: %s\r\nClog-Trimmed: %" PRIu64 "\r\n", receipt,
-	                                     log->first_offset > hold->offset ? log->first_offset - hold->offset : 0);
-	const char *const wait = ready > 0 ? service_early_for_hold(consumer->http->service, hold, NULL, 0) : NULL;
+	                                     MAX(service_log_start(log), hold->offset) - hold->offset);
+	const char *const wait = ready ? service_early_for_hold(consumer->http->service, hold, NULL, 0) : NULL;
 	if (wait != NULL)
 		snprintf(headers + size, sizeof headers - size, "Clog-Warning: " SERVICE_EARLY_FORMAT "\r\n", wait);
-	if (ready > 0)
+	if (ready)
 		http_range_send(request, headers);
 	else
 		http_answer(request, 204, NULL, headers, NULL, 0);
@@ -122,7 +162,7 @@ static void serve(struct http_consumer *consumer)
 	const bool releases = request->target.route->step == HTTP_STEP_RELEASE;
 	const uint64_t waited_ms = uv_now(consumer->http->loop) - consumer->since_ms;
 	const bool due = releases || waited_ms >= request->target.wait_ms;
-	uint64_t end, first = consumer->hold.offset > log.first_offset ? consumer->hold.offset : log.first_offset;
+	uint64_t end, first = MAX(consumer->hold.offset, service_log_start(&log));
 	first = service_hold_unhandled(consumer->http->service, &consumer->hold, first, &end);
 	end = consumer->hold.paused ? first : end < log.next_offset ? end : log.next_offset;
 	const int rc = acknowledge(consumer);
@@ -148,7 +188,7 @@ static bool is_over(const struct http_consumer *consumer)
 static void advance(void *arg)
 {
 	struct http_consumer *consumer = arg;
-	if (consumer->request != NULL && !consumer->request->answered)
+	if (consumer->request != NULL && !consumer->request->answered && !consumer->request->pending)
 		serve(consumer);
 	else if (consumer->request == NULL && is_over(consumer))
 		destroy(consumer);

@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-static void fetched(void *arg)
+void http_pieces_fetched(void *arg)
 {
 	struct http_request *request = arg;
 	if (!http_request_answered(request))
@@ -20,7 +20,7 @@ void http_pieces_start(struct http_request *request, uint64_t offset)
 	                                          .log = request->log,
 	                                          .range_size = HTTP_FILL_SIZE,
 	                                          .offset = offset,
-	                                          .cb = fetched,
+	                                          .cb = http_pieces_fetched,
 	                                          .arg = request,
 	                                          .share = &request->connection->share};
 }
@@ -34,6 +34,9 @@ bool http_pieces_fill(struct http_request *request)
 	for (; request->out_size < enough && cursor->offset < request->end; cursor->offset++) {
 		int rc = service_cursor_peek(cursor, request->end - cursor->offset);
 		request->pending = rc == SERVICE_PENDING;
+		/* A pass may have dropped the last of the kept records that the headers announced. */
+		if (rc == SERVICE_DONE && cursor->offset >= request->end)
+			rc = -ESTALE;
 		if (rc == SERVICE_DONE)
 			rc = request->put(request, &cursor->record, cursor->data);
 		if (rc < 0)

@@ -34,7 +34,7 @@ static void more(struct http_request *request)
 	/* Records without bytes leave nothing to write. */
 	while (request->cursor.offset < request->end && http_pieces_fill(request) && request->more != NULL)
 		;
-	if (!request->pending && request->more != NULL && request->cursor.offset == request->end)
+	if (!request->pending && request->more != NULL && request->cursor.offset >= request->end)
 		http_answer_finish(request);
 }
 

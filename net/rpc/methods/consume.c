@@ -98,7 +98,6 @@ static bool recover(struct call *call, int status)
 	struct consume *consume = call->state;
 	service_cursor_drop(&consume->cursor);
 	if (status == -ESTALE && consume->skips && service_cursor_skip(&consume->cursor) > 0) {
-		consume->skipped_to = consume->cursor.offset;
 		consume->moved(call, false);
 		return true;
 	}
@@ -129,6 +128,7 @@ void consume_start(struct call *call, uint64_t offset)
 	                                          .log = call->log.id,
 	                                          .range_size = RANGE_SIZE,
 	                                          .offset = offset,
+	                                          .kept = consume->skips,
 	                                          .cb = on_fetched,
 	                                          .arg = call,
 	                                          .share = &call->connection->share};

@@ -10,12 +10,11 @@ struct consume {
 	struct service_cursor cursor;
 	struct service_command command;
 	struct service_watch watch;
-	uint64_t credit;     /* how many more records may be sent */
-	uint64_t skipped_to; /* the offset at which the cursor last resumed after a trim */
+	uint64_t credit; /* how many more records may be sent */
 	/* Optional. Called after the cursor has passed a sent record, or trimmed ones. May advance it further. */
 	void (*moved)(struct call *call, bool sent);
 	bool streams;
-	bool skips;    /* skip trimmed records instead of failing */
+	bool skips;    /* skip trimmed records instead of failing, and read kept ones */
 	bool waits;    /* waiting for an answer from the service */
 	bool watching; /* waiting for more records */
 	bool awaited;  /* Consume only: the leader confirmed that the record exists; it will reach this member soon */

@@ -2,35 +2,62 @@
  * answers HTTP/2 pings. */
 #include "net/rpc/methods/consume.h"
 
+#include "base/buffer/buffer.h"
 #include "net/rpc/methods/methods.h"
 #include "proto/log.pb-c.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
-#define WINDOW 100u /* the default limit on unacknowledged records */
+#define WINDOW 100u    /* the default limit on unacknowledged records */
+#define RUNS_MAX 4096u /* the most runs of unacknowledged records that a call remembers */
+
+/* Records with consecutive offsets. Compaction, trims and workers leave gaps between such runs. */
+struct run {
+	uint64_t offset, count;
+};
 
 struct subscription {
 	struct consume consume; /* must be first */
 	struct service_hold hold;
 	uint64_t grant, acknowledged;
 	uint64_t healthy_ms; /* the last time it held the reader or, before the first grant, had a leader */
+	struct buffer runs;  /* of struct run: the records that were sent and are not acknowledged */
+	uint64_t in_hand;    /* the number of those records */
 	uint32_t window;
 	bool holding;
 	bool busy; /* the client has unacknowledged records */
 };
 
-/* How many records were sent and are not acknowledged. */
-static uint64_t count_in_hand(struct call *call)
+/* Counts a record that was sent. Past RUNS_MAX it joins the last run despite a gap. An acknowledgement within that run
+ * then counts for too many records, which widens the window but never stalls the call. */
+static void note_sent(struct call *call, uint64_t offset)
 {
 	struct subscription *own = call->state;
-	const uint64_t skipped = own->consume.skipped_to, sent = own->consume.cursor.offset;
-	uint64_t count = 0;
-	for (uint64_t at = skipped > own->acknowledged ? skipped : own->acknowledged, end; at < sent; at = end) {
-		at = service_hold_unhandled(call->rpc->service, &own->hold, at, &end);
-		count += at < sent ? (end < sent ? end : sent) - at : 0;
+	const size_t count = own->runs.size / sizeof(struct run);
+	struct run *last = count > 0 ? (struct run *)own->runs.data + count - 1 : NULL;
+	if (last != NULL && (last->offset + last->count == offset || count == RUNS_MAX))
+		last->count++;
+	else if (buffer_add(&own->runs, &(struct run){offset, 1}, sizeof(struct run)) != 0)
+		call_fail(call, -ENOMEM);
+	own->in_hand++;
+}
+
+/* Stops counting the sent records that the client has acknowledged. */
+static void note_acknowledged(struct subscription *own)
+{
+	struct run *const runs = own->runs.data;
+	size_t done = 0;
+	for (size_t i = 0; i < own->runs.size / sizeof *runs && runs[i].offset < own->acknowledged; i++) {
+		const uint64_t count = MIN(runs[i].count, own->acknowledged - runs[i].offset);
+		runs[i] = (struct run){runs[i].offset + count, runs[i].count - count};
+		own->in_hand -= count;
+		done += runs[i].count == 0;
 	}
-	return count;
+	own->runs.size -= done * sizeof *runs;
+	if (done > 0)
+		memmove(runs, runs + done, own->runs.size);
 }
 
 /* Moves the cursor past the records that workers have acknowledged. */
@@ -55,6 +82,8 @@ static void on_moved(struct call *call, bool sent)
 	if (sent && !own->busy)
 		set_busy(call, true);
 	pass_handled(call);
+	if (sent)
+		note_sent(call, own->consume.cursor.record.offset);
 }
 
 static void advance(struct call *call)
@@ -62,9 +91,8 @@ static void advance(struct call *call)
 	struct subscription *own = call->state;
 	if (own->hold.held)
 		pass_handled(call);
-	const uint64_t in_hand = count_in_hand(call);
-	const bool sends = own->hold.held && !own->hold.paused && !call->told_ended && in_hand < own->window;
-	own->consume.credit = sends ? own->window - in_hand : 0;
+	const bool sends = own->hold.held && !own->hold.paused && !call->told_ended && own->in_hand < own->window;
+	own->consume.credit = sends ? own->window - own->in_hand : 0;
 	if (call->told_ended && own->hold.offset < own->acknowledged)
 		service_commit_place(call->rpc->service, &own->hold);
 	if (call->told_ended && own->hold.offset >= own->acknowledged)
@@ -134,7 +162,8 @@ static bool message(struct call *call, const void *data, size_t size)
 	} else if (request->next_offset > own->acknowledged) {
 		own->acknowledged = request->next_offset;
 		service_acknowledge(call->rpc->service, &own->hold, own->acknowledged);
-		set_busy(call, count_in_hand(call) > 0);
+		note_acknowledged(own);
+		set_busy(call, own->in_hand > 0);
 	}
 	return true;
 }
@@ -165,6 +194,8 @@ static void stop(struct call *call)
 	consume_stop(call);
 	if (own != NULL && own->holding)
 		service_release(call->rpc->service, &own->hold, false);
+	if (own != NULL)
+		buffer_finish(&own->runs);
 }
 
 const struct method subscribe_reader = {.path = "/log.v1.Log/ConsumeReader",
