@@ -6,8 +6,8 @@ _clog_words() {
   local words
   case $1/$2 in
     # begin words: made by docs/commands.py
-    /) words='append read tail key mount bench log trim retain reader topic group status member transfer compression cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
-    help/) words='append read tail key mount bench log trim retain reader topic group status member transfer compression cluster token acl cert backup restore verify recover help version options' ;;
+    /) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression cluster token acl cert backup restore verify recover help version --server --tls --token-file --log --quiet --version' ;;
+    help/) words='append read tail key mount bench log trim retain reader queue topic group status member transfer compression cluster token acl cert backup restore verify recover help version options' ;;
     append/*) words='--lines --split --null --key --header --time --due --at --json --server --tls --token-file --quiet' ;;
     read/*) words='--since --until --kept -n -f --follow --offsets --json --text --reader --exec --jobs --attempts --dead-letter --server --tls --token-file --quiet' ;;
     tail/*) words='-n --records --from -f --follow --offsets --json --text --server --tls --token-file --quiet' ;;
@@ -22,6 +22,8 @@ _clog_words() {
     retain/*) words='--bytes --age --cap --change --all --whole-parts --compact --expire-keys --append-time --server --tls --token-file --quiet' ;;
     reader/) words='list create move keep delivery holders failing waiting wake skip redrive pause resume remove --server --tls --token-file' ;;
     reader/*) words='--all --json --since --change --dead-letter --unlabelled first end yes no default all --server --tls --token-file --quiet' ;;
+    queue/) words='list create --json --server --tls --token-file' ;;
+    queue/*) words='--json --reader --in-flight --timeout --retry --delay --attempts --dead-letter --keep --age --bytes --cap --server --tls --token-file --quiet' ;;
     topic/) words='list show create retain trim remove --server --tls --token-file' ;;
     topic/*) words='--json --partitions --compact --expire-keys --bytes --age --cap --change --all --whole-parts --append-time --force --server --tls --token-file --quiet' ;;
     group/) words='list show move keep pause resume remove --server --tls --token-file' ;;
@@ -104,13 +106,14 @@ _clog() {
     # begin common: made by docs/commands.py
       --server | --tls | --token-file | --log | --mount) _clog_keep "${typed[i]}" "${typed[i + 1]}"; ((i++)) ;;
       --server=* | --tls=* | --token-file=* | --log=* | --mount=*) _clog_keep "${typed[i]%%=*}" "${typed[i]#*=}" ;;
-      --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time)
+      --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep)
         [[ ${typed[i + 1]} != @(yes|no) ]] || ((i++)) ;;
       --key | --header | --time | --due | --at | --since | --until | -n | --reader | --exec | --jobs | \
       --attempts | --dead-letter | --records | --from | --if-version | --pid | -w | --timeout | -E | \
       --conflict-exit-code | --once | --owner | --mode | --fsname | --append-timeout | --long-lines | \
-      --seconds | --size | --outstanding | --connections | --rate | --bytes | --age | --cap | --partitions \
-      | --cluster | --level | --grant | --ttl | --out | --host | --days | --name) ((i++)) ;;
+      --seconds | --size | --outstanding | --connections | --rate | --bytes | --age | --cap | --in-flight \
+      | --retry | --delay | --partitions | --cluster | --level | --grant | --ttl | --out | --host | --days \
+      | --name) ((i++)) ;;
     # end common
       -*) ;;
       *) plain+=("${typed[i]}") ;;
@@ -119,7 +122,7 @@ _clog() {
   case $before in
     # begin values: made by docs/commands.py
     --tls | --token-file | --mount | --out) mapfile -t COMPREPLY < <(compgen -f -- "$word"); return ;;
-    --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
+    --allow-other | --guard | --read-only | --wait | --inotify | --stale-keys | --compact | --expire-keys | --whole-parts | --append-time | --keep) mapfile -t COMPREPLY < <(compgen -W 'yes no' -- "$word"); return ;;
     --long-lines) mapfile -t COMPREPLY < <(compgen -W 'refuse split' -- "$word"); return ;;
     --grant) mapfile -t COMPREPLY < <(compgen -W 'produce read consume observe admin' -- "$word"); return ;;
     --log) _clog_names log; return ;;

@@ -3,7 +3,7 @@
 #include "base/parse/parse.h"
 #include "client/client.h"
 #include "cmd/commands/reader_list.h"
-#include "cmd/commands/redrive.h"
+#include "cmd/queue/redrive.h"
 #include "cmd/tool/clog.h"
 #include "cmd/tool/json_line.h"
 #include "cmd/tool/numbers.h"
@@ -132,7 +132,7 @@ static int take_delivery(struct words *words, struct clog_error *err)
 
 static int list(struct remote *remote, struct words *words, const struct service_reader *none, struct clog_error *err)
 {
-	return reader_list(remote, words->all, words->json, err);
+	return reader_list(remote, words->all ? READER_LIST_ALL : READER_LIST_LOG, words->json, err);
 }
 
 static int show_delivery(struct remote *remote, struct words *words, const struct service_reader *reader,

@@ -18,6 +18,7 @@
 struct listing {
 	struct remote *remote;
 	bool all, json;
+	bool queues;        /* list only work queues */
 	struct buffer logs; /* an array of struct service_log */
 	size_t count;       /* the number of `logs` */
 	size_t asked, answered;
@@ -133,10 +134,27 @@ static const char *age(int64_t age_ms, char cell[CELL_SIZE])
 	return age_ms < 0 ? "?" : cell;
 }
 
-static const char *waiting_cell(const char *text, char cell[CELL_SIZE])
+static const char *waiting_cell(const struct listing *listing, const char *text, char cell[CELL_SIZE])
 {
 	snprintf(cell, CELL_SIZE, " %7s", text);
-	return output_is_for_people() ? cell : "";
+	return listing->queues || output_is_for_people() ? cell : "";
+}
+
+/* Whether the reader is a work queue: it has delivery settings, due times apply to it, or workers have begun jobs. */
+static bool is_queue(struct service *service, const struct service_reader *reader)
+{
+	return service_delivery_settings(&reader->delivery) != 0 ||
+	       (service_reader_needs_takes(service, reader->id) && !reader->of_group) || reader->waiting > 0 ||
+	       service_activity(service, reader).in_flight > 0;
+}
+
+/* Gives the log's next reader to list, as service_reader_next does. */
+static bool next_reader(const struct listing *listing, uint32_t log, struct service_reader *reader)
+{
+	while (service_reader_next(listing->remote->service, log, reader->name, reader))
+		if (!listing->queues || is_queue(listing->remote->service, reader))
+			return true;
+	return false;
 }
 
 static int print_reader(const struct listing *listing, const struct service_log *log,
@@ -144,13 +162,13 @@ static int print_reader(const struct listing *listing, const struct service_log 
 {
 	const struct service_activity activity = service_activity(listing->remote->service, reader);
 	if (!listing->json)
-		return output_print(err, ROW, listing->log_width, listing->all ? log->name : "", listing->name_width,
-		                    reader->name, number(reader->offset, CELL),
-		                    number(service_reader_lag(log, reader), CELL), reader->keep ? "yes" : "no",
-		                    number(reader->skipped, CELL), reader->paused ? "yes" : "no",
-		                    figure(activity.workers, CELL), figure(activity.in_flight, CELL),
-		                    figure(activity.failing, CELL), figure(activity.dead, CELL),
-		                    age(activity.age_ms, CELL), waiting_cell(figure(activity.waiting, CELL), CELL));
+		return output_print(
+			err, ROW, listing->log_width, listing->all ? log->name : "", listing->name_width, reader->name,
+			number(reader->offset, CELL), number(service_reader_lag(log, reader), CELL),
+			reader->keep ? "yes" : "no", number(reader->skipped, CELL), reader->paused ? "yes" : "no",
+			figure(activity.workers, CELL), figure(activity.in_flight, CELL),
+			figure(activity.failing, CELL), figure(activity.dead, CELL), age(activity.age_ms, CELL),
+			waiting_cell(listing, figure(activity.waiting, CELL), CELL));
 	struct json_out json = {0};
 	service_reader_json(&json, log, reader, &activity, listing->all);
 	return json_line_finish(&json, err);
@@ -162,8 +180,7 @@ static void measure(struct listing *listing)
 	listing->name_width = (int)strlen("NAME");
 	for (size_t i = 0; i < listing->count; i++) {
 		const struct service_log *log = log_at(listing, i);
-		for (struct service_reader reader = {0};
-		     service_reader_next(listing->remote->service, log->id, reader.name, &reader);) {
+		for (struct service_reader reader = {0}; next_reader(listing, log->id, &reader);) {
 			listing->name_width = MAX(listing->name_width, (int)strlen(reader.name));
 			if (listing->all)
 				listing->log_width = MAX(listing->log_width, (int)strlen(log->name) + 1);
@@ -180,13 +197,12 @@ static int print(struct listing *listing, struct clog_error *err)
 	if (!listing->json)
 		status = output_print(err, ROW, listing->log_width, listing->all ? "LOG" : "", listing->name_width,
 		                      "NAME", "OFFSET", "LAG", "KEEP", "SKIPPED", "PAUSED", "WORKERS", "IN_FLIGHT",
-		                      "FAILING", "DEAD", "AGE", waiting_cell("WAITING", CELL));
+		                      "FAILING", "DEAD", "AGE", waiting_cell(listing, "WAITING", CELL));
 	for (size_t i = 0; i < listing->count; i++) {
 		struct service_log log; /* fetched again: the query for its readers has updated it */
 		if (service_log(service, log_at(listing, i)->id, &log) != 0)
 			continue;
-		for (struct service_reader reader = {0};
-		     status == CLOG_OK && service_reader_next(service, log.id, reader.name, &reader);) {
+		for (struct service_reader reader = {0}; status == CLOG_OK && next_reader(listing, log.id, &reader);) {
 			status = print_reader(listing, &log, &reader, err);
 			service_notes_add(&notes, service, &log, &reader);
 		}
@@ -196,9 +212,10 @@ static int print(struct listing *listing, struct clog_error *err)
 	return status == CLOG_OK ? output_flush(err) : status;
 }
 
-int reader_list(struct remote *remote, bool all, bool json, struct clog_error *err)
+int reader_list(struct remote *remote, enum reader_list_scope scope, bool json, struct clog_error *err)
 {
-	struct listing listing = {.remote = remote, .all = all, .json = json};
+	const bool all = scope != READER_LIST_LOG;
+	struct listing listing = {.remote = remote, .all = all, .json = json, .queues = scope == READER_LIST_QUEUES};
 	uv_update_time(&remote->loop);
 	int rc = find_logs(&listing);
 	if (rc == 0)

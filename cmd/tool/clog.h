@@ -24,6 +24,7 @@ int clog_transfer(const struct target *target, int argc, char *argv[], struct cl
 int clog_append(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_read(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_reader(const struct target *target, int argc, char *argv[], struct clog_error *err);
+int clog_queue(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_tail(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_key(const struct target *target, int argc, char *argv[], struct clog_error *err);
 int clog_key_lock(const struct target *target, int argc, char *argv[], struct clog_error *err);

@@ -331,7 +331,8 @@ int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struc
 	return status == 0 ? CLOG_OK : remote_fail(remote, status, "cannot find the offset for the specified time", err);
 }
 
-int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
+int remote_explain_as(struct remote *remote, const struct service_command *command, int status, const char *what,
+                      struct clog_error *err)
 {
 	char text[SERVICE_REASON_SIZE];
 	/* Only the server knows which member is too old, and what is invalid. */
@@ -341,10 +342,15 @@ int remote_explain(struct remote *remote, const struct service_command *command,
 	if (reason == NULL)
 		return remote_fail(remote, status,
 		                   service_unknown(status) ? "the outcome is unknown (the change may still take effect)"
-		                                           : "nothing was changed",
+		                                           : what,
 		                   err);
-	clog_error_set(err, status, "nothing was changed: %s", reason);
+	clog_error_set(err, status, "%s: %s", what, reason);
 	return CLOG_FAILED;
+}
+
+int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err)
+{
+	return remote_explain_as(remote, command, status, "nothing was changed", err);
 }
 
 static void on_read(struct service_read *read, void *arg)

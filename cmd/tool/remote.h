@@ -95,6 +95,9 @@ int remote_seek(struct remote *remote, uint64_t time_ns, uint64_t *offset, struc
 int remote_fail(const struct remote *remote, int status, const char *what, struct clog_error *err);
 /* The same for a change to a log or a reader. */
 int remote_explain(struct remote *remote, const struct service_command *command, int status, struct clog_error *err);
+/* The same, beginning with `what` ("cannot create the log"), for a command that is one of several changes. */
+int remote_explain_as(struct remote *remote, const struct service_command *command, int status, const char *what,
+                      struct clog_error *err);
 /* What a status of the service means, in words. Static, or strerror's. */
 const char *remote_meaning(int status);
 

@@ -64,7 +64,7 @@ class Worker:
         self.test, self.name, self.process = test, name, None
         self.folder = pathlib.Path(test.member.folder, name)
         self.log = pathlib.Path(test.member.path("mail" if name == "exec" else name))
-        self.reader = self.log / "readers" / ("send" if name == "exec" else "resize")
+        self.reader = self.log / "readers" / ("workers" if name == "exec" else "resize")
         self.failed = pathlib.Path(test.member.path(name + "-failed"))
         for folder in self.folder, self.reader, self.failed:
             folder.mkdir(parents=True)
@@ -222,7 +222,7 @@ class Workers(member.MemberTest):
 class Settings(unittest.TestCase):
     def test_the_example_outlasts_an_hour_and_gives_up_within_three(self):
         units = {"s": 1, "m": 60, "h": 3600}
-        line, = re.findall(r"\$ echo (.*attempts.*) > \S+/delivery", pages.text(QUEUES))
+        line, = re.findall(r"set the delivery settings of .* to (.*)", pages.text(QUEUES))
         settings = dict(word.split("=") for word in line.split())
         first, most = (int(time[:-1]) * units[time[-1]] for time in settings["retry"].split(".."))
         pauses = sum(min(first << failures, most) for failures in range(int(settings["attempts"]) - 1))

@@ -78,7 +78,8 @@ LAYERS = {
     "cmd/backup": {"cmd/tool"},
     "cmd/consume": {"cmd/tool", "cmd/options"},
     "cmd/lock": {"cmd/tool", "cmd/options"},
-    "cmd/commands": {"cmd/backup", "cmd/consume", "cmd/lock", "cmd/tool", "cmd/options", "cmd/lifecycle"},
+    "cmd/queue": {"cmd/tool"},
+    "cmd/commands": {"cmd/backup", "cmd/consume", "cmd/lock", "cmd/queue", "cmd/tool", "cmd/options", "cmd/lifecycle"},
 }
 # The main headers of sub-folders. Their paragraph "May use:" names the module's other sub-folders, or single files of
 # those, that the folder may include or call. The files at the top of a module may use, and be used by, all of them.

@@ -178,6 +178,7 @@ folders = {
   },
   'queue': {
     'clog_exec': 120,
+    'clog_queue': 240,
     'due_times': 120,
     'early_jobs': 120,
     'exec_input': 120,

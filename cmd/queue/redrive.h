@@ -1,6 +1,6 @@
 /* redrive: `clog reader redrive`, which sends a reader's dead letters back to its log. */
-#ifndef CLOG_CMD_COMMANDS_REDRIVE_H
-#define CLOG_CMD_COMMANDS_REDRIVE_H
+#ifndef CLOG_CMD_QUEUE_REDRIVE_H
+#define CLOG_CMD_QUEUE_REDRIVE_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,7 +13,7 @@ struct redrive_words {
 	const char *dead_letter; /* the dead-letter log; NULL: the one in the reader's delivery settings */
 	bool unlabelled;
 	bool json;
-	int count; /* the number of `ranges`; 0 means all dead letters */
+	int count;           /* the number of `ranges`; 0 means all dead letters */
 	char *const *ranges; /* each OFFSET or FIRST..LAST */
 };
 

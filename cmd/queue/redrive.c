@@ -1,4 +1,4 @@
-#include "cmd/commands/redrive.h"
+#include "cmd/queue/redrive.h"
 
 #include "base/error/error.h"
 #include "client/client.h"
