@@ -189,7 +189,10 @@ int queue_setup(struct remote *remote, const struct queue_plan *plan, struct ser
 		return CLOG_FAILED;
 	char left[128] = "";
 	for (char *end = left; step < count; step++)
-		end = stpcpy(stpcpy(end, end > left ? ", " : ""), steps[step].name);
+		if (steps[step].run != set_retention || setup.new_log)
+			end = stpcpy(stpcpy(end, end > left ? ", " : ""), steps[step].name);
 	clog_say(err);
-	return clog_fail(err, err->code, "the queue is incomplete (steps not done: %s); run this command again", left);
+	return clog_fail(err, err->code,
+	                 "the queue is incomplete (steps not done: %s); fix the cause and run this command again",
+	                 left);
 }

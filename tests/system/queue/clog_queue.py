@@ -189,13 +189,15 @@ class Interrupted(AloneTest):
     def test_a_missing_right_names_the_steps_that_remain(self):
         self.fails("queue create mail --token-file " + self.token("a", "consume,produce"), "cannot create the log")
         self.assertEqual(list(self.logs()), ["log"])
+        self.fails("queue create news --token-file " + self.token("d", "admin"),
+                   "(steps not done: reader, keep, retention, dead-letter log, delivery settings)")
         self.fails("queue create mail --token-file " + self.token("b", "admin,consume"),
                    "the queue is incomplete (steps not done: delivery settings)")
         self.assertRegex(self.complaint, "cannot set the delivery settings: .*produce")
         self.assertEqual((self.create(), self.settings()), ([], COMPLETE))
         self.assertEqual(self.create("mail --token-file " + self.token("c", "consume")), [])
         self.fails(f"queue create mail/more --token-file {self.member.folder}/c",
-                   "(steps not done: keep, retention, dead-letter log, delivery settings)")
+                   "(steps not done: keep, dead-letter log, delivery settings)")
 
 
 class LowLevel(AloneTest):
