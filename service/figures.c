@@ -168,7 +168,7 @@ static bool is_shown(size_t shown[SIZE_CLASSES], uint64_t amount)
 }
 
 /* The rankings that select readers for their own metrics. There are several, so large lags hide no failing queue. */
-enum ranking { BY_LAG, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, BY_EXCESS, RANKINGS };
+enum ranking { BY_LAG, BY_UNSCHEDULED, BY_FAILING, BY_PAUSED, BY_DEAD, BY_SKIPPED, BY_EXCESS, RANKINGS };
 
 /* Computes the reader's amount in each ranking. An amount of 0 excludes it from a ranking, except from BY_LAG. */
 static void rank(struct service *service, const struct service_log *log, const struct service_reader *reader,
@@ -176,6 +176,7 @@ static void rank(struct service *service, const struct service_log *log, const s
 {
 	const int64_t dead = service_dead_letters(service, reader);
 	amounts[BY_LAG] = service_reader_lag(log, reader);
+	amounts[BY_UNSCHEDULED] = amounts[BY_LAG] - MIN(amounts[BY_LAG], reader->put_off);
 	amounts[BY_FAILING] = reader->failing;
 	amounts[BY_PAUSED] = reader->paused ? amounts[BY_LAG] + 1 : 0;
 	amounts[BY_DEAD] = dead > 0 ? (uint64_t)dead : 0;
@@ -199,6 +200,8 @@ static void add_activity(struct figures *figures, struct service *service, const
 	add_known(figures, "reader_workers", (double)activity.workers, text);
 	add_known(figures, "reader_in_flight_records", (double)activity.in_flight, text);
 	add_known(figures, "reader_failing_records", (double)activity.failing, text);
+	add_known(figures, "reader_failing_offset", (double)activity.failing_offset, text);
+	add_known(figures, "reader_scheduled_records", reader->put_off, text);
 	add_known(figures, "reader_waiting_records", (double)activity.waiting, text);
 	add_known(figures, "reader_age_seconds", (double)activity.age_ms / 1000, text);
 	if (reader->delivery.attempts != 0)
@@ -258,8 +261,8 @@ static void add_readers(struct figures *figures, struct service *service)
 		add(figures, "readers_paused", (double)paused);
 	}
 	for (enum ranking by = BY_LAG; by < RANKINGS; by++)
-		ration(shown[by], by == BY_LAG || by == BY_SKIPPED || by == BY_EXCESS ? SERVICE_FIGURE_READERS_MAX
-		                                                                      : SERVICE_FIGURE_QUEUES_MAX);
+		ration(shown[by], by == BY_FAILING || by == BY_PAUSED || by == BY_DEAD ? SERVICE_FIGURE_QUEUES_MAX
+		                                                                       : SERVICE_FIGURE_READERS_MAX);
 	for (uint32_t slot = 0; count > 0 && service_log_next(service, &slot, &log);)
 		for (struct service_reader reader = {0}; service_reader_next(service, log.id, reader.name, &reader);)
 			add_reader(figures, service, &log, &reader, shown);

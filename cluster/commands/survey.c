@@ -235,6 +235,7 @@ struct service_activity survey_activity_op(struct service *service, const struct
 	return (struct service_activity){.workers = crew.workers,
 	                                 .in_flight = crew.in_flight,
 	                                 .failing = row->reader.failing,
+	                                 .failing_offset = surveyed ? SERVICE_NOT_KNOWN : crew.failing_offset,
 	                                 .waiting = row->reader.waiting,
 	                                 .dead = service_dead_letters(service, &row->reader),
 	                                 .age_ms = scheduled ? crew.age_ms : age_of(cluster, row, note, surveyed)};

@@ -6,6 +6,9 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define CANDIDATES_MAX 256U /* the failing jobs that find_failing compares */
+#define SOON_MS 300000      /* a job that has failed, and was then put off for longer, does not count as failing */
+
 /* ---- Counting ---- */
 
 bool crews_has_schedule(const struct catalog *table, const struct readers_row *row)
@@ -43,6 +46,34 @@ static int64_t age_of(struct queue *queue, const struct readers_row *row)
 	return MAX(age_ms, ms_since(cluster, found.record.time_ns) - delay_ms);
 }
 
+static bool keeps_failing(const struct queue *queue, const struct job *job)
+{
+	int64_t due_ms;
+	const unsigned sets = job != NULL ? retry_sort(&queue->agenda.rule, job, &due_ms) : 0;
+	return (sets & JOBS(FAILED)) != 0 &&
+	       ((sets & JOBS(PUT_OFF)) == 0 || due_ms <= (int64_t)cluster_now(queue->cluster) + SOON_MS);
+}
+
+/* Returns the same failing job as the last time, if that still fails, and else the one with the most failures. So a
+ * job that never succeeds soon becomes the lasting answer, however many others wait, fail and finish around it. */
+static int64_t find_failing(struct queue *queue)
+{
+	struct timetable *const jobs = &queue->agenda.jobs;
+	const struct job *job = timetable_find(jobs, queue->failing_offset), *worst = NULL;
+	if (keeps_failing(queue, job))
+		return (int64_t)job->offset;
+	job = timetable_next(jobs, JOBS(FAILED), 0, INT64_MAX);
+	for (unsigned i = 0; job != NULL && i < CANDIDATES_MAX; i++) {
+		if (keeps_failing(queue, job) && (worst == NULL || job->failures > worst->failures))
+			worst = job;
+		job = timetable_next(jobs, JOBS(FAILED), job->offset + 1, INT64_MAX);
+	}
+	if (worst == NULL)
+		return SERVICE_NOT_KNOWN;
+	queue->failing_offset = worst->offset;
+	return (int64_t)worst->offset;
+}
+
 struct crew crews_count(struct cluster *cluster, uint32_t reader)
 {
 	const struct readers_row *row = readers_row(&cluster->machine.logs.readers, reader);
@@ -50,7 +81,8 @@ struct crew crews_count(struct cluster *cluster, uint32_t reader)
 		return CREW_NOT_KNOWN;
 	struct crew crew = {.workers = row->holder != 0 && row->holder != READERS_WORKERS &&
 	                               !lease_has_lapsed(cluster, row),
-	                    .age_ms = SERVICE_NOT_KNOWN};
+	                    .age_ms = SERVICE_NOT_KNOWN,
+	                    .failing_offset = SERVICE_NOT_KNOWN};
 	struct queue *queue = queue_find(cluster, reader, NULL);
 	if (queue == NULL)
 		return crew;
@@ -58,6 +90,8 @@ struct crew crews_count(struct cluster *cluster, uint32_t reader)
 	crew.workers += (int32_t)(queue->counts[TICKET_OUT] + queue->counts[TICKET_WAITING]);
 	if (crews_has_schedule(&cluster->machine.logs, row))
 		crew.age_ms = age_of(queue, row);
+	if (queue->agenda.loaded)
+		crew.failing_offset = find_failing(queue);
 	return crew;
 }
 

@@ -16,8 +16,9 @@ struct readers_row;
 struct crew {
 	int32_t workers, in_flight;
 	int64_t age_ms; /* how long the oldest due job has waited; valid only if crews_has_schedule holds */
+	int64_t failing_offset; /* as in struct service_activity; other members do not get it */
 };
-#define CREW_NOT_KNOWN ((struct crew){SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN})
+#define CREW_NOT_KNOWN ((struct crew){SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN})
 #define CREWS_ROW_SIZE 12u /* bytes: the reader's id, then two counts or an age; little-endian */
 
 /* Whether the reader has jobs that are due later, so that its oldest record's time does not show how far it lags. */

@@ -87,6 +87,7 @@ struct queue {
 	uint64_t turn_ms, hold_ms;      /* until when the workers have priority; until when a hold is waiting */
 	uint64_t patience_ms;           /* for how long a waiting hold stops the workers before their next turn */
 	bool job_went_last;             /* the last record that went out was a waiting job, not a new record */
+	uint64_t failing_offset;        /* the failing job that the metrics last showed (crews.c) */
 	struct agenda agenda;
 	struct {
 		uint32_t failures;          /* the number of first attempts that have failed in a row */

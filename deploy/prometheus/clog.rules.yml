@@ -316,16 +316,43 @@ groups:
 
       # At most one of the next three fires for a reader. Only the leader reports workers, and a worker has a gap
       # between two takes, so these rules look back a few minutes.
+      #
+      # The same job keeps failing, or jobs fail while the oldest one does not finish. A job that is scheduled for
+      # later holds the reader's offset back, so the second test leaves such a queue out. If the leader does not report
+      # scheduled jobs, the queue counts as healthy while some of its failed jobs succeed.
+      - alert: ClogJobsFailing
+        expr: >-
+          min by (cluster, log, reader) (clog_reader_failing_records) > 0
+          and max by (cluster, log, reader) (max_over_time(clog_reader_workers[5m])) > 0
+          and (
+            max by (cluster, log, reader) (changes(clog_reader_failing_offset[5m])) == 0
+            or (
+              max by (cluster, log, reader) (changes(clog_reader_offset[5m])) == 0
+              unless max by (cluster, log, reader) (clog_reader_scheduled_records and clog_reader_workers) > 0
+              unless (
+                max by (cluster, log, reader) (clog_reader_waiting_records - clog_reader_failing_records) > 0
+                and max by (cluster, log, reader) (resets(clog_reader_failing_records[5m])) > 0
+              )
+            )
+          )
+          unless max by (cluster, log, reader) (clog_reader_paused) == 1
+        for: 25m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of reader {{ $labels.reader }} of log {{ $labels.log }} keep failing"
+          description: >-
+            {{ $value | humanize }} jobs have failed, and at least one job has not finished in 25 minutes. `clog reader
+            failing` shows why. Skip only jobs that can never succeed; after an outage, the jobs are retried.
+          manual: docs/operate/monitoring.md#readers
+
+      # This rule reads the alerts of the one above, so keep their order.
       - alert: ClogReaderStuck
         expr: >-
           min by (cluster, log, reader) (clog_reader_lag_records{reader!="clog.redrive"}) > 0
           and max by (cluster, log, reader) (changes(clog_reader_progress_records[5m])) == 0
           unless max by (cluster, log, reader) (clog_reader_paused) == 1
           unless max by (cluster, log, reader) (max_over_time(clog_reader_age_seconds[5m])) == 0
-          unless (
-            min by (cluster, log, reader) (clog_reader_failing_records) > 0
-            and max by (cluster, log, reader) (max_over_time(clog_reader_workers[5m])) > 0
-          )
+          unless on (cluster, log, reader) ALERTS{alertname="ClogJobsFailing"}
         for: 25m
         labels: {severity: warning}
         annotations:
@@ -333,27 +360,6 @@ groups:
           description: >-
             {{ $value | humanize }} records are waiting, and none was handled in 25 minutes. If `clog reader list` shows
             no workers, start one. Otherwise `clog reader holders` names the process that hangs.
-          manual: docs/operate/monitoring.md#readers
-
-      # A job that is scheduled for later holds the reader's offset back, so the offset says nothing about such a
-      # queue. It counts as healthy while some of its failed jobs succeed.
-      - alert: ClogJobsFailing
-        expr: >-
-          min by (cluster, log, reader) (clog_reader_failing_records) > 0
-          and max by (cluster, log, reader) (changes(clog_reader_offset[5m])) == 0
-          and max by (cluster, log, reader) (max_over_time(clog_reader_workers[5m])) > 0
-          unless max by (cluster, log, reader) (clog_reader_paused) == 1
-          unless (
-            max by (cluster, log, reader) (clog_reader_waiting_records - clog_reader_failing_records) > 0
-            and max by (cluster, log, reader) (resets(clog_reader_failing_records[5m])) > 0
-          )
-        for: 25m
-        labels: {severity: warning}
-        annotations:
-          summary: "Jobs of reader {{ $labels.reader }} of log {{ $labels.log }} keep failing"
-          description: >-
-            {{ $value | humanize }} jobs have failed, and the oldest job has not finished in 25 minutes. `clog reader
-            failing` shows why. Skip only jobs that can never succeed; after an outage, the jobs are retried.
           manual: docs/operate/monitoring.md#readers
 
       - alert: ClogReaderPaused

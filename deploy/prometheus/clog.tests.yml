@@ -440,6 +440,54 @@ tests:
           - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="later", reader="unscheduled", severity="warning"}'
             value: 1
 
+  - name: a job that is due next month neither mutes nor raises an alert
+    interval: 2m
+    input_series:
+      # One job fails for ever, while others fail and then succeed. The leader changes.
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="far", reader="poisoned"}', values: 7x15}
+      - {series: 'clog_reader_scheduled_records{cluster="c", instance="n1", log="far", reader="poisoned"}', values: 1x15}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="far", reader="poisoned"}', values: 3 2 3 2 3 2 3 2 3 2 3 2 3 2 3 2}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="far", reader="poisoned"}', values: 2 1 2 1 2 1 2 1 2 1 2 1 2 1 2 1}
+      - {series: 'clog_reader_failing_offset{cluster="c", instance="n1", log="far", reader="poisoned"}', values: 9x6 stale}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="far", reader="poisoned"}', values: 4x6 stale}
+      - {series: 'clog_reader_scheduled_records{cluster="c", instance="n2", log="far", reader="poisoned"}', values: 1x15}
+      - {series: 'clog_reader_failing_offset{cluster="c", instance="n2", log="far", reader="poisoned"}', values: _x7 9x8}
+      - {series: 'clog_reader_workers{cluster="c", instance="n2", log="far", reader="poisoned"}', values: _x7 4x8}
+      # At each scrape another job has just failed, so the count never falls.
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="far", reader="flaky"}', values: 7x15}
+      - {series: 'clog_reader_scheduled_records{cluster="c", instance="n1", log="far", reader="flaky"}', values: 1x15}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="far", reader="flaky"}', values: 2x15}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="far", reader="flaky"}', values: 1x15}
+      - {series: 'clog_reader_failing_offset{cluster="c", instance="n1", log="far", reader="flaky"}', values: 9+50x15}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="far", reader="flaky"}', values: 4x15}
+      # The far job itself has failed once, before a worker put it off.
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="far", reader="postponed"}', values: 7x15}
+      - {series: 'clog_reader_scheduled_records{cluster="c", instance="n1", log="far", reader="postponed"}', values: 1x15}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="far", reader="postponed"}', values: 1x15}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="far", reader="postponed"}', values: 1x15}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="far", reader="postponed"}', values: 4x15}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="far", reader="postponed"}', values: 1x15}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="far", reader="postponed"}', values: 7x15}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="far", reader="postponed"}', values: 0x15}
+      # The same, and the worker hangs on another job.
+      - {series: 'clog_reader_offset{cluster="c", instance="n1", log="far", reader="hung"}', values: 7x15}
+      - {series: 'clog_reader_scheduled_records{cluster="c", instance="n1", log="far", reader="hung"}', values: 1x15}
+      - {series: 'clog_reader_waiting_records{cluster="c", instance="n1", log="far", reader="hung"}', values: 1x15}
+      - {series: 'clog_reader_failing_records{cluster="c", instance="n1", log="far", reader="hung"}', values: 1x15}
+      - {series: 'clog_reader_workers{cluster="c", instance="n1", log="far", reader="hung"}', values: 1x15}
+      - {series: 'clog_reader_lag_records{cluster="c", instance="n1", log="far", reader="hung"}', values: 2x15}
+      - {series: 'clog_reader_progress_records{cluster="c", instance="n1", log="far", reader="hung"}', values: 7x15}
+      - {series: 'clog_reader_age_seconds{cluster="c", instance="n1", log="far", reader="hung"}', values: 60+120x15}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing", log="far"}', eval_time: 20m, exp_samples: []}
+      - expr: ALERTS{alertstate="firing", log="far"}
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertname="ClogJobsFailing", alertstate="firing", cluster="c", log="far", reader="poisoned", severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertname="ClogReaderStuck", alertstate="firing", cluster="c", log="far", reader="hung", severity="warning"}'
+            value: 1
+
   - name: each trouble of a queue has one alert; the log's name says which case a reader belongs to
     interval: 1m
     input_series:

@@ -21,11 +21,13 @@ struct service_activity {
 	 * counts from its due time, and a running job from when its worker got it. */
 	int64_t age_ms;
 	int64_t waiting; /* records that have failed or were postponed, and are not done */
+	/* Only for the leader's metrics: the offset of a failing job. It stays the same while that job keeps failing. */
+	int64_t failing_offset;
 };
 /* A service_activity in which every figure is unknown. */
 #define SERVICE_NO_ACTIVITY                                                                                            \
 	((struct service_activity){SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN,         \
-	                           SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN})
+	                           SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN, SERVICE_NOT_KNOWN})
 
 /* A reader's figures from the last FIND_READERS with `survey`. Interfaces use gate_activity, which checks rights. */
 struct service_activity service_activity(struct service *service, const struct service_reader *reader);

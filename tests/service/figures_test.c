@@ -13,6 +13,7 @@ static struct service_log logs[SERVICE_LOGS_MAX + 1] = {
 	{.name = SERVICE_DEFAULT_LOG_NAME, .next_offset = 1, .stream_end = 5}};
 static uint32_t log_count, reader_count, handled;
 static bool troubled; /* the readers 1001 to 1600 have no lag, and 200 each fail, are paused, or have dead letters */
+static bool scheduled; /* the only job of each of the readers 1 to 1000 is due later */
 static struct service_figure figures[SERVICE_FIGURES_MAX];
 static size_t figure_count;
 
@@ -48,6 +49,7 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 	reader.offset += trouble < 3;
 	reader.failing = trouble == 0 ? 1 + 7 * (reader.id == 1200) : 0;
 	reader.waiting = 3 * reader.failing;
+	reader.put_off = scheduled && reader.id <= 1000;
 	reader.paused = trouble == 1;
 	reader.delivery = (struct service_delivery){.attempts = trouble == 2, .dead_letter = 2};
 	snprintf(reader.name, sizeof reader.name, "%u", reader.id);
@@ -56,8 +58,11 @@ static const struct service_reader *reader_from(struct service *service, uint32_
 
 static struct service_activity activity_of(struct service *service, const struct service_reader *reader, bool surveyed)
 {
-	return (struct service_activity){
-		SERVICE_NOT_KNOWN, 0, reader->failing, service_dead_letters(service, reader), 2000, reader->waiting};
+	return (struct service_activity){.workers = SERVICE_NOT_KNOWN,
+	                                 .failing = reader->failing,
+	                                 .dead = service_dead_letters(service, reader),
+	                                 .age_ms = 2000,
+	                                 .waiting = reader->waiting};
 }
 
 static void create(uint32_t count)
@@ -173,6 +178,17 @@ static void small_queues_in_trouble_are_not_crowded_out(void **state)
 	assert_int_equal(value_of("readers_paused", ""), 200);
 }
 
+static void scheduled_jobs_crowd_out_no_reader_with_due_ones(void **state)
+{
+	create(1);
+	reader_count = 1100;
+	troubled = false;
+	scheduled = true;
+	scrape();
+	assert_int_equal(value_of("reader_scheduled_records", "l1 1"), 1);
+	assert_int_equal(value_of("reader_lag_records", "l1 1099"), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -181,6 +197,7 @@ int main(void)
 		cmocka_unit_test(of_many_readers_those_that_lag_the_most_have_figures),
 		cmocka_unit_test(readers_that_lost_records_have_figures_and_a_trim_is_no_progress),
 		cmocka_unit_test(small_queues_in_trouble_are_not_crowded_out),
+		cmocka_unit_test(scheduled_jobs_crowd_out_no_reader_with_due_ones),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

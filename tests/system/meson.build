@@ -139,6 +139,7 @@ folders = {
     'dashboard': 120,
     'dashboard_views': 180,
     'dashboard_waiting': 120,
+    'job_alerts': 120,
     'tracing': 120,
   },
   'mount': {

@@ -160,6 +160,32 @@ static void a_scheduled_job_has_no_age_before_it_is_due(void **state)
 	assert_in_range(survey(0).age_ms, 100000, 110000); /* the election has taken some time */
 }
 
+static void the_metrics_stay_with_a_failing_job_until_it_is_done_or_put_off(void **state)
+{
+	jobs_found(1, 3);
+	JOBS_DELIVER(.in_flight = 4);
+	struct service_take *first = jobs_take(0, 0, 1), *second = jobs_take(0, 1, 1), *third = jobs_take(0, 2, 1);
+	assert_int_equal(metric(0, "reader_failing_offset"), UNKNOWN);
+	assert_int_equal(jobs_say(0, second, "retry 1s"), 0);
+	assert_int_equal(metric(0, "reader_failing_offset"), 1);
+	assert_int_equal(jobs_say(0, first, "retry 1h"), 0);
+	assert_int_equal(jobs_say(0, third, "retry 2s"), 0);
+	several_pass(&several, 3000);
+	second = jobs_take(0, 1, 2);
+	assert_int_equal(jobs_say(0, jobs_take(0, 2, 2), "retry 1s"), 0);
+	assert_int_equal(metric(0, "reader_failing_offset"), 1);
+	assert_int_equal(jobs_ok(0, second), 0);
+	assert_int_equal(metric(0, "reader_failing_offset"), 2); /* it has the most failures */
+	several_pass(&several, 2000);
+	assert_int_equal(jobs_say(0, jobs_take(0, 2, 3), "release 10s"), 0);
+	assert_int_equal(metric(0, "reader_failing_offset"), 2);
+	several_pass(&several, 11000);
+	assert_int_equal(jobs_say(0, jobs_take(0, 2, 3), "release 1h"), 0);
+	assert_int_equal(metric(0, "reader_failing_offset"), 0);
+	several_pass(&several, 1000);
+	assert_int_equal(metric(0, "reader_scheduled_records"), 1);
+}
+
 static void a_holder_ignores_due_times_and_so_does_its_age(void **state)
 {
 	jobs_found(1, 1);
@@ -262,6 +288,7 @@ int main(void)
 		several_test(a_new_leader_does_not_count_before_it_has_heard_of_the_takes),
 		several_test(what_the_leader_does_not_tell_is_not_known),
 		several_test(a_scheduled_job_has_no_age_before_it_is_due),
+		several_test(the_metrics_stay_with_a_failing_job_until_it_is_done_or_put_off),
 		several_test(a_holder_ignores_due_times_and_so_does_its_age),
 		several_test(the_age_is_that_of_the_oldest_unhandled_record_less_the_delay),
 		several_test(a_disk_that_hangs_costs_only_the_age_and_one_read),
