@@ -142,9 +142,11 @@ const char *client_sentence(const struct client *client);
  * when all is freed. */
 void client_close(struct client *client, void (*done)(void *arg), void *arg);
 
-/* Gives a SERVICE_COMPACT_NOW, and runs the loop until its pass is over, however long that takes. The service must
- * watch the log. Returns the command's last status. */
-int client_compact(struct uv_loop_s *loop, struct service *service, struct service_command *command);
+/* Compacts a log and checks the result (SERVICE_CHECK_COMPACTION), and runs the loop until both are over, however long
+ * that takes. The service must watch the log. Returns the status of the last command, which it leaves in *command, or
+ * CLIENT_UNCHECKED if the log was compacted, but the server is too old for the check. */
+int client_compact(struct uv_loop_s *loop, struct service *service, uint32_t log, struct service_command *command);
+#define CLIENT_UNCHECKED 1
 
 /* ---- Consuming through a named reader, with calls that block ---- */
 

@@ -8,6 +8,7 @@
 
 /* How often the command is repeated: a new leader knows nothing of it, and only its answer reports a failure. */
 #define REPEAT_MS 1000U
+#define CHECK_REPEAT_MS 100U /* how often a running check is asked for its result */
 
 struct wait {
 	uv_loop_t *loop;
@@ -50,7 +51,9 @@ static int look(struct service *service, const struct service_command *command)
 	return status == 0 && log.first_offset < command->cut ? -EINPROGRESS : status;
 }
 
-static int await_cut(uv_loop_t *loop, struct service *service, const struct service_command *command)
+/* Runs the loop for timeout_ms, or until the log is compacted up to command->cut. Returns as look. */
+static int await_cut(uv_loop_t *loop, struct service *service, const struct service_command *command,
+                     uint64_t timeout_ms)
 {
 	struct wait wait = {.loop = loop};
 	struct service_watch watch;
@@ -58,7 +61,7 @@ static int await_cut(uv_loop_t *loop, struct service *service, const struct serv
 	int status;
 	uv_timer_init(loop, &timer);
 	timer.data = &wait;
-	uv_timer_start(&timer, take_time, REPEAT_MS, 0);
+	uv_timer_start(&timer, take_time, timeout_ms, 0);
 	service_watch(service, &watch, take_news, &wait);
 	while ((status = look(service, command)) == -EINPROGRESS && !wait.over)
 		uv_run(loop, UV_RUN_ONCE);
@@ -69,21 +72,60 @@ static int await_cut(uv_loop_t *loop, struct service *service, const struct serv
 	return status;
 }
 
-int client_compact(struct uv_loop_s *loop, struct service *service, struct service_command *command)
+static int ask(uv_loop_t *loop, struct service *service, struct service_command *command)
 {
-	int status = -EINPROGRESS;
-	while (status == -EINPROGRESS) {
-		struct wait wait = {.loop = loop};
-		uv_update_time(loop);
-		status = service_command(service, command, take_answer, &wait);
-		if (status != SERVICE_PENDING)
+	struct wait wait = {.loop = loop};
+	uv_update_time(loop);
+	const int status = service_command(service, command, take_answer, &wait);
+	if (status != SERVICE_PENDING)
+		return status;
+	run(&wait);
+	return command->status;
+}
+
+static int compact(uv_loop_t *loop, struct service *service, struct service_command *command)
+{
+	int status;
+	while ((status = ask(loop, service, command)) == 0) {
+		command->offset = command->cut;
+		status = await_cut(loop, service, command, REPEAT_MS);
+		if (status != -EINPROGRESS)
 			break;
-		run(&wait);
-		status = command->status;
-		if (status == 0) {
-			command->offset = command->cut;
-			status = await_cut(loop, service, command);
-		}
+	}
+	return status;
+}
+
+static int check(uv_loop_t *loop, struct service *service, struct service_command *command)
+{
+	const struct service_command never = {.log = command->log, .cut = UINT64_MAX};
+	int status;
+	while ((status = ask(loop, service, command)) == 0 && command->check == SERVICE_CHECK_RUNNING) {
+		command->check = 0;
+		await_cut(loop, service, &never, CHECK_REPEAT_MS);
+	}
+	return status == -EPROTONOSUPPORT ? CLIENT_UNCHECKED : status;
+}
+
+int client_compact(struct uv_loop_s *loop, struct service *service, uint32_t log, struct service_command *command)
+{
+	struct service_log state;
+	*command = (struct service_command){.kind = SERVICE_COMPACT_NOW, .log = log};
+	/* Only the records from before this call count, so learn where the log ends now. */
+	int status = service_log(service, log, &state);
+	if (status == 0)
+		status = ask(loop, service, &(struct service_command){.kind = SERVICE_FIND_LOG, .name = state.name});
+	if (status == 0 || status == -ENOENT)
+		status = service_log(service, log, &state);
+	for (uint64_t below = UINT64_MAX; status == 0; below = state.next_offset) {
+		*command = (struct service_command){.kind = SERVICE_COMPACT_NOW, .log = log, .offset = below};
+		status = compact(loop, service, command);
+		if (status != 0)
+			break;
+		*command = (struct service_command){
+			.kind = SERVICE_CHECK_COMPACTION, .log = log, .offset = state.next_offset};
+		status = check(loop, service, command);
+		if (command->check != SERVICE_CHECK_COMPACT_AGAIN)
+			break;
 	}
 	return status;
 }

@@ -286,7 +286,7 @@ static size_t lay_out(struct service *service, struct order *order, struct servi
 		request.log_id = log->id;
 		request.exist_ok = true; /* so that the answer has the log */
 		request.whole_parts = command->kind == SERVICE_WHOLE_PARTS && command->on;
-		if (command->kind == SERVICE_COMPACT_NOW) {
+		if (command->kind == SERVICE_COMPACT_NOW || command->kind == SERVICE_CHECK_COMPACTION) {
 			request.limit_case = CLOG__V1__LOG_REQUEST__LIMIT_BELOW;
 			request.below = command->offset;
 		}

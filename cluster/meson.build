@@ -20,7 +20,7 @@ cluster_sources = files(
   'data/birth.c', 'data/first_level.c', 'data/heard.c', 'data/hint.c', 'data/identity.c', 'data/origin.c',
   'data/recover.c', 'data/restore.c', 'data/saved.c',
   'keys/estimate.c', 'keys/find.c', 'keys/gaps.c', 'keys/index.c', 'keys/index_room.c',
-  'keys/newest.c', 'keys/pass.c', 'keys/plan.c',
+  'keys/leftover.c', 'keys/newest.c', 'keys/pass.c', 'keys/plan.c',
   'keys/sieve.c', 'keys/table.c', 'keys/turns.c',
   'locks/lock_break.c', 'locks/lock_fence.c',
   'locks/lock_floor.c', 'locks/lock_leader.c', 'locks/lock_list.c', 'locks/lock_member.c', 'locks/lock_rows.c',

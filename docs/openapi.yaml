@@ -451,12 +451,13 @@ paths:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
     post:
       summary: Compacts the log up to its last record or its slowest reader and waits for the result.
+      description: Fails with 409 and ETXTBSY if a reader keeps a value readable that was replaced or removed before the request.
       parameters:
         - {name: below, in: query, schema: {$ref: "#/components/schemas/Number"}, description: Compacts only the records before this offset.}
         - {name: wait, in: query, schema: {type: integer, minimum: 0, maximum: 600, default: 20}, description: Seconds to wait for the compaction to finish.}
       responses:
         "200": {description: The compaction has finished., content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
-        "202": {description: "The compaction is still running. To wait for it, repeat the request with ?below= set to the response's cut field.", content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
+        "202": {description: "The compaction is still running. To wait for it, repeat the request with ?below= set to the response's below field.", content: {application/json: {schema: {$ref: "#/components/schemas/Pass"}}}}
         default: {$ref: "#/components/responses/Error"}
   /v1/logs/{log}/locks:
     parameters: [{$ref: "#/components/parameters/Log"}, {$ref: "#/components/parameters/LogId"}]
@@ -1195,6 +1196,8 @@ components:
       properties:
         done: {type: boolean}
         cut: {type: integer, format: int64, minimum: 0, description: The compaction covers the records before this offset.}
+        below: {type: integer, format: int64, minimum: 0, description: "With 202: the value for ?below= when you repeat the request."}
+        warning: {type: string, description: The setting whole_parts has stopped the compaction early.}
         kept_records: {$ref: "#/components/schemas/Number"}
         kept_bytes: {$ref: "#/components/schemas/Number"}
     Version:

@@ -29,6 +29,7 @@ static const struct service_command_row rows[SERVICE_COMMAND_KINDS] = {
 	ROW(REMOVE_LOG, "remove_log", RPC "RemoveLog", LOG, ADMIN, false, true, 2),
 	ROW(FIND_LOG, "find_log", RPC "FindLog", LOG_NAME, ANY, true, true, 2),
 	ROW(COMPACT_NOW, "compact_now", RPC "CompactLog", LOG, ADMIN, false, true, 4),
+	ROW(CHECK_COMPACTION, "check_compaction", RPC "CheckCompaction", LOG, ADMIN, true, true, 4),
 	ROW(CREATE_READER, "create_reader", RPC "CreateReader", READERS, CONSUME, false, true, 2),
 	ROW(REMOVE_READER, "remove_reader", RPC "RemoveReader", READER, CONSUME, false, true, 2),
 	ROW(MOVE_READER, "move_reader", RPC "MoveReader", READER, CONSUME, false, true, 2),

@@ -84,7 +84,19 @@ enum service_command_kind {
 	SERVICE_FIND_LOCKS,  /* lists the locks on the log's keys (locks.h) */
 	SERVICE_FENCE,       /* issues a fencing token for a held lock on one of the log's keys (locks.h) */
 	SERVICE_BREAK_LOCKS, /* takes a key's locks away from their holders (locks.h) */
+	/* After a COMPACT_NOW has reached its cut: checks that no reader keeps a value readable that a record below the
+	 * offset replaces or removes. Pass the log's end from before the COMPACT_NOW, so that later writes do not
+	 * count. The result is in `check`. -ETXTBSY: a reader does, and `obstacle` names it. -EMEDIUMTYPE, -EIO. */
+	SERVICE_CHECK_COMPACTION,
 	SERVICE_COMMAND_KINDS
+};
+
+/* The result of a SERVICE_CHECK_COMPACTION. The numbers are CommandResponse.value on the wire. */
+enum service_check {
+	SERVICE_CHECK_PASSED = 0,
+	SERVICE_CHECK_RUNNING = 1, /* repeat the command within a second */
+	SERVICE_CHECK_COMPACT_AGAIN =
+		2, /* the readers have caught up since, so compact to the offset and check again */
 };
 
 /* The kind of thing that a command acts on. The comments name the fields of service_command that identify it. */
@@ -185,7 +197,8 @@ struct service_command {
 			unsigned level;
 		} set;
 		struct {
-			uint64_t offset;   /* TRIM, COMPACT_NOW, CREATE_READER, MOVE_READER, SKIP, WAKE */
+			/* TRIM, COMPACT_NOW, CHECK_COMPACTION, CREATE_READER, MOVE_READER, SKIP, WAKE */
+			uint64_t offset;
 			bool only_forward; /* MOVE_READER: never move backwards, so a repeat is safe */
 		};
 		struct service_retention retain;
@@ -260,6 +273,8 @@ struct service_command {
 		uint64_t fence;         /* FENCE: the fencing token */
 		uint64_t cluster_level; /* RAISE */
 		uint64_t cut;           /* COMPACT_NOW: the offset up to which the log will be compacted */
+		uint64_t check;         /* CHECK_COMPACTION: an enum service_check */
+		uint64_t obstacle;      /* with -ETXTBSY, at a member: the id of the slowest reader */
 		uint64_t old_member;    /* with -EPROTONOSUPPORT: the id of the outdated or unreachable member */
 	};
 	size_t mark_count;    /* FIND_READERS: rows in `marks` */
@@ -292,7 +307,7 @@ const char *service_member_reason(enum service_command_kind kind, int status);
 
 /* A sentence that says why a command failed with that status, if the cause is a log, a reader, a name or the format
  * level; else NULL. The sentence is static or in text, and never contains the command's `name`. */
-#define SERVICE_REASON_SIZE 256u
+#define SERVICE_REASON_SIZE 512u
 const char *service_log_reason(struct service *service, const struct service_command *command, int status,
                                char text[SERVICE_REASON_SIZE]);
 

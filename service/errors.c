@@ -74,6 +74,8 @@ static const struct service_error errors[] = {
          "(PUT true to its /keep)"},
 	{CODE(EMEDIUMTYPE), 409, 9, "the log is not compacted",
          "turn on compaction first: PUT 'true' to the log's /compact"},
+	{CODE(ETXTBSY), 409, 9, "replaced or removed values are still readable, because a reader holds compaction back",
+         "see the log's /readers; once the reader has caught up, or was moved or removed, compact the log again"},
 	{CODE(ENOBUFS), 507, 8, "the log has too many keys to index (at most 1,048,576 keys or 128 MiB)",
          "delete some keys and compact the log, or read it by offset"},
 	{CODE(ESRCH), 404, 5, "no such holder of a lock on that key", "see the log's /locks for the current holders"},

@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -204,6 +205,23 @@ static const char *lock_reason(const struct service_command *command, int status
 	return NULL;
 }
 
+/* Names the reader that keeps old values readable, and a remedy. NULL at a client, which has the server's sentence. */
+static const char *name_obstacle(struct service *service, const struct service_command *command,
+                                 char text[SERVICE_REASON_SIZE])
+{
+	struct service_reader reader;
+	if (service_reader(service, (uint32_t)command->obstacle, &reader) != 0)
+		return NULL;
+	const char *const remedy = strcmp(reader.name, SERVICE_REDRIVE_READER) == 0 ? "redrive the dead letters"
+	                           : reader.waiting > 0 ? "wake its waiting jobs and let it catch up"
+	                                                : "let it catch up";
+	snprintf(text, SERVICE_REASON_SIZE,
+	         "replaced or removed values are still readable, because the reader '%s' is at offset %" PRIu64
+	         "; %s, or move it to the end to give up its records, and compact again",
+	         reader.name, reader.offset, remedy);
+	return text;
+}
+
 const char *service_log_reason(struct service *service, const struct service_command *command, int status,
                                char text[SERVICE_REASON_SIZE])
 {
@@ -247,8 +265,10 @@ const char *service_log_reason(struct service *service, const struct service_com
 		return "the log is not empty; trim all its records first";
 	case -EMEDIUMTYPE:
 		return "the log is not compacted; turn on 'compact' first";
+	case -ETXTBSY:
+		return name_obstacle(service, command, text);
 	case -EIO:
-		return command->kind == SERVICE_COMPACT_NOW
+		return command->kind == SERVICE_COMPACT_NOW || command->kind == SERVICE_CHECK_COMPACTION
 		               ? "cannot compact the log until a damaged record in it is repaired"
 		               : NULL;
 	case -EPERM:

@@ -160,7 +160,8 @@ int clog_flag(struct clog_log *log, const char *reader, const char *flag, int *o
 int clog_set_flag(struct clog_log *log, const char *reader, const char *flag, int on);
 /* Compacts the log now, up to its last record or to its slowest reader. Waits until that is done, even past the deadline,
  * and gives the log's new first offset, unless that is NULL. -EMEDIUMTYPE: the log is not compacted; -EIO: a damaged record
- * stops it; -ENOSPC. It is safe to repeat. */
+ * stops it; -ENOSPC; -ETXTBSY: a reader keeps a value readable that was replaced or removed before the call (a server
+ * before 0.6.0 cannot tell). It is safe to repeat. */
 int clog_compact_now(struct clog_log *log, uint64_t *first_offset);
 
 /* The next three take any handle of the cluster. clog_open gives one to whoever has a right on some log. */

@@ -171,11 +171,12 @@ int clog_expire_keys(struct clog_log *log, int on)
 int clog_compact_now(struct clog_log *log, uint64_t *first_offset)
 {
 	char text[SERVICE_REASON_SIZE];
-	struct service_command command = {.kind = SERVICE_COMPACT_NOW, .log = log->id, .offset = UINT64_MAX};
+	struct service_command command;
 	struct service_log state;
 	struct signals signals;
 	lib_enter(log, &signals);
-	const int status = client_compact(&log->loop, log->service, &command);
+	const int rc = client_compact(&log->loop, log->service, log->id, &command);
+	const int status = rc == CLIENT_UNCHECKED ? 0 : rc;
 	if (first_offset != NULL && service_log(log->service, log->id, &state) == 0)
 		*first_offset = state.first_offset;
 	return leave(log, &signals, status,

@@ -66,6 +66,8 @@ static void answer(struct cluster *cluster, struct service_command *command, int
 	effect_finish(cluster, command);
 	command_finish(cluster, command);
 	change_finish(cluster, command);
+	if (command->kind == SERVICE_CHECK_COMPACTION && status == 0)
+		leftover_answer(cluster, command);
 	service_command_report(&cluster->service, command);
 	command->cb(command, command->arg);
 }

@@ -5,6 +5,7 @@
  *   pass.c      runs a pass (pass.h); sieve.c chooses the records that stay
  *   turns.c     pauses a long pass, so that other logs get their turn
  *   newest.c    finds the newest record of each key, for a pass (newest.h)
+ *   leftover.c  checks whether a reader keeps a replaced value readable after a pass (leftover.h)
  *   gaps.c      reads that include kept records, whose offsets have gaps
  *   index.c     each member's index of a log's keys (index.h); index_room.c counts their memory
  *   find.c      reads by key
@@ -14,6 +15,7 @@
 
 #include "cluster/keys/estimate.h"
 #include "cluster/keys/index.h"
+#include "cluster/keys/leftover.h"
 #include "cluster/keys/pass.h"
 #include "cluster/keys/plan.h"
 
@@ -22,6 +24,7 @@ struct keys {
 	struct estimate estimate;
 	struct pass pass;
 	struct pass *paused; /* a list of compaction passes that have paused for other logs */
+	struct leftover leftover;
 	struct indexes indexes;
 	LIST_HEAD(, gaps_read) gaps_reads; /* the pending reads of compacted logs by offset or time */
 	LIST_HEAD(, find) finds;           /* the pending reads by key */
@@ -41,12 +44,13 @@ static inline void keys_look(struct cluster *cluster)
 	index_look(cluster);
 }
 
-/* Does one short step of indexing, estimating and compacting. Call it in each turn of the event loop. */
+/* Does one short step of indexing, estimating, compacting and checking. Call it in each turn of the event loop. */
 static inline void keys_turn(struct cluster *cluster)
 {
 	index_turn(cluster);
 	estimate_turn(cluster);
 	pass_turn(cluster);
+	leftover_turn(cluster);
 }
 
 /* ---- gaps.c ---- */
@@ -75,6 +79,7 @@ static inline void keys_finish(struct cluster *cluster)
 	index_finish(cluster);
 	find_finish(cluster);
 	gaps_finish(cluster);
+	leftover_finish(cluster);
 }
 
 #endif

@@ -157,6 +157,11 @@ bool newest_note(struct newest *newest, uint64_t number, struct service_bytes ke
 	return replaces;
 }
 
+bool newest_has(const struct newest *newest, struct service_bytes key)
+{
+	return *find_slot(newest, key, hash_of(newest->seed, key)) != 0;
+}
+
 bool newest_is_replaced(const struct newest *newest, uint64_t number, struct service_bytes key)
 {
 	assert(number >= newest->first_marked && number < newest->end);

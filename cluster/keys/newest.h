@@ -41,6 +41,8 @@ int newest_init(struct newest *newest, uint64_t count, uint64_t random);
 void newest_finish(struct newest *newest);
 /* Notes a record's key. Within a round the numbers must rise. Returns whether the round has seen the key before. */
 bool newest_note(struct newest *newest, uint64_t number, struct service_bytes key);
+/* Whether this round's table has the key. */
+bool newest_has(const struct newest *newest, struct service_bytes key);
 /* Whether a later record with the same key was noted. `number` must be in this round, and below newest->end. */
 bool newest_is_replaced(const struct newest *newest, uint64_t number, struct service_bytes key);
 /* Empties the table for the next round, which starts at newest->end: the first record whose key did not fit. */

@@ -104,8 +104,7 @@ static uint64_t due_cut(const struct cluster *cluster, const struct catalog_row 
 	return limit_cut(cluster, &row->log, MIN(row->plan.cut, plan_limit(cluster, row->log.id)));
 }
 
-/* With whole_parts, lowers the offset *cut to the beginning of its part. Returns as border_find_position. */
-static int spare_part(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
+int plan_spare_part(struct cluster *cluster, const struct service_log *log, uint64_t *cut)
 {
 	struct control trim = {.log = log->id, .offset = *cut};
 	if (!log->whole_parts || *cut == log->first_offset || MUTANT(PASS_CUTS_PARTS))
@@ -308,13 +307,13 @@ static void make_room(struct cluster *cluster, const struct service_log *log, st
 /* ---- The periodic check ---- */
 
 /* Lowers a planned compaction's end to the beginning of a part, unless writers cannot wait for a whole part.
- * VERDICT_IGNORE if that leaves nothing to do; otherwise returns as spare_part. */
+ * VERDICT_IGNORE if that leaves nothing to do; otherwise returns as plan_spare_part. */
 static int fit_to_parts(struct cluster *cluster, struct catalog_row *row)
 {
 	struct catalog_plan *const plan = &row->plan;
 	const uint64_t wanted = due_cut(cluster, row);
 	uint64_t cut = wanted;
-	const int rc = spare_part(cluster, &row->log, &cut);
+	const int rc = plan_spare_part(cluster, &row->log, &cut);
 	const bool urgent = (plan->thorough && disk_is_full(cluster)) || border_is_beyond_cap(&row->log);
 	plan->cuts_part = urgent && cut < wanted && cut == row->log.first_offset;
 	if (rc != 0 || cut == wanted || plan->cuts_part)
@@ -445,7 +444,7 @@ int plan_take(struct cluster *cluster, const struct control *control, uint64_t *
 	    limit_cut(cluster, &row->log, control->offset) > ahead->log.first_offset)
 		force(plan, &row->log, limit_cut(cluster, &row->log, control->offset));
 	*value = limit_cut(cluster, &row->log, MIN(control->offset, plan_limit(cluster, control->log)));
-	rc = spare_part(cluster, &row->log, value);
+	rc = plan_spare_part(cluster, &row->log, value);
 	if (rc != 0 || *value <= ahead->log.first_offset)
 		return rc;
 	want(plan, &row->log, *value);

@@ -27,6 +27,7 @@ struct catalog_estimate;
 struct catalog_row;
 struct cluster;
 struct control;
+struct service_log;
 struct service_state;
 
 #ifndef CLOG_SIMULATED
@@ -57,6 +58,8 @@ uint64_t plan_limit(const struct cluster *cluster, uint32_t log);
 /* The offset up to which a compaction to `cut` scans for newer values, which may lie among the records that it leaves
  * alone. It is the cut, one past it if the cut was at the last record, or the log's end. */
 uint64_t plan_horizon(const struct catalog_row *row, uint64_t cut);
+/* With whole_parts, lowers the offset *cut to the beginning of its part. Returns as border_find_position. */
+int plan_spare_part(struct cluster *cluster, const struct service_log *log, uint64_t *cut);
 /* Stores a finished estimate of the space that compacting a log would free, and delays the next estimate. */
 void plan_take_estimate(struct cluster *cluster, uint32_t log, const struct catalog_estimate *estimate,
                         uint64_t begun_ms);

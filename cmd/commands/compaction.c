@@ -52,8 +52,9 @@ int compaction_create(const struct target *target, const char *name, bool expire
 
 /* ---- Running a compaction ---- */
 
-/* Explains on stderr which readers or settings stopped compaction before the log's `last` record. */
-static void name_obstacles(struct remote *remote, uint64_t last)
+/* Explains on stderr which readers or settings stopped compaction before the log's `last` record. `status` is
+ * from client_compact. */
+static void name_obstacles(struct remote *remote, uint64_t last, int status)
 {
 	const struct service_log log = remote_log(remote);
 	const bool listed = remote_command(remote, &(struct service_command){.kind = SERVICE_FIND_READERS,
@@ -79,6 +80,8 @@ static void name_obstacles(struct remote *remote, uint64_t last)
 		        "clog: compaction stopped at offset %" PRIu64
 		        " because a reader had not yet handled the later records\n",
 		        log.first_offset);
+	if (status == -ETXTBSY || (status == 0 && !log.whole_parts))
+		return; /* the server has checked whether old values remain */
 	fprintf(stderr,
 	        "clog: compaction did not reach the end of the log, so some overwritten or removed values may still be "
 	        "readable%s\n",
@@ -105,7 +108,7 @@ static int explain(struct remote *remote, const struct service_command *command,
 	return CLOG_FAILED;
 }
 
-static int report(struct remote *remote, const struct service_log *before, struct clog_error *err)
+static int report(struct remote *remote, const struct service_log *before, int status, struct clog_error *err)
 {
 	const struct service_log log = remote_log(remote);
 	const uint64_t count = log.first_offset - before->first_offset;
@@ -117,8 +120,8 @@ static int report(struct remote *remote, const struct service_log *before, struc
 	    output_flush(err) != CLOG_OK)
 		return CLOG_FAILED;
 	if (log.first_offset + 1 < before->next_offset)
-		name_obstacles(remote, before->next_offset - 1);
-	return CLOG_OK;
+		name_obstacles(remote, before->next_offset - 1, status);
+	return status == -ETXTBSY ? CLOG_FAILED : CLOG_OK;
 }
 
 int compaction_run(const struct target *target, const char *name, struct clog_error *err)
@@ -131,10 +134,12 @@ int compaction_run(const struct target *target, const char *name, struct clog_er
 	if (status != CLOG_OK)
 		return status;
 	topics_hint(&remote, &named, TOPICS_KEYED);
-	struct service_command command = {.kind = SERVICE_COMPACT_NOW, .log = remote.log, .offset = UINT64_MAX};
+	struct service_command command;
 	const struct service_log before = remote_log(&remote);
-	const int rc = client_compact(&remote.loop, remote.service, &command);
-	status = rc == 0 ? report(&remote, &before, err) : explain(&remote, &command, rc, err);
+	const int rc = client_compact(&remote.loop, remote.service, remote.log, &command);
+	if (rc == -ETXTBSY)
+		clog_error_set(err, rc, "%s", client_sentence(remote.clients[0]));
+	status = rc >= 0 || rc == -ETXTBSY ? report(&remote, &before, rc, err) : explain(&remote, &command, rc, err);
 	remote_close(&remote);
 	return status;
 }

@@ -104,6 +104,8 @@ struct http_request;
 struct http_admin {
 	struct service_command command;
 	struct service_redrive redrive;
+	uint64_t cut;                 /* of a compaction: the offset that its pass will reach */
+	uint64_t end;                 /* of a compaction: the records below this offset are from before the request */
 	struct service_log log;       /* set by http_readers_find */
 	struct service_reader reader; /* also set there; zeroed unless the path names an existing reader */
 	char key[SERVICE_KEY_SIZE];

@@ -32,6 +32,7 @@ foreach place, more : {'several_allocation': [test_allocation_dep], 'members/joi
     'logs/logs': [], 'damage': [], 'unreadable': [], 'lost': [], 'storage/reclaim': [], 'storage/space': [], 'storage/drain': [], 'readers/readers': [],
     'commands/survey': [], 'readers/stranded': [], 'logs/parts': [], 'keys/configs': [],
     'keys/room': [], 'keys/costs': [], 'keys/letters': [], 'keys/newest': [], 'keys/rounds': [small_rounds_dep],
+    'keys/leftover': [small_rounds_dep],
     'commands/change': [], 'logs/rosters': [], 'logs/undecided': [], 'logs/attributes': [], 'queue/takes': [], 'queue/attempts': [], 'queue/reclaims': [],
     'queue/retries': [], 'queue/agenda': [], 'queue/times': [], 'queue/timetable': [],
     'queue/stoppage': [], 'queue/deferred': [], 'session/session': [],

@@ -141,7 +141,13 @@ class User(keys_client.Client):
         return shown
 
     def run_pass(self):
-        done = self.ask("POST", "compaction?wait=5")["done"]
+        """Returns whether the pass is over. It also is if a reader has kept an old value readable."""
+        try:
+            done = self.ask("POST", "compaction?wait=5")["done"]
+        except OSError as error:
+            if error.errno != errno.ETXTBSY:
+                raise
+            done = True
         self.look()
         return done
 

@@ -70,6 +70,7 @@ static const char *const paths[] = {
 	"/clog.v1.Clog/WakeRecords",
 	"/clog.v1.Clog/Fence",
 	"/clog.v1.Clog/BreakLocks",
+	"/clog.v1.Clog/CheckCompaction",
 };
 #define PATHS (sizeof paths / sizeof paths[0])
 

@@ -115,6 +115,7 @@ folders = {
   },
   'keys': {
     'client_keys': 180,
+    'erasing': 180,
     'http_compacted': 120,
     'key_outages': 180,
     'key_requests': 120,

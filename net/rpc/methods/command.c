@@ -321,7 +321,7 @@ static bool about_log(struct call *call, const void *data, size_t size)
 		command->command.log = call->log.id;
 		if (command->command.kind == SERVICE_WHOLE_PARTS)
 			command->command.on = request->whole_parts;
-		if (command->command.kind == SERVICE_COMPACT_NOW)
+		if (command->command.kind == SERVICE_COMPACT_NOW || command->command.kind == SERVICE_CHECK_COMPACTION)
 			command->command.offset = request->limit_case != 0 ? request->below : UINT64_MAX;
 		if (command->command.kind == SERVICE_FIND_LOCKS)
 			command->command.locks = service_shared_rows()->locks;
@@ -473,6 +473,7 @@ const struct method command_methods[] = {
 	{COMMAND("CreateLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("RemoveLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("CompactLog", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
+	{COMMAND("CheckCompaction", about_log), .leave = METHOD_LOG, .action = AUTH_ADMIN},
 	{COMMAND("RaiseLevel", raise_level), .leave = METHOD_ANY},
 	{COMMAND("SetCompression", set_compression), .leave = METHOD_ANY},
 	{COMMAND("FindLog", about_log), .leave = METHOD_ANY},

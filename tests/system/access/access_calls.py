@@ -161,6 +161,7 @@ ROWS = {
         Row(grpc=[log("SetWholeParts", whole_parts=True)], kafka=[("edit", "LOG", ("cleanup.policy", 0, "compact"))])),
     "compact a log now": Row("compact_now", "compact", http=[f"POST {L}/compaction?below=0"],
                              grpc=[log("CompactLog", below=0)], clog=["log compact LOG"]),
+    "check whether a compaction has left old values": Row(given="compact", grpc=[log("CheckCompaction", below=0)]),
 
     "find the members, as every client does": Row(
         mount=cat("status/", "help errors"),

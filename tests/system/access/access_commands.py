@@ -200,7 +200,8 @@ class Rights(member.MemberTest):
         if self.interface == "kafka":
             self.assertEqual(self.by_kafka("consume", filled(commit_at(1), words)), "done")
         else:
-            words["ID"] = self.call("CreateReader", log=name, reader="r", offset=1).value
+            offset = 3 if given == "compact" else 1  # so that it holds no compaction back
+            words["ID"] = self.call("CreateReader", log=name, reader="r", offset=offset).value
         if given in ("compact", "keep", "paused"):
             self.call("SetFlag", log=name, reader="" if given == "compact" else words["r"], flag=given, on=True)
         if given == "dead_letter":

@@ -150,7 +150,7 @@ class Keys(LogsTest):
         values = [name[:3] + b"\n" for name in names]
         for words in ("reader create r 10", "reader keep r yes"):
             self.cfg(words)
-        self.assertEqual(self.clog("log", "compact", "cfg", quiet=False),
+        self.assertEqual(self.clog("log", "compact", "cfg", status=1),
                          b"compacted 10 records; below offset 10 the log keeps 5 records with 20 bytes\n")
         self.assertIn("'r' is set to keep its unhandled records (keep=yes), so compaction stopped at offset 10",
                       self.complaint)

@@ -129,7 +129,7 @@ class Alone(Queue, LogsTest):
         self.shell("cd mnt/jobs && echo 1 > compact")
         for value in "old", "new":
             self.clog("--log", "jobs", "key", "put", "price", value)
-        self.clog("log", "compact", "jobs", quiet=False)
+        self.clog("log", "compact", "jobs", status=1)
         self.assertIn("reader 'r' has unhandled records, so compaction stopped at offset 0", self.complaint)
         self.shell("{ cat > /dev/null; echo fail >&0; } <> mnt/jobs/readers/r/take")
         self.assert_told(self.member, "offset=0 attempts=1 dead_letter=failed")
