@@ -42,7 +42,8 @@ static void judge(struct cluster *cluster, struct readers_row *row, const struct
 	const uint64_t stored = service_log_size(log);
 	const bool urgent = (excess->fills_disk && size > excess->sum.largest / 2) ||
 	                    (log->cap != 0 && service_excess_is_urgent(size, stored, log->cap - MIN(log->cap, stored)));
-	const bool waits = size > 0 && row->reader.waiting > 0 && row->excess_due_offset == excess->offset;
+	const bool waits = row->reader.waiting > 0 && row->excess_due_offset == excess->offset &&
+	                   row->excess_due_ns > cluster->host->time_ns(cluster->host);
 	row->reader.excess = (struct service_excess){size, excess->offset, waits ? row->excess_due_ns : 0, urgent};
 	if (urgent)
 		report(cluster, row, log);

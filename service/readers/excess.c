@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #define SECOND_NS UINT64_C(1000000000)
+#define MANUAL "docs/operate/disks.md#readers-that-keep-space"
 
 bool service_excess_is_urgent(uint64_t excess_size, uint64_t stored_size, uint64_t room_size)
 {
@@ -51,7 +52,9 @@ const char *service_excess_advice(const struct service_reader *reader)
 		return "send the dead letters back with 'clog reader redrive'";
 	if (reader->paused)
 		return "let it continue with 'clog reader resume'";
+	if (reader->failing > 0)
+		return "if 'clog reader failing' lists that job, fix its cause; otherwise see " MANUAL;
 	if (reader->excess.due_ns != 0)
-		return "allow more space until then, or move the job (docs/operate/disks.md#readers-that-keep-space)";
+		return "allow more space until then, or move the job (" MANUAL ")";
 	return "check that its consumers run and keep up";
 }

@@ -4,6 +4,8 @@ test('amount', executable('test_service_amount', 'test_amount.c', include_direct
   dependencies: [service_dep, error_dep, dependency('cmocka')]), suite: 'service')
 test('service_figures', executable('service_figures_test', 'figures_test.c', include_directories: root,
   dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
+test('service_excess', executable('service_excess_test', 'excess_test.c', include_directories: root,
+  dependencies: [service_dep, dependency('cmocka')]), suite: 'service')
 test('when', executable('test_service_when', 'test_when.c', include_directories: root,
   dependencies: [service_dep, error_dep, dependency('cmocka')]), suite: 'service')
 test('service_cursor', executable('service_cursor_test', 'cursor_test.c', include_directories: root,

@@ -34,6 +34,8 @@ static void fail(struct call *call, int error)
 		reason = service_reason(call->rpc->service, error);
 	if (reason == NULL)
 		reason = gate_limit(&call->caller, error, limit);
+	if (reason == NULL)
+		reason = gate_space_refusal(&call->caller, error, call->log.id, text);
 	call->outcome = service_unknown(error) ? "unknown" : "refused";
 	call->error = error;
 	call_finish(call, error == -ENOENT ? STATUS_NOT_FOUND : status_of(error),

@@ -65,6 +65,15 @@ class Waiting(DashboardTest):
         self.assertEqual({self.take()["Clog-Offset"] for _ in range(2)}, {"1", "2"})
         self.assertEqual(self.http.ask("POST", SEND + "/take?wait=0").status, 204)
 
+    def test_the_row_of_a_reader_names_the_job_that_holds_retention_back(self):
+        self.http.ask("PUT", SEND + "/keep", "true")
+        self.append(1, headers=LATER)
+        self.append(2)
+        self.take()
+        self.http.ask("PUT", "/v1/logs/mail/retention", '{"bytes": 3, "seconds": 0}', Content_Type=JSON)
+        self.open(self.member, "/ui#log=mail")
+        self.shows("#readers tbody", "keep, offset 0, due ", "holds 6 B past the retention")
+
     def test_a_job_that_failed_and_was_then_put_off_is_shown_as_postponed(self):
         self.append(1)
         self.hand_back("retry", pause_ms=0, reason="503")

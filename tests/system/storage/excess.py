@@ -146,13 +146,20 @@ class Alone(ExcessTest):
             return status["reader_notes_omitted"] == 4 and status["reader_notes"]
         notes = until(has_all, 60, "24 readers have a note")
         self.assertEqual([note["urgent"] for note in notes], [True] * 4 + [False] * 16)
-        remedies = {"idle": "consumers run", "paused": "reader resume", "failing": "due at .* move the job",
+        remedies = {"idle": "consumers run", "paused": "reader resume", "failing": "due at .*reader failing",
                     "clog.redrive": "reader redrive"}
         for note in notes[:4]:
             self.assertRegex(note["text"], remedies.pop(note["reader"]))
         self.assertIn("\nnote     and 4 more\n", self.on_terminal("status"))
         self.shell("cd mnt && for log in a dead quiet; do echo all > $log/retention; done")
         until(lambda: self.notes() == [], 60, "the notes have gone with the last retention")
+
+    def test_a_job_whose_time_has_come_waits_only_for_a_worker(self):
+        self.make_queue("cap=10kB")
+        self.finish_jobs(1, 5000)
+        self.clog("reader", "wake", "mail/send", "0")
+        self.clog("retain", "--log=mail", "--bytes=1kB")
+        self.assertRegex(self.await_note(urgent=True)["text"], NAMED + "; .*consumers run")
 
     def test_only_a_caller_who_may_list_the_reader_learns_its_name(self):
         self.make_queue("bytes=1kB cap=10kB")
