@@ -163,7 +163,7 @@ void check_handled(const struct holder *holder, uint64_t first)
 	/* A grant is an entry's number. This process has not heard yet that the reader was moved. */
 	if (holder->grant < reader->placed)
 		return;
-	if (first > reader->handled && first > sim->check.logs[reader->log].first_offset)
+	if (first > reader->handled && first > sim->check.logs[reader->log].era.start)
 		world_break(&sim->world, "reader %u is handed out from %" PRIu64 ", and was handled up to %" PRIu64,
 		            holder->hold.reader, first, reader->handled);
 	if (holder->offset > reader->handled)

@@ -88,7 +88,8 @@ static void handle(struct holder *holder)
 	struct sim *sim = holder->sim;
 	struct node *node = holder->node;
 	const struct service_log log = client_sees(node, holder->log);
-	const uint64_t first = holder->offset > log.first_offset ? holder->offset : log.first_offset;
+	const uint64_t start = service_log_start(&log); /* a holder also handles the records that compaction has kept */
+	const uint64_t first = holder->offset > start ? holder->offset : start;
 	if (log.next_offset <= holder->offset || check_lags(sim))
 		return;
 	const bool all = sim->schedule.calm || world_chance(&sim->world, 500);

@@ -68,7 +68,8 @@ static void on_fetched(void *arg)
 }
 
 /* Fetches records that compaction has kept, from *first on, and narrows *first and *end to at most `limit` of them. The
- * receipt precedes the body, so their offsets must be known first. False if the request must wait, or has failed. */
+ * receipt precedes the body, so their offsets must be known first. The body then comes from this one fetch, which no
+ * pass can change. False if the request must wait, or has failed. */
 static bool fetch_kept(struct http_request *request, uint64_t limit, uint64_t *first, uint64_t *end)
 {
 	struct service_cursor *cursor = &request->cursor;

@@ -34,9 +34,6 @@ bool http_pieces_fill(struct http_request *request)
 	for (; request->out_size < enough && cursor->offset < request->end; cursor->offset++) {
 		int rc = service_cursor_peek(cursor, request->end - cursor->offset);
 		request->pending = rc == SERVICE_PENDING;
-		/* A pass may have dropped the last of the kept records that the headers announced. */
-		if (rc == SERVICE_DONE && cursor->offset >= request->end)
-			rc = -ESTALE;
 		if (rc == SERVICE_DONE)
 			rc = request->put(request, &cursor->record, cursor->data);
 		if (rc < 0)

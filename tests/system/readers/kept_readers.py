@@ -116,14 +116,15 @@ class Mount(KeptTest):
         self.assertEqual(outcome(follow.read, 100), errno.ESTALE)
         self.assertEqual(self.read_to(follow, b"c12\n"), b"d5\ne9\nf10\na11\nc12\n")
 
-    def test_a_seek_back_into_dropped_records_is_stale(self):
+    def test_a_seek_back_behind_a_dropped_record_is_stale(self):
+        """The bytes of the dropped record must not count against the next one."""
         follow = self.follow()
         self.assertEqual((follow.read(100), follow.read(100)), (b"b1\n", b"c4\nd5\n"))
-        self.overtake((b"d", b"d12\n"))
+        self.overtake((b"c", b"c12\n"))
         self.member.hand_over()
-        follow.seek(-2, os.SEEK_CUR)
+        follow.seek(-3, os.SEEK_CUR)
         self.assertEqual(outcome(follow.read, 100), errno.ESTALE)
-        self.assertEqual(self.read_to(follow, b"d12\n"), b"e9\nf10\na11\nd12\n")
+        self.assertEqual(self.read_to(follow, b"c12\n"), b"d5\ne9\nf10\na11\nc12\n")
 
     def test_pending_and_take_begin_at_first_and_say_so(self):
         for name in "pending", "take":
