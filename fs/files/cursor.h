@@ -6,9 +6,9 @@
  * read may begin anywhere from the start of the last answer on, and acknowledges the records that end at or before its
  * position.
  *
- * Below the log's first offset it delivers the records that compaction has kept. Their offsets have gaps, and a pass may
- * drop any of them. So an answer has only consecutive offsets, and `taken` never counts across a gap: if a fetch lacks
- * one of the records that it counts, the read fails with ESTALE. */
+ * Below the log's first offset it delivers the records that compaction has kept. Their offsets have gaps, and a pass
+ * may drop any of them. So an answer has only consecutive offsets, and `taken` never counts across a gap: if a fetch
+ * lacks one of the records that it counts, the read fails with ESTALE. */
 #ifndef CLOG_FS_FILES_CURSOR_H
 #define CLOG_FS_FILES_CURSOR_H
 

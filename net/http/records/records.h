@@ -19,8 +19,8 @@ void http_keys_tell(struct http_request *request);
 
 /* Points the request's cursor at `offset`, the first record to send. */
 void http_pieces_start(struct http_request *request, uint64_t offset);
-/* The callback that http_pieces_start gives the cursor: continues the answer after a fetch. */
-void http_pieces_fetched(void *request);
+/* The callback that http_pieces_start gives the cursor: continues the answer of the request `arg`. */
+void http_pieces_fetched(void *arg);
 /* Adds records to the answer until its buffer is full enough or a read must wait. Returns true if the buffer is still
  * empty and it has not stopped for a read or an error. */
 bool http_pieces_fill(struct http_request *request);

@@ -179,7 +179,8 @@ class Commands(KeptTest):
         self.assertEqual((self.complaint, self.cfg("read", "--reader", "new")), ("", VALUES))
 
     def test_a_command_that_holds_gets_kept_records_and_one_that_takes_is_warned(self):
-        once = f"[ -e {self.member.folder}/once ] || {{ : > {self.member.folder}/once; echo release 1ms >&0; exit; }}; cat"
+        mark = self.member.folder + "/once"
+        once = f"[ -e {mark} ] || {{ : > {mark}; echo release 1ms >&0; exit; }}; cat"
         self.assertEqual(self.cfg("read", "--reader", "cache", "--exec", once), VALUES)
         self.assertNotIn("skip", self.complaint)
         self.rewind()
@@ -190,8 +191,8 @@ class Commands(KeptTest):
     def test_libclog_gives_the_kept_records(self):
         library = ctypes.CDLL(os.path.join(os.path.dirname(cluster.clog()), "../client/lib/libclog.so"))
         reader, record, got = ctypes.c_void_p(), (ctypes.c_uint64 * 5)(), []
-        options = Options(self.server.encode())
-        self.assertEqual(library.clog_reader_open(ctypes.byref(reader), ctypes.byref(options), b"cfg", b"cache", None), 0)
+        options = ctypes.byref(Options(self.server.encode()))
+        self.assertEqual(library.clog_reader_open(ctypes.byref(reader), options, b"cfg", b"cache", None), 0)
         for _ in KEPT:
             self.assertEqual(library.clog_reader_next(reader, -1, record), 0)
             got.append(record[0])
@@ -238,8 +239,8 @@ class Network(KeptTest):
             pages.append([line["offset"] for line in lines])
             self.assertEqual([base64.b64decode(line["value"] or "") for line in lines],
                              [HISTORY[offset][1] or b"" for offset in pages[-1]])
-            self.assertEqual([int(answer.headers["Clog-" + name]) for name in ("First-Offset", "Next-Offset", "Trimmed")],
-                             [pages[-1][0], pages[-1][-1] + 1, 0])
+            figures = [int(answer.headers["Clog-" + name]) for name in ("First-Offset", "Next-Offset", "Trimmed")]
+            self.assertEqual(figures, [pages[-1][0], pages[-1][-1] + 1, 0])
             ack = "&ack=" + answer.headers["Clog-Receipt"]
         self.assertEqual((pages, self.number("offset")), ([[1], [4, 5], [7, 9], [10], [11]], 11))
 
