@@ -226,6 +226,8 @@ static const struct file_ops ops_job = {.skips = FILE_SKIPS_CUT_AT_WRITE | FILE_
                                                  FILE_SKIPS_OPENER_AT_END,
                                         .asks = job_asks,
                                         .attr = job_attr,
+                                        .file_attr = job_file_attr,
+                                        .setattr = job_touch,
                                         .xattr = job_xattr,
                                         .list_xattr = job_list_xattr,
                                         .open = open_job,

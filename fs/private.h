@@ -45,6 +45,7 @@ struct job_opener {
 	uint64_t until_ms; /* of the loop's clock: when to ask again, if it does not */
 };
 #define JOB_OPENER_COUNT 1024
+#define JOB_UNCACHED_COUNT 1024
 
 struct acl_removal;
 struct answers;
@@ -136,6 +137,7 @@ struct fs {
 
 	struct job_opener job_openers[JOB_OPENER_COUNT]; /* by the process's id */
 	pid_t told_starved;                              /* the last process that worker_starved has named */
+	uint32_t uncached_readers[JOB_UNCACHED_COUNT];   /* 1 + a reader's id, by that id (jobs/job_doubt.c) */
 	bool told_of_child;                              /* an event has said that an exit status is hidden */
 
 	struct stream_ahead aheads[STREAM_AHEAD_COUNT];

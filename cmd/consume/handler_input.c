@@ -109,59 +109,128 @@ static void take_events(struct handler_inputs *inputs)
 				const uint32_t mask = events[i].wd == input->watch ? events[i].mask : 0;
 				input->read_after |= (input->written && (mask & IN_ACCESS)) ||
 				                     (events[i].mask & IN_Q_OVERFLOW);
-				input->written |= (mask & IN_MODIFY) != 0;
+				input->written |= (mask & IN_MODIFY) || (events[i].mask & IN_Q_OVERFLOW);
 				input->read |= (mask & IN_ACCESS) != 0;
 				input->reopened |= (mask & IN_OPEN) != 0;
+				input->reopened &= input->written || !(mask & IN_ATTRIB); /* by touch(1) */
 			}
 }
 
-static bool was_written(const struct handler_input *input)
+/* Whether the handler may have written to a plain stdin. Without inotify, a touch looks like a write. */
+static bool may_be_written(const struct handler_input *input)
 {
-	return input->modified.tv_sec != 0;
+	return input->plain && (input->watch >= 0 ? input->written : input->modified.tv_sec != 0);
 }
 
-/* Compares the file with the record to find the handler's writes, and sets input->position and *end to their bounds.
- * Returns whether the record is intact. A reply may begin with the same letters as the bytes that it overwrote. */
-static bool find_writes(struct handler_input *input, uint64_t *end)
+static bool first_line_is_reply(const char *text, size_t size)
+{
+	const char *const newline = memchr(text, '\n', size);
+	struct service_word word;
+	return service_word_parse(&word, text, newline != NULL ? (size_t)(newline - text) : size, NULL) == 0;
+}
+
+/* Whether the text contains the name of a reply other than `ok`. */
+static bool contains_name(const char *text, size_t size)
+{
+	enum service_word_kind kind;
+	while (size > 0 && (name_size(text, size, &kind) == 0 || kind == SERVICE_WORD_OK))
+		text++, size--;
+	return size > 0;
+}
+
+/* Whether a reply may begin at `start` and include the byte at `inside`. */
+static bool reply_covers(const char *text, size_t size, size_t start, size_t inside)
+{
+	enum service_word_kind kind;
+	const size_t name = name_size(text + start, size - start, &kind), after = start + name;
+	if (name == 0 || after > inside)
+		return name > 0;
+	const bool has_arguments = kind != SERVICE_WORD_OK && kind != SERVICE_WORD_WORKING;
+	return isspace((unsigned char)text[after]) &&
+	       (after == inside || (has_arguments && memchr(text + after, '\n', inside - after) == NULL));
+}
+
+/* Sets input->position to the start of the handler's first reply, given one byte that it has written. The bytes before
+ * that one equal the record's, but the reply may have written the same. False if several starts are possible. */
+static bool find_start(struct handler_input *input, const char *text, size_t size, size_t inside, uint64_t position)
+{
+	const bool appended = inside == input->size && reply_covers(text, size, inside, inside);
+	size_t starts = 0;
+	input->position = inside;
+	if (!input->read && position > 0 && input->size > 0 &&
+	    (reply_covers(text, size, 0, inside) || first_line_is_reply(text, size))) {
+		input->position = 0;
+		return !appended; /* the handler may have sought to the end */
+	}
+	for (size_t back = 0; !appended && back <= MIN(inside, HANDLER_INPUT_WORD_SIZE_MAX); back++)
+		if (reply_covers(text, size, inside - back, inside) && starts++ == 0)
+			input->position = inside - back;
+	return starts <= 1;
+}
+
+enum writes {
+	WRITES_SPARE_RECORD, /* there are none, or they are all past the record's end */
+	WRITES_CHANGE_RECORD,
+	WRITES_UNCLEAR, /* the handler's replies cannot be told from the record's text */
+};
+
+/* Compares a file that was not truncated with the record, and sets input->position and *end to the bounds of the
+ * handler's writes. `position` is that of its stdin, where a write ends even if it has changed no byte. */
+static enum writes find_writes(struct handler_input *input, uint64_t position, uint64_t *end)
 {
 	char *const copy = malloc(input->size + HANDLER_INPUT_WORD_SIZE_MAX);
-	const ssize_t got = copy != NULL ? pread(input->memory, copy, input->size + HANDLER_INPUT_WORD_SIZE_MAX, 0) : 0;
+	const ssize_t got = copy != NULL ? pread(input->memory, copy, input->size + HANDLER_INPUT_WORD_SIZE_MAX, 0)
+	                                 : -1;
 	const size_t size = got > 0 ? (size_t)got : 0;
-	size_t first = 0, name = 0;
-	enum service_word_kind kind;
+	size_t first = 0;
 	while (first < MIN(size, input->size) && copy[first] == input->record[first])
 		first++;
-	const bool intact = first == input->size;
-	while (!intact && size == input->size && *end > first && *end <= size &&
-	       copy[*end - 1] == input->record[*end - 1])
-		(*end)--;
-	input->position = first;
-	for (size_t back = 0; !intact && size > 0 && name == 0 && back <= MIN(first, strlen("working")); back++)
-		if ((name = name_size(copy + first - back, size - first + back, &kind)) > 0)
-			input->position = first - back;
-	*end = MAX(*end, input->position + name);
+	const bool changed = first < input->size, same = !changed && size == input->size;
+	bool clear = got >= (ssize_t)input->size;
+	if (clear && size > 0 && (!same || may_be_written(input))) {
+		const size_t inside = same ? MIN(position - (position > 0), size - 1) : first;
+		enum service_word_kind kind;
+		clear = find_start(input, copy, size, inside, position);
+		const size_t start = input->position, name = name_size(copy + start, size - start, &kind);
+		while (changed && size == input->size && *end > first && *end <= size &&
+		       copy[*end - 1] == input->record[*end - 1])
+			(*end)--;
+		if (size == input->size && position > start && position <= size && (same || position > *end) &&
+		    first_line_is_reply(copy + start, position - start))
+			*end = position;
+		*end = MAX(*end, start + name);
+		input->position = same && name == 0 ? *end : start;
+		/* A write that has changed no byte can be located only if it was the last to move the position. */
+		if (same && (input->watch < 0 || input->read_after || position == 0))
+			clear = !contains_name(copy, size);
+	}
 	free(copy);
-	return intact;
+	return !clear                                     ? WRITES_UNCLEAR
+	       : changed || input->position < input->size ? WRITES_CHANGE_RECORD
+	                                                  : WRITES_SPARE_RECORD;
 }
 
 /* After the handler has ended, parses the replies in a plain stdin and decides whether they corrupted its input. Not
  * earlier, because inotify would report clog's own reads. `working` was harmless if the handler had reached the end of
  * the record and read nothing afterwards. Before Linux 6.5 inotify does not report splice(2), which may have consumed
  * replies that were written through /dev/stdin. */
-static void judge_plain(struct handler_input *input, uint64_t end)
+static void judge_plain(struct handler_input *input, const struct stat *status)
 {
 	struct handler_words *words = &input->words;
 	const struct handler_words piped = *words;
-	const bool intact = find_writes(input, &end);
-	const off_t position = lseek(input->memory, 0, SEEK_CUR);
-	const bool finished = intact && input->watch >= 0 && position >= (off_t)input->size;
-	input->read_after |= input->reopened && !input->read && input->size > 0 && position > (off_t)input->size;
+	const uint64_t position = (uint64_t)lseek(input->memory, 0, SEEK_CUR);
+	uint64_t end = (uint64_t)status->st_size;
+	const bool truncated = input->size > 0 && (end < input->size || status->st_blocks < input->blocks);
+	const enum writes writes = truncated ? WRITES_CHANGE_RECORD : find_writes(input, position, &end);
+	const bool finished = writes == WRITES_SPARE_RECORD && input->watch >= 0 && position >= input->size;
+	input->read_after |= input->reopened && !input->read && input->size > 0 && position > input->size;
+	input->position = truncated ? 0 : input->position;
 	*words = (struct handler_words){.stray = piped.stray};
 	take_file(input, end, true);
 	words->garbled = (words->working && !finished) || ((words->working || words->decided) && input->read_after);
-	/* If the record contains "working", a reply may have overwritten just that text without a trace. */
-	words->garbled |= intact && end == input->size &&
-	                  memmem(input->record, input->size, "working", strlen("working"));
+	/* inotify does not report a read that finds the file empty, but the atime does. */
+	words->garbled |= writes == WRITES_UNCLEAR ||
+	                  (truncated && !input->read && position == 0 && status->st_atim.tv_sec != 0);
 	words->stray &= !words->garbled;
 	if (piped.decided) {
 		words->decided = true;
@@ -169,29 +238,24 @@ static void judge_plain(struct handler_input *input, uint64_t end)
 	}
 }
 
-static void listen_to_plain(struct handler_input *input, const struct stat *status, bool ended)
-{
-	take_events(input->inputs);
-	input->words.working |= memcmp(&status->st_mtim, &input->modified, sizeof input->modified) != 0;
-	input->modified = status->st_mtim;
-	if (ended && was_written(input))
-		judge_plain(input, (uint64_t)status->st_size);
-}
-
 /* Makes the memfd itself the handler's stdin. Reopens it, because inotify may ignore memfd_create's descriptor. */
 static int open_plain(struct handler_input *input)
 {
+	struct stat status;
 	char path[32];
 	snprintf(path, sizeof path, "/proc/self/fd/%d", input->memory);
 	input->plain = true;
 	CHAIN_JOIN(input->inputs->watched, input, next, place);
-	if (futimens(input->memory, (const struct timespec[]){{.tv_nsec = UTIME_OMIT}, {0}}) != 0)
+	fallocate(input->memory, FALLOC_FL_KEEP_SIZE, (off_t)input->size + getpagesize(), 1);
+	if (futimens(input->memory, (const struct timespec[]){{0}, {0}}) != 0 || fstat(input->memory, &status) != 0)
 		return -errno;
+	input->blocks = status.st_blocks;
 	if (input->inputs->inotify < 0)
 		input->inputs->inotify = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	const int again = open(path, O_RDWR | O_CLOEXEC);
 	if (again >= 0) {
-		input->watch = inotify_add_watch(input->inputs->inotify, path, IN_ACCESS | IN_MODIFY | IN_OPEN);
+		input->watch = inotify_add_watch(input->inputs->inotify, path,
+		                                 IN_ACCESS | IN_MODIFY | IN_OPEN | IN_ATTRIB);
 		close(input->memory);
 		input->memory = again;
 	}
@@ -215,12 +279,17 @@ void handler_inputs_close(struct handler_inputs *inputs)
 
 static int open_stdin(struct handler_input *input)
 {
+	struct stat status = {0};
 	input->memory = memfd_create("record", MFD_CLOEXEC);
 	const ssize_t written = input->memory < 0 ? -1 : pwrite(input->memory, input->record, input->size, 0);
 	if (written != (ssize_t)input->size)
 		return written < 0 ? -errno : -ENOSPC;
 	const int fd = input_fs_open(&input->inputs->fs, input->memory, input->size);
-	return fd >= 0 ? fd : open_plain(input);
+	if (fd < 0)
+		return open_plain(input);
+	fstat(input->memory, &status);
+	input->modified = status.st_mtim;
+	return fd;
 }
 
 int handler_input_open(struct handler_input *input, struct handler_inputs *inputs, const void *record, size_t size,
@@ -259,13 +328,17 @@ struct handler_words handler_input_listen(struct handler_input *input, bool ende
 	input->words.working = false;
 	take_pipe(input, ended);
 	fstat(input->memory, &status);
+	input->words.working |= memcmp(&status.st_mtim, &input->modified, sizeof input->modified) != 0;
+	input->modified = status.st_mtim;
 	if (input->plain)
-		listen_to_plain(input, &status, ended);
+		take_events(input->inputs);
 	else
 		take_file(input, (uint64_t)status.st_size, ended);
+	if (input->plain && ended && input->modified.tv_sec != 0)
+		judge_plain(input, &status);
 	struct handler_words words = input->words;
 	const bool doubted = (status.st_mode & INPUT_FS_DOUBTED) != 0;
 	words.garbled |= ended && doubted;
-	words.decided &= ended || !(was_written(input) || doubted); /* the run may yet turn out to be garbled */
+	words.decided &= ended || !(may_be_written(input) || doubted); /* the run may yet turn out to be garbled */
 	return words;
 }

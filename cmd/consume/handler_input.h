@@ -27,7 +27,7 @@ struct handler_inputs {
 
 /* The replies that a handler has written. */
 struct handler_words {
-	bool working; /* it wrote `working` since the last handler_input_listen */
+	bool working; /* it wrote `working` or touched its stdin since the last handler_input_listen */
 	bool stray;   /* it wrote text that is not a valid reply */
 	bool garbled; /* its replies may have corrupted the record that it read, so ignore its result */
 	bool decided;
@@ -44,13 +44,14 @@ struct handler_input {
 	char piped[HANDLER_INPUT_WORD_SIZE_MAX]; /* an incomplete line read from `pipe` */
 	size_t piped_size;
 	struct handler_words words;
+	struct timespec modified; /* the last seen mtime of `memory`; for a plain input, 0 until it changes */
 	bool plain;
 	/* Only for a plain input, where the handler's stdin is the memfd itself. */
 	struct handler_input *next, **place;
 	const char *record;
 	size_t size;
-	int watch;                /* the inotify watch, or -1 */
-	struct timespec modified; /* the file's last seen mtime; 0: never written */
+	int watch;       /* the inotify watch, or -1 */
+	blkcnt_t blocks; /* the file's blocks at the start. One lies past its end, and only a truncation frees it */
 	bool written, read, read_after, reopened;
 };
 
@@ -64,7 +65,7 @@ int handler_input_open(struct handler_input *input, struct handler_inputs *input
                        int *stdin_fd, int *pipe_fd);
 void handler_input_close(struct handler_input *input);
 /* Reads the handler's replies so far. Until it has `ended`, a reply without a newline may be incomplete, and any write
- * to a plain input counts as `working`. */
+ * to stdin counts as `working`. So does setting its mtime, which cannot disturb the input. */
 struct handler_words handler_input_listen(struct handler_input *input, bool ended);
 
 #endif

@@ -57,7 +57,8 @@ static void note_fill(struct input_file *file, bool last_page, uint32_t thread)
 	const bool continues_read = file->extended && thread == file->finisher && thread != file->checker;
 	const bool beside_writer = file->writers > 0 && (file->cached_readers > 0 || file->finisher != 0);
 	file->reads_left = 0; /* never cache stdin now: a mapping would show replies written through the cache */
-	doubt_if(file, file->overwritten || (last_page && (continues_read || beside_writer)));
+	file->exposed |= last_page && beside_writer;
+	doubt_if(file, file->overwritten || (last_page && continues_read) || (file->exposed && file->extended));
 }
 
 static void note_stdin_read(struct input_file *file, bool finished, uint32_t thread)
@@ -66,7 +67,7 @@ static void note_stdin_read(struct input_file *file, bool finished, uint32_t thr
 		file->finisher = thread;
 	if (file->raised) {
 		file->raised = false;
-		doubt_if(file, file->first.shift == 0); /* the read was a pread(2) at another position */
+		doubt_if(file, file->first.shift.size == 0); /* the read was a pread(2) at another position */
 		tell_clog(file);
 	}
 	if (file->reads_left > 0 && --file->reads_left == 0) {
@@ -98,7 +99,7 @@ static void note_stdin_write(struct input_file *file, const struct fuse_write_in
 
 static bool size_varies(const struct input_file *file)
 {
-	return file->cacheable && file->first.shift > 0 && file->first.end >= file->size;
+	return file->cacheable && file->first.shift.size > 0 && file->first.shift.end >= file->size;
 }
 
 bool input_file_size_is_cacheable(const struct input_file *file)
@@ -132,13 +133,13 @@ uint64_t input_file_size(struct input_file *file, const struct input_opening *op
 		note_stat(file);
 	if (opening != &file->first || !size_varies(file))
 		return file->size;
-	const uint64_t begin = MAX(opening->begin, file->size), end = file->size + opening->shift;
+	const uint64_t begin = MAX(opening->shift.begin, file->size), end = file->size + opening->shift.size;
 	if (!find_position(file->copy, &position))
 		return begin < end ? end : file->size;
-	if (position < begin || position > opening->end || position >= end)
+	if (position < begin || position > opening->shift.end || position >= end)
 		return file->size;
 	doubt_if(file, file->raised || file->cached_readers > 0);
-	file->raised = position != opening->last;
+	file->raised = position != opening->shift.last;
 	tell_clog(file);
 	return end;
 }
@@ -193,30 +194,47 @@ void input_file_close(struct input_file *file, struct input_opening *opening)
 {
 	if (opening->count != NULL)
 		--*opening->count;
+	file->exposed &= file->writers > 0;
 	if (opening != &file->first)
 		free(opening);
 }
 
-static uint64_t unshift(struct input_opening *opening, uint64_t position)
+static int add_line(struct input_file *file, const char *line, size_t size)
 {
-	if (position < opening->begin || position > opening->end)
-		opening->shift = opening->begin = opening->end = 0;
-	return position - opening->shift;
+	if (pwrite(file->memory, line, size, (off_t)file->end) != (ssize_t)size)
+		return -ENOSPC;
+	file->end += size;
+	return 0;
+}
+
+/* Fails the attempt if the shift has become doubted. Repeating the run would not help. */
+static void check_shift(struct input_file *file, struct input_opening *opening)
+{
+	static const char reply[] = "retry later " SERVICE_SHIFT_REASON "\n";
+	if (opening->shift.doubted)
+		add_line(file, reply, strlen(reply));
+	opening->shift.doubted = false;
+}
+
+void input_file_touch(const struct input_file *file)
+{
+	futimens(file->memory, NULL);
 }
 
 ssize_t input_file_read(struct input_file *file, struct input_opening *opening, const struct fuse_read_in *read,
                         uint32_t thread, char *bytes)
 {
 	const bool fills_cache = !(read->read_flags & FUSE_READ_LOCKOWNER);
-	const uint64_t wanted = fills_cache ? read->offset : unshift(opening, read->offset);
+	const uint64_t wanted = fills_cache ? read->offset
+	                                    : service_shift_read(&opening->shift, read->offset, file->size);
 	const uint64_t position = MIN(wanted, file->size);
 	const size_t size = MIN(read->size, file->size - position);
 	*file->caching &= !has_words(file);
 	if (fills_cache) {
 		note_fill(file, size < read->size, thread);
 	} else {
-		opening->last = read->offset;
-		opening->end = MAX(opening->end, read->offset + size);
+		opening->shift.end = MAX(opening->shift.end, read->offset + size);
+		check_shift(file, opening);
 		if (opening == &file->first)
 			note_stdin_read(file, size < read->size, thread);
 	}
@@ -232,16 +250,14 @@ int input_file_write(struct input_file *file, struct input_opening *opening, con
 	if (opening == &file->first)
 		note_stdin_write(file, write, bytes);
 	file->extended |= write->offset + write->size > file->size;
+	doubt_if(file, file->exposed && file->extended);
 	file->checker = 0;
 	set_cached(file, false);
 	for (char *at = bytes; (at = memchr(at, '\n', size - (size_t)(at - bytes))) != NULL;)
 		*at = ' ';
 	bytes[size] = '\n';
-	if (pwrite(file->memory, bytes, size + 1, (off_t)file->end) != (ssize_t)size + 1)
+	if (add_line(file, bytes, size + 1) != 0)
 		return -ENOSPC;
-	file->end += size + 1;
-	unshift(opening, write->offset);
-	opening->shift += write->size;
-	opening->begin = opening->end = write->offset + write->size;
+	service_shift_add(&opening->shift, service_shift_map(&opening->shift, write->offset), write->size);
 	return 0;
 }

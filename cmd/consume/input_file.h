@@ -2,7 +2,7 @@
  * written to the file stay hidden.
  *
  * A write advances the kernel's file position as a read does, and the handler must not miss that many bytes. So later
- * positions are shifted back, by the same rule as for the mount's `take`. That works only if every read reaches the
+ * positions are shifted back, as service/readers/shift.h describes. That works only if every read reaches the
  * sidecar. But a shell's `read` asks for one byte at a time, and needs the page cache. FUSE cannot cache an open file's
  * reads without caching its writes, so there are two kinds of file:
  *
@@ -17,17 +17,16 @@
 #ifndef CLOG_CMD_CONSUME_INPUT_FILE_H
 #define CLOG_CMD_CONSUME_INPUT_FILE_H
 
+#include "service/readers/shift.h"
+
 #include <linux/fuse.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-/* One open of the file. Writes advance the kernel's position, so reads subtract `shift` from it. That holds while the
- * position stays between `begin`, the end of the last write, and `end`, the end of the reads since. */
+/* One open of the file. */
 struct input_opening {
-	uint64_t shift;
-	uint64_t begin, end;
-	uint64_t last;   /* the position at which the last read began */
+	struct service_shift shift;
 	unsigned *count; /* the counter that includes this open: the file's `writers` or `cached_readers`, or NULL */
 };
 
@@ -49,6 +48,7 @@ struct input_file {
 	uint32_t finisher;       /* the last thread that read stdin to its end, or 0 */
 	uint32_t checker;        /* the last thread that asked for the size; 0 if a reply may have raised it since */
 	bool cached;             /* stdin uses the page cache now */
+	bool exposed;            /* the last page was cached while one of the current `writers` was open */
 	bool extended;           /* a reply was written past the end of the record */
 	bool overwritten;        /* a reply has overwritten a part of the record in the page cache */
 	bool raised;             /* a larger size was reported, for a read that has not arrived yet */
@@ -72,6 +72,9 @@ ssize_t input_file_read(struct input_file *file, struct input_opening *opening, 
  * reply. Returns 0 or a negative errno. */
 int input_file_write(struct input_file *file, struct input_opening *opening, const struct fuse_write_in *write,
                      char *bytes);
+
+/* Passes a change of the file's mtime on to the memfd, where it means `working`. */
+void input_file_touch(const struct input_file *file);
 
 /* Returns the size to report to the kernel. `opening` is NULL for stat(2). */
 uint64_t input_file_size(struct input_file *file, const struct input_opening *opening, uint32_t thread);

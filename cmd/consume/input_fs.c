@@ -39,6 +39,7 @@ struct request {
 		struct fuse_init_in init;
 		struct fuse_open_in open;
 		struct fuse_getattr_in getattr;
+		struct fuse_setattr_in setattr;
 		struct fuse_read_in read;
 		struct fuse_release_in release;
 		struct {
@@ -196,8 +197,12 @@ static void serve(struct server *server)
 	case FUSE_OPEN:
 		open_again(server, address(node));
 		break;
+	case FUSE_SETATTR: /* changes nothing, so that `> /dev/stdin` does not truncate */
+		if (node != FUSE_ROOT_ID && (server->request.setattr.valid & FATTR_MTIME))
+			input_file_touch(address(node));
+		show_attributes(server, node);
+		break;
 	case FUSE_GETATTR:
-	case FUSE_SETATTR: /* ignored, so that `> /dev/stdin` does not truncate */
 		show_attributes(server, node);
 		break;
 	case FUSE_STATFS:

@@ -97,11 +97,12 @@ void outcome_of_garbled(struct job *job)
 		        "writing a reply to its stdin\n",
 		        offset);
 	else
-		jobs->status = clog_fail(jobs->source->err, -ENOTSUP,
-		                         "record %" PRIu64
-		                         " stays unacknowledged: the command may have overwritten unread input by "
-		                         "writing a reply to its stdin; write replies to \"$CLOG_WORDS\" instead",
-		                         offset);
+		jobs->status = clog_fail(
+			jobs->source->err, -ENOTSUP,
+			"record %" PRIu64 " stays unacknowledged: the command may have overwritten unread input by "
+			"writing a reply to its stdin; write replies to \"$CLOG_WORDS\" instead, or use "
+			"'touch /dev/stdin' for 'working'",
+			offset);
 	answer(job, &release);
 }
 

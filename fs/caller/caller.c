@@ -80,6 +80,13 @@ bool caller_is_dying(pid_t caller)
 	return process_status(caller, &status) && (status.pending & PROCESS_SIGNAL(SIGKILL)) != 0;
 }
 
+uint64_t caller_sleeps(pid_t caller)
+{
+	struct process_status status;
+	const bool rests = process_status(caller, &status) ? status.rests : !caller_is_running(caller);
+	return rests ? CALLER_AT_REST : status.sleeps;
+}
+
 bool caller_is_exiting(pid_t caller)
 {
 	struct process_status status;

@@ -27,6 +27,7 @@
 #define CALLER_HIDDEN "clogd cannot see the writing process, because /proc is mounted with hidepid"
 #define CALLER_MEMBERS 64U
 #define CALLER_UNLIMITED 256U
+#define CALLER_AT_REST UINT64_MAX
 
 struct fuse_req;
 
@@ -56,6 +57,9 @@ bool caller_is_hidden(pid_t caller);
 bool caller_is_dying(pid_t caller);
 /* Whether the caller is already exiting, so that signals do not reach it any more. */
 bool caller_is_exiting(pid_t caller);
+/* How often the thread has gone to sleep; 0 if that is unknown. CALLER_AT_REST if it has exited, or sleeps
+ * interruptibly, which a call on the mount does only while it waits for an answer. */
+uint64_t caller_sleeps(pid_t caller);
 bool caller_is_named(pid_t caller, const char *name);
 /* The child of `ancestor` that is the caller's process or an ancestor of it; 0 if there is none. */
 pid_t caller_child_towards(pid_t ancestor, pid_t caller);

@@ -49,7 +49,7 @@ bool process_status(pid_t caller, struct process_status *status)
 	FILE *const file = fopen(path_of(caller, "status", path), "re");
 	if (file == NULL)
 		return false;
-	while (!complete && fgets(piece, sizeof piece, file) != NULL) {
+	while (fgets(piece, sizeof piece, file) != NULL) {
 		take_number(piece, "Tgid:", 10, &process);
 		take_number(piece, "PPid:", 10, &parent);
 		status->has_memory |= take_number(piece, "VmSize:", 10, &size);
@@ -57,7 +57,10 @@ bool process_status(pid_t caller, struct process_status *status)
 		take_number(piece, "SigPnd:", 16, &status->pending);
 		take_number(piece, "ShdPnd:", 16, &status->shared_pending);
 		take_number(piece, "SigIgn:", 16, &status->ignored);
-		complete = take_number(piece, "SigCgt:", 16, &status->caught);
+		complete |= take_number(piece, "SigCgt:", 16, &status->caught);
+		take_number(piece, "voluntary_ctxt_switches:", 10, &status->sleeps);
+		if (strncmp(piece, "State:\t", strlen("State:\t")) == 0)
+			status->rests = strchr("SZX", piece[strlen("State:\t")]) != NULL;
 	}
 	fclose(file);
 	status->process = (pid_t)process;

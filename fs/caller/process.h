@@ -13,6 +13,8 @@ struct process_status {
 	pid_t parent;
 	uint32_t threads;
 	bool has_memory;
+	bool rests;              /* it sleeps interruptibly, or has exited */
+	uint64_t sleeps;         /* how often it has gone to sleep */
 	uint64_t pending;        /* signals pending for this thread */
 	uint64_t shared_pending; /* signals pending for its whole process */
 	uint64_t ignored;

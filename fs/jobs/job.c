@@ -138,6 +138,8 @@ const struct handle_type handle_job_opening = {
 
 static void join(struct job_opening *opening, struct job *job)
 {
+	const struct keep_shift *kept = &opening->handle.kept->shift;
+	opening->shift = (struct service_shift){.size = kept->size, .begin = kept->begin, .end = kept->end};
 	opening->job = job;
 	CHAIN_JOIN(job->openings, opening, next, place);
 }
@@ -218,7 +220,9 @@ void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 	}
 	join(opening, job);
 	/* Only a read-only reopen of take is cached, for shared mmap(2): cached reads hide a program's progress. */
-	file->direct_io = !joins || node_kind(node) != NODE_TAKE_JOB || (file->flags & O_ACCMODE) != O_RDONLY;
+	job_doubt_note_open(opening, req, file->flags);
+	file->direct_io = !opening->cached;
+	job->raised = job->raised && !(file->flags & O_TRUNC);
 	file->noflush = joins || node_kind(node) != NODE_TAKE_JOB || !job_callers_open(job);
 	if (!joins && node_kind(node) == NODE_PENDING_JOB)
 		job->source->prepare(job, false); /* starts to acquire the reader */
@@ -228,6 +232,7 @@ void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 void job_flush(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file)
 {
 	const struct job_opening *opening = handle_of(fs, file);
+	job_doubt_note_request(opening->job, req);
 	if (opening->job->source == &job_take_source)
 		job_callers_closed(opening->job, fuse_req_ctx(req)->pid);
 	reply_error(req, 0);

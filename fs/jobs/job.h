@@ -11,6 +11,7 @@
  *     job_wait.c     reads, writes and stats, which may wait
  *     job_words.c    what a write means
  *     job_size.c     the file size that the kernel assumes after a write
+ *     job_doubt.c    the runs whose input a write may have corrupted
  *     job_callers.c  what the worker's processes are doing
  *     job_take.c     the source of take: one record of a work queue
  *     job_pending.c  the source of pending: all unhandled records, under a hold
@@ -45,10 +46,14 @@ void job_open(struct fs *fs, fuse_req_t req, uint64_t node, struct fuse_file_inf
 void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t position,
               const struct fuse_file_info *file);
 void job_write(struct fs *fs, const struct write *write);
+/* Setting the file's mtime means `working`. Unlike a write, it changes neither the position nor the kernel's size. */
+void job_touch(struct fs *fs, fuse_req_t req, uint64_t node, const struct stat *attr, int set,
+               const struct fuse_file_info *file);
 void job_poll(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
 void job_flush(struct fs *fs, fuse_req_t req, const struct fuse_file_info *file);
 /* These wait for the file's records, as a read does, unless the caller only inspects another process's file. */
 void job_attr(struct fs *fs, fuse_req_t req, uint64_t node);
+void job_file_attr(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file);
 void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size);
 void job_list_xattr(struct fs *fs, fuse_req_t req, uint64_t node, size_t size);
 

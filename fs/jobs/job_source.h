@@ -4,6 +4,7 @@
 
 #include "fs/jobs/job.h"
 #include "service/readers/queue.h"
+#include "service/readers/shift.h"
 
 /* Results of a job_source operation that is not finished yet. The source calls job_changed when it may be. */
 enum {
@@ -27,6 +28,8 @@ enum {
 	JOB_OPENER_CLOSED = 1024, /* the opener has closed a descriptor of it, as a shell does when it redirects */
 	JOB_FAILED = 2048,        /* keep_job.handler has exited with a failure */
 	JOB_HANDLED = 4096,       /* a handler has run and succeeded without reading the record */
+	JOB_DOUBTED = 8192,       /* a write may have corrupted the handler's input (job_doubt.c) */
+	JOB_EXCUSED = 16384,      /* the doubt will not recur, so this run costs no attempt */
 };
 
 /* The progress of an `ok N`, which acknowledges N lines. One suffices: the kernel serializes a node's writes. */
@@ -62,6 +65,7 @@ struct job {
 
 	struct job_tally tally;
 	struct service_word word; /* the worker's reply (`ok`, `retry`, ...) in the current write */
+	int word_error;           /* the write's error if `word` has replaced the worker's reply, or 0 */
 	bool word_passed;         /* `word` has been sent to the service */
 	bool refusal_logged;
 
@@ -83,6 +87,16 @@ struct job_opening {
 	struct handle handle;
 	struct job *job;
 	struct job_opening *next, **place;
+	struct service_shift shift; /* keep_file.shift has the part that survives a hand-over */
+	/* For job_doubt.c. These do not survive a hand-over. Threads are given by their ids, and 0 means none. */
+	bool cached;    /* its reads use the page cache */
+	bool has_paged; /* it has filled the page cache, as mmap(2) and splice(2) do even if it is not `cached` */
+	bool has_written;
+	pid_t reader;           /* the thread whose cached read or seek from the end may be unfinished */
+	pid_t writer;           /* the thread whose write, or open with O_TRUNC, may be unfinished */
+	bool truncates;         /* `writer` is in the open */
+	uint64_t writer_sleeps; /* caller_sleeps of `writer` just after its answer; CALLER_AT_REST until then */
+	pid_t disturber;        /* the thread that has changed the kernel's size while this opening existed */
 };
 
 struct job_source {
@@ -136,6 +150,24 @@ enum job_saying { JOB_SAYS_NOTHING, JOB_SAYS_OK, JOB_SAYS_LINES, JOB_SAYS_WORKIN
 int job_words_read(struct job *job, const struct write *write, uint64_t *position, enum job_saying *saying);
 /* Notes why a write was refused in status/errors, and for the file's first one in an event. Returns `error`. */
 int job_words_refuse(struct job *job, int error, const char *reason);
+
+/* ---- job_doubt.c ---- */
+
+/* Marks the run as doubted. Returns false, and does nothing, unless it is a take whose handler has not answered. */
+bool job_doubt(struct job *job);
+/* For a doubted run: replaces job->word with one that hands the record back. Returns the error for the handler. */
+int job_doubt_replace_word(struct job *job);
+/* Notes a request that shows that its thread has finished all earlier calls. */
+void job_doubt_note_request(struct job *job, fuse_req_t req);
+/* Notes the open of the file's newest opening, and sets opening->cached. */
+void job_doubt_note_open(struct job_opening *opening, fuse_req_t req, int flags);
+/* Note a write, and that it has been answered. */
+void job_doubt_note_write(struct job_opening *opening, const struct write *write);
+void job_doubt_note_answer(struct job_opening *opening);
+/* Notes a request for an extended attribute. An open with O_TRUNC makes one just before its last step. */
+void job_doubt_note_xattr(struct job *job, fuse_req_t req);
+/* Notes a request of a cached read or of a seek from the end, just before it is answered. */
+void job_doubt_note_read(struct job_opening *opening, fuse_req_t req);
 
 /* ---- job_callers.c ---- */
 

@@ -26,8 +26,9 @@ static bool is_shown(const struct take_job *job)
 static enum service_take_end outcome(const struct take_job *job)
 {
 	const struct fs *fs = job->job.handle.fs;
-	const bool closed = job_kept(&job->job)->flags & JOB_OVER;
-	if (!is_shown(job) || (closed && job_callers_is_starved(&job->job)))
+	const uint32_t flags = job_kept(&job->job)->flags;
+	const bool closed = flags & JOB_OVER;
+	if (!is_shown(job) || (closed && (job_callers_is_starved(&job->job) || (flags & JOB_EXCUSED))))
 		return SERVICE_TAKE_UNSEEN;
 	if ((fs->leaving && !closed) || job->take.delayed)
 		return SERVICE_TAKE_STAY;
@@ -194,9 +195,12 @@ static int send_word(struct job *any)
 {
 	struct take_job *job = (struct take_job *)any;
 	struct keep_job *kept = job_kept(any);
-	const bool accepts = any->word.kind == SERVICE_WORD_OK;
 	if (kept->flags & JOB_DONE)
-		return 0;
+		return any->word_error;
+	if ((kept->flags & JOB_DOUBTED) && !any->word_passed && any->word_error == 0 &&
+	    any->word.kind != SERVICE_WORD_WORKING)
+		any->word_error = job_doubt_replace_word(any);
+	const bool accepts = any->word.kind == SERVICE_WORD_OK;
 	int rc = (kept->flags & JOB_LOST) && !accepts ? -ECANCELED : ask(job, false);
 	if (rc == 0 && !any->word_passed &&
 	    (job->take.state == SERVICE_TAKE_IN_HAND || job->take.state == SERVICE_TAKE_OVER)) {

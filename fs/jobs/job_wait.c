@@ -28,13 +28,14 @@
 
 static const char take_names[] = XATTR_OFFSET "\0" XATTR_ATTEMPT;
 
-enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING, DECLINE };
+enum purpose { READ, ATTR, OFFSET, ATTEMPT, ATTRIBUTE, LIST, OK, OK_LINES, WORKING, DECLINE, TOUCH };
 
 struct job_wait {
 	struct wait wait;
 	struct job *job;
 	enum purpose purpose;
 	struct job_opening *opening; /* the opening whose position moves; NULL for a page cache read */
+	struct job_opening *sizing;  /* the opening of a call that depends on the kernel's size, or NULL */
 	uint64_t position;           /* in the records' bytes: to read from, or to acknowledge up to */
 	uint64_t file_position;      /* where a write took place in the records' bytes */
 	size_t size;                 /* of a read or a write, or of the buffer for an extended attribute */
@@ -48,28 +49,18 @@ static struct job_wait *owner_of(struct wait *wait)
 
 static bool is_write(const struct job_wait *wait)
 {
-	return wait->purpose == OK || wait->purpose == OK_LINES || wait->purpose == WORKING || wait->purpose == DECLINE;
+	return wait->purpose == OK || wait->purpose == OK_LINES || wait->purpose == WORKING ||
+	       wait->purpose == DECLINE || wait->purpose == TOUCH;
 }
 
-/* ---- Positions ----
- *
- * A write moves the file's position as a read does. A handler that writes `working` must not skip that many bytes of
- * its input. So written bytes are subtracted from positions, until the program seeks outside the range that it has read
- * since its last write. */
-
-static uint64_t unshift(struct job_opening *opening, off_t position)
+/* Saves a changed shift for a hand-over, and passes its doubt on to the run. */
+static void keep_shift(struct job_opening *opening)
 {
-	struct keep_shift *shift = &opening->handle.kept->shift;
-	if ((uint64_t)position < shift->begin || (uint64_t)position > shift->end)
-		*shift = (struct keep_shift){0};
-	return (uint64_t)position - shift->size;
-}
-
-static void shift_by_write(struct job_opening *opening, uint64_t position, size_t size)
-{
-	struct keep_shift *shift = &opening->handle.kept->shift;
-	shift->size += size;
-	shift->begin = shift->end = position + shift->size;
+	const struct service_shift *shift = &opening->shift;
+	opening->handle.kept->shift = (struct keep_shift){
+		.begin = shift->begin, .end = shift->end, .size = shift->size};
+	if (shift->doubted)
+		job_doubt(opening->job);
 }
 
 /* ---- Answering ---- */
@@ -100,7 +91,7 @@ static int answer_read(struct job_wait *wait)
 {
 	struct job *job = wait->job;
 	struct keep_job *kept = job_kept(job);
-	struct keep_shift *shift = wait->opening != NULL ? &wait->opening->handle.kept->shift : NULL;
+	struct service_shift *shift = wait->opening != NULL ? &wait->opening->shift : NULL;
 	const uint64_t position = MIN(wait->position, kept->size);
 	const size_t size = MIN(wait->size, kept->size - position);
 	const int rc = job->source->fill(job, position, size);
@@ -110,10 +101,12 @@ static int answer_read(struct job_wait *wait)
 		job_callers_read(job, fuse_req_ctx(wait->wait.req)->pid);
 	kept->flags |= JOB_READ;
 	kept->furthest = size > 0 ? MAX(kept->furthest, position + size) : kept->furthest;
-	if (shift != NULL)
+	if (shift != NULL) {
 		shift->end = MAX(shift->end, position + size + shift->size);
-	else
+		keep_shift(wait->opening);
+	} else {
 		job->raised = false; /* a short read for the page cache sets the size */
+	}
 	reply_data(end(wait), size > 0 ? job->bytes + (position - job->bytes_position) : NULL, size);
 	return 0;
 }
@@ -138,6 +131,8 @@ static int answer(struct job_wait *wait)
 	if (rc != 0)
 		return rc == JOB_IDLE && wait->nonblocking ? -EAGAIN : rc;
 	kept->flags |= JOB_SHOWN;
+	if (wait->sizing != NULL)
+		job_doubt_note_read(wait->sizing, wait->wait.req);
 	if (wait->purpose == READ)
 		return answer_read(wait);
 	if (wait->purpose == ATTR) {
@@ -185,6 +180,14 @@ static void note_ok(const struct job_wait *wait)
 	handle->kept->counted = MAX(handle->kept->counted, wait->position);
 }
 
+static void accept_write(fuse_req_t req, const struct job_wait *wait)
+{
+	service_shift_add(&wait->opening->shift, wait->file_position, wait->size);
+	keep_shift(wait->opening);
+	reply_written(req, wait->size);
+	job_doubt_note_answer(wait->opening);
+}
+
 static int answer_write(struct job_wait *wait)
 {
 	struct job *job = wait->job;
@@ -193,12 +196,17 @@ static int answer_write(struct job_wait *wait)
 		wait->position = job->tally.position;
 	if (wait->purpose == DECLINE)
 		rc = job->source->decline(job);
+	else if (wait->purpose == WORKING || wait->purpose == TOUCH)
+		rc = job->source->working(job);
 	else if (rc == 0)
-		rc = wait->purpose == WORKING ? job->source->working(job) : job->source->ok(job, wait->position);
+		rc = job->source->ok(job, wait->position);
 	if (rc != 0)
 		return rc;
-	shift_by_write(wait->opening, wait->file_position, wait->size);
-	reply_written(wait_end(&wait->wait), wait->size);
+	if (wait->purpose == TOUCH) {
+		reply_size(job->handle.fs, end(wait), job->handle.kept->node, job_kept(job)->size);
+		return 0;
+	}
+	accept_write(wait_end(&wait->wait), wait);
 	/* Record progress only after the reply: a program that sees none, as after a crash, may repeat its `ok N`. */
 	if (wait->purpose != WORKING && job->source->count != NULL)
 		note_ok(wait);
@@ -305,6 +313,8 @@ static void start(struct job *job, fuse_req_t req, const struct job_wait *asked)
 	}
 	*wait = *asked;
 	wait->job = job;
+	if (wait->sizing == NULL && !is_write(wait))
+		job_doubt_note_request(job, req);
 	if (wait->purpose == READ || is_write(wait))
 		job->callers.user = fuse_req_ctx(req)->pid;
 	wait_begin(&wait->wait, fs, is_write(wait) ? &write_wait : &record_wait);
@@ -321,20 +331,23 @@ void job_read(struct fs *fs, fuse_req_t req, uint64_t node, size_t size, off_t p
 	(void)node;
 	struct job_opening *opening = handle_of(fs, file);
 	const struct keep_job *kept = job_kept(opening->job);
-	const struct keep_shift *shift = &opening->handle.kept->shift;
 	const bool paged = file->lock_owner == 0;
 	/* Refuse a page cache read or splice before the records are there: it cannot be interrupted, and would block
 	 * every close in the mount. Also refuse a page cache read after a write has shifted the position. After EINVAL,
 	 * programs that try sendfile(2) or splice(2) use read(2). */
 	if ((!(kept->flags & JOB_SHOWN) && (paged || splicing_is_call(fs, req, file) == GUESS_YES)) ||
-	    (paged && shift->size > 0 && shift->end - shift->size < kept->size)) {
+	    (paged && service_shift_hides_input(&opening->shift, kept->size))) {
 		reply_error(req, -EINVAL);
 		return;
 	}
+	opening->has_paged = opening->has_paged || paged;
+	if (!paged)
+		position = (off_t)service_shift_read(&opening->shift, (uint64_t)position, kept->size);
 	start(opening->job, req,
 	      &(struct job_wait){.purpose = READ,
 	                         .opening = paged ? NULL : opening,
-	                         .position = paged ? (uint64_t)position : unshift(opening, position),
+	                         .sizing = paged && opening->cached && opening->reader != 0 ? opening : NULL,
+	                         .position = (uint64_t)position,
 	                         .size = size,
 	                         .nonblocking = !paged && (file->flags & O_NONBLOCK)});
 }
@@ -359,21 +372,57 @@ static void start_by_node(struct job *job, fuse_req_t req, enum purpose purpose,
 		      .purpose = purpose, .size = size, .nonblocking = job_kept(job)->flags & JOB_NONBLOCKING});
 }
 
-void job_attr(struct fs *fs, fuse_req_t req, uint64_t node)
+static uint64_t idle_size(uint64_t node)
+{
+	return node_kind(node) == NODE_TAKE_JOB ? IDLE_TAKE_SIZE : IDLE_PENDING_SIZE;
+}
+
+static void show_size(struct fs *fs, fuse_req_t req, uint64_t node, struct job_opening *opening)
 {
 	struct job *job = job_of(fs, node);
 	const uint32_t flags = job != NULL ? job_kept(job)->flags : 0;
 	if (job != NULL && ((flags & JOB_READ) || !job_callers_only_looks(job, req)))
-		start_by_node(job, req, ATTR, 0);
+		start(job, req,
+		      &(struct job_wait){.purpose = ATTR, .sizing = opening, .nonblocking = flags & JOB_NONBLOCKING});
 	else if (flags & JOB_SHOWN)
 		reply_size(fs, req, node, job_kept(job)->size);
 	else
-		reply_size(fs, req, node, node_kind(node) == NODE_TAKE_JOB ? IDLE_TAKE_SIZE : IDLE_PENDING_SIZE);
+		reply_size(fs, req, node, idle_size(node));
+}
+
+void job_attr(struct fs *fs, fuse_req_t req, uint64_t node)
+{
+	show_size(fs, req, node, NULL);
+}
+
+void job_file_attr(struct fs *fs, fuse_req_t req, uint64_t node, const struct fuse_file_info *file)
+{
+	show_size(fs, req, node, handle_of(fs, file));
+}
+
+void job_touch(struct fs *fs, fuse_req_t req, uint64_t node, const struct stat *attr, int set,
+               const struct fuse_file_info *file)
+{
+	const int others = FUSE_SET_ATTR_MODE | FUSE_SET_ATTR_UID | FUSE_SET_ATTR_GID | FUSE_SET_ATTR_SIZE;
+	const struct write write = {.req = req, .data = "working", .size = strlen("working")};
+	struct job *job = job_of(fs, node);
+	enum job_saying saying;
+	uint64_t position = 0;
+	(void)attr, (void)file;
+	const int rc = job == NULL || (set & others) ? -EPERM : job_words_read(job, &write, &position, &saying);
+	if (rc != 0)
+		reply_error(req, rc);
+	else if (saying == JOB_SAYS_WORKING)
+		start(job, req, &(struct job_wait){.purpose = TOUCH});
+	else
+		reply_size(fs, req, node, idle_size(node));
 }
 
 void job_xattr(struct fs *fs, fuse_req_t req, uint64_t node, const char *name, size_t size)
 {
 	struct job *job = job_for(fs, req, node);
+	if (job != NULL)
+		job_doubt_note_xattr(job, req);
 	if (job != NULL && strcmp(name, XATTR_OFFSET) == 0)
 		start_by_node(job, req, OFFSET, size);
 	else if (job != NULL && strcmp(name, XATTR_ATTEMPT) == 0 && node_kind(node) == NODE_TAKE_JOB)
@@ -402,15 +451,17 @@ void job_write(struct fs *fs, const struct write *write)
 	struct job_opening *opening = handle_of(fs, &write->file);
 	struct job_wait wait = {.opening = opening, .size = write->size};
 	enum job_saying saying;
-	wait.position = wait.file_position = unshift(opening, write->position);
+	wait.position = wait.file_position = service_shift_map(&opening->shift, (uint64_t)write->position);
+	keep_shift(opening);
+	job_doubt_note_write(opening, write);
 	if (job_size_raises(opening->job, write, wait.position))
 		return;
 	const int rc = job_words_read(opening->job, write, &wait.position, &saying);
 	if (rc != 0) {
 		reply_error(write->req, rc);
+		job_doubt_note_answer(opening);
 	} else if (saying == JOB_SAYS_NOTHING) {
-		shift_by_write(opening, wait.file_position, write->size);
-		reply_written(write->req, write->size);
+		accept_write(write->req, &wait);
 	} else {
 		wait.purpose = purposes[saying];
 		start(opening->job, write->req, &wait);

@@ -142,6 +142,7 @@ int job_words_read(struct job *job, const struct write *write, uint64_t *positio
 	struct clog_error err;
 	*saying = JOB_SAYS_NOTHING;
 	job->word_passed = false;
+	job->word_error = 0;
 	job->tally = (struct job_tally){.position = job->handle.kept->counted};
 	if (is_blank(text))
 		return 0;

@@ -115,7 +115,8 @@ SECOND_DOORS = {
         "service": "append attributes backlog budget change command compression cursor errors flags health keys levels "
                    "locks logs mounts read refresh times withheld topics/configs topics/topics "
                    "readers/activity readers/delivery readers/letters readers/queue readers/readers readers/rosters "
-                   "readers/due readers/slip readers/words text/attribute_text text/key_name text/printable text/reader_text text/retention "
+                   "readers/due readers/shift readers/slip readers/words "
+                   "text/attribute_text text/key_name text/printable text/reader_text text/retention "
                    "readers/early readers/excess readers/notes text/lock_text text/text text/typed",
     }.items()
     for part in parts.split()

@@ -186,6 +186,7 @@ folders = {
     'exec_input': 120,
     'exec_later': 120,
     'grpc_work': 120,
+    'job_input': 120,
     'jobs_network': 120,
     'jobs_outage': 300,
     'mount_jobs': 120,
@@ -242,7 +243,7 @@ callers = ['callers', 'replacing', 'shell_habits', 'unseen_callers',
   'random_keys',
   'clog_mount_locks', 'grpc_locks', 'lock_reach', 'lost_locks', 'mount_locks',
   'clog_exec', 'due_times', 'exec_input', 'exec_later', 'jobs_network', 'jobs_outage', 'mount_jobs', 'mount_later', 'mount_pending',
-  'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
+  'job_input', 'mount_queue', 'mount_readers', 'mount_settings', 'mount_workers', 'open_jobs', 'redrive', 'waiting_network']
 foreach name, timeout_s : timeouts
   test(name, python, args: ['-B', script_files[name], clogd],
     depends: [clog, expired, client_drive, libclog, page_size, kafka_tables],
