@@ -297,7 +297,11 @@ class Survival(QueueTest, ClusterTest):
         self.add("c", "d")
         self.clog("append", "--log", "mail", "--due", "5d", feed=b"due\n")
         self.add("lost", log="bare")
-        # Members date records by sampling the log's end, so a leap right after an append may not count for it.
+        # Members date records by sampling the log's end, so a leap right after an append does not count for it. The
+        # default log shows when the leader has taken its sample. Another leader may need another leap.
+        self.clog("retain", "log", "--age", "1ms")
+        self.add("probe", log="log")
+        until(lambda: self.logs()["log"][0] == 1, 60)
         for days in range(7, 140, 7):
             self.clock.with_suffix(".new").write_text(f"+{days}d\n")
             self.clock.with_suffix(".new").replace(self.clock)
