@@ -192,7 +192,7 @@ for (const flag in FLAG_EFFECTS) {
 }
 at('compact-now').addEventListener('click', async () => {
   if (await confirmed(`Compact ${logName} now?`,
-    "Superseded values will be deleted. Readers without 'keep' will skip any records they have not read yet.",
+    'Superseded values will be deleted, up to the slowest reader.',
     'Compact'))
     changeKeys({path: logPath(`/compaction?id=${compaction.id}`), method: 'POST', doing: 'Compacting…',
       done: ({done, cut}) => done ? `The log is compacted below offset ${cut}.` : 'Compaction continues in the background.',
