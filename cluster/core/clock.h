@@ -13,8 +13,8 @@
  * **Ages** come from the monotonic clock (age.h). The wall clock is used only for records from before the member's
  * start, and only after it has run without a jump for a long time.
  *
- * **Jobs wait** by the monotonic clock, but their stored times are times of day. The *skew* converts between the two. It
- * is the wall clock minus the monotonic clock, so it changes only at a *step*, when somebody sets the wall clock.
+ * **Jobs wait** by the monotonic clock, but their stored times are times of day. The *skew* converts between the two.
+ * It is the wall clock minus the monotonic clock, so it changes only at a *step*, when somebody sets the wall clock.
  *
  * **Members report their clocks** to each other. If a majority agrees on a time, a member whose clock is far from it
  * logs a warning, does not stand for election, and hands over leadership. Without such a majority every member may

@@ -36,8 +36,8 @@ struct readers_row {
 	uint64_t full_ms;  /* only on the leader: on a full disk, the earliest time for this reader's next entry */
 	/* Local to this member: skipped records that no event has reported, and the next event's earliest time. */
 	uint64_t unreported, quiet_ms;
-	/* Local to this member (retention/excess.h): the due time that the leader last gave for the record at an offset,
-	 * or 0; and the earliest times for the next such request and for the next event. */
+	/* Local to this member (retention/excess.h): the due time that the leader last gave for the record at an
+	 * offset, or 0; and the earliest times for the next such request and for the next event. */
 	uint64_t excess_due_offset, excess_due_ns;
 	uint64_t excess_ask_ms, excess_quiet_ms;
 };

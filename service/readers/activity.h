@@ -21,7 +21,7 @@ struct service_activity {
 	 * counts from its due time, and a running job from when its worker got it. */
 	int64_t age_ms;
 	int64_t waiting; /* records that have failed or were postponed, and are not done */
-	/* Only for the leader's metrics: the offset of a failing job. It stays the same while that job keeps failing. */
+	/* Only for the leader's metrics: the offset of a failing job. It stays the same while that job fails. */
 	int64_t failing_offset;
 };
 /* A service_activity in which every figure is unknown. */

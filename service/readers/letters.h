@@ -29,9 +29,9 @@ struct service_letter {
 	char offset_text[21], attempts_text[11], due_text[SERVICE_DUE_SIZE];
 };
 
-/* Turns a record's attributes into those of its dead letter: removes clog.due, and replaces clog.was_due, .log, .reader,
- * .offset, .attempts and .reason with new headers at the end. A header that would exceed the limits is left out, so the
- * result is always valid. It points into `letter`. */
+/* Turns a record's attributes into those of its dead letter: removes clog.due, and replaces clog.was_due, .log,
+ * .reader, .offset, .attempts and .reason with new headers at the end. A header that would exceed the limits is left
+ * out, so the result is always valid. It points into `letter`. */
 void service_letter_label(struct service_attributes *attributes, struct service_letter *letter);
 /* Removes the headers that service_letter_label adds. */
 void service_letter_unlabel(struct service_attributes *attributes);

@@ -20,7 +20,7 @@
 #define SERVICE_READER_SLOTS 16384u /* the ids of the readers that exist at one time differ modulo this */
 #define SERVICE_HOLDS_MAX 16384u    /* the limit of a member's pool of consumers that hold or await a reader */
 
-/* What a reader's `keep` holds back from retention (excess.h), as a member last measured it. All 0 from an older one. */
+/* What a reader's `keep` holds back from retention (excess.h), as last measured. All 0 from an older member. */
 struct service_excess {
 	uint64_t size;   /* bytes of values that are past the retention; if 0, ignore the other fields */
 	uint64_t offset; /* the first record that the reader has not finished */

@@ -29,7 +29,7 @@ bool agenda_is_woken(const struct check_reader *reader, const struct agenda_slip
 	return agenda_is_failure(slip->cause) && slip->at < reader->woken;
 }
 
-/* How far the slip's time may move. Only the leader in whose term a wait began moves it, with the steps of its clock. */
+/* How far the slip's time may move. Only the leader in whose term a wait began moves it, when its clock steps. */
 static uint64_t leeway_ns(const struct sim *sim, const struct agenda_slip *slip)
 {
 	const uint64_t term = sim->check.entries[slip->entry].term;

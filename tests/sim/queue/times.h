@@ -1,9 +1,9 @@
 /* times: when a job may come. Producers give records due times, as a duration or as a time of day.
  *
- * No job comes before its due time, or before the pause after a failure or a `release TIME` is over, unless it is woken.
- * The checks go by true time. A date may come as early as the leader's clock is ahead (shifts.h). A duration is never
- * early in the term in which it began, whatever the clocks do. A later leader may end it once its clock shows the stored
- * time. No job comes with fewer attempts than it has had. */
+ * No job comes before its due time, or before the pause after a failure or a `release TIME` is over, unless it is
+ * woken. The checks go by true time. A date may come as early as the leader's clock is ahead (shifts.h). A duration is
+ * never early in the term in which it began, whatever the clocks do. A later leader may end it once its clock shows the
+ * stored time. No job comes with fewer attempts than it has had. */
 #ifndef CLOG_TESTS_SIM_QUEUE_TIMES_H
 #define CLOG_TESTS_SIM_QUEUE_TIMES_H
 
