@@ -115,7 +115,7 @@ ROWS = {
         mount=[("ls", "LOG")], http=get("", f"/v1/logs /v1/topics /v1/dead-letters {L} {T}"),
         grpc=[log("FindLog"), ("ListLogs", {}), topic("LIST"), topic("SHOW"), topic("COUNT")],
         kafka=[("topic", "LOG"), (admin.DescribeConfigsRequest[0], [(2, "LOG", None)]), ("log_dirs",)],
-        clog=["log list", "topic list", "topic show LOG"]),
+        clog=["log list", "queue list", "topic list", "topic show LOG"]),
     "append": Row(
         mount=[("echo", "LOG/append", "x"), ("echo", "LOG/lines", "x"), ("create", "LOG/due/1h", "x")],
         http=['POST / {"record":{"value":"eA=="}}', f'POST {L}/records [{{"value":"eA=="}}]', f"POST {L}/lines {{}}"],
@@ -215,7 +215,9 @@ ROWS = {
         grpc=[log("ListReaders"), topic("LIST_GROUPS"), topic("SHOW_GROUP", group="r")],
         kafka=[(commit.GroupCoordinatorRequest[0], "r"), (commit.OffsetFetchRequest[1], "r", [("LOG", [0])]),
                (admin.ListGroupsRequest[0],), (admin.DescribeGroupsRequest[0], ["r"])],
-        clog=[*on_log("reader list", "reader delivery r"), "group list", "group show LOG r"]),
+        clog=[*on_log("reader list", "reader delivery r"), "group list", "group show LOG r",
+              # This one finds nothing to change. queue/clog_queue.py tries the rights for its other steps.
+              "queue create LOG/r --in-flight 1 --timeout none --retry none --attempts none --keep no"]),
     "create a reader": CREATE,
     "hold a reader": Row(
         mount=cat(FOLDER, "follow pending"), http=[f"POST {R}/next", f"POST {R}/release?ack=HELD"],
