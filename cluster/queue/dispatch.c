@@ -165,7 +165,9 @@ static bool give_job(struct queue *queue, const struct readers_row *row, uint64_
 	const struct job *job = (sets & JOBS(FRESH)) != 0 && !by_offset ? brake_choose_job(queue, now_ms) : NULL;
 	if (job == NULL)
 		job = timetable_next(jobs, sets, 0, by_offset ? (int64_t)now_ms : due_ms);
-	if ((by_offset && job->offset >= queue->cursor) || !is_in_reach(queue, row, job->offset))
+	/* A lower new record goes first, unless it may have to wait for the room that only finished jobs can make. */
+	if ((by_offset && job->offset >= queue->cursor && agenda_has_room(queue)) ||
+	    !is_in_reach(queue, row, job->offset))
 		return false;
 	give(queue, job->offset, now_ms);
 	return true;

@@ -248,6 +248,23 @@ static void a_raised_delay_holds_waiting_jobs_until_they_are_woken(void **state)
 	expect_at(began_ms + 30000, 2, 1);
 }
 
+static void jobs_go_out_while_the_search_has_no_room_for_more(void **state)
+{
+	jobs_found(1, 0);
+	JOBS_DELIVER(.in_flight = 2, .delay_ns = HOUR_NS);
+	jobs_append_due(0, "30m", 1);
+	jobs_append_due(0, "2h", 1);
+	assert_int_equal(COMMAND(0, WAKE, .offset = 1), 1);
+	assert_int_equal(jobs_say(0, jobs_take(0, 1, 1), "retry later"), 0);
+	uint32_t *all_jobs = &several_cluster(&several, 0)->queues.dispatch.jobs;
+	*all_jobs += SERVICE_WAITING_MAX; /* of other queues */
+	JOBS_DELIVER(.in_flight = 2);
+	struct service_take *take = jobs_ask(0);
+	several_pass(&several, 1000);
+	*all_jobs -= SERVICE_WAITING_MAX;
+	assert_true(take->state == SERVICE_TAKE_IN_HAND && take->offset == 1);
+}
+
 /* ---- Order ---- */
 
 static void expect_in_order(unsigned count)
@@ -358,6 +375,7 @@ int main(void)
 		several_test(a_delay_ignores_a_step),
 		several_test(due_times_hold_when_the_delay_is_lowered),
 		several_test(a_raised_delay_holds_waiting_jobs_until_they_are_woken),
+		several_test(jobs_go_out_while_the_search_has_no_room_for_more),
 		several_test(jobs_with_one_duration_keep_their_order),
 		several_test(jobs_that_are_found_after_their_time_keep_the_order),
 		several_test(a_redriven_job_waits_for_the_rest_of_its_time),
