@@ -11,7 +11,7 @@ import cluster
 from compacted import CompactedTest
 from grpc_readers import Subscription
 from http_client import Door
-from member import main, read
+from member import main, read, sanitized
 from remote_mount import RemoteMount
 from stubs import Client
 from users import outcome, write
@@ -189,6 +189,8 @@ class Commands(KeptTest):
         self.assertEqual(self.clog(*self.complaint.split("'")[1].split()[1:]), VALUES)
 
     def test_libclog_gives_the_kept_records(self):
+        if sanitized():
+            self.skipTest("Python cannot load a library with a sanitizer")
         library = ctypes.CDLL(os.path.join(os.path.dirname(cluster.clog()), "../client/lib/libclog.so"))
         reader, record, got = ctypes.c_void_p(), (ctypes.c_uint64 * 5)(), []
         options = ctypes.byref(Options(self.server.encode()))
