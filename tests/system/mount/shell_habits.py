@@ -19,7 +19,7 @@ from keys_folder import Keys
 from member import read
 
 PRELUDE = r"""R=log/readers/r
-asleep() { until ls -l /proc/$1/fd | grep -q "$2" &&
+asleep() { until ls -l /proc/$1/fd 2> /dev/null | grep -q "$2" &&
   grep -qs request_wait_answer /proc/$1/wchan /proc/$1/stack; do :; done; }
 twelve_times() { for j in 1 2 3 4; do (for i in 1 2 3; do "$@" || exit; done) & done; wait; }
 """
