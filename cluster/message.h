@@ -102,6 +102,7 @@ struct message_request {
 	unsigned char traces[MESSAGE_TRACES_MAX * MESSAGE_TRACE_SIZE];
 	size_t traces_size; /* bytes */
 };
+#define MESSAGE_VOUCHES 1U /* as the sequence of an END: the request also counts as an ECHO_RESULT (core/echo.c) */
 #define MESSAGE_ANYWHERE UINT64_MAX
 #define MESSAGE_BY_KEY ((uint64_t)1 << 62) /* is added to an expected offset, from level 4 on: see service_target.by_key */
 

@@ -130,6 +130,7 @@ static void make_message(struct cluster *cluster, const struct service_command *
 		.number = command->transit.number, .member = command->member, .expected = MESSAGE_ANYWHERE};
 	if (row->read_only && !lists(command) && command->kind != SERVICE_FENCE) {
 		message->type = MESSAGE_END;
+		echo_vouch(cluster, message);
 	} else if (row->subject == SERVICE_OF_MEMBER) {
 		message->type = MESSAGE_CHANGE;
 		message->request.change = change_of(command);

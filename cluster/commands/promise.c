@@ -177,7 +177,7 @@ void promise_take(struct cluster *cluster, uint64_t origin, const struct message
 	switch (message->type) {
 	case MESSAGE_END:
 		promised.value = REQUEST_AT_THE_END;
-		echo_ask(cluster, &promised);
+		echo_take(cluster, message, &promised);
 		return;
 	case MESSAGE_CONTROL:
 		rc = take_control(cluster, message, &promised);

@@ -88,6 +88,10 @@ bool disk_lacks_room(const struct cluster *cluster);
 /* As leader: answers a copy of the request, once a majority has confirmed that it still leads, and it has applied
  * the request's entry and all that were committed before. */
 void echo_ask(struct cluster *cluster, const struct request *request);
+/* Lets a MESSAGE_END for the leader confirm its term, if this member may do that. */
+void echo_vouch(const struct cluster *cluster, struct message *end);
+/* As echo_ask, for a MESSAGE_END. It needs no round if its sender vouches, and makes a majority with this leader. */
+void echo_take(struct cluster *cluster, const struct message *end, struct request *request);
 /* Requests a round of confirming the leadership, which echo_begin will start. Returns that round's number. */
 uint64_t echo_want(struct cluster *cluster);
 /* Starts a round of confirming the leadership, if one is needed and none is running. */

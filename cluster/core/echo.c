@@ -4,13 +4,19 @@
 
 #include <sys/param.h>
 
-static bool has_majority(const struct cluster *cluster)
+/* Whether this member and these others are a majority. */
+static bool is_majority(const struct cluster *cluster, const uint64_t *others, size_t count)
 {
 	const struct machine_members *members = &cluster->machine.members;
 	size_t yes = machine_is_voter(members, cluster->identity.id);
-	for (size_t i = 0; i < cluster->echo.heard_count; i++)
-		yes += machine_is_voter(members, cluster->echo.heard[i]);
+	for (size_t i = 0; i < count; i++)
+		yes += machine_is_voter(members, others[i]);
 	return yes > machine_voters(members) / 2;
+}
+
+static bool has_majority(const struct cluster *cluster)
+{
+	return is_majority(cluster, cluster->echo.heard, cluster->echo.heard_count);
 }
 
 static void ask_all(struct cluster *cluster)
@@ -67,6 +73,26 @@ void echo_ask(struct cluster *cluster, const struct request *request)
 {
 	if (request_keep(cluster, &cluster->echo.next, request))
 		echo_begin(cluster);
+}
+
+void echo_vouch(const struct cluster *cluster, struct message *end)
+{
+	if (end->term == core_term(cluster->core) && !probation_on(cluster))
+		end->request.sequence = MESSAGE_VOUCHES;
+}
+
+/* The sender was in this term after its read had begun, and this leader still is. If the two are a majority, no later
+ * leader had been elected when the read began. That proves nothing about reads that began after the sending. */
+void echo_take(struct cluster *cluster, const struct message *end, struct request *request)
+{
+	const bool vouches = request->origin != 0 && end->request.sequence == MESSAGE_VOUCHES &&
+	                     end->term == core_term(cluster->core);
+	if (vouches && (is_majority(cluster, &request->origin, 1) || MUTANT(MINORITY_VOUCHES))) {
+		request->entry = cluster->commit;
+		request_promise(cluster, request);
+	} else {
+		echo_ask(cluster, request);
+	}
 }
 
 void echo_receive(struct cluster *cluster, const struct message *message)

@@ -69,9 +69,10 @@ static void ask(struct cluster *cluster, uint64_t now_ms)
 		return;
 	refresh->term = cluster->term;
 	refresh->asked_ms = now_ms;
-	const struct message message = {.type = MESSAGE_END,
-	                                .term = cluster->term,
-	                                .request = {.number = refresh->number, .expected = MESSAGE_ANYWHERE}};
+	struct message message = {.type = MESSAGE_END,
+	                          .term = cluster->term,
+	                          .request = {.number = refresh->number, .expected = MESSAGE_ANYWHERE}};
+	echo_vouch(cluster, &message);
 	if (here)
 		echo_ask(cluster, &(struct request){.number = refresh->number, .value = REQUEST_AT_THE_END});
 	else
