@@ -296,6 +296,7 @@ int client_open(struct client **made, struct uv_loop_s *loop, const struct clien
 	if (client == NULL)
 		return clog_error_set(err, -ENOMEM, "out of memory");
 	client->service.ops = &service_ops;
+	client->service.is_remote = true;
 	client->loop = loop;
 	client->deadline_ms = options->deadline_ms != 0 ? options->deadline_ms : CLIENT_DEADLINE_MS;
 	struct trace_context caller;

@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define WINDOW_SIZE (1u << 20) /* bytes that a server may send of a call before they are taken in */
+/* Bytes that a server may send of a call before they are taken in. The largest answer of a read fits. */
+#define WINDOW_SIZE CLIENT_ANSWER_SIZE_MAX
 #define CONNECTION_WINDOW_SIZE (4u << 20)
 #define SETTINGS_MAX 32u /* in a frame of settings */
 

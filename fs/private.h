@@ -13,6 +13,7 @@
 #include "fs/caveats.h"
 #include "fs/core/wait.h"
 #include "fs/files/files.h"
+#include "fs/files/stream_cache.h"
 #include "fs/fs.h"
 #include "fs/late.h"
 #include "fs/mount/folder.h"
@@ -141,6 +142,7 @@ struct fs {
 	bool told_of_child;                              /* an event has said that an exit status is hidden */
 
 	struct stream_ahead aheads[STREAM_AHEAD_COUNT];
+	struct stream_piece pieces[STREAM_CACHE_COUNT];
 	struct {
 		uint32_t number; /* of its keep_file */
 		struct pools_charge charge;

@@ -262,6 +262,7 @@ struct service {
 		void *arg;
 	} ready[SERVICE_READY_MAX];
 	size_t ready_count;
+	bool is_remote;    /* set by a client: every read takes a round trip */
 	unsigned withheld; /* set by a client: enum service_withheld */
 	struct service_rounds rounds;
 	struct service_times times;

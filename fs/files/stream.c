@@ -1,7 +1,8 @@
 /* stream: all records joined.
  *
  * The kernel does not read ahead in a file with direct_io. So when a large read continues another, the next piece is
- * fetched and checked right after the answer, while the caller wakes up and works on it. */
+ * fetched and checked right after the answer, while the caller wakes up and works on it. On a `clog mount`, all but the
+ * largest reads go through stream_cache.h instead. */
 #include "fs/files/stream_inode.h"
 
 #include <errno.h>
@@ -21,6 +22,7 @@ struct stream_request {
 	char *joined;   /* the pieces so far, once there are two */
 	uint32_t size;  /* asked for, cut at the end of the stream */
 	uint32_t found; /* bytes in joined */
+	uint32_t fetch_size; /* bytes that the next piece should have, for the cache; 0: just those that are missing */
 	bool sequential; /* it begins where a large one has ended */
 	bool paged;      /* it fills the kernel's cache, which would take a short answer for the file's end */
 	bool ahead;      /* it has no caller yet, */
@@ -67,6 +69,7 @@ void stream_finish(struct fs *fs)
 {
 	for (struct stream_ahead *ahead = fs->aheads; ahead < fs->aheads + STREAM_AHEAD_COUNT; ahead++)
 		drop(fs, ahead);
+	stream_cache_finish(fs);
 }
 
 /* Notes where a large read has ended, in the place that has waited longest. */
@@ -124,7 +127,8 @@ static struct stream_request *take_ahead(struct fs *fs, const struct service_log
 
 static void end(struct stream_request *request)
 {
-	if (request->found == request->size && request->size >= AHEAD_SIZE_MIN)
+	if (request->found == request->size && request->size >= AHEAD_SIZE_MIN &&
+	    !stream_cache_serves(request->fs, request->size))
 		read_ahead(request, request->read.position);
 	free(request->joined);
 	free(request);
@@ -138,6 +142,13 @@ static bool take(struct stream_request *request)
 	int status = read->status;
 	const uint32_t size = MIN(read->data_size, left); /* more may have been read ahead */
 
+	if (request->fetch_size > 0 && status == 0)
+		stream_cache_add(request->fs, read);
+	/* Damage beyond the caller's bytes must not fail its read. */
+	if (request->fetch_size > left && status == -EIO) {
+		request->fetch_size = 0;
+		return false;
+	}
 	if (status == 0 && request->joined == NULL && size == left) {
 		reply_data(request->req, read->data, size); /* mostly: one piece is all of it */
 		request->found = size;
@@ -174,7 +185,7 @@ static void step(struct stream_request *request)
 	bool answered = false;
 	while (!answered) {
 		struct service_read *read = &request->read;
-		read->size = request->size - request->found;
+		read->size = MAX(request->size - request->found, request->fetch_size);
 		read->user = access_requester(request->fs, request->req);
 		int rc = service_read(service, read, read_answered, request);
 		if (rc == SERVICE_PENDING) {
@@ -217,6 +228,13 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 {
 	bool sequential;
 	struct stream_request *request = take_ahead(fs, log, position, &sequential);
+	uint32_t fetch_size = 0;
+	const bool is_cached = request == NULL && stream_cache_serves(fs, size);
+	const void *const bytes = is_cached ? stream_cache_find(fs, log, position, size, &fetch_size) : NULL;
+	if (bytes != NULL) {
+		reply_data(req, bytes, size);
+		return;
+	}
 	if (request == NULL)
 		request = create(fs, log->id, position, size);
 	if (request == NULL) {
@@ -227,6 +245,7 @@ static void begin(struct fs *fs, fuse_req_t req, const struct service_log *log, 
 	request->ahead = false;
 	request->req = req;
 	request->size = size;
+	request->fetch_size = fetch_size;
 	request->sequential = sequential;
 	request->paged = paged;
 	if (ahead && !request->ready)
